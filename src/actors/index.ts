@@ -20,6 +20,7 @@ export { fromFlat } from './flat_labels.ts';
 export { hasStored } from './replication/frames.ts';
 export type { StoreLayout } from './store_layout.ts';
 export type {
+  ClusterState,
   ControlMessage,
   Doors,
   IngestOutcome,

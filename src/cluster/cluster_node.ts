@@ -23,7 +23,6 @@ import { ownMeta } from './own_meta.ts';
 import { PeerClient } from './peer_client.ts';
 import { PlacementReporter } from './placement_reporter.ts';
 import { Proposer } from './proposer.ts';
-import { identityOf } from './protocol.ts';
 import type { Group } from './raft/birth_types.ts';
 import { defaultRaftOptions } from './raft/options.ts';
 import type { PlacementRule } from './ring/placement.ts';
@@ -31,10 +30,7 @@ import { provisionalTable } from './ring/provisional.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import { type ClusterStorage, LevelStorage } from './storage/level_storage.ts';
 import { TakeOverTimer } from './take_over.ts';
-import { ClientPool } from './transport/client.ts';
-import type { ClusterIdentity } from './transport/identity.ts';
-import { NodeServer } from './transport/server.ts';
-import { loadCredentials } from './transport/tls.ts';
+import { type Calls, openGrpcTransport, type Transport } from './transport/transport.ts';
 import { askToNote, UnlistedData } from './unlisted_data.ts';
 
 const proposalDeadlineMs = 5_000;
@@ -48,16 +44,16 @@ export interface ClusterDeps {
   readonly registry: Registry;
   /** In place of the disk at `dataPath`. */
   readonly storage?: ClusterStorage;
+  /** In place of sockets. */
+  readonly openTransport?: typeof openGrpcTransport;
   /** Nobody hears of this node before it is fulfilled; the disk is read meanwhile. */
   readonly ready?: Promise<unknown>;
 }
 
-interface Parts {
+interface Parts extends Transport {
   readonly storage: ClusterStorage;
   readonly disk: DiskReporter;
   readonly unlisted: UnlistedData;
-  readonly pool: ClientPool;
-  readonly server: NodeServer;
   readonly membership: Membership;
   readonly group: ControlGroup;
   readonly proposer: Proposer;
@@ -75,7 +71,6 @@ export class ClusterNode {
   readonly nodeId: string;
   readonly #options: ClusterOptions;
   readonly #deps: ClusterDeps;
-  readonly #identity: ClusterIdentity;
   readonly #metrics: ClusterMetrics;
   readonly #hooks = new Set<ClusterHooks>();
   readonly #placement: PlacementReporter;
@@ -87,8 +82,8 @@ export class ClusterNode {
   readonly #expiry: Expiry;
   readonly #takeOverTimer: TakeOverTimer;
   #isTakingOver = false;
-  /** Those who were reachable last, as one text. */
-  #reached = '';
+  /** Who shares the work here without a majority, in the order of their ids. */
+  #side: readonly string[] = [];
   /** What this node goes by when it has started and nobody leads. */
   #logged: ShardTable | undefined;
   /** Made when first asked for after the members have changed. */
@@ -100,7 +95,6 @@ export class ClusterNode {
     this.nodeId = options.nodeId;
     this.#options = options;
     this.#deps = deps;
-    this.#identity = identityOf(options);
     this.#placement = new PlacementReporter(this.nodeId, {
       ...deps,
       state: () => {
@@ -147,13 +141,13 @@ export class ClusterNode {
   table(): ShardTable | undefined {
     if (!this.#isTakingOver) return this.#committed;
     const known = this.#committed ?? this.#logged;
-    if (known !== undefined) this.#provisional ??= provisionalTable(known, this.#reachable());
+    if (known !== undefined) this.#provisional ??= provisionalTable(known, this.#side);
     return this.#provisional;
   }
   /** Undefined until this node, since its start, has caught up. */
   get #committed(): ShardTable | undefined {
     const { group: { node } = {}, disk } = this.#parts ?? {};
-    return node?.isCurrent === true && disk?.isFresh === false ? node.state.table : undefined;
+    return node?.isCurrent === true && disk?.isSettled === true ? node.state.table : undefined;
   }
   /** The control group and who votes in it, by node id; undefined before its birth. */
   group(): Group | undefined {
@@ -167,7 +161,7 @@ export class ClusterNode {
    * this side name the same one. Changes come with `onTable`.
    */
   standIn(): string | undefined {
-    return this.#isTakingOver ? this.#reachable()[0] : undefined;
+    return this.#isTakingOver ? this.#side[0] : undefined;
   }
   term(): number {
     return this.#parts?.group.node.term ?? 0;
@@ -397,19 +391,13 @@ export class ClusterNode {
 
   async start(): Promise<void> {
     const { clock, random, log } = this.#deps;
-    const credentials = await loadCredentials(this.#options.tls, this.#deps);
-    const storage = this.#deps.storage ?? (await LevelStorage.open(this.#options.dataPath));
-    const pool = new ClientPool(
-      { identity: this.#identity, credentials: credentials.client, serverName: credentials.serverName },
-      { clock, log },
-    );
+    const { openTransport = openGrpcTransport } = this.#deps;
     const handlers = nodeHandlers({ parts: () => this.#parts, upper: () => this.#upper });
-    const server = new NodeServer(
-      { listenAddress: this.#options.listenAddress, identity: this.#identity, credentials, handlers },
-      { clock, log },
-    );
+    const { pool, server } = await openTransport(this.#options, handlers, this.#deps);
+    let { storage } = this.#deps;
     try {
-      const disk = await DiskReporter.open(this.nodeId, {
+      storage ??= await LevelStorage.open(this.#options.dataPath);
+      const disk = await DiskReporter.open(this.#options, {
         log,
         storage,
         propose: (command) => this.propose(command),
@@ -441,7 +429,7 @@ export class ClusterNode {
     } catch (error) {
       server.stop();
       pool.close();
-      await storage.close();
+      await storage?.close();
       throw error;
     }
     log.info({ address: this.#advertiseAddress, join: this.#options.join }, 'the cluster listener is up');
@@ -451,7 +439,7 @@ export class ClusterNode {
     this.#expiry.start();
   }
 
-  #openGroup(storage: ClusterStorage, pool: ClientPool, unlisted: UnlistedData): Promise<ControlGroup> {
+  #openGroup(storage: ClusterStorage, pool: Calls, unlisted: UnlistedData): Promise<ControlGroup> {
     const { clock, random, log } = this.#deps;
     const { nodeId, expect, join, shards, copies } = this.#options;
     const outbox = new PeerOutbox(pool, (id) => this.#addressOf(id), {
@@ -501,9 +489,12 @@ export class ClusterNode {
     const members = membership.members();
     const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
     group.step({ kind: 'peers', peers: living.map(({ meta }) => meta) });
-    const reachable = this.#reachable().join(' ');
-    const isOther = reachable !== this.#reached;
-    this.#reached = reachable;
+    // Who has just come back scrapes nothing until there is a majority, or it goes on without one, too.
+    const works = (id: string): boolean =>
+      !this.#isTakingOver || this.#side.includes(id) || this.member(id)?.meta.hasUnlistedData === true;
+    const side = this.#reachable().filter(works);
+    const isOther = side.join() !== this.#side.join();
+    this.#side = side;
     this.#planTakeOver();
     if (this.#isTakingOver && isOther) {
       this.#provisional = undefined;
@@ -534,6 +525,7 @@ export class ClusterNode {
     if (this.#stopped || !this.isFrozen) return;
     this.#deps.log.warn('this side scrapes and stores for those that it can not reach');
     this.#isTakingOver = true;
+    this.#side = this.#reachable();
     this.#logged = disk.isFresh ? undefined : group.node.loggedTable();
     this.#provisional = undefined;
     this.#tableChanged();

@@ -1,12 +1,14 @@
 /**
- * A node that comes back with a new disk is still in the shard table, as if it had everything. It has the control group forget
- * that before it goes by any table: until then it would answer with nothing, and others would rely on it.
+ * A node that comes back with a new disk, or without what it had not synced when its power went, is still in the shard table as if it had
+ * everything. It has the control group forget that before it goes by any table: until then it would answer with less, and others would
+ * rely on it.
  */
 import { errorText, type Logger } from '../base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { GroupNode } from './control/group_node.ts';
+import type { ClusterOptions } from './options.ts';
 import type { ShardTable } from './ring/shard_table.ts';
-import type { ClusterStorage } from './storage/level_storage.ts';
+import type { ClusterStorage, Note } from './storage/level_storage.ts';
 
 interface Deps {
   readonly log: Logger;
@@ -18,29 +20,49 @@ interface Deps {
   readonly onSettled: () => void;
 }
 
+type Loss = Extract<Note, 'freshDisk' | 'lostPower'>;
+
 export class DiskReporter {
   readonly #nodeId: string;
   readonly #deps: Deps;
-  #isFresh: boolean;
+  /** What the group has not heard of yet, the worse first. */
+  readonly #losses: Loss[];
   #isTelling = false;
   #isStopped = false;
 
-  private constructor(nodeId: string, isFresh: boolean, deps: Deps) {
+  private constructor(nodeId: string, losses: Loss[], deps: Deps) {
     this.#nodeId = nodeId;
-    this.#isFresh = isFresh;
+    this.#losses = losses;
     this.#deps = deps;
   }
 
   /** Before anything else is written to the storage. */
-  static async open(nodeId: string, deps: Deps): Promise<DiskReporter> {
-    const { storage } = deps;
+  static async open(
+    { nodeId, hasLostPower }: Pick<ClusterOptions, 'nodeId' | 'hasLostPower'>,
+    deps: Deps,
+  ): Promise<DiskReporter> {
+    const { storage, log } = deps;
     if ((await storage.loadBirth()) === undefined) await storage.setNote('freshDisk', true);
-    return new DiskReporter(nodeId, await storage.hasNote('freshDisk'), deps);
+    if (hasLostPower === true) {
+      log.warn(
+        'the machine went down under this node: what was not synced is copied from others, as far as they have it',
+      );
+      await storage.setNote('lostPower', true);
+    }
+    const losses: Loss[] = [];
+    for (const loss of ['freshDisk', 'lostPower'] as const)
+      if (await storage.hasNote(loss)) losses.push(loss);
+    return new DiskReporter(nodeId, losses, deps);
   }
 
   /** Whether the table may say that this node has what was on another disk. */
   get isFresh(): boolean {
-    return this.#isFresh;
+    return this.#losses.includes('freshDisk');
+  }
+
+  /** Whether this node has all that the table says. */
+  get isSettled(): boolean {
+    return this.#losses.length === 0;
   }
 
   stop(): void {
@@ -49,44 +71,47 @@ export class DiskReporter {
 
   /** To be called whenever something was applied. */
   check(node: GroupNode): void {
-    if (!this.#isFresh || this.#isTelling || this.#isStopped || !node.isCurrent) return;
-    if (node.hasToldOfDisk) this.#settle();
-    else {
-      this.#isTelling = true;
-      void this.#tell(node).finally(() => {
-        this.#isTelling = false;
-        this.check(node);
-      });
-    }
+    if (this.#isTelling || !node.isCurrent) return;
+    if (this.isFresh && node.hasToldOfDisk) this.#settle();
+    if (this.isSettled || this.#isStopped) return;
+    this.#isTelling = true;
+    void this.#tell(node).finally(() => {
+      this.#isTelling = false;
+      this.check(node);
+    });
   }
 
   async #tell(node: GroupNode): Promise<void> {
     const { log, propose, catchUp } = this.#deps;
+    const nodeId = this.#nodeId;
     try {
       // A table from before this node was in it would say nothing of the disk.
       if (!(await catchUp())) return;
       const { table } = node.state;
-      if (table === undefined) {
+      if (table === undefined) this.#settle();
+      else if (this.isFresh) {
+        if (isNamed(table, nodeId))
+          log.warn('the disk of this node is new: what it had is copied from others, as far as they have it');
+        // Void when the table has changed meanwhile. Where it does not name this node, others may remember one that did.
+        await propose({ kind: 'diskLost', nodeId, version: table.version });
+      } else {
+        await propose({ kind: 'powerLost', nodeId });
         this.#settle();
-        return;
       }
-      if (isNamed(table, this.#nodeId))
-        log.warn('the disk of this node is new: what it had is copied from others, as far as they have it');
-      // Void when the table has changed meanwhile. Where it does not name this node, others may remember one that did.
-      await propose({ kind: 'diskLost', nodeId: this.#nodeId, version: table.version });
     } catch (error) {
-      log.warn({ err: errorText(error) }, 'the control group has not heard of the new disk yet');
+      log.warn({ err: errorText(error) }, 'the control group has not heard yet of what this node has lost');
     }
   }
 
+  /** The group has heard of the first of the losses. */
   #settle(): void {
-    if (this.#isStopped || !this.#isFresh) return;
-    this.#isFresh = false;
+    const loss = this.#isStopped ? undefined : this.#losses.shift();
+    if (loss === undefined) return;
     const { log, storage, onSettled } = this.#deps;
-    storage.setNote('freshDisk', false).catch((error: unknown) => {
-      log.warn({ err: errorText(error) }, 'this node will take its disk for new at its next start, too');
+    storage.setNote(loss, false).catch((error: unknown) => {
+      log.warn({ loss, err: errorText(error) }, 'this node will tell of its loss at its next start, too');
     });
-    onSettled();
+    if (this.isSettled) onSettled();
   }
 }
 

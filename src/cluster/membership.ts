@@ -16,9 +16,9 @@ import type {
   MemberState,
 } from './gossip/types.ts';
 import type { ClusterMetrics } from './metrics.ts';
-import type { ClientPool } from './transport/client.ts';
 import { packetFromWire, packetToWire } from './transport/gossip_codec.ts';
 import { LogThrottle } from './transport/throttled_log.ts';
+import type { Calls } from './transport/transport.ts';
 
 const callDeadlineMs = 2_000;
 /** A node that reaches nobody for this long says so. */
@@ -30,7 +30,7 @@ export interface MembershipDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  readonly pool: ClientPool;
+  readonly pool: Calls;
   readonly metrics: ClusterMetrics;
   /** Called after a step that changed members. */
   readonly onChange: () => void;

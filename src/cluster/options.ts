@@ -33,6 +33,8 @@ export interface ClusterOptions {
   readonly copies?: number | undefined;
   /** Folder of the control group's disk. */
   readonly dataPath: string;
+  /** The stores may lack what this node has acknowledged before this start. Default false. */
+  readonly hasLostPower?: boolean;
   readonly tls?: ClusterTlsFiles | undefined;
   readonly gossip?: Partial<GossipOptions> | undefined;
   readonly raft?: Partial<RaftOptions> | undefined;

@@ -8,8 +8,8 @@ import type { ClusterMetrics } from './metrics.ts';
 import type { BirthMessage } from './raft/birth_types.ts';
 import { nodeOf } from './raft/raft_id.ts';
 import type { RaftMessage } from './raft/types.ts';
-import type { ClientPool } from './transport/client.ts';
 import { birthToWire, raftFromWire, raftToWire } from './transport/raft_codec.ts';
+import type { Calls } from './transport/transport.ts';
 import type { UnlistedData } from './unlisted_data.ts';
 
 const callDeadlineMs = 5_000;
@@ -19,7 +19,7 @@ const birthDeadlineMs = 2_000;
 type Receive = (message: RaftMessage) => void;
 
 export class PeerOutbox {
-  readonly #pool: ClientPool;
+  readonly #pool: Calls;
   readonly #addressOf: (id: string) => string | undefined;
   readonly #metrics: ClusterMetrics;
   readonly #log: Logger;
@@ -30,7 +30,7 @@ export class PeerOutbox {
   #answering: string | undefined;
 
   constructor(
-    pool: ClientPool,
+    pool: Calls,
     addressOf: (id: string) => string | undefined,
     deps: {
       readonly metrics: ClusterMetrics;

@@ -1,16 +1,17 @@
 /** Calls to one other node by its id; where it lives is looked up at every call. */
 import type { Envelope, ExecuteRequest, StoreAnswer } from '../../proto/gen/torchring/v1/node_pb.ts';
 import { TransportError, transportErrorCodes } from './errors.ts';
-import type { CallOptions, ClientPool } from './transport/client.ts';
+import type { CallOptions } from './transport/client.ts';
 import type { TakeChunk } from './transport/execute_calls.ts';
 import type { StoreParts } from './transport/store_calls.ts';
+import type { Calls } from './transport/transport.ts';
 
 export class PeerClient {
   readonly nodeId: string;
-  readonly #pool: ClientPool;
+  readonly #pool: Calls;
   readonly #addressOf: (id: string) => string | undefined;
 
-  constructor(nodeId: string, pool: ClientPool, addressOf: (id: string) => string | undefined) {
+  constructor(nodeId: string, pool: Calls, addressOf: (id: string) => string | undefined) {
     this.nodeId = nodeId;
     this.#pool = pool;
     this.#addressOf = addressOf;

@@ -15,7 +15,7 @@ import type { ControlGroup } from './control_group.ts';
 import { ProposalError, proposalErrorCodes, TransportError } from './errors.ts';
 import type { ClusterMetrics } from './metrics.ts';
 import { commandBytesMax } from './raft/options.ts';
-import type { ClientPool } from './transport/client.ts';
+import type { Calls } from './transport/transport.ts';
 
 const retryMs = 50;
 /** One attempt at a leader that may have died unnoticed. */
@@ -26,14 +26,14 @@ type Attempt = 'done' | 'notLeader' | 'uncertain';
 export class Proposer {
   readonly #selfId: string;
   readonly #group: ControlGroup;
-  readonly #pool: ClientPool;
+  readonly #pool: Calls;
   readonly #addressOf: (id: string) => string | undefined;
   readonly #deps: { clock: Clock; metrics: ClusterMetrics };
 
   constructor(
     selfId: string,
     group: ControlGroup,
-    calls: { pool: ClientPool; addressOf: (id: string) => string | undefined },
+    calls: { pool: Calls; addressOf: (id: string) => string | undefined },
     deps: { clock: Clock; metrics: ClusterMetrics },
   ) {
     this.#selfId = selfId;

@@ -3,15 +3,16 @@
  * table to each worker, targets to discovery, groups to the rules, routes to the alerting. A worker that starts late is
  * told everything at once.
  */
-import type { DiscoveryManager, Doors, LocalWorkers, RuleManager, WorkerMessage } from '../actors/index.ts';
+import type { DiscoveryManager, LocalWorkers, RuleManager, WorkerMessage } from '../actors/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
-import { type ClusterNode, emptyTable, type MemberMeta } from '../cluster/index.ts';
+import { type ClusterNode, emptyTable } from '../cluster/index.ts';
 import { compareBytes, type Labels, LabelsBuilder } from '../model/index.ts';
 import type { RuleGroupOptions } from '../rules/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import { Relabeler, withScrapeFeatures } from '../scrape/settings.ts';
 import type { AlertService } from './alert_service.ts';
 import type { AlertmanagerEndpoints } from './alertmanager_endpoints.ts';
+import { clusterState, type KnownCluster } from './cluster_state.ts';
 import type { PrometheusConfig } from './config.ts';
 import type { Deletions } from './deletions.ts';
 import type { ParsedNodeFlags } from './flags.ts';
@@ -28,18 +29,7 @@ const configureRetryMs = 10_000;
 const settleIntervals = 2;
 
 interface Parts {
-  readonly cluster: Pick<
-    ClusterNode,
-    | 'nodeId'
-    | 'table'
-    | 'members'
-    | 'diskOf'
-    | 'hasUnlistedData'
-    | 'isFrozen'
-    | 'isProvisional'
-    | 'subscribe'
-    | 'setPlacementRules'
-  >;
+  readonly cluster: KnownCluster & Pick<ClusterNode, 'table' | 'subscribe' | 'setPlacementRules'>;
   /** As long as this node has what was deleted elsewhere its workers are told of no table. */
   readonly deletions: Pick<Deletions, 'isBehind'>;
   readonly workers: Pick<LocalWorkers, 'running'>;
@@ -227,19 +217,7 @@ export class ConfigApplier {
   #tellCluster(worker: ActorRef<WorkerMessage>): void {
     const { cluster, deletions, log } = this.#parts;
     const known = deletions.isBehind ? undefined : cluster.table();
-    const table = known ?? emptyTable(this.#flags.clusterShards);
-    const live = cluster
-      .members()
-      .filter(({ state }) => state === 'alive' || state === 'suspect')
-      .map(({ meta }) => meta.id);
-    const unlisted = cluster
-      .members()
-      .filter((member) => cluster.hasUnlistedData(member) && member.state !== 'forgotten')
-      .map(({ meta }) => meta.id);
-    const disks = new Map(cluster.members().map(({ meta: { id } }) => [id, cluster.diskOf(id)]));
-    const { nodeId: self, isFrozen, isProvisional } = cluster;
-    const doors = new Map(cluster.members().map(({ meta }) => [meta.id, doorsOf(meta)]));
-    const state = { self, table, live, unlisted, disks, doors, isFrozen, isProvisional };
+    const state = clusterState(cluster, known ?? emptyTable(this.#flags.clusterShards));
     worker
       .tellWhenRoom({ type: 'cluster', state })
       .catch((error: unknown) =>
@@ -252,9 +230,3 @@ function relabeled(relabeler: Relabeler, labels: Labels): Labels | undefined {
   const builder = new LabelsBuilder(labels);
   return relabeler.apply(builder) ? builder.labels() : undefined;
 }
-
-/** What others say of themselves may be no address at all: then there is nothing to be reached there. */
-const doorsOf = ({ advertiseAddress, linePorts }: MemberMeta): Doors => ({
-  host: advertiseAddress.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'),
-  ports: linePorts,
-});

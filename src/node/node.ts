@@ -24,7 +24,7 @@ import {
 import { createAlertmanagerMetrics } from '../alertmanager/index.ts';
 import { alertmanagerApi, prometheusApi } from '../api/index.ts';
 import { type Clock, delay, type Logger, type Random, type Registry } from '../base/index.ts';
-import { type ClusterNode, type ClusterOptions, identityOf, startCluster } from '../cluster/index.ts';
+import { type ClusterNode, type ClusterOptions, startCluster } from '../cluster/index.ts';
 import { createDiscoveryMetrics } from '../discovery/index.ts';
 import { AnchoredRegex, formatDuration } from '../model/index.ts';
 import { type AlertSink, createRuleMetrics, ruleGroupKey } from '../rules/index.ts';
@@ -41,12 +41,12 @@ import { diskFiles } from './config_files.ts';
 import { ConfigReloader } from './config_reloader.ts';
 import { ConfigSource } from './config_source.ts';
 import type { StorageConfig } from './config_types.ts';
-import { hasPrometheusData, openDataDirectory } from './data_directory.ts';
+import { hasPrometheusData } from './data_directory.ts';
 import { keepDeclared } from './declaration.ts';
 import { Deletions } from './deletions.ts';
-import { type EarlyWorkers, workerCount } from './early_workers.ts';
+import type { EarlyWorkers } from './early_workers.ts';
 import { featureList } from './feature_list.ts';
-import { autoReloads, countsSteps, engineFeatures, featuresWithoutEffect } from './features.ts';
+import { autoReloads, countsSteps, featuresWithoutEffect } from './features.ts';
 import type { ParsedNodeFlags } from './flags.ts';
 import { type HttpListener, hostAndPort, listen, routePrefix } from './http_server.ts';
 import type { LoadedConfig } from './load_config.ts';
@@ -55,20 +55,19 @@ import { Notifications, notificationTexts } from './notifications.ts';
 import { createRegistry, ownMetrics } from './own_metrics.ts';
 import { ClusterPeers } from './peer_calls.ts';
 import { peerHandlers } from './peer_handlers.ts';
+import { PowerMark } from './power_mark.ts';
 import { type ClusterParts, NodeBackend } from './prometheus_backend.ts';
 import { QueryLog } from './query_log.ts';
 import { NodeRemoteBackend } from './remote_backend.ts';
 import { Reports } from './reports.ts';
 import { RuleSources } from './rule_sources.ts';
 import { SilenceStore } from './silence_store.ts';
-import { storageSettings } from './storage_settings.ts';
 import { type SpanExporter, Tracing } from './tracing/tracing.ts';
 import { version } from './version.ts';
 import { WebSettings } from './web_server.ts';
+import { tlsFiles, workerSettings } from './worker_settings.ts';
 import { workerThreads } from './worker_threads.ts';
 
-/** Stores of a new data directory at least, so that another worker can be added on a larger machine. */
-const storesMin = 2;
 const stopDeadlineMs = 10_000;
 /** How long a stopping node lets HTTP requests finish: well below what container runtimes wait before they kill. */
 const requestsDeadlineMs = 3_000;
@@ -91,6 +90,7 @@ export class TorchringNode {
   readonly #queryLog: QueryLog;
   readonly #tracing: Tracing;
   readonly #settings: WorkerSettings;
+  readonly #power: PowerMark;
   readonly #listeners: HttpListener[] = [];
   #threads: ThreadGroup<WorkerData> | undefined;
   #cluster: ClusterNode | undefined;
@@ -116,6 +116,7 @@ export class TorchringNode {
     );
     this.#system = new ActorSystem({ ...deps, registry: this.#registry, name: 'control' });
     this.#settings = workerSettings(flags, storage);
+    this.#power = new PowerMark(flags.storagePath, flags.storageFsync);
     this.#workers = new LocalWorkers(this.#settings.layout);
     this.#queryMetrics = new QueryMetrics(this.#registry, flags.queryMaxConcurrency);
     this.#queryLog = new QueryLog({ ...deps, metrics: this.#queryMetrics });
@@ -200,6 +201,7 @@ export class TorchringNode {
       ready: threadsStarted,
     });
     this.#cluster = cluster;
+    this.#power.set();
     this.#compose(cluster, config);
     await this.#reloader.start(config);
     if (autoReloads(this.#flags.enableFeatures)) this.#reloader.watch(this.#flags.configAutoReloadIntervalMs);
@@ -480,6 +482,7 @@ export class TorchringNode {
     await this.#cluster?.leave();
     await this.#web.passwords.close();
     await this.#threads?.stop(stopDeadlineMs);
+    this.#power.clear();
     await this.#system.shutdown(stopDeadlineMs);
     await this.#queryLog.close();
     await this.#tracing.stop();
@@ -506,7 +509,6 @@ export class TorchringNode {
 
   #clusterOptions(config: LoadedConfig): ClusterOptions {
     const flags = this.#flags;
-    const tls = flags.clusterTlsCertFile === '' ? undefined : tlsFiles(flags);
     return {
       nodeId: this.#settings.nodeId,
       clusterName: flags.clusterName,
@@ -524,7 +526,8 @@ export class TorchringNode {
       expect: flags.clusterExpect,
       shards: this.#settings.layout.shards,
       dataPath: join(this.#settings.dataPath, 'control'),
-      tls,
+      hasLostPower: this.#power.hasLostPower(),
+      tls: tlsFiles(flags),
     };
   }
 
@@ -536,52 +539,6 @@ export class TorchringNode {
 }
 
 const isUnspecified = (host: string): boolean => host === '' || host === '0.0.0.0' || host === '::';
-
-function tlsFiles(flags: ParsedNodeFlags): NonNullable<ClusterOptions['tls']> {
-  return {
-    certFile: flags.clusterTlsCertFile,
-    keyFile: flags.clusterTlsKeyFile,
-    caFile: flags.clusterTlsCaFile,
-  };
-}
-
-/** Opens the data directory and lays the shards out over its stores. Throws CodedError. */
-function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): WorkerSettings {
-  const workers = workerCount(flags.workers, flags.clusterRole);
-  const identity = openDataDirectory({
-    path: flags.storagePath,
-    nodeId: flags.nodeId,
-    clusterName: flags.clusterName,
-    shards: flags.clusterShards,
-    stores: Math.max(storesMin, workers),
-    engine: flags.storageEngine,
-  });
-  const { nodeId, clusterName, shards, stores } = identity;
-  return {
-    nodeId,
-    clusterName,
-    version,
-    dataPath: flags.storagePath,
-    layout: { shards, stores, workers: Math.min(workers, stores) },
-    storage: storageSettings(storage, flags),
-    fsync: flags.storageFsync,
-    engine: flags.storageEngine,
-    minInSync: flags.clusterMinInSync,
-    limits: {
-      samplesMax: flags.queryMaxSamples,
-      timeoutMs: flags.queryTimeoutMs,
-      lookbackMs: flags.queryLookbackDeltaMs,
-      ...(flags.queryMemoryMaxBytes > 0 ? { memoryMax: flags.queryMemoryMaxBytes } : {}),
-    },
-    queryCacheBytes: flags.queryCacheBytes,
-    door: {
-      identity: identityOf({ nodeId, clusterName, secret: readSecret(flags.clusterSecretFile) }),
-      host: hostAndPort(flags.clusterListenAddress).host,
-      tls: flags.clusterTlsCertFile === '' ? undefined : tlsFiles(flags),
-    },
-    features: engineFeatures(flags.enableFeatures),
-  };
-}
 
 /** Where the leader's Alertmanager takes alerts. */
 function ownAlertmanager(

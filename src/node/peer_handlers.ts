@@ -28,8 +28,8 @@ const executeDeadlineMs = 3_600_000;
 interface Parts {
   readonly cluster: Pick<ClusterNode, 'noteShared' | 'isProvisional'>;
   readonly workers: LocalWorkers;
-  readonly reports: Reports;
-  readonly admin: Admin;
+  readonly reports: Pick<Reports, 'local'>;
+  readonly admin: Pick<Admin, 'local'>;
   readonly clock: Clock;
   readonly tracer: Tracer;
 }

@@ -1,10 +1,10 @@
 /**
  * Of two nodes one is away while the other acknowledges alone, and dies. The first comes back to a cluster of which it is the
- * last: it scrapes, takes samples, and says with every answer that it may lack something, until the other is back.
+ * last: it scrapes, takes samples, and says with every answer that it may lack something, until the other is back. And one loses power.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { until } from '../scenario/api.ts';
+import { cluster as clusterView, until } from '../scenario/api.ts';
 import { untilUp } from '../scenario/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { samplesSince, write } from './client.ts';
@@ -42,6 +42,33 @@ async function read({ url }: ProcessNode): Promise<'complete' | string> {
   return 'complete';
 }
 
+async function everythingAtBoth(): Promise<void> {
+  for (const node of cluster.nodes) {
+    await until(`everything at ${node.id}`, changeMs, async () => {
+      const said = await read(node);
+      if (said !== 'complete') throw new Error(said);
+      return true;
+    });
+  }
+}
+
+test('what a node had not synced when its power went comes back from the other', async () => {
+  const [first] = cluster.nodes;
+  assert.ok(first !== undefined);
+  await untilUp(cluster);
+  const losePower = first.lastSync();
+  await writeTo(first);
+  await first.kill();
+  losePower();
+  await first.start();
+  await everythingAtBoth();
+  await until('every shard has both copies again', changeMs, async () => {
+    const { shards } = await clusterView(first.url);
+    return shards.every(({ inSync }) => inSync.length === 2) ? true : undefined;
+  });
+  await everythingAtBoth();
+});
+
 test('who was away while the last one acknowledged says so until that one is back', async (context) => {
   try {
     const [first, second] = cluster.nodes;
@@ -64,13 +91,7 @@ test('who was away while the last one acknowledged says so until that one is bac
     assert.match(await read(second), /node-1 is away/);
 
     await first.start();
-    for (const node of [first, second]) {
-      await until(`everything at ${node.id}`, changeMs, async () => {
-        const said = await read(node);
-        if (said !== 'complete') throw new Error(said);
-        return true;
-      });
-    }
+    await everythingAtBoth();
   } catch (error) {
     process.stderr.write(`${cluster.logs()}\n`);
     throw error;

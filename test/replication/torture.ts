@@ -167,8 +167,7 @@ class Torture {
     // Half of the time nobody notices that it was away.
     const awayMs = this.#random.below(2) === 0 ? 0 : this.#random.below(10_000);
     // For about as long as it takes to be missed, or for long enough that the others go on without it.
-    const silentMs =
-      this.#random.below(2) === 0 ? 1_000 + this.#random.below(8_000) : 10_000 + this.#random.below(20_000);
+    const silentMs = this.#random.below(2) === 0 ? 1_000 + this.#random.below(15_000) : 30_000;
     switch (injury) {
       case 'pause':
         node.pause();

@@ -1,5 +1,5 @@
 /** A cluster of child processes on loopback with two exporters and a webhook receiver, as the scenario wants it. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -93,6 +93,23 @@ export class ProcessNode implements ScenarioNode {
 
   resume(): void {
     this.#child.resume();
+  }
+
+  /** Remembers its stores as they are now. What is returned takes them back there when it was killed, as a machine does that goes down. */
+  lastSync(): () => void {
+    const kept = `${this.#data}-synced`;
+    const stores = readdirSync(this.#data).filter((name) => name.startsWith('store-'));
+    this.pause();
+    for (const name of stores) cpSync(join(this.#data, name), join(kept, name), { recursive: true });
+    this.resume();
+    return () => {
+      for (const name of stores) {
+        rmSync(join(this.#data, name), { recursive: true });
+        renameSync(join(kept, name), join(this.#data, name));
+      }
+      // Not made: the node has to have left it.
+      writeFileSync(join(this.#data, 'unsynced'), 'an earlier boot', { flag: 'r+' });
+    };
   }
 
   /** Of a node that does not run. */

@@ -111,14 +111,14 @@ export class ClusterView {
   /** `avoided` nodes are not asked where others will do; `isNear` as in `nearAssignment`. */
   assignmentWithout(avoided: NodeSet, isNear = false): Assignment {
     const nowMs = this.#clock.monotonicMs();
-    const { table, live, unlisted, isFrozen = false } = this.#state;
+    const { table, live, unlisted } = this.#state;
     const living = new Set(live);
     const isSettled = (shard: number): boolean =>
       living.has(table.shards[shard]?.owner ?? '') &&
       nowMs - (this.#ownedSinceMs[shard] ?? nowMs) >= this.#settleMs;
     const near = isNear ? { near: this.self } : {};
     const assignment = assignmentOf(table, { live: living, avoided, isSettled, unlisted, ...near });
-    return { ...assignment, isFrozen, isNear };
+    return { ...assignment, isFrozen: !this.hasMajority, isNear };
   }
 
   isLive(nodeId: string): boolean {

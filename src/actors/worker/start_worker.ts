@@ -4,6 +4,7 @@ import { type Clock, CodedError, type Logger, type Random, Registry } from '../.
 import type { DoorOptions, openDoor as OpenDoor } from '../../cluster/index.ts';
 import { Engine, type EngineFeatures } from '../../promql/index.ts';
 import { ActorSystem, connectThread, type LinkPort } from '../../runtime/index.ts';
+import type { createHttpClient } from '../../scrape/index.ts';
 import {
   type EngineName,
   engineNamed,
@@ -63,6 +64,8 @@ export interface WorkerDeps {
   readonly openEngine?: OpenEngine;
   /** In place of a listener for lines, and connections. */
   readonly openDoor?: typeof OpenDoor;
+  /** In place of connections to targets. */
+  readonly createClient?: typeof createHttpClient;
 }
 
 const shutdownDeadlineMs = 5_000;
@@ -72,8 +75,9 @@ export async function startWorker(
   index: number,
   settings: WorkerSettings,
   link: LinkPort,
-  { clock, random, log, openDoor, openEngine = engineNamed(settings.engine ?? 'level') }: WorkerDeps,
+  deps: WorkerDeps,
 ): Promise<() => Promise<void>> {
+  const { clock, random, log, openDoor, openEngine = engineNamed(settings.engine ?? 'level') } = deps;
   const registry = new Registry();
   const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}` });
   const control = connectThread(system, link, 'control').remoteRef<ControlMessage>(`/${controlName}`);
@@ -98,8 +102,7 @@ export async function startWorker(
   const handOver = new HandOver(view, hosted, router, { ...shared, neighbours, moves, queryTimeoutMs });
   const replication = new Replication(view, hosted, { ...shared, moves, neighbours });
   hosted.onOpened = () => replication.reconcile();
-  const mend = (shard: number, node: string): void => replication.mend(shard, node);
-  const comparisons = new Comparisons(view, hosted, { ...shared, mend });
+  const comparisons = new Comparisons(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
   comparisons.start();
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, control, clock, neighbours }, deadlineMs, query);
@@ -114,7 +117,7 @@ export async function startWorker(
     hosted,
     router,
     handOver,
-    scrapes: new ScrapeManager(view, hosted, router, { ...shared, system, random, version, clusterName }),
+    scrapes: new ScrapeManager(view, hosted, router, { ...deps, registry, system, version, clusterName }),
     queries: new Queries(engine, replicasFor, {
       clock,
       cache: createQueryCache(queryCacheBytes / layout.workers, { clock, registry }),

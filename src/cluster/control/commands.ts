@@ -55,6 +55,8 @@ export type ControlCommand =
     }
   /** The node has lost its disk, and with it all that the table of this version says it has; void by any other table. */
   | { readonly kind: 'diskLost'; readonly nodeId: string; readonly version: number }
+  /** The node may lack the last of what it had stored. Harmless however late it comes. */
+  | { readonly kind: 'powerLost'; readonly nodeId: string }
   /** Void when it is refused; `refusalOf` says why. */
   | { readonly kind: 'setMember'; readonly nodeId: string; readonly status: SettableStatus }
   | { readonly kind: 'recordNotification'; readonly entry: KeyedEntry }
@@ -86,6 +88,7 @@ const kinds = [
   'changeInSync',
   'diskLost',
   'recordDeletion',
+  'powerLost',
 ] as const;
 const shardsMax = 65_536;
 
@@ -130,6 +133,7 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
       break;
     case 'transfer':
     case 'resign':
+    case 'powerLost':
       writer.text(command.nodeId);
       break;
     case 'reportPlacement':
@@ -187,6 +191,7 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
       return { kind, entry: readKeyed(reader) };
     case 'transfer':
     case 'resign':
+    case 'powerLost':
       return { kind, nodeId: reader.text() };
     case 'reportPlacement':
       return { kind, report: readReport(reader) };

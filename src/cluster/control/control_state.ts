@@ -6,7 +6,7 @@
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { ClusterFormatError } from '../errors.ts';
 import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
-import { changeSync, withLastLeave, withoutDisk } from '../ring/sync_set.ts';
+import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
 import {
   type ControlCommand,
   type EntrySpace,
@@ -105,6 +105,8 @@ export class ControlState {
       case 'diskLost':
         if (this.table?.version !== command.version) return [];
         return this.#changeShards((entry) => withoutDisk(entry, command.nodeId));
+      case 'powerLost':
+        return this.#changeShards((entry) => withoutPower(entry, command.nodeId));
       case 'setMember':
         return this.#setMember(command.nodeId, command.status);
       case 'recordNotification':

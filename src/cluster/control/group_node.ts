@@ -102,7 +102,7 @@ export class GroupNode {
   #applied: LogPosition = { index: 0, term: 0 };
   #leaderlessTicks = 0;
   #hasToldOfDisk = false;
-  /** Of nodes that told of a new disk, where in the log; a restored state says nothing of what came before it. */
+  /** Of nodes that told of a new disk or lost power, where in the log; a restored state says nothing of what came before it. */
   readonly #disks = new Map<string, number>();
   #disksKnownFrom = 0;
   /** Who asked to go without its vote, and until which tick that holds. */
@@ -298,6 +298,7 @@ export class GroupNode {
     const decoded = (this.#settings.decode ?? decodeCommand)(command);
     if (decoded.kind === 'diskLost' && decoded.version === this.state.table?.version)
       this.#noteDisk(decoded.nodeId, index);
+    if (decoded.kind === 'powerLost') this.#disks.set(decoded.nodeId, index);
     for (const change of this.state.apply(decoded)) changes.add(change);
     // Of an older term it was meant for another leader.
     if (decoded.kind === 'transfer' && term === this.term) this.transfer(decoded.nodeId);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ShardEntry } from './shard_table.ts';
-import { changeSync, readersOf, withLastLeave, withoutDisk } from './sync_set.ts';
+import { changeSync, readersOf, withLastLeave, withoutDisk, withoutPower } from './sync_set.ts';
 
 const entry: ShardEntry = {
   owner: 'a',
@@ -91,4 +91,13 @@ test('who lost its disk is relied on no more, and what was under way with it is 
   assert.deepEqual(withoutDisk({ ...alone, holders: [] }, 'a'), byReplica);
   const nobody = { owner: '', epoch: 4, replicas: [], inSync: [], holders: [] };
   assert.deepEqual(withoutDisk({ ...alone, replicas: ['a'], holders: [] }, 'a'), nobody);
+});
+
+test('who lost power is a holder, unless nobody else is in sync', () => {
+  assert.deepEqual(withoutPower(entry, 'b'), { ...entry, epoch: 4, inSync: ['a'], holders: ['b'] });
+  const moved = { owner: 'b', epoch: 4, replicas: ['b', 'a', 'c'], inSync: ['b'], holders: ['a'] };
+  assert.deepEqual(withoutPower(entry, 'a'), moved);
+  assert.equal(withoutPower(moved, 'b'), moved);
+  assert.deepEqual(withoutPower(entry, 'c'), { ...entry, epoch: 4 }, 'its joining is void');
+  assert.equal(withoutPower(entry, 'd'), entry);
 });

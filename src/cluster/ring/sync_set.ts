@@ -72,6 +72,25 @@ export function withoutDisk(entry: ShardEntry, nodeId: string): ShardEntry {
 }
 
 /**
+ * The entry after a node has lost power, and with it what it had not synced: it is in sync no more, unless it is the last. It is a
+ * holder then, since the others may have lost theirs at the same moment, and other writes. The epoch grows as in `withoutDisk`.
+ */
+export function withoutPower(entry: ShardEntry, nodeId: string): ShardEntry {
+  const wasInSync = entry.inSync.includes(nodeId);
+  const inSync = entry.inSync.filter((id) => id !== nodeId);
+  const [heir] = inSync;
+  if (heir === undefined || !(wasInSync || entry.replicas.includes(nodeId))) return entry;
+  const owner = entry.owner === nodeId ? heir : entry.owner;
+  return {
+    owner,
+    epoch: entry.epoch + 1,
+    replicas: [...new Set([owner, ...entry.replicas])],
+    inSync,
+    holders: wasInSync ? [...entry.holders, nodeId] : entry.holders,
+  };
+}
+
+/**
  * The nodes that together have all that was acknowledged of a shard, best first: `preferred`, if it is in sync, or the owner, or else
  * another in sync, then all holders. `missing` are those who can't be asked and without whom it may not be complete; when nobody in sync can be,
  * the owner stands for them. `isLive` says who can be asked.

@@ -36,9 +36,9 @@ type Operation = AbstractBatchOperation<Store, string, Uint8Array>;
 
 /**
  * What a node has to remember until the control group knows it. `freshDisk`: whatever the shard table says that this node has
- * was on another disk. `unlistedData`: samples were stored here without a majority.
+ * was on another disk. `lostPower`: the last of it may be gone. `unlistedData`: samples were stored here without a majority.
  */
-export type Note = 'freshDisk' | 'unlistedData';
+export type Note = 'freshDisk' | 'lostPower' | 'unlistedData';
 
 export interface ClusterStorage extends RaftStorage, BirthStorage {
   hasNote(note: Note): Promise<boolean>;

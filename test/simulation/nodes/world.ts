@@ -4,14 +4,14 @@ import type { LinkPort } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/runtime/testing/virtual_clock.ts';
 
 /** Never settles: what a process that has ended waits for. */
-export const never: Promise<never> = new Promise(() => undefined);
+export const never = (): Promise<never> => new Promise(() => undefined);
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** How slow things are in a run, in milliseconds at most. */
 interface Pace {
-  /** News of a table, mostly. */
-  readonly tableMs: number;
+  /** One message in fifty. */
+  readonly lateMs: number;
   /** Each piece of a shard that is copied. */
   readonly copyMs: number;
   /** Each write to a disk. */
@@ -28,8 +28,15 @@ export class World {
   constructor(seed: number) {
     this.random = seededRandom(seed);
     this.clock = new VirtualClock(undefined, this.random);
-    const oneOf = (...all: readonly number[]): number => all[this.random.below(all.length)] as number;
-    this.pace = { tableMs: oneOf(40, 40, 1_000), copyMs: oneOf(0, 100, 2_000), diskMs: oneOf(0, 0, 20, 200) };
+    this.pace = {
+      lateMs: this.oneOf([20, 200, 600]),
+      copyMs: this.oneOf([0, 100, 1_000]),
+      diskMs: this.oneOf([0, 0, 20, 100]),
+    };
+  }
+
+  oneOf<T>(all: readonly T[]): T {
+    return all[this.random.below(all.length)] as T;
   }
 
   /** Something was sent that a thread has to take before time goes on. */
@@ -91,7 +98,9 @@ export class VirtualProcess implements Clock {
   readonly #world: World;
   #held: (() => void)[] | undefined;
   #hasEnded = false;
-  readonly #ends: (() => void)[] = [];
+  /** It has ended with its machine, which tells nobody. */
+  hasLostPower = false;
+  readonly #ends = new Set<() => void>();
 
   constructor(world: World) {
     this.#world = world;
@@ -141,12 +150,15 @@ export class VirtualProcess implements Clock {
     for (const run of held) this.enter(run);
   }
 
-  onEnd(run: () => void): void {
-    this.#ends.push(run);
+  /** Returns what takes it back. */
+  onEnd(run: () => void): () => void {
+    this.#ends.add(run);
+    return () => this.#ends.delete(run);
   }
 
   end(): void {
-    for (const run of this.#ends.splice(0)) run();
+    for (const run of this.#ends) run();
+    this.#ends.clear();
     this.#hasEnded = true;
     this.#held = undefined;
   }

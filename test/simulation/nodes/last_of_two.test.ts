@@ -12,23 +12,8 @@ const stepMs = 5 * minuteMs;
 const labelsOf = (i: number): Labels =>
   new LabelsBuilder().set('__name__', 'm').set('job', 'j').set('instance', `i${i}`).labels();
 
-interface Metric {
-  readonly name: string;
-  readonly values: readonly { readonly value: number }[];
-}
-
-async function handedOver({ workers }: VirtualNode): Promise<number> {
-  const metrics = await workers
-    ?.next()
-    .ask<readonly object[]>((replyTo) => ({ type: 'metrics', replyTo }), 5_000);
-  const counter = (metrics as readonly Metric[]).find(
-    ({ name }) => name === 'torchring_handover_samples_total',
-  );
-  return counter?.values[0]?.value ?? 0;
-}
-
 test('the survivor of two hands over what was stored meanwhile, and not what both had sealed before', async () => {
-  const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 }, () => undefined);
+  const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
     await cluster.start();
     const [survivor, other] = cluster.nodes as [VirtualNode, VirtualNode];
@@ -41,11 +26,11 @@ test('the survivor of two hands over what was stored meanwhile, and not what bot
     await cluster.pause(10 * minuteMs);
     other.kill();
     await cluster.pause(minuteMs / 2);
-    assert.equal(survivor.knowledge?.isProvisional, true);
+    assert.equal(survivor.cluster?.isProvisional, true);
     await other.start();
     await cluster.pause(minuteMs);
     await cluster.whole();
-    const samples = await handedOver(survivor);
+    const samples = await survivor.counted('torchring_handover_samples_total');
     assert.ok(samples > 0 && samples < (series * pastMs) / stepMs / 4, `${samples} samples were handed over`);
   };
   await cluster.world.runUntil(run());

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareKind, decodeDigest, encodeDigestRequest } from '../../../src/actors/replication/digest.ts';
 import { placementShard, sampleEpoch } from '../../../src/cluster/index.ts';
 import { type Labels, LabelsBuilder, WriteBatchBuilder } from '../../../src/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
@@ -24,15 +23,23 @@ const hasWritten = (side: number, at: number): boolean => at % 4 !== side + 1;
 
 function epochsOf(node: VirtualNode): ReadonlyMap<string, number> {
   const epochOf = (instance: string): number => {
-    const entry = node.table().shards[shardOf(instance)];
+    const entry = node.cluster?.table()?.shards[shardOf(instance)];
     assert.ok(entry !== undefined);
     return sampleEpoch(entry);
   };
   return new Map(instances.map((instance) => [instance, epochOf(instance)]));
 }
 
+const isOnItsOwn = ({ id, cluster }: VirtualNode): boolean =>
+  cluster?.isProvisional === true &&
+  cluster
+    .members()
+    .every(
+      ({ meta, state }) =>
+        state === 'dead' || sides.some((side) => side.includes(id) && side.includes(meta.id)),
+    );
+
 class Split {
-  readonly lines: string[] = [];
   readonly #cluster: VirtualCluster;
   /** By side and instance the epoch under which it stored. */
   readonly #epochs: ReadonlyMap<string, number>[] = [];
@@ -41,9 +48,7 @@ class Split {
   /** `lastedMs`: how far back the samples go that come while nobody has a majority. */
   constructor(seed: number, lastedMs = 0) {
     this.#lastedMs = lastedMs;
-    this.#cluster = new VirtualCluster({ seed, nodes: 5, copies: 3, shards }, (line) =>
-      this.lines.push(line),
-    );
+    this.#cluster = new VirtualCluster({ seed, nodes: 5, copies: 3, shards });
   }
 
   /** On all sides series get other values for the same time; then the sides are joined in this order. */
@@ -56,11 +61,8 @@ class Split {
     await cluster.start();
     const beginMs = cluster.world.clock.nowMs() - this.#lastedMs;
     await this.#write(this.#nodeOf(0), beginMs - 1, 0);
-    for (const [node, other] of sides.flatMap(([a = '', b]) => [[a, b] as const, [b, a] as const]))
-      if (node !== undefined) cluster.network.cut(node, other);
-    await cluster.until('each side goes on alone', () =>
-      cluster.nodes.every(({ knowledge, living }) => knowledge?.isProvisional === true && living.length <= 2),
-    );
+    for (const side of sides) for (const node of side) cluster.network.cut(node, side);
+    await cluster.until('each side goes on alone', () => cluster.nodes.every(isOnItsOwn));
     const timesMs: number[] = [];
     for (let timeMs = beginMs; timeMs <= beginMs + this.#lastedMs; timeMs += stepMs) timesMs.push(timeMs);
     for (const side of sides.keys()) {
@@ -79,13 +81,11 @@ class Split {
     }
     await cluster.whole();
     for (const node of cluster.nodes) await this.#check(node, timesMs);
-    for (const shard of new Set(instances.map(shardOf))) await this.#compare(shard, beginMs);
+    assert.equal(await cluster.differingShard(cluster.world.clock.nowMs()), undefined);
   }
 
   #nodeOf(side: number): VirtualNode {
-    const node = this.#cluster.group.nodeOf(sides[side]?.[0] ?? '');
-    assert.ok(node !== undefined);
-    return node;
+    return this.#cluster.node(sides[side]?.[0] ?? '');
   }
 
   #write(node: VirtualNode, timeMs: number, value: number): Promise<void> {
@@ -107,33 +107,18 @@ class Split {
   }
 
   async #check(node: VirtualNode, timesMs: readonly number[]): Promise<void> {
-    let series: Awaited<ReturnType<VirtualNode['select']>>;
-    await this.#cluster.until(`a complete answer at ${node.self}`, async () => {
-      series = await node.select('split', timesMs[0] ?? 0);
+    let series: Awaited<ReturnType<VirtualNode['query']>>;
+    await this.#cluster.until(`a complete answer at ${node.id}`, async () => {
+      series = await node.query(`split[${this.#lastedMs + 1}ms]`, timesMs.at(-1) ?? 0);
       return series !== undefined;
     });
     const found = new Map(
-      series?.map(({ labels, values }) => [labels[labels.indexOf('instance') + 1], [...values]]),
+      series?.map(({ metric, values }) => [metric['instance'], values.map(([, value]) => Number(value))]),
     );
     const wanted = new Map(
       instances.map((instance) => [instance, timesMs.map((_, at) => this.#standing(instance, at))]),
     );
-    assert.deepEqual(found, wanted, `at ${node.self}`);
-  }
-
-  /** Queries read one replica; the others have the same. */
-  async #compare(shard: number, fromMs: number): Promise<void> {
-    const { epoch = 0, inSync = [] } = this.#cluster.group.state.table?.shards[shard] ?? {};
-    const payload = encodeDigestRequest({ shard, epoch, fromMs, toMs: this.#cluster.world.clock.nowMs() });
-    const request = { kind: compareKind, shards: [shard], payload, deadlineMs: 10_000 };
-    const digests = inSync.map(async (id) => {
-      const signal = new AbortController().signal;
-      const [answer] = (await this.#cluster.group.nodeOf(id)?.workers?.execute({ ...request, signal })) ?? [];
-      return answer === undefined ? undefined : decodeDigest(answer);
-    });
-    const [first, ...others] = await Promise.all(digests);
-    assert.ok(first !== undefined && first.samples > 0);
-    for (const other of others) assert.deepEqual(other, first, `shard ${shard} at ${inSync}`);
+    assert.deepEqual(found, wanted, `at ${node.id}`);
   }
 }
 

@@ -1,0 +1,196 @@
+/** A virtual cluster put together: time, the network, targets and nodes. */
+import { delay } from '../../../src/base/index.ts';
+import type { NodeRole, ShardEntry, ShardTable } from '../../../src/cluster/index.ts';
+import { VirtualLines } from './lines.ts';
+import { VirtualNetwork } from './network.ts';
+import { type NodeParts, VirtualNode } from './node.ts';
+import { scrapeIntervalMs, VirtualTargets } from './targets.ts';
+import { VirtualTransports } from './transport.ts';
+import { World } from './world.ts';
+
+export interface ClusterShape {
+  readonly seed: number;
+  /** With data. */
+  readonly nodes: number;
+  readonly shards: number;
+  readonly copies: number;
+  /** Default false. */
+  readonly hasWitness?: boolean;
+  /** Of each node; default 1. */
+  readonly workers?: number;
+  /** Default none. */
+  readonly targets?: number;
+}
+
+const untilMs = 300_000;
+const lookMs = 250;
+/** Replicas are compared five minutes after each quarter of an hour, and mended two minutes later. */
+const comparedMs = 25 * 60_000;
+
+export class VirtualCluster {
+  readonly world: World;
+  readonly network: VirtualNetwork;
+  readonly targets: VirtualTargets;
+  readonly nodes: VirtualNode[] = [];
+  /** What was done, what the nodes said, and how the table changed. */
+  readonly trace: string[] = [];
+  /** Promises that were broken. */
+  readonly faults: string[] = [];
+  readonly shape: ClusterShape;
+  readonly #parts: NodeParts;
+  /** The newest committed one that any node has gone by. */
+  table: ShardTable = { version: 0, shards: [] };
+  #apartMs = 0;
+
+  constructor(shape: ClusterShape) {
+    this.shape = shape;
+    const world = new World(shape.seed);
+    this.world = world;
+    this.network = new VirtualNetwork(world);
+    this.targets = new VirtualTargets(shape.targets ?? 0, {
+      isConnected: () => world.clock.monotonicMs() - this.#apartMs > scrapeIntervalMs,
+      fault: (text) => this.fault(text),
+    });
+    const [transports, lines] = [new VirtualTransports(this.network), new VirtualLines(world, this.network)];
+    const log = (line: string): void => this.note(line);
+    this.#parts = {
+      world,
+      transports,
+      lines,
+      targets: this.targets,
+      log,
+      onTable: (table) => this.#saw(table),
+    };
+  }
+
+  get withData(): readonly VirtualNode[] {
+    return this.nodes.filter(({ isWitness }) => !isWitness);
+  }
+
+  node(id: string): VirtualNode {
+    const node = this.nodes.find((one) => one.id === id);
+    if (node === undefined) throw new Error(`there is no ${id}`);
+    return node;
+  }
+
+  note(line: string): void {
+    this.trace.push(`${(this.world.clock.monotonicMs() / 1000).toFixed(3)} ${line}`);
+  }
+
+  fault(text: string): void {
+    this.note(`FAULT ${text}`);
+    this.faults.push(text);
+  }
+
+  async start(): Promise<void> {
+    for (let i = 0; i < this.shape.nodes; i++) this.add('node');
+    if (this.shape.hasWitness === true) this.add('witness');
+    this.#watchConnection();
+    await Promise.all(this.nodes.map((node) => node.start()));
+    await this.whole();
+  }
+
+  /** A node more, yet to be started. */
+  add(role: NodeRole): VirtualNode {
+    const { nodes, hasWitness, shards, copies, workers = 1 } = this.shape;
+    const expect = hasWitness === true ? nodes + 1 : nodes;
+    const addressOf = (index: number): string => `10.0.0.${index + 1}:7946`;
+    const listenAddress = addressOf(this.nodes.length);
+    const options = {
+      ...{ nodeId: `node-${this.nodes.length + 1}`, role, listenAddress, expect, shards, copies },
+      ...{ clusterName: 'c', secret: '', zone: '', version: '0', configHash: '', dataPath: '' },
+      ...{ httpAddress: '', alertmanagerAddress: '' },
+      join: Array.from({ length: expect }, (_, i) => addressOf(i)).filter((seed) => seed !== listenAddress),
+    };
+    const node = new VirtualNode(options, workers, this.#parts);
+    this.nodes.push(node);
+    return node;
+  }
+
+  pause(ms: number): Promise<void> {
+    return delay(this.world.clock, ms);
+  }
+
+  /** Rejects when it is not so within five minutes, or a promise is broken meanwhile. */
+  async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
+    const endMs = this.world.clock.monotonicMs() + untilMs;
+    while (this.faults.length === 0 && !(await isSo())) {
+      if (this.world.clock.monotonicMs() > endMs) this.fault(`not within ${untilMs} ms: ${what}`);
+      await this.pause(lookMs);
+    }
+    if (this.faults.length > 0) throw new Error(this.faults[0]);
+  }
+
+  /**
+   * Everybody is there, votes as far as it is to, goes by the newest table and has nothing left to declare, and by that table every shard
+   * has its copies: then one more may be lost.
+   */
+  whole(): Promise<void> {
+    return this.until('every shard has its copies', () => {
+      const copies = Math.min(this.shape.copies, this.withData.length);
+      const hasCopies = ({ replicas, inSync, holders }: ShardEntry): boolean =>
+        inSync.length === copies && holders.length === 0 && replicas.every((id) => inSync.includes(id));
+      const { length } = this.nodes;
+      const voters = this.nodes.filter(({ id, cluster }) => cluster?.member(id)?.meta.voter === true);
+      return (
+        voters.length >= (length >= 5 ? 5 : Math.min(length, 3)) &&
+        this.nodes.every((node) => this.#isSettled(node)) &&
+        this.table.shards.every(hasCopies)
+      );
+    });
+  }
+
+  /**
+   * All replicas of each shard have the same samples up to now. What was on its way when a node died, and never acknowledged, may be at
+   * one of them alone until they are compared.
+   */
+  async converged(): Promise<void> {
+    const nowMs = this.world.clock.nowMs();
+    for (let pauseMs = lookMs; this.faults.length === 0; pauseMs = Math.min(pauseMs * 2, 60_000)) {
+      await this.pause(pauseMs);
+      await this.whole();
+      const shard = await this.differingShard(nowMs);
+      if (shard === undefined) return;
+      if (this.world.clock.nowMs() > nowMs + comparedMs) this.fault(`the replicas of S${shard} differ`);
+    }
+    throw new Error(this.faults[0]);
+  }
+
+  /** The first whose replicas have not the same samples up to then. */
+  async differingShard(toMs: number): Promise<number | undefined> {
+    for (const [shard, { inSync }] of this.table.shards.entries()) {
+      const copies = await Promise.all(inSync.map((id) => this.node(id).copyOf(shard, toMs)));
+      const texts = copies.map((copy) =>
+        copy.map((one) => `${one.labels} ${one.timestamps} ${one.values}`).join(),
+      );
+      if (new Set(texts).size > 1) return shard;
+    }
+    return undefined;
+  }
+
+  #isSettled({ cluster }: VirtualNode): boolean {
+    if (cluster?.table()?.version !== this.table.version || cluster.isFrozen) return false;
+    const settled = cluster.members().filter((one) => one.state === 'alive' && !cluster.hasUnlistedData(one));
+    return settled.length === this.nodes.length;
+  }
+
+  #watchConnection(): void {
+    const { clock } = this.world;
+    const isApart = this.nodes.some(({ isPaused, cluster }) => isPaused || cluster?.isFrozen === true);
+    if (isApart || !this.network.isWhole) this.#apartMs = clock.monotonicMs();
+    clock.after(lookMs, () => this.#watchConnection());
+  }
+
+  #saw(table: ShardTable): void {
+    if (table.version <= this.table.version) return;
+    const before = this.table.shards.map(describe);
+    for (const [shard, text] of table.shards.map(describe).entries())
+      if (text !== before[shard]) this.note(`table ${table.version} S${shard} ${text}`);
+    this.table = table;
+  }
+}
+
+function describe({ owner, epoch, replicas, inSync, holders, lastLeave }: ShardEntry): string {
+  const short = (nodes: readonly string[]): string => nodes.map((node) => node.replace('node-', '')).join('');
+  return `owner ${short([owner])} e${epoch} replicas ${short(replicas)} inSync ${short(inSync)} holders ${short(holders)} left ${lastLeave ?? 0}`;
+}

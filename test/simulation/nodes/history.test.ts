@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { drawHistory, type HistoryOptions, type HistoryResult, runHistory } from './history.ts';
+import type { Injury } from './injuries.ts';
+
+const seeds = 200;
+
+async function passed(options: HistoryOptions): Promise<HistoryResult> {
+  const result = await runHistory(options);
+  assert.equal(
+    result.violation,
+    undefined,
+    `${JSON.stringify(options)}\n${result.trace.slice(-40).join('\n')}`,
+  );
+  return result;
+}
+
+const ofThree = (seed: number, copies: number, injury: Injury): HistoryOptions => ({
+  ...{ seed, copies, nodes: 3, shards: 8, targets: 3 },
+  rounds: Array.from({ length: 6 }, () => [injury]),
+});
+
+test(`${seeds} seeded clusters of whole nodes lose nothing that was acknowledged, and scrape each target once`, async () => {
+  let answers = 0;
+  for (let seed = 1; seed <= seeds; seed++) answers += (await passed(drawHistory(seed))).completeAnswers;
+  assert.ok(answers > 10 * seeds, `only ${answers} answers were complete: the runs prove little`);
+});
+
+test('a seed replays exactly', async () => {
+  assert.deepEqual(await runHistory(drawHistory(7)), await runHistory(drawHistory(7)));
+});
+
+test('nodes lose their disks again and again', async () => {
+  await passed(ofThree(4, 2, 'loseDisk'));
+});
+
+test('what an owner without a majority has stored with another one is found when that owner has lost it', async () => {
+  for (const seed of [2, 19]) await passed(ofThree(seed, 3, 'loseAlone'));
+});

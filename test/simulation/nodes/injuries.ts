@@ -1,0 +1,105 @@
+/** What is done to the nodes of a virtual cluster. Each is over, and the node runs again, when it resolves. */
+import type { SettableStatus } from '../../../src/cluster/index.ts';
+import type { VirtualCluster } from './cluster.ts';
+import type { VirtualNode } from './node.ts';
+
+/** These destroy nothing that was stored: any number of them may come together. */
+export const passingInjuries = ['kill', 'restart', 'pause', 'stallDisk', 'cut', 'split'] as const;
+export const moves = ['join', 'drain'] as const;
+/** What they take has to be with others: no other node is hurt meanwhile. */
+export const losses = ['cutPower', 'loseDisk'] as const;
+export type Injury = (typeof passingInjuries | typeof moves | typeof losses)[number] | 'loseAlone';
+
+type Injure = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
+
+/** Too short to be missed, about as long as that takes, or long enough for the others to go on without it. */
+function awhile(cluster: VirtualCluster): Promise<void> {
+  const { world } = cluster;
+  return cluster.pause(
+    world.between(
+      ...world.oneOf<[number, number]>([
+        [300, 2_000],
+        [2_000, 9_000],
+        [9_000, 22_000],
+      ]),
+    ),
+  );
+}
+
+const away =
+  (end: (node: VirtualNode) => unknown): Injure =>
+  async (cluster, node) => {
+    await end(node);
+    await awhile(cluster);
+    await node.start();
+  };
+
+async function split(cluster: VirtualCluster, side: readonly VirtualNode[]): Promise<void> {
+  const ids = side.map(({ id }) => id);
+  for (const id of ids) cluster.network.cut(id, ids);
+  await awhile(cluster);
+  for (const id of ids) cluster.network.mend(id);
+}
+
+function setMember(cluster: VirtualCluster, id: string, status: SettableStatus): Promise<void> {
+  return cluster.until(`${id} is ${status}`, async () => {
+    const asked = cluster.world.oneOf(cluster.nodes).cluster?.setMember(id, status);
+    const isDone = asked?.then(
+      () => true,
+      () => false,
+    );
+    return (await Promise.race([isDone, cluster.pause(6_000)])) === true;
+  });
+}
+
+const injure: Readonly<Record<Injury, Injure>> = {
+  kill: away((node) => node.kill()),
+  restart: away((node) => node.stop()),
+  cutPower: away((node) => node.cutPower()),
+  loseDisk: away((node) => node.loseDisk()),
+  pause: async (cluster, node) => {
+    node.pause();
+    await awhile(cluster);
+    node.resume();
+  },
+  stallDisk: async (cluster, node) => {
+    const ms = cluster.world.between(1_000, 12_000);
+    node.disk.stalledUntilMs = cluster.world.clock.monotonicMs() + ms;
+    await cluster.pause(ms);
+  },
+  cut: (cluster, node) => split(cluster, [node]),
+  split: (cluster, node) => split(cluster, [node, cluster.world.oneOf(cluster.nodes)]),
+  join: async (cluster) => {
+    const node = cluster.add('node');
+    await node.start();
+    await cluster.until(`${node.id} has shards`, () =>
+      cluster.table.shards.some(({ inSync }) => inSync.includes(node.id)),
+    );
+  },
+  drain: async (cluster, { id, isWitness }) => {
+    if (isWitness) return;
+    await setMember(cluster, id, 'draining');
+    await cluster.until(`${id} is drained`, () =>
+      cluster.table.shards.every(
+        ({ replicas, inSync, holders }) => ![...replicas, ...inSync, ...holders].includes(id),
+      ),
+    );
+    await setMember(cluster, id, 'active');
+  },
+  /** One who reaches a single other, and not the leader, goes on with that one, and then loses its disk. */
+  loseAlone: async (cluster) => {
+    const [node, other] = cluster.nodes.filter((one) => one.cluster?.isLeader() !== true);
+    if (node === undefined || other === undefined) return;
+    cluster.network.cut(node.id, [other.id]);
+    await cluster.pause(cluster.world.between(12_000, 22_000));
+    node.loseDisk();
+    cluster.network.mend(node.id);
+    await awhile(cluster);
+    await node.start();
+  },
+};
+
+export function hurt(cluster: VirtualCluster, node: VirtualNode, injury: Injury): Promise<void> {
+  cluster.note(`====== ${injury} ${node.id}`);
+  return injure[injury](cluster, node);
+}

@@ -1,0 +1,77 @@
+/**
+ * Lines between the workers of different nodes: what is written arrives in its order, a while later. Of a process that ends its peers
+ * hear by the end of the line, or, where the machine has lost its power, not at all.
+ */
+import { Duplex } from 'node:stream';
+import { CodedError } from '../../../src/base/index.ts';
+import type { DoorDeps, OpenedDoor } from '../../../src/cluster/index.ts';
+import type { Host, VirtualNetwork } from './network.ts';
+import type { World } from './world.ts';
+
+interface Listening extends Host {
+  readonly onCaller: DoorDeps['onCaller'];
+}
+
+const connectMs = 3_000;
+
+export class VirtualLines {
+  readonly #world: World;
+  readonly #network: VirtualNetwork;
+  readonly #doors = new Map<number, Listening>();
+  #lastPort = 0;
+
+  constructor(world: World, network: VirtualNetwork) {
+    this.#world = world;
+    this.#network = network;
+  }
+
+  open(host: Host, { onCaller }: DoorDeps): OpenedDoor {
+    const port = ++this.#lastPort;
+    this.#doors.set(port, { ...host, onCaller });
+    return {
+      port,
+      close: () => this.#doors.delete(port),
+      dial: ({ port: to }) => this.#dial(host, port, this.#doors.get(to)),
+    };
+  }
+
+  async #dial(host: Host, port: number, door: Listening | undefined): Promise<Duplex> {
+    if (door === undefined || door.process.hasEnded) throw new CodedError('refused', 'nobody listens');
+    const [there, back] = [this.#network.inOrder(host, door), this.#network.inOrder(door, host)];
+    const ours: Duplex = this.#end(host, there, () => theirs);
+    const theirs: Duplex = this.#end(door, back, () => ours);
+    return new Promise((resolve, reject) => {
+      const timer = host.process.after(connectMs, () => {
+        ours.destroy();
+        reject(new CodedError('timeout', `${door.id} has not answered`));
+      });
+      there(() => {
+        back(() => {
+          timer.cancel();
+          resolve(ours);
+        });
+        door.onCaller({ nodeId: host.id, port }, theirs);
+      });
+    });
+  }
+
+  #end({ process }: Host, send: (arrive: () => void) => void, other: () => Duplex): Duplex {
+    const hangUp = (): void => {
+      if (!process.hasLostPower) send(() => other().destroy());
+    };
+    process.onEnd(hangUp);
+    return new Duplex({
+      read: () => undefined,
+      write: (piece: Buffer, _, done) => {
+        if (process.hasEnded) return;
+        this.#world.note();
+        send(() => other().push(piece));
+        done();
+      },
+      destroy: (error, done) => {
+        hangUp();
+        done(error);
+      },
+    });
+  }
+}

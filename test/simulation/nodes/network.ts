@@ -1,0 +1,63 @@
+/**
+ * What is sent between nodes takes a while, now and then a long one. As with TCP nothing is lost while both ends live: what can't
+ * pass a split arrives when that is over, however late.
+ */
+import type { VirtualProcess, World } from './world.ts';
+
+/** A process of a node: where something is sent from, or to. */
+export interface Host {
+  readonly id: string;
+  readonly process: VirtualProcess;
+}
+
+export class VirtualNetwork {
+  readonly #world: World;
+  /** By node that is cut off: those that it still reaches. */
+  readonly #cut = new Map<string, readonly string[]>();
+  #held: (() => void)[] = [];
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  get isWhole(): boolean {
+    return this.#cut.size === 0;
+  }
+
+  /** From now on the node reaches nobody but these. */
+  cut(node: string, but: readonly string[] = []): void {
+    this.#cut.set(node, but);
+  }
+
+  mend(node: string): void {
+    this.#cut.delete(node);
+    for (const send of this.#held.splice(0)) send();
+  }
+
+  #connects(a: string, b: string): boolean {
+    const passes = (from: string, to: string): boolean => this.#cut.get(from)?.includes(to) !== false;
+    return a === b || (passes(a, b) && passes(b, a));
+  }
+
+  /** `arrive` runs at the receiver's machine, whatever has become of its process. One may overtake another. */
+  send(from: Host, to: Host, arrive: () => void): void {
+    const isSlow = this.#world.random.below(50) === 0;
+    this.#world.clock.after(this.#world.between(0.2, isSlow ? this.#world.pace.lateMs : 3), () => {
+      if (this.#connects(from.id, to.id)) arrive();
+      else this.#held.push(() => from.process.hasEnded || this.send(from, to, arrive));
+    });
+  }
+
+  /** A way from one process to another on which nothing overtakes; what does not pass now holds up what follows. */
+  inOrder(from: Host, to: Host): (arrive: () => void) => void {
+    let waiting: (() => void)[] = [];
+    return (arrive) => {
+      if (waiting.push(arrive) > 1) return;
+      this.send(from, to, () => {
+        const arrived = waiting;
+        waiting = [];
+        for (const run of arrived) to.process.enter(run);
+      });
+    };
+  }
+}

@@ -1,0 +1,304 @@
+/**
+ * A node of the virtual cluster: the product's gossip, Raft, shard workers, scrape loops and queries, put together as in
+ * src/node/node.ts. Time, chance, threads, sockets and the disk are the simulator's.
+ */
+import { noTracer } from '../../../src/actors/control/tracer.ts';
+import {
+  controlName,
+  controlProps,
+  LocalWorkers,
+  PresentTable,
+  QueryMetrics,
+  QueryService,
+  type WorkerMessage,
+  type WorkerSettings,
+  workerName,
+} from '../../../src/actors/index.ts';
+import type { IngestOutcome } from '../../../src/actors/worker/messages.ts';
+import { startWorker } from '../../../src/actors/worker/start_worker.ts';
+import {
+  CodedError,
+  delay,
+  type Logger,
+  type Random,
+  Registry,
+  seededRandom,
+} from '../../../src/base/index.ts';
+import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_node.ts';
+import { type ClusterOptions, emptyTable, identityOf, type ShardTable } from '../../../src/cluster/index.ts';
+import { encodeWriteBatch, type SeriesColumns, type WriteBatch } from '../../../src/model/index.ts';
+import { clusterState } from '../../../src/node/cluster_state.ts';
+import { keepDeclared } from '../../../src/node/declaration.ts';
+import { ClusterPeers } from '../../../src/node/peer_calls.ts';
+import { peerHandlers } from '../../../src/node/peer_handlers.ts';
+import { decodeSeries } from '../../../src/promql/index.ts';
+import { openAnswer } from '../../../src/query/answer.ts';
+import { ExecuteKind, encodeSelect } from '../../../src/query/payload.ts';
+import { ActorSystem, connectThread } from '../../../src/runtime/index.ts';
+import type { Series } from '../../replication/client.ts';
+import { VirtualDisk } from './disk.ts';
+import type { VirtualLines } from './lines.ts';
+import type { VirtualTargets } from './targets.ts';
+import type { VirtualTransports } from './transport.ts';
+import { VirtualProcess, type World } from './world.ts';
+
+/** From a start to its end. */
+interface Life {
+  readonly process: VirtualProcess;
+  readonly cluster: ClusterNode;
+  readonly workers: LocalWorkers;
+  readonly queries: QueryService;
+  readonly stop: () => Promise<void>;
+}
+
+export interface NodeParts {
+  readonly world: World;
+  readonly transports: VirtualTransports;
+  readonly lines: VirtualLines;
+  readonly targets: VirtualTargets;
+  readonly log: (line: string) => void;
+  /** Hears of the committed tables that the node goes by. */
+  readonly onTable: (table: ShardTable) => void;
+}
+
+interface Deps {
+  readonly clock: VirtualProcess;
+  readonly random: Random;
+  readonly log: Logger;
+}
+
+interface Metric {
+  readonly name: string;
+  readonly values: readonly { readonly value: number }[];
+}
+
+const askMs = 20_000;
+
+export class VirtualNode {
+  readonly id: string;
+  readonly #options: ClusterOptions;
+  readonly #settings: WorkerSettings;
+  readonly #parts: NodeParts;
+  disk: VirtualDisk;
+  #life: Life | undefined;
+  /** When it last had a majority again, on the monotonic clock. */
+  #thawedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ClusterOptions, workers: number, parts: NodeParts) {
+    this.id = options.nodeId;
+    this.#options = options;
+    this.#settings = settingsOf(options, this.isWitness ? 0 : workers);
+    this.#parts = parts;
+    this.disk = new VirtualDisk(parts.world);
+  }
+
+  get isWitness(): boolean {
+    return this.#options.role === 'witness';
+  }
+
+  get isPaused(): boolean {
+    return this.#life?.process.isPaused === true;
+  }
+
+  /** Undefined while it does not run. */
+  get cluster(): ClusterNode | undefined {
+    return this.#life?.cluster;
+  }
+
+  /** Whether it has been without a majority at any time since then, on the monotonic clock. */
+  wasFrozenSince(sinceMs: number): boolean {
+    return this.cluster?.isFrozen === true || this.#thawedMs >= sinceMs;
+  }
+
+  // ---- its lives
+
+  async start(): Promise<void> {
+    const { world, transports, targets } = this.#parts;
+    const clock = new VirtualProcess(world);
+    const deps = { clock, random: seededRandom(world.random.below(2 ** 31)), log: this.#logger() };
+    const { layout } = this.#settings;
+    const system = new ActorSystem({ ...deps, name: 'control' });
+    const workers = new LocalWorkers(layout);
+    const stops: (() => Promise<void>)[] = [];
+    for (let i = 0; i < layout.workers; i++) stops.push(await this.#startWorker(i, system, workers, deps));
+    const registry = new Registry();
+    const options = { ...this.#options, hasLostPower: this.disk.hasLostPower };
+    this.disk.hasLostPower = false;
+    const cluster = await startCluster(options, {
+      ...{ ...deps, registry, storage: this.disk.controlOf(clock) },
+      openTransport: async ({ listenAddress }, handlers) =>
+        transports.open({ id: this.id, process: clock }, listenAddress, handlers),
+    });
+    const moves = { take: () => delay(clock, world.between(0, world.pace.copyMs)) };
+    system.spawn(
+      controlProps(workers, new ClusterPeers(cluster, layout, clock), noTracer, moves),
+      controlName,
+    );
+    const unserved = { local: () => Promise.reject(new Error('not simulated')) };
+    cluster.handle(
+      peerHandlers({ cluster, workers, clock, reports: unserved, admin: unserved, tracer: noTracer }),
+    );
+    const stopDeclaring = keepDeclared({ ...deps, cluster, workers });
+    for (const worker of workers.running) await targets.configure(worker, this.#settings.storage);
+    const stopFollowing = this.#follow(cluster, workers);
+    const table = new PresentTable(cluster, clock);
+    const queries = new QueryService({
+      ...{ workers, clock, concurrencyMax: 20, metrics: new QueryMetrics(registry, 20) },
+      ready: (withinMs) => table.ready(withinMs),
+    });
+    const stop = async (): Promise<void> => {
+      stopFollowing();
+      stopDeclaring();
+      await cluster.leave();
+      await Promise.all(stops.map((stopWorker) => stopWorker()));
+    };
+    this.#life = { process: clock, cluster, workers, queries, stop };
+  }
+
+  async #startWorker(
+    index: number,
+    system: ActorSystem,
+    workers: LocalWorkers,
+    deps: Deps,
+  ): Promise<() => Promise<void>> {
+    const { world, lines, targets } = this.#parts;
+    const host = { id: this.id, process: deps.clock };
+    const [here, there] = world.channel(host.process);
+    workers.set(
+      index,
+      connectThread(system, here, `worker-${index}`).remoteRef<WorkerMessage>(`/${workerName}`),
+    );
+    return startWorker(index, this.#settings, there, {
+      ...deps,
+      openEngine: this.disk.engineOf(host.process),
+      openDoor: async (_, door) => lines.open(host, door),
+      createClient: async () => targets.clientOf(host),
+    });
+  }
+
+  #follow(cluster: ClusterNode, workers: LocalWorkers): () => void {
+    const tell = (): void => {
+      const state = clusterState(cluster, cluster.table() ?? emptyTable(this.#options.shards));
+      if (!state.isProvisional) this.#parts.onTable(state.table);
+      for (const worker of workers.running) worker.tell({ type: 'cluster', state });
+    };
+    const onFrozen = (isFrozen: boolean): void => {
+      if (!isFrozen) this.#thawedMs = this.#parts.world.clock.monotonicMs();
+      tell();
+    };
+    return cluster.subscribe({ onTable: tell, onMembers: tell, onFrozen });
+  }
+
+  /** As a process ends that is killed. */
+  kill(): void {
+    this.#life?.process.end();
+    this.#life = undefined;
+  }
+
+  cutPower(): void {
+    if (this.#life !== undefined) this.#life.process.hasLostPower = true;
+    this.kill();
+    this.disk.cutPower();
+  }
+
+  /** In order; it takes no requests meanwhile. */
+  async stop(): Promise<void> {
+    const life = this.#life;
+    this.#life = undefined;
+    await life?.stop();
+    life?.process.end();
+  }
+
+  pause(): void {
+    this.#life?.process.pause();
+  }
+
+  resume(): void {
+    this.#life?.process.resume();
+  }
+
+  loseDisk(): void {
+    this.kill();
+    this.disk = new VirtualDisk(this.#parts.world);
+  }
+
+  #logger(): Logger {
+    const write = (fields: unknown, text?: string): void =>
+      this.#parts.log(
+        `${this.id} ${typeof fields === 'string' ? fields : `${text} ${JSON.stringify(fields)}`}`,
+      );
+    const logger = { debug: () => undefined, info: write, warn: write, error: write, child: () => logger };
+    return logger as unknown as Logger;
+  }
+
+  // ---- its clients: all reject when it is away or not ready, or ends before it has answered
+
+  #serve<T>(run: (life: Life) => Promise<T>): Promise<T> {
+    const life = this.#life;
+    return new Promise((resolve, reject) => {
+      const refuse = (): void => reject(new CodedError('unavailable', `${this.id} is away`));
+      if (life?.cluster.readyForService !== true) return refuse();
+      const forget = life.process.onEnd(refuse);
+      life.process.enter(() => void run(life).then(resolve, reject).finally(forget));
+    });
+  }
+
+  ingest(batch: WriteBatch): Promise<IngestOutcome> {
+    return this.#serve(({ workers }) =>
+      workers.next().ask((replyTo) => ({ type: 'ingest', batch: encodeWriteBatch(batch), replyTo }), askMs),
+    );
+  }
+
+  /** The answer to an instant query, a vector as a matrix of one point. Undefined: by its own words it is not complete. */
+  query(expr: string, atMs: number): Promise<readonly Series[] | undefined> {
+    return this.#serve(async ({ queries }) => {
+      const range = { startMs: atMs, endMs: atMs, stepMs: 0, instant: true };
+      const spec = { expr, ...range, limits: this.#settings.limits, partialResponse: true, seriesMax: 0 };
+      const { data, warnings } = await queries.query(spec, new AbortController().signal, {});
+      if (warnings.length > 0) return undefined;
+      type Result = Series & { readonly value?: Series['values'][number] };
+      const { result } = JSON.parse(new TextDecoder().decode(data)) as { result: readonly Result[] };
+      return result.map(({ metric, value, values }) => ({ metric, values: value ? [value] : values }));
+    });
+  }
+
+  /** A counter without labels, of its first worker. */
+  counted(name: string): Promise<number> {
+    return this.#serve(async ({ workers }) => {
+      const metrics = await workers
+        .get(0)
+        .ask<readonly object[]>((replyTo) => ({ type: 'metrics', replyTo }), askMs);
+      return (metrics as readonly Metric[]).find((one) => one.name === name)?.values[0]?.value ?? 0;
+    });
+  }
+
+  /** All that its own copy of a shard has up to then, stale markers included. */
+  copyOf(shard: number, toMs: number): Promise<readonly SeriesColumns[]> {
+    return this.#serve(async ({ workers }) => {
+      const envelope = { tableVersion: Number.MAX_SAFE_INTEGER, deadlineMs: askMs };
+      const payload = encodeSelect(envelope, { matchers: [], fromMs: 0, toMs }, 0);
+      const { signal } = new AbortController();
+      const answers = await workers.execute({
+        kind: ExecuteKind.Select,
+        shards: [shard],
+        payload,
+        deadlineMs: askMs,
+        signal,
+      });
+      return answers.flatMap((answer) => decodeSeries(openAnswer(answer).payload));
+    });
+  }
+}
+
+const settingsOf = (options: ClusterOptions, workers: number): WorkerSettings => ({
+  nodeId: options.nodeId,
+  clusterName: options.clusterName,
+  version: options.version,
+  dataPath: 'data',
+  layout: { shards: options.shards, stores: Math.max(1, workers), workers },
+  storage: { retentionMs: 90 * 86_400_000, retentionBytes: 0, outOfOrderWindowMs: 0, exemplarsMax: 10 },
+  fsync: 'interval',
+  limits: { samplesMax: 50_000_000, timeoutMs: askMs, lookbackMs: 300_000 },
+  features: {},
+  door: { host: '', identity: identityOf(options) },
+});

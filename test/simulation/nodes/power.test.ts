@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualCluster } from './cluster.ts';
+import { Ledger } from './ledger.ts';
+
+const instances = Array.from({ length: 30 }, (_, i) => `i${i}`);
+
+/** Three nodes have just acknowledged a sample in every shard, which none has synced; after `injure` all replicas have to have them. */
+function survives(injure: (cluster: VirtualCluster) => Promise<void>): Promise<void> {
+  const cluster = new VirtualCluster({ seed: 1, nodes: 3, copies: 2, shards: 8 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    const timeMs = cluster.world.clock.nowMs();
+    const { unavailable } = await cluster.node('node-1').ingest(new Ledger().next(instances, timeMs).batch);
+    assert.equal(unavailable, 0);
+    await injure(cluster);
+    await cluster.whole();
+    assert.equal(await cluster.differingShard(timeMs), undefined);
+    for (const node of cluster.nodes)
+      assert.equal((await node.query('ledger', timeMs))?.length, instances.length);
+  };
+  return cluster.world.runUntil(run());
+}
+
+for (const first of ['node-1', 'node-2', 'node-3']) {
+  test(`when all lose power, ${first} before the others have synced, what any has is kept`, () =>
+    survives(async (cluster) => {
+      cluster.node(first).cutPower();
+      await cluster.pause(1_500);
+      for (const node of cluster.nodes) node.cutPower();
+      await Promise.all(cluster.nodes.map((node) => node.start()));
+    }));
+}
+
+test('what a replica has lost without knowing it is found by comparing, counted and mended', () =>
+  survives(async (cluster) => {
+    const node = cluster.node('node-2');
+    node.cutPower();
+    node.disk.hasLostPower = false;
+    await node.start();
+    await cluster.whole();
+    assert.notEqual(await cluster.differingShard(cluster.world.clock.nowMs()), undefined);
+    await cluster.converged();
+    const counts = await Promise.all(
+      cluster.nodes.map((one) => one.counted('torchring_replication_differences_total')),
+    );
+    assert.ok(counts.some((count) => count > 0));
+  }));

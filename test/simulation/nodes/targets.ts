@@ -1,0 +1,101 @@
+/** The targets of a virtual cluster, which see who scrapes them when. */
+import type { WorkerMessage } from '../../../src/actors/index.ts';
+import { delay } from '../../../src/base/index.ts';
+import { placementShard } from '../../../src/cluster/index.ts';
+import { isStaleNaN, type SeriesColumns } from '../../../src/model/index.ts';
+import type { ActorRef } from '../../../src/runtime/index.ts';
+import type { HttpClient } from '../../../src/scrape/index.ts';
+import { scrapeConfig, targetAt } from '../../../src/scrape/testing/fixtures.ts';
+import type { StoreSettings } from '../../../src/tsdb/index.ts';
+import type { Host } from './network.ts';
+
+export const scrapeIntervalMs = 5_000;
+const config = scrapeConfig({ jobName: 'targets', scrapeIntervalMs });
+
+interface Seen {
+  /** Of the first scrape: all others come whole intervals later. */
+  readonly firstMs: number;
+  lastMs: number;
+  lastBy: string;
+  /** When two nodes that could reach each other came for the same scrape. */
+  twiceMs: number;
+}
+
+interface Deps {
+  /** Whether the nodes that run could all have heard of each other, for a scrape interval at least. */
+  readonly isConnected: () => boolean;
+  readonly fault: (text: string) => void;
+}
+
+export class VirtualTargets {
+  readonly count: number;
+  readonly #deps: Deps;
+  readonly #seen = new Map<string, Seen>();
+
+  constructor(count: number, deps: Deps) {
+    this.count = count;
+    this.#deps = deps;
+  }
+
+  get #addresses(): readonly string[] {
+    return Array.from({ length: this.count }, (_, i) => `target-${i}:80`);
+  }
+
+  /** Whether the series of any target lie in that shard, of so many. */
+  lieIn(shard: number, shards: number): boolean {
+    return this.#addresses.some(
+      (address) => placementShard(targetAt(address, config).publicLabels, shards) === shard,
+    );
+  }
+
+  async configure(worker: ActorRef<WorkerMessage>, storage: StoreSettings): Promise<void> {
+    const settings = {
+      configs: [config],
+      settleMs: 2 * scrapeIntervalMs,
+      evaluationIntervalMs: scrapeIntervalMs,
+      storage,
+    };
+    await worker.ask<void>((replyTo) => ({ type: 'scrape', settings, replyTo }), 10_000);
+    const targets = this.#addresses.map((address) => ['__address__', address]);
+    worker.tell({ type: 'groups', job: config.jobName, groups: [{ source: '0', targets, labels: [] }] });
+  }
+
+  clientOf({ id, process }: Host): HttpClient {
+    return {
+      get: async ({ url }) => {
+        this.#scraped(url, id, process.nowMs());
+        await delay(process, 2);
+        return {
+          contentType: 'text/plain; version=0.0.4',
+          body: Buffer.from(`scraped ${process.nowMs()}\n`),
+        };
+      },
+      close: async () => undefined,
+    };
+  }
+
+  #scraped(url: string, by: string, nowMs: number): void {
+    const { isConnected, fault } = this.#deps;
+    const seen = this.#seen.get(url) ?? { firstMs: nowMs, lastMs: 0, lastBy: '', twiceMs: 0 };
+    this.#seen.set(url, seen);
+    if (isConnected()) {
+      if ((nowMs - seen.firstMs) % scrapeIntervalMs !== 0) fault(`${by} scrapes ${url} at another offset`);
+      if (nowMs === seen.lastMs && nowMs === seen.twiceMs + scrapeIntervalMs)
+        fault(`${seen.lastBy} and ${by} both scrape ${url}, for more than one interval`);
+      if (nowMs === seen.lastMs) seen.twiceMs = nowMs;
+    }
+    seen.lastMs = nowMs;
+    seen.lastBy = by;
+  }
+
+  /** Whether every target has been scraped since then. */
+  areScrapedSince(sinceMs: number): boolean {
+    return [...this.#seen.values()].filter(({ lastMs }) => lastMs >= sinceMs).length === this.count;
+  }
+
+  /** No target ever goes away, so that no series of them ends. */
+  checkStored(series: readonly SeriesColumns[]): void {
+    for (const { labels, values } of series)
+      if (values.some((_, i) => isStaleNaN(values, i))) this.#deps.fault(`${labels} has a stale marker`);
+  }
+}
