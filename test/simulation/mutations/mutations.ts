@@ -270,7 +270,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'answers: a node without a majority does not say so',
-    edits: [{ file: view, find: 'unlisted }), isFrozen }', replace: 'unlisted }) }' }],
+    edits: [{ file: view, find: 'isFrozen: !this.hasMajority', replace: 'isFrozen: false' }],
   },
   {
     name: 'answers: what the table does not know of is read nowhere',
@@ -280,6 +280,6 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'answers: whoever has some of a shard counts as if it had all',
-    edits: [{ file: tableView, find: 'living.length === 1 ? whole', replace: 'living.length >= 1 ? whole' }],
+    edits: [{ file: tableView, find: 'more.length === 0 ? whole', replace: 'more.length >= 0 ? whole' }],
   },
 ];

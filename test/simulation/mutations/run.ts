@@ -1,5 +1,5 @@
 /**
- * npm run test:mutations -- [--seeds N] [--only TEXT]: breaks a copy of the control plane in one place after the other, and
+ * npm run test:mutations -- [--seeds N] [--only TEXT]: breaks a copy of the product in one place after the other, and
  * shows after how many seeds the simulator notices. Fails when it doesn't notice within N, or when a mutation no longer
  * fits the source.
  */
@@ -8,16 +8,19 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { dataMutations } from './data_mutations.ts';
 import { type Mutation, mutations } from './mutations.ts';
 
 const { values } = parseArgs({
   options: { seeds: { type: 'string', default: '1000' }, only: { type: 'string', default: '' } },
 });
 const root = join(import.meta.dirname, '../../..');
+const controlPlane = ['test/simulation/run.ts', '--storage=0', '--actors=0'];
+const wholeNodes = ['test/simulation/nodes/run.ts'];
 
 function copyTree(): string {
   const copy = mkdtempSync(join(tmpdir(), 'torchring-mutations-'));
-  for (const path of ['package.json', 'src', 'proto/gen', 'test/simulation']) {
+  for (const path of ['package.json', 'src', 'proto/gen', 'test']) {
     cpSync(join(root, path), join(copy, path), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
@@ -25,10 +28,10 @@ function copyTree(): string {
 }
 
 /** Undefined when the simulator noticed; else what is wrong. */
-function miss(copy: string, { edits }: Mutation): string | undefined {
+function miss(copy: string, mutation: Mutation): string | undefined {
   const originals = new Map<string, string>();
   try {
-    for (const { file, find, replace } of edits) {
+    for (const { file, find, replace } of mutation.edits) {
       const path = join(copy, 'src/cluster', file);
       const text = readFileSync(path, 'utf8');
       if (text.split(find).length !== 2) return `${file} does not have exactly one: ${find}`;
@@ -38,20 +41,14 @@ function miss(copy: string, { edits }: Mutation): string | undefined {
         text.replace(find, () => replace),
       );
     }
-    return runSeeds(copy);
+    return runSeeds(copy, dataMutations.includes(mutation) ? wholeNodes : controlPlane);
   } finally {
     for (const [path, text] of originals) writeFileSync(path, text);
   }
 }
 
-function runSeeds(copy: string): string | undefined {
-  const words = [
-    'test/simulation/run.ts',
-    '--storage=0',
-    '--actors=0',
-    '--until-failure',
-    `--seeds=${values.seeds}`,
-  ];
+function runSeeds(copy: string, simulator: readonly string[]): string | undefined {
+  const words = [...simulator, '--until-failure', `--seeds=${values.seeds}`];
   const { status, stdout, stderr } = spawnSync(process.execPath, words, { cwd: copy, encoding: 'utf8' });
   const [, found] = /^ {2}(seed .*)$/m.exec(stdout) ?? [];
   if (found !== undefined) process.stdout.write(`  ${found}\n`);
@@ -62,7 +59,7 @@ function runSeeds(copy: string): string | undefined {
 const copy = copyTree();
 let missed = 0;
 try {
-  for (const mutation of mutations.filter(({ name }) => name.includes(values.only))) {
+  for (const mutation of [...mutations, ...dataMutations].filter(({ name }) => name.includes(values.only))) {
     process.stdout.write(`${mutation.name}\n`);
     const problem = miss(copy, mutation);
     if (problem === undefined) continue;
