@@ -12,7 +12,7 @@ import { Annotations } from './eval/annotations.ts';
 import { QueryContext, type QueryOptions } from './eval/context.ts';
 import { TreeEvaluator } from './eval/evaluate.ts';
 import { extendedSamples } from './eval/extended.ts';
-import { type Grid, gridOf } from './eval/grid.ts';
+import { type Grid, gridOf, queryTimes } from './eval/grid.ts';
 import { type NextPart, partReader, partsOf, partsOfAggregate } from './eval/parts.ts';
 import { prefetch, type Sources } from './eval/prefetch.ts';
 import type { QueryProfile } from './eval/profile.ts';
@@ -72,6 +72,8 @@ export interface EvaluationOptions {
   readonly profile?: QueryProfile;
   /** Counts the samples of each step, too. */
   readonly countsSteps?: boolean;
+  /** See QueryOptions. */
+  readonly fragment?: QueryOptions['fragment'];
 }
 
 interface Run {
@@ -226,13 +228,11 @@ export class Engine {
       const grid = range.instant
         ? { startMs: range.startMs, stepMs: 1, steps: 1 }
         : gridOf(range.startMs, range.endMs, range.stepMs);
-      const context = this.#context(
-        range,
-        annotations,
-        limits,
-        options.subqueryStepMs ?? this.#subqueryStepMs,
-        { clock: this.#clock, signal: guard.signal, profile: options.profile },
-      );
+      const context = this.#context(range, annotations, limits, options, {
+        clock: this.#clock,
+        signal: guard.signal,
+        profile: options.profile,
+      });
       const perStep = options.countsSteps === true ? new Float64Array(grid.steps) : undefined;
       const evaluator = new TreeEvaluator(context, grid, new SampleCounts(perStep));
       const timings = new RunTimings(this.#clock);
@@ -252,7 +252,7 @@ export class Engine {
     range: EvaluationRange,
     annotations: Annotations,
     limits: EngineLimits,
-    subqueryStepMs: number,
+    { subqueryStepMs = this.#subqueryStepMs, fragment }: EvaluationOptions,
     deps: ConstructorParameters<typeof QueryContext>[3],
   ): QueryContext {
     const options: QueryOptions = {
@@ -260,18 +260,12 @@ export class Engine {
       samplesMax: limits.samplesMax,
       memoryMax: limits.memoryMax ?? Number.POSITIVE_INFINITY,
       subqueryStepMs,
+      fragment,
       delayedNameRemoval: this.#features.delayedNameRemoval === true,
       useStartTimes: this.#features.useStartTimestamps === true,
       typeLabels: this.#features.typeAndUnitLabels === true,
     };
-    const endMs = range.instant ? range.startMs : range.endMs;
-    const times = {
-      startMs: range.startMs,
-      endMs,
-      stepMs: range.instant ? 0 : range.stepMs,
-      rangeMs: endMs - range.startMs,
-    };
-    return new QueryContext(options, times, annotations, deps);
+    return new QueryContext(options, queryTimes(range), annotations, deps);
   }
 }
 

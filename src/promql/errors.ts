@@ -60,6 +60,14 @@ export class MemoryLimitError extends QueryError {
   }
 }
 
+/** A fragment sets a label by which one of its series is placed: the query has to be planned with label functions at the coordinator. */
+export class SeriesApartError extends QueryError {
+  override readonly name = 'SeriesApartError';
+  constructor() {
+    super('internal', 'a label function may bring series together that lie apart');
+  }
+}
+
 export class QueryTimeoutError extends QueryError {
   override readonly name = 'QueryTimeoutError';
   constructor(stage: string) {

@@ -14,10 +14,7 @@ const engine = new Engine({ limits, clock: systemClock });
 
 test('a plan shows operators below each other and what is pushed down', () => {
   const text = 'sum by (l) (rate(a[5m])) / (topk(1, b) + sum(scalar(a) * b))';
-  const plan = explain(
-    distribute(engine.parse(text), () => true, range),
-    text,
-  );
+  const plan = explain(distribute(engine.parse(text), range), text);
   const lines = plan.split('\n');
   assert.equal(lines[0], `binary ${text}`);
   assert.equal(lines[1], '  aggregate sum by (l) (rate(a[5m]))  [pushed down]');
@@ -55,10 +52,7 @@ test('after a run a plan tells series, samples and time of each operator', async
 
 test('a plan that is very deep is cut', () => {
   const text = `${'sort('.repeat(300)}a${')'.repeat(300)}`;
-  const lines = explain(
-    distribute(engine.parse(text), () => true, range),
-    text,
-  ).split('\n');
+  const lines = explain(distribute(engine.parse(text), range), text).split('\n');
   assert.equal(lines.length, 102);
   assert.match(lines.at(-1) ?? '', /\.\.\.$/);
 });

@@ -15,10 +15,12 @@ export {
   type EvaluationOptions,
   type EvaluationRange,
 } from './engine.ts';
+export { SeriesApartError } from './errors.ts';
 export { bytesOfSeries, type Sources } from './eval/prefetch.ts';
 export { type OperatorRun, QueryProfile } from './eval/profile.ts';
 export { explain } from './explain.ts';
 export * from './language.ts';
+export type { HistogramUse } from './parse/tree.ts';
 export { resultBlocks, resultToJson } from './result_json.ts';
 export type {
   EngineLimits,
@@ -36,3 +38,4 @@ export type {
   StepSeries,
   Storage,
 } from './types.ts';
+export { Column } from './types.ts';

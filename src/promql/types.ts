@@ -5,6 +5,9 @@
 import type { FloatHistogram, Labels, Lookups, Matcher, PartMemory, SeriesColumns } from '../model/index.ts';
 import type { Fragment } from './parse/tree.ts';
 
+/** What series have beside their times, as bits. Of `values` the stale markers are always needed, of `buckets` what they tell of resets. */
+export const Column = { values: 1, buckets: 2, startTimes: 4 } as const;
+
 export interface SelectRequest {
   readonly matchers: readonly Matcher[];
   /** Both inclusive. */
@@ -18,6 +21,8 @@ export interface SelectRequest {
   readonly by?: boolean;
   /** Samples of floats that are not the newest at any of these instants are not looked at and may be left out. */
   readonly newestAt?: Lookups;
+  /** The sum of each Column that is not looked at and may be left out. Default 0. */
+  readonly unneeded?: number;
   /**
    * Where the storage may put columns: they are done with when it is used again. For a part of the data, whose series may come
    * in any order.

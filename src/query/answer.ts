@@ -5,7 +5,7 @@
  * the payload then.
  */
 import { CodedError, errorText } from '../base/index.ts';
-import { QueryError, type QueryErrorType } from '../promql/index.ts';
+import { QueryError, type QueryErrorType, SeriesApartError } from '../promql/index.ts';
 import { StaleTableError } from './errors.ts';
 import type { ShardRead } from './shard_reads.ts';
 
@@ -13,6 +13,7 @@ const okByte = 0;
 const errorByte = 1;
 const notesByte = 2;
 const notesHeaderBytes = 5;
+const seriesApart = 'series_apart';
 
 /** Shards that are here and could not be read, and why. */
 export interface Unreadable {
@@ -58,14 +59,17 @@ function notesAnswer(payload: Uint8Array, notes: WireNotes): Uint8Array<ArrayBuf
   return answer;
 }
 
+function wireOf(error: unknown): WireError {
+  if (!(error instanceof CodedError)) return { code: 'internal', message: errorText(error) };
+  const { code, message } = error;
+  if (error instanceof SeriesApartError) return { code: seriesApart, message };
+  if (error instanceof QueryError) return { code, message, errorType: error.errorType };
+  if (error instanceof StaleTableError) return { code, message, asked: error.asked, known: error.known };
+  return { code, message: errorText(error) };
+}
+
 export function errorAnswer(error: unknown): Uint8Array<ArrayBuffer> {
-  const wire: WireError =
-    error instanceof QueryError
-      ? { code: error.code, message: error.message, errorType: error.errorType }
-      : error instanceof StaleTableError
-        ? { code: error.code, message: error.message, asked: error.asked, known: error.known }
-        : { code: error instanceof CodedError ? error.code : 'internal', message: errorText(error) };
-  const text = new TextEncoder().encode(JSON.stringify(wire));
+  const text = new TextEncoder().encode(JSON.stringify(wireOf(error)));
   const answer = new Uint8Array(text.length + 1);
   answer[0] = errorByte;
   answer.set(text, 1);
@@ -94,6 +98,7 @@ export function openAnswer(answer: Uint8Array): Opened {
   }
   const wire = JSON.parse(new TextDecoder().decode(answer.subarray(1))) as WireError;
   if (wire.errorType !== undefined) throw new QueryError(wire.errorType, wire.message);
+  if (wire.code === seriesApart) throw new SeriesApartError();
   if (wire.code === 'stale_table') throw new StaleTableError(wire.asked ?? 0, wire.known ?? 0);
   throw new CodedError(wire.code, wire.message);
 }

@@ -1,6 +1,7 @@
 /** The cluster as a PromQL storage: raw series from every holder, joined. What can't be pushed down reads through it. */
 import type { Matcher, SeriesColumns } from '../model/index.ts';
 import {
+  Column,
   decodeSeries,
   type EngineLimits,
   MemoryLimitError,
@@ -15,6 +16,14 @@ import type { LiesWhole } from './whole_selections.ts';
 
 /** Of a query, as far as they concern what it reads; no `memoryMax`, or 0: any number of bytes. */
 export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax'>;
+
+const textOf = ({ matchers }: SelectRequest): string => `{${matchers.join()}}`;
+
+/** Who has only some samples of a series can't tell where its histograms were reset. */
+const withBuckets = (request: SelectRequest): SelectRequest => ({
+  ...request,
+  unneeded: (request.unneeded ?? 0) & ~Column.buckets,
+});
 
 /** Reads raw series of some nodes' shards under one table. */
 export class HoldersStorage implements Storage {
@@ -31,9 +40,10 @@ export class HoldersStorage implements Storage {
   async select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]> {
     const { timeoutMs, memoryMax = 0 } = this.#limits;
     const tellsShards = this.#attempt.calls !== undefined;
+    const asked = this.#attempt.assignment.scattered.length === 0 ? request : withBuckets(request);
     const payload = (tableVersion: number): Uint8Array =>
-      encodeSelect({ tableVersion, deadlineMs: timeoutMs, tellsShards }, request, memoryMax);
-    const send = { kind: ExecuteKind.Select, payload, text: `{${request.matchers.join()}}` };
+      encodeSelect({ tableVersion, deadlineMs: timeoutMs, tellsShards }, asked, memoryMax);
+    const send = { kind: ExecuteKind.Select, payload, text: textOf(request) };
     const answers = await Promise.all(
       this.#sets.map((at) => {
         const { near, far } = this.#attempt.split([at]);
@@ -41,11 +51,11 @@ export class HoldersStorage implements Storage {
         return Promise.all([own, this.#attempt.ask(far, send, signal)]);
       }),
     );
-    const payloads = answers.flatMap(([, asked]) => asked);
+    const payloads = answers.flatMap(([, far]) => far);
     // Each place has kept to it by itself. What comes takes about as many bytes as the columns that are made of it.
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     if (memoryMax > 0 && bytes > memoryMax) throw new MemoryLimitError(memoryMax);
-    return mergeSeries(answers.flatMap(([own, asked]) => [...own, ...asked.map(decodeSeries)]));
+    return mergeSeries(answers.flatMap(([own, far]) => [...own, ...far.map(decodeSeries)]));
   }
 
   /** A few shards each, where all lie whole in this thread. That the table has not moved is seen to for each. */
@@ -68,9 +78,13 @@ export class ClusterStorage implements Storage {
   }
 
   select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]> {
-    return this.#fanOut.underOneTable(signal, [request.matchers], (attempt) => {
+    const asked = this.#liesWhole(request.matchers) ? request : withBuckets(request);
+    return this.#fanOut.underOneTable(signal, [request.matchers], async (attempt) => {
       const { whole, scattered } = attempt.assignment;
-      return new HoldersStorage(attempt, [...whole, ...scattered], this.#limits).select(request, signal);
+      const sets = [...whole, ...scattered];
+      const series = await new HoldersStorage(attempt, sets, this.#limits).select(asked, signal);
+      attempt.tellNear(sets, textOf(request));
+      return series;
     });
   }
 

@@ -58,6 +58,11 @@ const queries = [
   'histogram_quantile(0.9, sum by (le) (rate(latency_bucket[5m])))',
   'sum(temperature) / scalar(count(temperature))',
   'max_over_time(sum(temperature)[5m:1m])',
+  'sum(temperature) / max_over_time(sum(temperature)[3m:] offset 1m)',
+  'min_over_time(deriv(sum by (job) (requests_total)[2m:20s])[3m:1m] @ start())',
+  'sum by (digit) (label_replace(temperature, "digit", "$1", "instance", ".*(.)"))',
+  'max(time() - timestamp(temperature))',
+  'absent_over_time(temperature[1s]) or absent(temperature) or temperature',
   'sum(absent_metric) or vector(1)',
   'quantile(0.5, temperature)',
   'quantile by (job) (0.9, rate(requests_total[2m]))',
@@ -220,6 +225,45 @@ test('aggregations are sent to where whole shards lie, one call per node, and no
   const cluster = new MemoryCluster(threeNodes());
   assert.equal(total(await coordinate(cluster, 'sum(m)', { range: at })), 3);
   assert.deepEqual(cluster.calls.sort(), ['a partial 0', 'b partial 1,3', 'c partial 2']);
+});
+
+/** A series on each of two nodes. */
+function twoApart(labels: (i: number) => Record<string, string>): MemoryCluster {
+  const random = seededRandom(1);
+  return new MemoryCluster([0, 1].map((i) => new Map([[`n${i}`, [seriesOf('x', labels(i), random)]]])));
+}
+
+test('a label is set where series lie, unless that may make one of two that lie apart', async () => {
+  const expr = 'count(label_replace(x, "a", "same", "", ""))';
+  for (const cluster of [twoApart((i) => ({ instance: `${i}`, a: 'a' })), twoApart((i) => ({ b: `${i}` }))]) {
+    assert.equal(rows(await coordinate(cluster, expr)).get('{}')?.[0], 2);
+    assert.deepEqual(cluster.calls, ['n0 partial 0', 'n1 partial 1']);
+  }
+  const spread = twoApart((i) => ({ instance: 'big', a: `${i}` }));
+  spread.placed = { since: 1, mixed: [], labels: ['a'] };
+  for (const cluster of [
+    twoApart((i) => ({ a: `${i}` })),
+    twoApart((i) => (i === 0 ? {} : { a: 'same' })),
+    spread,
+  ])
+    await assert.rejects(coordinate(cluster, expr), /same labelset/);
+});
+
+test('who wants to know is told what each node did; values that nobody looks at are not sent', async () => {
+  const cluster = twoApart((i) => ({ instance: `${i}` }));
+  cluster.nearNode = 'n0';
+  const asked = { tellsNodes: true, range: { ...range, stepMs: 10_000 } };
+  const nodesOf = async (expr: string) => (await coordinate(cluster, expr, asked)).nodes ?? [];
+  assert.partialDeepStrictEqual(await nodesOf('sum(x)'), [
+    { node: 'n0', expr: 'sum(x)', pushedDown: true, series: 1, samples: 25, bytes: 0 },
+    { node: 'n1', expr: 'sum(x)', pushedDown: true, series: 1, samples: 25 },
+  ]);
+  const [[, whole], [, bare]] = [
+    await nodesOf('sum_over_time(x[1h])'),
+    await nodesOf('count_over_time(x[1h])'),
+  ];
+  assert.equal(whole?.pushedDown, false);
+  assert.equal(whole.bytes - (bare?.bytes ?? 0), 37 * 8);
 });
 
 test('what stands in a query several times is asked for once', async () => {
@@ -435,6 +479,7 @@ test('an explained query tells what each node did for it', async () => {
   const shown = lines.map((line) => line.replaceAll(/(bytes|ms|work)=[\d.]+/g, '$1'));
   assert.deepEqual(shown, [
     'node n0  sum(temperature)  shards=40 series=8 samples=40 work here',
+    'node n0  {__name__="temperature"}  shards=40 here',
     'node n1  sum(temperature)  shards=40 series=8 samples=40 work bytes ms',
     'node n1  {__name__="temperature"}  shards=40 bytes ms',
     'node n2  sum(temperature)  shards=40 series=8 samples=40 work bytes ms',

@@ -18,13 +18,14 @@ import {
   QueryProfile,
   type QueryRange,
   type QueryResult,
+  SeriesApartError,
   selectorsOf,
 } from '../promql/index.ts';
 import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
 import { IncompleteAnswerError, StaleTableError } from './errors.ts';
 import { type Attempt, FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
-import { NodeCalls } from './node_calls.ts';
+import { type NodeCall, NodeCalls } from './node_calls.ts';
 import { ExecuteKind, encodePartialRequest } from './payload.ts';
 import type { Replicas, SeriesPlacement } from './replicas.ts';
 import { SharedFragments } from './shared_fragments.ts';
@@ -47,12 +48,15 @@ export interface CoordinatedQuery {
   readonly countsSteps?: boolean;
   /** Gives the plan of the query with what its operators did. Default false. */
   readonly explains?: boolean;
+  /** Gives what each node did. Default false. */
+  readonly tellsNodes?: boolean;
 }
 
 export interface CoordinatedResult extends QueryResult {
   /** True when data of the present may be missing: what a rule must not draw conclusions from. */
   readonly isUnsettled: boolean;
   readonly explain?: string;
+  readonly nodes?: readonly NodeCall[];
 }
 
 export class Coordinator {
@@ -70,29 +74,33 @@ export class Coordinator {
   async run(query: CoordinatedQuery, signal: AbortSignal): Promise<CoordinatedResult> {
     // Whether there is anything to ask at all is no matter of the expression: told before the engine wraps it.
     this.#replicas.assignment();
+    let setsLabels = true;
     for (let changes = 0; ; changes++) {
       const placement = this.#replicas.placement?.() ?? oneShardEach;
       // What was planned and read while series got other places may have seen some of them twice.
       const isRight = (): boolean =>
-        changes === placementChangesMax ||
+        changes >= placementChangesMax ||
         signal.aborted ||
         (this.#replicas.placement?.() ?? oneShardEach).since === placement.since;
       try {
-        const result = await this.#run(query, placement, signal);
+        const result = await this.#run(query, placement, setsLabels, signal);
         if (isRight()) return result;
       } catch (error) {
-        if (isRight()) throw error;
+        if (error instanceof SeriesApartError && setsLabels) setsLabels = false;
+        else if (isRight()) throw error;
       }
     }
   }
 
   async #run(
     query: CoordinatedQuery,
-    { mixed }: SeriesPlacement,
+    { mixed, labels = [] }: SeriesPlacement,
+    setsLabels: boolean,
     signal: AbortSignal,
   ): Promise<CoordinatedResult> {
     const gaps = new Gaps();
-    const calls = query.explains === true ? new NodeCalls(this.#clock) : undefined;
+    const calls =
+      query.explains === true || query.tellsNodes === true ? new NodeCalls(this.#clock) : undefined;
     const fanOut = new FanOut(this.#replicas, gaps, calls);
     const parsed = this.#engine.parse(query.expr);
     const options = {
@@ -102,12 +110,12 @@ export class Coordinator {
       countsSteps: query.countsSteps === true,
     };
     const liesWhole = await wholeSelections(this.#engine, parsed, query.range, mixed, options);
-    const plan = distribute(
-      parsed,
-      (selectors) => selectors.every(({ matchers }) => liesWhole(matchers)),
-      query.range,
-      query.expr,
-    );
+    const plan = distribute(parsed, query.range, {
+      text: query.expr,
+      subqueryStepMs: query.subqueryStepMs,
+      canPush: (selectors) => selectors.every(({ matchers }) => liesWhole(matchers)),
+      maySet: (label) => setsLabels && !['job', 'instance', ...labels].includes(label),
+    });
     const fragments = new SharedFragments(plan.fragments);
     const profile = query.explains === true ? new QueryProfile(this.#clock) : undefined;
     const result = await this.#engine
@@ -141,6 +149,7 @@ export class Coordinator {
       warnings: [...gapWarnings, ...result.warnings],
       isUnsettled: gaps.isUnsettled,
       stats: result.stats,
+      ...(calls === undefined ? {} : { nodes: calls.list }),
       ...(profile === undefined
         ? {}
         : { explain: `${explain(plan, query.expr, profile)}\n\n${calls}`.trimEnd() }),
@@ -175,7 +184,7 @@ export class Coordinator {
         countsSteps,
       }).catch(throwUnwrapped),
     ]);
-    for (const at of near) attempt.calls?.addNear(at, fragment.text, here.samples, attempt.reads?.list ?? []);
+    attempt.tellNear([...scattered, ...near], fragment.text, here.samples);
     const pace = new Pace(this.#clock, signal);
     let merged = here;
     for (const payload of payloads) {

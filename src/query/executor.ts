@@ -7,6 +7,7 @@ import {
   encodePartial,
   encodeSeries,
   evaluatePartial,
+  type HistogramUse,
   MemoryLimitError,
   type Storage,
 } from '../promql/index.ts';
@@ -74,7 +75,7 @@ export async function execute(
       const series = await storage.select(selectRequestOf(part.value), signal);
       const memoryMax = Number(part.value.memoryMax);
       if (memoryMax > 0 && bytesOfSeries(series) > memoryMax) throw new MemoryLimitError(memoryMax);
-      return encodeSeries(series);
+      return encodeSeries(series, part.value.unneeded);
     }
     case 'partial': {
       const { expr, startMs, endMs, stepMs, lookbackMs, samplesMax, countsSteps } = part.value;
@@ -85,7 +86,12 @@ export async function execute(
         samplesMax: Number(samplesMax),
         ...(memoryMax === 0 ? {} : { memoryMax }),
       };
-      const range = { startMs: Number(startMs), endMs: Number(endMs), stepMs: Number(stepMs) };
+      const range = {
+        startMs: Number(startMs),
+        endMs: Number(endMs),
+        stepMs: Number(stepMs),
+        histogramUse: part.value.histogramUse as HistogramUse,
+      };
       return encodePartial(
         await evaluatePartial(engine, expr, range, storage, signal, { limits, subqueryStepMs, countsSteps }),
       );

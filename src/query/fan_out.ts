@@ -4,7 +4,7 @@
  */
 import { CodedError, errorText } from '../base/index.ts';
 import type { Matcher, SeriesColumns } from '../model/index.ts';
-import { QueryError, type SelectRequest, type Storage } from '../promql/index.ts';
+import { QueryError, type SampleStats, type SelectRequest, type Storage } from '../promql/index.ts';
 import { openAnswer, type Unreadable } from './answer.ts';
 import { ReplicaAwayError, StaleTableError } from './errors.ts';
 import { Gaps } from './missing.ts';
@@ -44,6 +44,8 @@ export class FanOut {
    * opened at once, so that no table can move before.
    */
   parts(matchers: readonly Matcher[]): readonly Storage[] {
+    // Nobody would know when the last of them is read.
+    if (this.#calls !== undefined) return [];
     const assignment = narrowed(this.#replicas.assignment(), pinnedShards([matchers], this.#replicas));
     if (assignment.missing.length > 0 || assignment.scattered.length > 0 || assignment.isFrozen) return [];
     try {
@@ -104,7 +106,7 @@ export class Attempt {
   readonly #silent: Map<string, string>;
   readonly calls: NodeCalls | undefined;
   /** What is read in this thread, where somebody wants to know. */
-  readonly reads: ShardReads | undefined;
+  readonly #reads: ShardReads | undefined;
 
   constructor(
     replicas: Replicas,
@@ -114,7 +116,7 @@ export class Attempt {
     calls?: NodeCalls,
   ) {
     this.calls = calls;
-    this.reads = calls?.watchNear();
+    this.#reads = calls?.watchNear();
     this.#replicas = replicas;
     this.assignment = assignment;
     this.#gaps = gaps;
@@ -162,6 +164,15 @@ export class Attempt {
     });
   }
 
+  /** Tells whoever wants to know what this thread has read of `sets` itself for `text`, and computed if there are `stats`. */
+  tellNear(sets: readonly ShardsAt[], text: string, stats?: SampleStats): void {
+    if (this.calls === undefined) return;
+    const { near } = this.split(sets);
+    const [first] = near;
+    const shards = near.flatMap((at) => at.shards);
+    if (first !== undefined) this.calls.addNear({ ...first, shards }, text, this.#reads?.list ?? [], stats);
+  }
+
   /** Of what lies in this thread. Throws StaleTableError when any of it has moved. */
   open({ shards }: ShardsAt): OpenShards | undefined {
     return this.#replicas.near?.open(shards, this.assignment.tableVersion);
@@ -177,7 +188,7 @@ export class Attempt {
     try {
       const shards = opened ?? this.open(at);
       if (shards === undefined) return [];
-      const series = await shards.select(this.reads?.watched(request) ?? request, signal);
+      const series = await shards.select(this.#reads?.watched(request) ?? request, signal);
       if (shards.unreadable !== undefined) this.#addUnreadable(at, shards.unreadable);
       return series;
     } catch (error) {

@@ -1,5 +1,6 @@
-/** What each place did for a query, for `explain`. */
+/** What each place did for a query, for `explain` and `stats`. */
 import type { Clock } from '../base/index.ts';
+import { compareBytes } from '../model/index.ts';
 import { decodePartial, type SampleStats } from '../promql/index.ts';
 import { type Opened, openAnswer } from './answer.ts';
 import { ExecuteKind } from './payload.ts';
@@ -8,24 +9,52 @@ import { linesOf, type ShardRead, ShardReads } from './shard_reads.ts';
 
 const textMax = 80;
 
+/** One thing that a node was asked for, as the HTTP API shows it. */
+export interface NodeCall {
+  readonly node: string;
+  readonly expr: string;
+  /** False: raw series were read for it. */
+  readonly pushedDown: boolean;
+  readonly shardsAsked: number;
+  readonly series: number;
+  /** Looked at; of raw series, read. */
+  readonly samples: number;
+  /** Of all its workers together. */
+  readonly workMs: number;
+  /** Of its answers; 0 where the asking thread did it. */
+  readonly bytes: number;
+  /** Until they were here; 0 likewise. */
+  readonly ms: number;
+  /** Those that were read. */
+  readonly shards: readonly ShardRead[];
+}
+
 export class NodeCalls {
   readonly #clock: Clock;
-  readonly #lines: string[] = [];
+  readonly #calls: NodeCall[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** By node and expression. */
+  get list(): readonly NodeCall[] {
+    return this.#calls.toSorted((a, b) => compareBytes(a.node, b.node) || compareBytes(a.expr, b.expr));
   }
 
   /** Starts the time of one request for `text`; tell what was answered. */
   begin(at: ShardsAt, kind: string, text: string): (answers: readonly Uint8Array[]) => void {
     const startMs = this.#clock.monotonicMs();
     return (answers) => {
-      const ms = this.#clock.monotonicMs() - startMs;
-      const bytes = answers.reduce((sum, { length }) => sum + length, 0);
+      const ms = rounded(this.#clock.monotonicMs() - startMs);
       const opened = answers.map(openAnswer);
-      const stats = kind === ExecuteKind.Partial ? opened.map(statsOf) : [];
+      const stats = kind === ExecuteKind.Partial ? opened.map(statsOf) : undefined;
       const reads = opened.flatMap((one) => one.reads ?? []);
-      this.#add(at, text, stats, `bytes=${bytes} ms=${ms.toFixed(1)}`, reads);
+      this.#calls.push({
+        ...callOf(at, text, reads, stats),
+        bytes: sum(answers, ({ length }) => length),
+        ms,
+      });
     };
   }
 
@@ -34,33 +63,56 @@ export class NodeCalls {
     return new ShardReads(this.#clock);
   }
 
-  /** Of shards that the asking thread has itself. */
-  addNear(at: ShardsAt, text: string, stats: SampleStats, reads: readonly ShardRead[]): void {
-    this.#add(at, text, [stats], 'here', reads);
+  /** Of shards that the asking thread has itself; `stats` where it has computed something of them. */
+  addNear(at: ShardsAt, text: string, reads: readonly ShardRead[], stats?: SampleStats): void {
+    this.#calls.push(callOf(at, text, reads, stats && [stats]));
   }
 
   /** One line for each request: where, what, of how many shards; of what was pushed down what was read there and how long it took. */
   toString(): string {
-    return this.#lines.toSorted().join('\n');
-  }
-
-  #add(
-    { nodeId, shards }: ShardsAt,
-    text: string,
-    stats: readonly SampleStats[],
-    how: string,
-    reads: readonly ShardRead[],
-  ): void {
-    const shown = text.length <= textMax ? text : `${text.slice(0, textMax)}...`;
-    const sum = (of: (one: SampleStats) => number): number =>
-      stats.reduce((total, one) => total + of(one), 0);
-    const work =
-      stats.length === 0
-        ? ''
-        : ` series=${sum(({ series }) => series)} samples=${sum(({ totalSamples }) => totalSamples)} work=${sum(({ workMs }) => workMs).toFixed(1)}`;
-    const line = `node ${nodeId}  ${shown}  shards=${shards.length}${work} ${how}`;
-    this.#lines.push([line, ...linesOf(reads)].join('\n'));
+    return this.list.flatMap((call) => [lineOf(call), ...linesOf(call.shards)]).join('\n');
   }
 }
 
+function callOf(
+  at: ShardsAt,
+  expr: string,
+  reads: readonly ShardRead[],
+  stats: readonly SampleStats[] | undefined,
+): NodeCall {
+  const work =
+    stats?.map(({ series, totalSamples, workMs }) => ({ series, samples: totalSamples, ms: workMs })) ??
+    reads;
+  return {
+    ...{ node: at.nodeId, expr, pushedDown: stats !== undefined, shardsAsked: at.shards.length },
+    series: sum(work, ({ series }) => series),
+    samples: sum(work, ({ samples }) => samples),
+    workMs: rounded(sum(work, ({ ms }) => ms)),
+    bytes: 0,
+    ms: 0,
+    shards: reads.map((read) => ({ ...read, ms: rounded(read.ms) })).sort((a, b) => a.shard - b.shard),
+  };
+}
+
+function lineOf({
+  node,
+  expr,
+  pushedDown,
+  shardsAsked,
+  series,
+  samples,
+  workMs,
+  bytes,
+  ms,
+}: NodeCall): string {
+  const shown = expr.length <= textMax ? expr : `${expr.slice(0, textMax)}...`;
+  const work = pushedDown ? ` series=${series} samples=${samples} work=${workMs.toFixed(1)}` : '';
+  const how = bytes === 0 ? 'here' : `bytes=${bytes} ms=${ms.toFixed(1)}`;
+  return `node ${node}  ${shown}  shards=${shardsAsked}${work} ${how}`;
+}
+
+const sum = <T>(all: readonly T[], of: (one: T) => number): number =>
+  all.reduce((total, one) => total + of(one), 0);
+/** To the microsecond. */
+const rounded = (ms: number): number => Math.round(ms * 1000) / 1000;
 const statsOf = ({ payload }: Opened): SampleStats => decodePartial(payload).samples;

@@ -9,7 +9,7 @@ import {
   StringListSchema,
 } from '../../proto/gen/torchring/v1/query_pb.ts';
 import { Matcher, type MatchType, type PastChangeList } from '../model/index.ts';
-import type { SelectRequest } from '../promql/index.ts';
+import type { HistogramUse, SelectRequest } from '../promql/index.ts';
 
 export const ExecuteKind = {
   Select: 'select',
@@ -51,11 +51,11 @@ interface Envelope {
 }
 
 /** What an executor needs to know of a selection. */
-type SelectPartRequest = Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs' | 'newestAt'>;
+type SelectPartRequest = Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs' | 'newestAt' | 'unneeded'>;
 
 /** The samples may take `memoryMax` bytes there, 0: any number. */
 export function encodeSelect(envelope: Envelope, part: SelectPartRequest, memoryMax: number): Uint8Array {
-  const { matchers, fromMs, toMs, newestAt } = part;
+  const { matchers, fromMs, toMs, newestAt, unneeded = 0 } = part;
   return encode(envelope, {
     case: 'select',
     value: {
@@ -66,6 +66,7 @@ export function encodeSelect(envelope: Envelope, part: SelectPartRequest, memory
       newestStepMs: BigInt(newestAt?.stepMs ?? 0),
       newestSteps: newestAt?.steps ?? 0,
       memoryMax: BigInt(memoryMax),
+      unneeded,
     },
   });
 }
@@ -92,6 +93,7 @@ export interface PartialRequest {
   /** The step of subqueries that name none. */
   readonly subqueryStepMs: number;
   readonly countsSteps: boolean;
+  readonly histogramUse?: HistogramUse;
   readonly memoryMax?: number;
 }
 
@@ -107,6 +109,7 @@ export function encodePartialRequest(envelope: Envelope, part: PartialRequest): 
       samplesMax: BigInt(part.samplesMax),
       subqueryStepMs: BigInt(part.subqueryStepMs),
       countsSteps: part.countsSteps,
+      histogramUse: part.histogramUse ?? 0,
       memoryMax: BigInt(part.memoryMax ?? 0),
     },
   });

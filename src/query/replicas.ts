@@ -59,6 +59,8 @@ export interface NearReplicas {
 export interface SeriesPlacement {
   /** Grows with every change of the rules. */
   readonly since: number;
+  /** By which series of some job are placed beside job and instance. Default none. */
+  readonly labels?: readonly string[];
   /** Jobs whose series may lie in several shards, as far as their samples are not newer than `mixedUntilMs`. */
   readonly mixed: readonly { readonly job: string; readonly mixedUntilMs: number }[];
 }

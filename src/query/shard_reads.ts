@@ -1,4 +1,4 @@
-/** What a query reads of each shard, for `explain`: other queries are not measured so. */
+/** What a query reads of each shard, for `explain` and `stats`: other queries are not measured so. */
 import type { Clock } from '../base/index.ts';
 import type { SeriesColumns } from '../model/index.ts';
 import type { SelectRequest, Storage } from '../promql/index.ts';

@@ -47,10 +47,12 @@ export class Queries {
   /** Rejects with QueryError or IncompleteAnswerError. */
   async answer(spec: QuerySpec, signal: AbortSignal): Promise<AnswerMessage> {
     const result = await this.#run(spec, signal);
-    const { stats, infos, explain } = result;
+    const { stats, infos, explain, nodes } = result;
     const { value, isCut } = limited(result.value, spec.seriesMax);
     const more = {
-      ...(spec.stats === undefined ? {} : { stats: statsJson(stats, spec, spec.queueSeconds ?? 0) }),
+      ...(spec.stats === undefined
+        ? {}
+        : { stats: { ...statsJson(stats, spec, spec.queueSeconds ?? 0), nodes } }),
       ...(explain === undefined ? {} : { explain }),
     };
     const bytesMax = spec.limits.memoryMax ?? Number.POSITIVE_INFINITY;
@@ -70,11 +72,21 @@ export class Queries {
     const { timeoutMs, lookbackMs } = limits;
     const replicas = this.#replicasFor(timeoutMs, spec);
     const coordinator = new Coordinator(this.#engine, replicas, this.#clock);
+    const tellsNodes = spec.stats !== undefined;
     const countsSteps = spec.stats === 'steps';
     const subqueryStepMs = this.#subqueryStepMs;
     const evaluate = (fromMs: number): Promise<CoordinatedResult> => {
       const range = { startMs: fromMs, endMs, stepMs, instant };
-      const query = { expr, range, limits, partialResponse, subqueryStepMs, countsSteps, explains };
+      const query = {
+        expr,
+        range,
+        limits,
+        partialResponse,
+        subqueryStepMs,
+        countsSteps,
+        explains,
+        tellsNodes,
+      };
       return coordinator.run(query, signal);
     };
     const selections = this.#rememberedSelections(spec);

@@ -144,7 +144,11 @@ export class RemoteReplicas implements Replicas {
   placement(): SeriesPlacement {
     const { placement } = this.#view.table;
     const mixed = placement?.jobs.filter(({ mixedUntilMs }) => mixedUntilMs > 0) ?? [];
-    return { since: placement?.since ?? 0, mixed };
+    return {
+      since: placement?.since ?? 0,
+      mixed,
+      labels: placement?.jobs.flatMap(({ labels }) => labels) ?? [],
+    };
   }
 
   async execute(

@@ -75,7 +75,15 @@ test('what version 3 wrote is read as what it was, and written so', async () => 
     assert.equal(Buffer.from(encodePartial(await partialOf(text, series, 3))).toString('hex'), hex, text);
     const expr = engine.parse(text);
     assert.ok(expr.kind === 'aggregate');
-    const fragment = { id: 1, text, expr, startMs: 0, endMs: 120_000, stepMs: 60_000 };
+    const fragment = {
+      id: 1,
+      histogramUse: 0 as const,
+      text,
+      expr,
+      startMs: 0,
+      endMs: 120_000,
+      stepMs: 60_000,
+    };
     const read = await finishPartial(decodePartial(Buffer.from(hex, 'hex')), fragment, unhurried);
     assert.deepEqual(read, await finishPartial(await partialOf(text, series, 3), fragment, unhurried), text);
   }

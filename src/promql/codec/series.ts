@@ -2,19 +2,22 @@
  * Raw series on the wire, bit-exact including staleness markers: for queries that can't be pushed down.
  *
  *     version, label table, then per series:
- *     varint samples, flags, timestamps as zigzag varints of their deltas' deltas, values as 64-bit floats;
+ *     varint samples, flags, timestamps as zigzag varints of their deltas' deltas, without flag 4 values as 64-bit floats;
  *     with flag 1 histograms: varint how many, then per histogram varint samples skipped since the last one, histogram;
  *     with flag 2 start times: zigzag varints of how far they lie before their sample's time, plus one; 0 for unknown
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { type FloatHistogram, readHistogram, type SeriesColumns, writeHistogram } from '../../model/index.ts';
+import { withoutBuckets } from '../eval/bucketless.ts';
+import { Column } from '../types.ts';
 import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
 
 const seriesVersion = 2;
-const flags = { histograms: 1, startTimes: 2 } as const;
-const flagsMax = flags.histograms | flags.startTimes;
+const flags = { histograms: 1, startTimes: 2, noValues: 4 } as const;
+const flagsMax = flags.histograms | flags.startTimes | flags.noValues;
 
-export function encodeSeries(series: readonly SeriesColumns[]): Uint8Array<ArrayBuffer> {
+/** `unneeded` as in SelectRequest; values that are left out are read as 0. */
+export function encodeSeries(series: readonly SeriesColumns[], unneeded = 0): Uint8Array<ArrayBuffer> {
   let samples = 0;
   for (const { timestamps } of series) samples += timestamps.length;
   const writer = new ByteWriter(64 + series.length * 64 + samples * 11);
@@ -23,13 +26,19 @@ export function encodeSeries(series: readonly SeriesColumns[]): Uint8Array<Array
     writer,
     series.map(({ labels }) => labels),
   );
-  for (const { timestamps, values, histograms, startTimes } of series) {
+  for (const one of series) {
+    const { timestamps, values, histograms } = unneeded & Column.buckets ? withoutBuckets(one) : one;
+    const startTimes = unneeded & Column.startTimes ? undefined : one.startTimes;
+    // Any NaN may be a stale marker.
+    const hasValues = (unneeded & Column.values) === 0 || values.includes(Number.NaN);
     writer.varint(timestamps.length);
     writer.u8(
-      (histograms === undefined ? 0 : flags.histograms) | (startTimes === undefined ? 0 : flags.startTimes),
+      (histograms === undefined ? 0 : flags.histograms) |
+        (startTimes === undefined ? 0 : flags.startTimes) |
+        (hasValues ? 0 : flags.noValues),
     );
     writeTimestamps(writer, timestamps);
-    writer.column(values);
+    if (hasValues) writer.column(values);
     if (histograms !== undefined) writeHistograms(writer, histograms);
     if (startTimes !== undefined) writeStartTimes(writer, startTimes, timestamps);
   }
@@ -45,7 +54,7 @@ export function decodeSeries(bytes: Uint8Array): SeriesColumns[] {
     const set = reader.u8();
     if (set > flagsMax) throw new ByteFormatError(`series flags ${set} exceed ${flagsMax}`);
     const timestamps = readTimestamps(reader, count);
-    const values = reader.floats(count);
+    const values = (set & flags.noValues) === 0 ? reader.floats(count) : new Float64Array(count);
     const histograms = (set & flags.histograms) === 0 ? undefined : readHistograms(reader, count);
     const startTimes = (set & flags.startTimes) === 0 ? undefined : readStartTimes(reader, timestamps);
     return {

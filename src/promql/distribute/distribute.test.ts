@@ -8,7 +8,9 @@ const features = { experimentalFunctions: true, durationExpressions: true };
 const range = { startMs: 0, endMs: 60_000, stepMs: 1000 };
 
 function plan(text: string): { expr: string; notPushed: string[] } {
-  const { expr, notPushed } = distribute(parseExpr(text, features), () => true, range);
+  const { expr, notPushed } = distribute(parseExpr(text, features), range, {
+    maySet: (label) => label !== 'job',
+  });
   return {
     expr: printExpr(expr),
     notPushed: notPushed.map(({ text: part, reason }) => `${part}: ${reason}`),
@@ -39,6 +41,10 @@ test('aggregations over single series are pushed', () => {
       'histogram_quantile(0.9, sum by (le) (rate(x[5m])))',
       'histogram_quantile(0.9, remote(1: sum by (le) (rate(x[5m]))))',
     ],
+    ['max(time() - x)', 'remote(1: max(time() - x))'],
+    ['histogram_count(sum(rate(x[5m])))', 'histogram_count(remote(1: sum(rate(x[5m]))))'],
+    ['max_over_time(sum(x)[5m:1m])', 'max_over_time(remote(1: sum(x))[5m:1m])'],
+    ['sum(-label_join(x, "a", "", "c"))', 'remote(1: sum(-label_join(x, "a", "", "c")))'],
     ['sum(sum by (job) (x))', 'sum(remote(1: sum by (job) (x)))'],
     ['sum(rate(a[5m]) / rate(b[5m]))', 'remote(1: sum(rate(a[5m]) / rate(b[5m])))'],
     ['count({x="1"} and (a or b))', 'remote(1: count({x="1"} and (a or b)))'],
@@ -57,12 +63,19 @@ test('what is not pushed stays, with the reason', () => {
     ['sum(a + (b or c))', 'sum(a + (b or c)): + may find several series of the same labels but the name'],
     ['sum(a + scalar(b))', 'sum(a + scalar(b)): + has no side that is constant'],
     ['sum(absent(x))', 'sum(absent(x)): absent() does not keep to single series'],
-    ['sum(label_replace(x, "a", "b", "c", "d"))', undefined],
+    ['sum(label_replace(x, "job", "b", "c", "d"))', undefined],
+    [
+      'sum(label_join(x, "a", "", "c") / y)',
+      'sum(label_join(x, "a", "", "c") / y): label_join() may bring series together that lie apart',
+    ],
     [
       'sum(clamp_max(x, scalar(y)))',
       'sum(clamp_max(x, scalar(y))): clamp_max() has a parameter that is not constant',
     ],
-    ['max_over_time(sum(x)[5m:1m])', 'sum(x): it is inside a subquery'],
+    [
+      'max_over_time(sum(x @ end())[5m:1m])',
+      'sum(x @ end()): it is inside a subquery, and names the range of the query',
+    ],
     [
       'sum(rate(x[step() * 2]))',
       'sum(rate(x[step() * 2])): a duration depends on the step or range of the query',
@@ -92,12 +105,12 @@ test('what combines no series is pushed by itself unless that is more to send th
     ['sort(abs(x))', 'sort(remote(1: abs(x)))'],
     ['topk(scalar(y), abs(x))', 'topk(scalar(y), remote(1: abs(x)))'],
     ['histogram_count(rate(x[5m]))', 'remote(1: histogram_count(rate(x[5m])))'],
-    ['histogram_count(a + on (x) rate(b[5m]))', 'histogram_count(a + on (x) rate(b[5m]))'],
+    ['histogram_count(a + on (x) rate(b[5m]))', 'histogram_count(a + on (x) remote(1: rate(b[5m])))'],
     ['absent(rate(x[5m]))', 'absent(remote(1: rate(x[5m])))'],
   ] as const) {
     for (const asked of [sparse, instant]) {
       if (text === 'x[5m]' && asked === sparse) continue;
-      const { expr } = distribute(parseExpr(text, features), () => true, asked, text);
+      const { expr } = distribute(parseExpr(text, features), asked, { text });
       assert.equal(printExpr(expr), expected);
     }
     assert.equal(plan(text).expr, printExpr(parseExpr(text, features)));
@@ -105,21 +118,32 @@ test('what combines no series is pushed by itself unless that is more to send th
 });
 
 test('the caller can keep selectors home', () => {
-  const { expr, notPushed } = distribute(parseExpr('sum(x)'), () => false, range);
+  const { expr, notPushed } = distribute(parseExpr('sum(x)'), range, { canPush: () => false });
   assert.equal(printExpr(expr), 'sum(x)');
   assert.equal(notPushed.length, 1);
 });
 
 test('a long chain of aggregations is planned', () => {
   const chain = new Array<string>(1_000).fill('sum(a)').join(' or ');
-  assert.equal(distribute(parseExpr(chain), () => true, range).fragments.length, 1_000);
+  assert.equal(distribute(parseExpr(chain), range).fragments.length, 1_000);
 });
 
 test('a fragment is cut from the text that the query was parsed from', () => {
   const text = '1 + # half\n  avg   by(a)(rate( x[5m] ))';
-  const { fragments } = distribute(parseExpr(text), () => true, range, text);
+  const { fragments } = distribute(parseExpr(text), range, { text });
   assert.deepEqual(
     fragments.map((fragment) => fragment.text),
     ['avg   by(a)(rate( x[5m] ))'],
   );
+});
+
+test('inside subqueries fragments have the steps of these', () => {
+  const stepsOf = (text: string): number[][] =>
+    distribute(parseExpr(text), range, { subqueryStepMs: 20_000 }).fragments.map(
+      ({ startMs, endMs, stepMs }) => [startMs, endMs, stepMs].map((ms) => ms / 1000),
+    );
+  assert.deepEqual(stepsOf('max_over_time(sum(x)[5m:1m] offset 1m)'), [[-300, 0, 60]]);
+  assert.deepEqual(stepsOf('max_over_time(sum(x)[1m:] @ end())'), [[20, 60, 20]]);
+  assert.deepEqual(stepsOf('max_over_time(rate(sum(x)[1m:10s])[5m:1m])'), [[-290, 60, 10]]);
+  assert.deepEqual(stepsOf('max_over_time(sum(x)[1s:1h] @ 100)'), []);
 });

@@ -107,7 +107,7 @@ async function inParts(
   instant = false,
 ): Promise<QueryResult> {
   const asked = instant ? { ...range, endMs: range.startMs } : range;
-  const { expr, fragments } = distribute(engine.parse(text), () => true, asked, text);
+  const { expr, fragments } = distribute(engine.parse(text), asked, { text });
   assert.equal(fragments.length, 1, text);
   const remote = {
     fetch: async (fragment: Fragment): Promise<RemoteResult> => {
@@ -241,7 +241,7 @@ test('a query over remote leaves gives what it gives in one place', async () => 
   );
   const halves = [all.slice(0, 3), all.slice(3)].map((half) => new GivenStorage(half));
   const text = 'sum by (group) (x) / count by (group) (x > 1) + scalar(max(x))';
-  const { expr, fragments } = distribute(engine.parse(text), () => true, range, text);
+  const { expr, fragments } = distribute(engine.parse(text), range, { text });
   assert.equal(fragments.length, 3);
   const remote = {
     fetch: async (fragment: Fragment): Promise<RemoteResult> => {
@@ -271,7 +271,7 @@ test('bytes of a partial aggregate that were damaged are refused, or read as ano
       fc.nat(),
       async (series, text, damages, cut) => {
         const [engine] = engines as [Engine, Engine];
-        const { fragments } = distribute(engine.parse(text), () => true, range, text);
+        const { fragments } = distribute(engine.parse(text), range, { text });
         const [fragment] = fragments as [Fragment];
         const storage = new GivenStorage(series.map(columnsOf));
         const evaluate = (): Promise<PartialAggregate> =>

@@ -26,7 +26,7 @@ export interface PartialAggregate {
 export async function evaluatePartial(
   engine: Engine,
   fragmentText: string,
-  range: QueryRange,
+  range: QueryRange & Partial<Pick<Fragment, 'histogramUse'>>,
   storage: Storage,
   signal: AbortSignal,
   options: EvaluationOptions = {},
@@ -34,7 +34,7 @@ export async function evaluatePartial(
   const text = positionedText(fragmentText);
   const parsed = unwrapParens(engine.parse(text));
   const expr = parsed.kind === 'aggregate' ? parsed : everySeries(parsed);
-  const positioned = { ...options, text };
+  const positioned = { ...options, text, fragment: range };
   const { grid, ...partial } = await engine.evaluatePartial(expr, range, { storage }, signal, positioned);
   return { startMs: grid.startMs, stepMs: grid.stepMs, ...partial };
 }

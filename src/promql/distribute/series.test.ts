@@ -48,7 +48,7 @@ const single = fc.oneof(
   selector.map((of) => `histogram_count(${of})`),
 );
 const withConstant = fc
-  .tuple(single, fc.constantFrom('* 2', '> 1', '> bool 1', '^ 2', '- 1', '/ 4', '/ 0'))
+  .tuple(single, fc.constantFrom('* 2', '> 1', '> bool 1', '^ 2', '- 1', '/ 4', '/ 0', '- time()'))
   .map(([of, by]) => `(${of} ${by})`);
 const matched = fc
   .tuple(
@@ -67,6 +67,9 @@ const perSeries = fc.oneof(
 const query = fc.oneof(
   perSeries,
   perSeries.map((of) => `count by (group) (${of})`),
+  perSeries.map((of) => `sum_over_time(count by (group) (${of})[4m:45s] offset 30s)`),
+  perSeries.map((of) => `histogram_count(sum by (i) (${of}))`),
+  perSeries.map((of) => `count by (j) (label_join(${of}, "j", "-", "group", "__name__"))`),
   fc.tuple(perSeries, perSeries).map(([a, b]) => `${a}\n  + on (i, group) group_left () ${b}`),
   perSeries.map((of) => `label_replace(${of}, "j", "$1", "i", "(.*)")`),
 );
@@ -78,7 +81,7 @@ async function inParts(
   instant: boolean,
 ): Promise<QueryResult> {
   const asked = instant ? { ...range, startMs: range.endMs } : range;
-  const { expr } = distribute(engine.parse(text), () => true, asked, text);
+  const { expr } = distribute(engine.parse(text), asked, { text, maySet: () => true });
   const remote = {
     fetch: async (fragment: Fragment): Promise<RemoteResult> => {
       const partials = await Promise.all(

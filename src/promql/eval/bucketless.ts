@@ -4,7 +4,7 @@
  * fit cause no notes. What the buckets tell of counter resets is kept as a hint.
  */
 import { CounterResetHint, FloatHistogram, type SeriesColumns } from '../../model/index.ts';
-import { childrenOf, type Expr, type VectorSelector } from '../parse/tree.ts';
+import { childrenOf, type Expr, HistogramUse, type VectorSelector } from '../parse/tree.ts';
 
 const readsTotals: ReadonlySet<string> = new Set(['histogram_count', 'histogram_sum', 'histogram_avg']);
 const readsBuckets: ReadonlySet<string> = new Set([
@@ -13,25 +13,27 @@ const readsBuckets: ReadonlySet<string> = new Set([
   'histogram_fraction',
 ]);
 
-interface Use {
-  readonly expr: Expr;
-  readonly totals: boolean;
-  readonly buckets: boolean;
+/** What is read of the histograms of a node's operands, where `use` is what is read of its own. */
+export function useBelow(node: Expr, use: HistogramUse): HistogramUse {
+  const func = node.kind === 'call' ? node.func : '';
+  const isTrim = node.kind === 'binary' && (node.op === '</' || node.op === '>/');
+  // A subquery skips samples, so resets must be looked for in the buckets of those that it has.
+  if (node.kind === 'subquery' || isTrim || readsBuckets.has(func)) return HistogramUse.buckets;
+  return use === HistogramUse.unknown && readsTotals.has(func) ? HistogramUse.totals : use;
 }
 
 /** The selectors below `expr` whose buckets nobody reads. */
-export function bucketlessSelectors(expr: Expr): Set<VectorSelector> {
+export function bucketlessSelectors(
+  expr: Expr,
+  around: HistogramUse = HistogramUse.unknown,
+): Set<VectorSelector> {
   const found = new Set<VectorSelector>();
-  const open: Use[] = [{ expr, totals: false, buckets: false }];
-  for (let use = open.pop(); use !== undefined; use = open.pop()) {
-    const node = use.expr;
-    if (node.kind === 'vector' && use.totals && !use.buckets) found.add(node);
-    const func = node.kind === 'call' ? node.func : '';
-    const isTrim = node.kind === 'binary' && (node.op === '</' || node.op === '>/');
-    // A subquery skips samples, so resets must be looked for in the buckets of those that it has.
-    const buckets = use.buckets || node.kind === 'subquery' || isTrim || readsBuckets.has(func);
-    const totals = use.totals || readsTotals.has(func);
-    for (const child of childrenOf(node)) open.push({ expr: child, totals, buckets });
+  const open = [{ node: expr, use: around }];
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    const { node } = next;
+    if (node.kind === 'vector' && next.use === HistogramUse.totals) found.add(node);
+    const use = useBelow(node, next.use);
+    for (const child of childrenOf(node)) open.push({ node: child, use });
   }
   return found;
 }

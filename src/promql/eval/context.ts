@@ -5,7 +5,7 @@
 import { type Clock, Pace } from '../../base/index.ts';
 import type { SeriesColumns } from '../../model/index.ts';
 import { MemoryLimitError, type QueryError, TooManySamplesError } from '../errors.ts';
-import type { Expr, VectorSelector } from '../parse/tree.ts';
+import type { Expr, Fragment, VectorSelector } from '../parse/tree.ts';
 import type { RemoteResult, SampleStats } from '../types.ts';
 import type { Annotations } from './annotations.ts';
 import type { Grid, QueryTimes } from './grid.ts';
@@ -23,6 +23,8 @@ export interface QueryOptions {
   readonly useStartTimes: boolean;
   /** Series carry the types of their metrics as labels. */
   readonly typeLabels: boolean;
+  /** Present where the expression is a part of a query, and other places evaluate it over other series. */
+  readonly fragment?: Partial<Pick<Fragment, 'histogramUse'>> | undefined;
 }
 
 /** Of a value at a step, with the bit that says that it is there. */

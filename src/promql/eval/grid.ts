@@ -12,6 +12,7 @@ import type {
   SubqueryExpr,
   VectorSelector,
 } from '../parse/tree.ts';
+import type { QueryRange } from '../types.ts';
 
 /** `steps` evaluation times from `startMs` on, `stepMs` apart; none when steps is 0. */
 export interface Grid {
@@ -39,6 +40,13 @@ export function gridOf(startMs: number, endMs: number, stepMs: number): Grid {
 export interface QueryTimes extends DurationContext {
   readonly startMs: number;
   readonly endMs: number;
+}
+
+/** Of an instant the step is 0. */
+export function queryTimes(range: QueryRange & { readonly instant?: boolean }): QueryTimes {
+  const { startMs, instant } = range;
+  const endMs = instant ? startMs : range.endMs;
+  return { startMs, endMs, stepMs: instant ? 0 : range.stepMs, rangeMs: endMs - startMs };
 }
 
 /** The time that a modified selector or subquery looks at: fixed by `@`, else moving with the step. */

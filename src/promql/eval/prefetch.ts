@@ -14,7 +14,7 @@ import {
   type VectorSelector,
   walk,
 } from '../parse/tree.ts';
-import type { RemoteSource, SelectRequest, Storage } from '../types.ts';
+import { Column, type RemoteSource, type SelectRequest, type Storage } from '../types.ts';
 import { bucketlessSelectors, withoutBuckets } from './bucketless.ts';
 import type { QueryContext } from './context.ts';
 import { type Grid, instantReach, lookupsOf, rangeReach, subqueryGrid } from './grid.ts';
@@ -29,7 +29,20 @@ interface Hints {
 interface Read {
   readonly request: SelectRequest;
   readonly nodes: VectorSelector[];
+  /** Columns that none of the nodes looks at. */
+  unneeded: number;
 }
+
+/** They look at whether and when there are samples. */
+const readsNoValues: ReadonlySet<string> = new Set([
+  'absent',
+  'absent_over_time',
+  'present_over_time',
+  'count_over_time',
+  'timestamp',
+  'count',
+  'group',
+]);
 
 /** Where the data of a query comes from. */
 export interface Sources {
@@ -48,12 +61,12 @@ export async function prefetch(
   sources: Sources,
   signal: AbortSignal,
 ): Promise<void> {
-  const plan = new ReadPlan(context);
+  const bucketless = bucketlessSelectors(expr, context.options.fragment?.histogramUse);
+  const plan = new ReadPlan(context, bucketless);
   plan.visit(expr, grid, {});
-  const bucketless = bucketlessSelectors(expr);
   const memory = sources.memory === undefined ? {} : { memory: sources.memory };
-  const reads = [...plan.reads.values()].map(async ({ request, nodes }) => {
-    const series: readonly SeriesColumns[] = await sources.storage.select({ ...request, ...memory }, signal);
+  const reads = [...plan.reads.values()].map(async ({ request, nodes, unneeded }) => {
+    const series = await sources.storage.select({ ...request, unneeded, ...memory }, signal);
     context.holdData(series.length, bytesOfSeries(series));
     for (const node of nodes) {
       context.data.set(node, bucketless.has(node) ? series.map(withoutBuckets) : series);
@@ -77,8 +90,10 @@ class ReadPlan {
   readonly reads: Map<string, Read> = new Map<string, Read>();
   readonly fragments: Map<number, Fragment> = new Map<number, Fragment>();
   readonly #context: QueryContext;
+  readonly #bucketless: ReadonlySet<VectorSelector>;
 
-  constructor(context: QueryContext) {
+  constructor(context: QueryContext, bucketless: ReadonlySet<VectorSelector>) {
+    this.#bucketless = bucketless;
     this.#context = context;
   }
 
@@ -149,8 +164,15 @@ class ReadPlan {
     // Whatever is done with the samples, they are the same: the hints are those of the first.
     const key = `${fromMs} ${toMs} ${kind} ${matchers}`;
     const read = this.reads.get(key);
-    if (read === undefined) this.reads.set(key, { request, nodes: [node] });
-    else read.nodes.push(node);
+    const unneeded =
+      (readsNoValues.has(request.func ?? '') ? Column.values : 0) |
+      (this.#bucketless.has(node) ? Column.buckets : 0) |
+      (this.#context.options.useStartTimes ? 0 : Column.startTimes);
+    if (read === undefined) this.reads.set(key, { request, nodes: [node], unneeded });
+    else {
+      read.nodes.push(node);
+      read.unneeded &= unneeded;
+    }
   }
 }
 

@@ -31,6 +31,8 @@ export interface FunctionSpec {
    * may be computed wherever that series lives.
    */
   readonly perSeries: boolean;
+  /** Not `perSeries` for one reason alone: it sets the label that its second argument names. Default false. */
+  readonly setsLabel?: boolean;
   /** The metric name stays, too. Default false. */
   readonly keepsName?: boolean;
   readonly evaluate: (call: CallExpr, evaluator: Evaluator) => Promise<Value>;

@@ -7,10 +7,13 @@ import {
   isValidLabelName,
   type Labels,
   LabelsBuilder,
+  metadataLabels,
   metricNameLabel,
 } from '../../model/index.ts';
-import { ExecutionError } from '../errors.ts';
+import { ExecutionError, SeriesApartError } from '../errors.ts';
+import type { Evaluator } from '../eval/context.ts';
 import { mergeSameLabels, type VectorValue } from '../eval/values.ts';
+import type { CallExpr } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, type FunctionFamily, type FunctionSpec, stringArgument } from './function.ts';
 
@@ -31,6 +34,18 @@ function relabelled(
   return { type: 'vector', series: mergeSameLabels(results) };
 }
 
+/**
+ * Throws SeriesApartError in a fragment. Two series that lie apart differ in a label by which they are placed; they can become one only
+ * if that is the target, which one of them must have then. Series without an instance are placed by all of their labels.
+ */
+async function operandOf(call: CallExpr, evaluator: Evaluator, target: string): Promise<StepSeries[]> {
+  const { series } = await evaluator.vector(argument(call, 0));
+  if (evaluator.context.options.fragment === undefined || metadataLabels.has(target)) return series;
+  if (series.some(({ labels }) => labels.get(target) !== '' && labels.get('instance') === ''))
+    throw new SeriesApartError();
+  return series;
+}
+
 function compileRegex(pattern: string): AnchoredRegex {
   try {
     return AnchoredRegex.compile(pattern);
@@ -41,6 +56,7 @@ function compileRegex(pattern: string): AnchoredRegex {
 
 const labelReplace: FunctionSpec = {
   perSeries: false,
+  setsLabel: true,
   evaluate: async (call, evaluator) => {
     const target = await stringArgument(call, evaluator, 1);
     const replacement = await stringArgument(call, evaluator, 2);
@@ -49,13 +65,14 @@ const labelReplace: FunctionSpec = {
     if (!isValidLabelName(target)) {
       throw new ExecutionError(`invalid destination label name in label_replace(): ${target}`);
     }
-    const { series } = await evaluator.vector(argument(call, 0));
+    const series = await operandOf(call, evaluator, target);
     return relabelled(series, target, (labels) => regex.expand(labels.get(source), replacement));
   },
 };
 
 const labelJoin: FunctionSpec = {
   perSeries: false,
+  setsLabel: true,
   evaluate: async (call, evaluator) => {
     const target = await stringArgument(call, evaluator, 1);
     const separator = await stringArgument(call, evaluator, 2);
@@ -70,7 +87,7 @@ const labelJoin: FunctionSpec = {
     if (!isValidLabelName(target)) {
       throw new ExecutionError(`invalid destination label name in label_join(): ${target}`);
     }
-    const { series } = await evaluator.vector(argument(call, 0));
+    const series = await operandOf(call, evaluator, target);
     return relabelled(series, target, (labels) => sources.map((name) => labels.get(name)).join(separator));
   },
 };

@@ -158,6 +158,10 @@ export interface RemoteExpr {
   readonly fragment: Fragment;
 }
 
+/** What the expressions around one read of its native histograms; the greater holds. See eval/bucketless.ts. */
+export const HistogramUse = { unknown: 0, totals: 1, buckets: 2 } as const;
+export type HistogramUse = (typeof HistogramUse)[keyof typeof HistogramUse];
+
 /** A subtree that is computed where its data lives, at startMs, startMs + stepMs, ... up to endMs. */
 export interface Fragment {
   readonly id: number;
@@ -165,6 +169,7 @@ export interface Fragment {
   readonly text: string;
   /** Of a fragment that combines no series, the aggregation that picks all series of its text; see distribute/every_series.ts. */
   readonly expr: AggregateExpr;
+  readonly histogramUse: HistogramUse;
   readonly startMs: number;
   readonly endMs: number;
   readonly stepMs: number;

@@ -1,0 +1,180 @@
+/**
+ * What can be computed wherever its series lie: an expression each of whose series depends on series that live together. Functions of
+ * single series are such, operations of those with constants, operations of two sides that are matched by all labels but the name, since
+ * series that differ only in their name always live together, and label functions that set nothing by which series are placed.
+ */
+import { isValidLabelName, MatchType, metricNameLabel } from '../../model/index.ts';
+import { functionTable } from '../functions/table.ts';
+import { typeOf } from '../parse/check.ts';
+import {
+  type AggregateExpr,
+  type BinaryExpr,
+  type CallExpr,
+  type DurationNode,
+  type Expr,
+  isSetOperator,
+  unwrapParens,
+  walk,
+} from '../parse/tree.ts';
+
+/** Whether a label may be set where series lie. */
+export type MaySet = (label: string) => boolean;
+
+export const setsNone: MaySet = () => false;
+
+/** Why places can't compute parts of the aggregation; undefined when they can. */
+export function aggregateRefusal(expr: AggregateExpr, maySet: MaySet): string | undefined {
+  if (expr.param !== undefined && !isSameEverywhere(expr.param)) {
+    return `the parameter of ${expr.op} is not the same everywhere`;
+  }
+  // Places without series would tell of it where others tell what is wrong with the series, which comes first.
+  if (isNeverAllowed(expr)) return `${expr.op} takes no such parameter`;
+  return perSeriesRefusal(expr.expr, maySet);
+}
+
+/** Why series of the expression depend on more than one series of one selector; undefined when they don't. */
+export function perSeriesRefusal(expr: Expr, maySet: MaySet): string | undefined {
+  switch (expr.kind) {
+    case 'vector':
+      return queryTimesRefusal([expr.offset]);
+    case 'matrix':
+      return queryTimesRefusal([expr.range, expr.selector.offset]);
+    case 'subquery':
+      return queryTimesRefusal([expr.range, expr.step, expr.offset]) ?? perSeriesRefusal(expr.expr, maySet);
+    case 'unary':
+    case 'paren':
+      return perSeriesRefusal(expr.expr, maySet);
+    case 'call':
+      return callRefusal(expr, maySet);
+    case 'binary': {
+      if (isConstant(expr.rhs)) return perSeriesRefusal(expr.lhs, maySet);
+      if (isConstant(expr.lhs)) return perSeriesRefusal(expr.rhs, maySet);
+      return matchRefusal(expr);
+    }
+    case 'aggregate':
+      return `${expr.op} inside combines series`;
+    case 'number':
+    case 'string':
+    case 'remote':
+      return 'it selects no series';
+  }
+}
+
+/** Long chains lean to the left, and what is wrong with one shows soonest on the right. */
+function matchRefusal({ op, lhs, rhs, matching }: BinaryExpr): string | undefined {
+  if (typeOf(lhs) !== 'vector' || typeOf(rhs) !== 'vector') return `${op} has no side that is constant`;
+  const isByAll =
+    matching === undefined ||
+    (!matching.on &&
+      matching.labels.length === 0 &&
+      matching.include.length === 0 &&
+      (matching.cardinality === 'one-to-one' || isSetOperator(op)));
+  if (!isByAll) return `${op} matches series that may lie apart`;
+  // An error about two series that match one is not for a place to tell: it depends on what the other side has elsewhere.
+  if (!isSetOperator(op) && !(hasOneOfEach(lhs) && hasOneOfEach(rhs))) {
+    return `${op} may find several series of the same labels but the name`;
+  }
+  // A series that has got another label matches one that lies elsewhere.
+  return perSeriesRefusal(rhs, setsNone) ?? perSeriesRefusal(lhs, setsNone);
+}
+
+/** Whether no two series of an expression that combines none differ in their name alone. */
+function hasOneOfEach(expr: Expr): boolean {
+  switch (expr.kind) {
+    case 'vector':
+      return expr.matchers.some(({ type, name }) => type === MatchType.Equal && name === metricNameLabel);
+    case 'matrix':
+      return hasOneOfEach(expr.selector);
+    case 'subquery':
+    case 'unary':
+    case 'paren':
+      return hasOneOfEach(expr.expr);
+    case 'call':
+      return expr.args.every((arg) => isConstant(arg) || hasOneOfEach(arg));
+    case 'binary':
+      if (expr.op === 'or') return false;
+      return isConstant(expr.lhs) ? hasOneOfEach(expr.rhs) : hasOneOfEach(expr.lhs);
+    default:
+      return false;
+  }
+}
+
+function callRefusal(expr: CallExpr, maySet: MaySet): string | undefined {
+  const { perSeries, setsLabel } = functionTable[expr.func];
+  if (setsLabel === true) {
+    const label = unwrapParens(expr.args[1] ?? expr);
+    if (label.kind !== 'string' || !maySet(label.value))
+      return `${expr.func}() may bring series together that lie apart`;
+  } else if (!perSeries) return `${expr.func}() does not keep to single series`;
+  const series = expr.args.filter((arg) => typeOf(arg) === 'vector' || typeOf(arg) === 'matrix');
+  const [only] = series;
+  if (only === undefined || series.length > 1) return `${expr.func}() is not of one series`;
+  const others = expr.args.filter((arg) => arg !== only);
+  if (!others.every(isConstant)) return `${expr.func}() has a parameter that is not constant`;
+  return perSeriesRefusal(only, maySet);
+}
+
+/** The same on every node: numbers, strings, the time of the step, and arithmetic on them. */
+function isConstant(expr: Expr): boolean {
+  switch (expr.kind) {
+    case 'number':
+    case 'string':
+      return true;
+    case 'call':
+      return expr.func === 'time' || expr.func === 'pi';
+    case 'paren':
+    case 'unary':
+      return isConstant(expr.expr);
+    case 'binary':
+      return isConstant(expr.lhs) && isConstant(expr.rhs);
+    default:
+      return false;
+  }
+}
+
+/**
+ * A parameter is evaluated wherever a fragment is, step by step: it may depend on the time, but neither on series nor on
+ * what another range would give.
+ */
+function isSameEverywhere(expr: Expr): boolean {
+  let isSame = true;
+  walk(expr, (node) => {
+    if (node.kind === 'vector' || node.kind === 'remote') isSame = false;
+    if (node.kind === 'subquery' && queryTimesRefusal([node.range, node.step, node.offset]) !== undefined) {
+      isSame = false;
+    }
+    // A fragment of an instant query runs as a range of one step, where step() has another value.
+    if (node.kind === 'call' && node.func === 'step') isSame = false;
+  });
+  return isSame;
+}
+
+/** A parameter that is written down and refused whatever the series: no name of a label, no number of series, no ratio. */
+function isNeverAllowed({ op, param }: AggregateExpr): boolean {
+  if (param === undefined || op === 'quantile') return false;
+  const node = unwrapParens(param);
+  if (node.kind === 'string') return !isValidLabelName(node.value);
+  return node.kind === 'number' && (Number.isNaN(node.value) || node.value >= 2 ** 63);
+}
+
+/** A fragment of an instant query runs as a range of one step, where step() would have another value. */
+function queryTimesRefusal(durations: readonly (DurationNode | undefined)[]): string | undefined {
+  return durations.some(usesQueryTimes) ? 'a duration depends on the step or range of the query' : undefined;
+}
+
+function usesQueryTimes(node: DurationNode | undefined): boolean {
+  if (node === undefined) return false;
+  if ('operand' in node) return usesQueryTimes(node.operand);
+  if ('left' in node) return usesQueryTimes(node.left) || usesQueryTimes(node.right);
+  return node.kind !== 'seconds';
+}
+
+/** Whether it names the start, the end or the range of the query, which a fragment takes to be its own. */
+export function namesQueryRange(expr: Expr): boolean {
+  let isNamed = false;
+  walk(expr, (node) => {
+    if ('at' in node && node.at !== undefined && node.at.kind !== 'timestamp') isNamed = true;
+    if (node.kind === 'call' && ['start', 'end', 'range'].includes(node.func)) isNamed = true;
+  });
+  return isNamed;
+}
