@@ -10,11 +10,13 @@ import {
   type ClusterNode,
   type ExecuteChunk,
   ExecuteChunkSchema,
+  type ExecuteRequest,
   startCluster,
 } from '../cluster/index.ts';
 import { VirtualClock } from '../runtime/testing/index.ts';
-import { Answers, chunksOf, pieceBytes } from './answer_chunks.ts';
+import { Answers, chunksOf, packed, pieceBytes } from './answer_chunks.ts';
 import { askNode, askUnlessSilent } from './ask_node.ts';
+import { LinkSpeed } from './link_speed.ts';
 import { executeRequest } from './peer_calls.ts';
 
 /** A node alone, which can call itself as others would. */
@@ -48,7 +50,7 @@ test('an answer larger than any message arrives whole, between others', async (c
     store: () => Promise.reject(new Error('not asked')),
     async *execute({ pieceBytes: pieces }) {
       yield create(ExecuteChunkSchema, { isAtWork: true });
-      for (const answer of answers) yield* chunksOf(answer, pieces);
+      for (const answer of answers) yield* chunksOf(await packed(answer, false), pieces);
     },
   });
   const got = await askNode(node.client('a'), request(), { deadlineMs: 60_000, signal });
@@ -58,15 +60,16 @@ test('an answer larger than any message arrives whole, between others', async (c
   );
 });
 
-test('who knows of no pieces gets none, and what does not fit together is no answer', () => {
-  const answer = answerOf(3 << 20);
+test('who knows of no pieces gets none, and what does not fit together is no answer', async () => {
+  const answer = { bytes: answerOf(3 << 20), unpackedBytes: 0 };
   const whole = chunksOf(answer, 0).next();
-  assert.equal(whole.value?.payload, answer);
+  assert.equal(whole.value?.payload, answer.bytes);
   const answers = new Answers();
   const [first] = chunksOf(answer, 1 << 20);
   assert.ok(first);
   answers.take(first);
   assert.throws(() => answers.take(first), { code: 'bad_answer' });
+  await assert.rejects(answers.whole(), { code: 'bad_answer' });
 });
 
 test('a node that hangs while it answers is given up after a second, one that works is not', async () => {
@@ -88,4 +91,26 @@ test('a node that hangs while it answers is given up after a second, one that wo
   clock.advance(1_000);
   await rejected;
   assert.equal(clock.pending, 0);
+});
+
+test('answers are compressed while the way is slow, and only then', async () => {
+  const clock = new VirtualClock();
+  const speed = new LinkSpeed(clock);
+  const random = seededRandom(1);
+  const answer = new Uint8Array(6 << 20).map(() => random.below(8));
+  const isCompressedAt = async (megabytesPerSecond: number): Promise<boolean> => {
+    let sent = 0;
+    const execute = async (asked: ExecuteRequest, take: (chunk: ExecuteChunk) => void): Promise<void> => {
+      for (const chunk of chunksOf(await packed(answer, asked.wantsZstd), asked.pieceBytes)) {
+        sent += chunk.payload.length;
+        clock.advance(chunk.payload.length / megabytesPerSecond / 1000);
+        take(chunk);
+      }
+    };
+    assert.deepEqual(await askNode({ execute }, request(), { deadlineMs: 60_000, speed }), [answer]);
+    return sent < answer.length;
+  };
+  const seen: boolean[] = [];
+  for (const rate of [500, 10, 500, 10, 10, 10, 500, 500]) seen.push(await isCompressedAt(rate));
+  assert.deepEqual(seen, [false, false, false, false, false, true, true, false]);
 });

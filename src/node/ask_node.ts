@@ -2,46 +2,49 @@
 import type { Clock } from '../base/index.ts';
 import type { CallOptions, ExecuteRequest, PeerClient } from '../cluster/index.ts';
 import { Answers, pieceBytes } from './answer_chunks.ts';
+import type { LinkSpeed } from './link_speed.ts';
 import { SilenceWatch, signOfLifeMs } from './signs_of_life.ts';
 
-/** Rejects with TransportError. */
+interface AskOptions extends CallOptions {
+  /** Of the way from that node, where it is measured. */
+  readonly speed?: LinkSpeed;
+}
+
+/** Rejects with TransportError, or CodedError `bad_answer`. */
 export async function askNode(
   client: Pick<PeerClient, 'execute'>,
   request: ExecuteRequest,
-  options: CallOptions,
+  options: AskOptions,
 ): Promise<Uint8Array<ArrayBuffer>[]> {
-  const answers = new Answers();
+  const answers = new Answers(options.speed);
   request.pieceBytes = pieceBytes;
+  request.wantsZstd = options.speed?.isSlow === true;
   await client.execute(request, (chunk) => answers.take(chunk), options);
-  return answers.whole;
+  return answers.whole();
 }
 
 /** The same for who has others to ask: rejects with `peer_silent`, too, when the node hangs. */
-export async function askUnlessSilent(
+export function askUnlessSilent(
   client: Pick<PeerClient, 'execute'>,
   request: ExecuteRequest,
-  { deadlineMs, signal }: CallOptions,
+  options: AskOptions,
   clock: Clock,
 ): Promise<Uint8Array<ArrayBuffer>[]> {
-  const answers = new Answers();
-  const silence = new SilenceWatch(clock, signal);
-  request.pieceBytes = pieceBytes;
   request.signOfLifeMs = signOfLifeMs;
-  try {
-    const options = { deadlineMs, signal: silence.signal };
-    await client.execute(
-      request,
-      (chunk) => {
-        silence.heard();
-        answers.take(chunk);
-      },
-      options,
-    );
-    return answers.whole;
-  } catch (error) {
-    // The call was ended for it, and says no more than that.
-    throw silence.signal.aborted && signal?.aborted !== true ? silence.signal.reason : error;
-  } finally {
-    silence.stop();
-  }
+  const execute: PeerClient['execute'] = async (asked, take, { deadlineMs, signal }) => {
+    const silence = new SilenceWatch(clock, signal);
+    const hear: typeof take = (chunk) => {
+      silence.heard();
+      take(chunk);
+    };
+    try {
+      await client.execute(asked, hear, { deadlineMs, signal: silence.signal });
+    } catch (error) {
+      // The call was ended for it, and says no more than that.
+      throw silence.signal.aborted && signal?.aborted !== true ? silence.signal.reason : error;
+    } finally {
+      silence.stop();
+    }
+  };
+  return askNode({ execute }, request, options);
 }

@@ -15,6 +15,7 @@ import {
 } from '../cluster/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import { askNode, askUnlessSilent } from './ask_node.ts';
+import { LinkSpeed } from './link_speed.ts';
 import { WriteLink } from './write_link.ts';
 
 export function writeResponse(outcome: AppendOutcome): WriteResponse {
@@ -39,6 +40,7 @@ export class ClusterPeers implements Peers {
   readonly #clock: Clock;
   /** By node; as many as there have been members. */
   readonly #links = new Map<string, WriteLink>();
+  readonly #speeds = new Map<string, LinkSpeed>();
   readonly #noTable: ShardTable;
   /** By store; 0: the worker that has it takes none yet. */
   readonly #linePorts: number[];
@@ -97,7 +99,9 @@ export class ClusterPeers implements Peers {
     const client = this.#cluster.client(nodeId);
     const request = executeRequest(execution);
     request.traceparent = execution.traceparent ?? '';
-    const options = { deadlineMs, signal };
+    const speed = this.#speeds.get(nodeId) ?? new LinkSpeed(this.#clock);
+    this.#speeds.set(nodeId, speed);
+    const options = { deadlineMs, signal, speed };
     return isReplaceable
       ? askUnlessSilent(client, request, options, this.#clock)
       : askNode(client, request, options);

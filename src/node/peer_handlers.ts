@@ -15,7 +15,7 @@ import {
   WriteResponseSchema,
 } from '../cluster/index.ts';
 import { type Admin, adminKind } from './admin.ts';
-import { chunksOf } from './answer_chunks.ts';
+import { chunksOf, packed } from './answer_chunks.ts';
 import { writeResponse } from './peer_calls.ts';
 import { type Reports, reportPrefix } from './reports.ts';
 import { withSignsOfLife } from './signs_of_life.ts';
@@ -39,7 +39,7 @@ async function* execute(
   { workers, reports, admin, clock, tracer }: Parts,
   signal: AbortSignal,
 ): AsyncGenerator<ExecuteChunk> {
-  const { kind, shards, payload, signOfLifeMs, traceparent, pieceBytes } = request;
+  const { kind, shards, payload, signOfLifeMs, traceparent, pieceBytes, wantsZstd } = request;
   if (kind === adminKind) {
     await admin.local(payload);
     return;
@@ -53,7 +53,8 @@ async function* execute(
         }),
         () => workers.executeForPeer({ kind, shards, payload, deadlineMs: executeDeadlineMs, signal }),
       );
-  const signs = withSignsOfLife(work, signOfLifeMs, clock);
+  const sent = work.then((answers) => Promise.all(answers.map((answer) => packed(answer, wantsZstd))));
+  const signs = withSignsOfLife(sent, signOfLifeMs, clock);
   let next = await signs.next();
   for (; next.done !== true; next = await signs.next()) yield create(ExecuteChunkSchema, { isAtWork: true });
   for (const answer of next.value) yield* chunksOf(answer, pieceBytes);
