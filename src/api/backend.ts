@@ -17,8 +17,8 @@ export interface QueryOptions {
   /** Result series at most; 0 or absent = all. */
   readonly limit?: number;
   readonly lookbackMs?: number;
-  /** False turns an answer that lacks data into an error. */
-  readonly partialResponse: boolean;
+  /** False turns an answer that lacks data into an error. Absent: as the server is configured. */
+  readonly partialResponse?: boolean;
   /** Statistics in the answer: of the query, or of its steps, too. */
   readonly stats?: 'query' | 'all';
   /** The plan in the answer. Default false. */
@@ -31,7 +31,7 @@ export interface QueryOptions {
   readonly request?: { readonly clientIP: string; readonly method: string; readonly path: string };
 }
 
-export interface SelectorsRequest {
+export interface SelectorsRequest extends Pick<QueryOptions, 'partialResponse'> {
   /** Series selectors, e.g. `up{job="x"}`; none means every series (where the API allows it). */
   readonly selectors: readonly string[];
   readonly fromMs: number;

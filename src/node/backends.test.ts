@@ -162,6 +162,8 @@ test('remote write that no worker takes is to be sent again', async () => {
   const backend = new NodeRemoteBackend({
     workers,
     features: [],
+    partialResponse: true,
+    isTablePresent: async () => true,
     limits: { readSamplesMax: 0, readsMax: 1, frameBytesMax: 1, lookbackMs: 1 },
     config: () => undefined,
     clock: new VirtualClock(),

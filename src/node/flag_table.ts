@@ -288,6 +288,13 @@ export const flagTable: FlagTable = {
     initial: 64 * 1024 ** 2,
     parse: parseByteSize,
   },
+  queryPartialResponse: {
+    name: 'query.partial-response',
+    group: 'Queries',
+    help: 'Answer with what there is and a warning when data is away, not with an error; for requests without partial_response.',
+    initial: true,
+    parse: parseSwitch,
+  },
   queryMaxConcurrency: {
     name: 'query.max-concurrency',
     group: 'Queries',

@@ -44,6 +44,7 @@ export interface NodeFlags {
   readonly queryMaxSamples: number;
   readonly queryMemoryMaxBytes: number;
   readonly queryCacheBytes: number;
+  readonly queryPartialResponse: boolean;
   readonly queryMaxConcurrency: number;
   readonly queryLookbackDeltaMs: number;
   /** Names given with --enable-feature, as written. */

@@ -368,6 +368,8 @@ export class TorchringNode {
     return new NodeRemoteBackend({
       workers: this.#workers,
       features,
+      partialResponse: this.#flags.queryPartialResponse,
+      isTablePresent: async () => (await this.#parts?.queries.isTablePresent()) === true,
       limits: {
         readSamplesMax: this.#flags.remoteReadSampleLimit,
         readsMax: this.#flags.remoteReadConcurrentLimit,
@@ -418,6 +420,7 @@ export class TorchringNode {
       startedAtMs: this.#startedAtMs,
       features: featureList(this.#flags),
       countsSteps: countsSteps(this.#flags.enableFeatures),
+      partialResponse: this.#flags.queryPartialResponse,
       notifications: this.#notifications,
       configStatus: () => this.#reloader.status,
       isReady: () => this.isReady,

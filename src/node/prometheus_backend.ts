@@ -72,6 +72,8 @@ export interface BackendDeps {
   readonly limits: QueryLimits;
   /** Whether the samples of each step are counted for those who ask for all statistics. */
   readonly countsSteps: boolean;
+  /** For requests that don't say. */
+  readonly partialResponse: boolean;
   readonly flags: Readonly<Record<string, string>>;
   readonly retentionText: string;
   readonly startedAtMs: number;
@@ -156,7 +158,7 @@ export class NodeBackend implements PrometheusBackend {
         timeoutMs: Math.min(timeoutMs ?? limits.timeoutMs, limits.timeoutMs),
         lookbackMs: lookbackMs ?? limits.lookbackMs,
       },
-      partialResponse,
+      partialResponse: partialResponse ?? this.#deps.partialResponse,
       seriesMax: limit ?? 0,
       explains: options.explains === true,
       isFresh: options.isFresh === true,
@@ -180,10 +182,13 @@ export class NodeBackend implements PrometheusBackend {
   #lookup(
     what: LookupSpec['what'],
     label: string,
-    { selectors, fromMs, toMs, limit = 0 }: SelectorsRequest,
+    { selectors, fromMs, toMs, limit = 0, partialResponse = this.#deps.partialResponse }: SelectorsRequest,
     signal: AbortSignal,
   ): Promise<Answer> {
-    return this.#parts.queries.lookup({ what, label, selectors, fromMs, toMs, limit }, signal);
+    return this.#parts.queries.lookup(
+      { what, label, selectors, fromMs, toMs, limit, partialResponse },
+      signal,
+    );
   }
 
   exemplars(expr: string, fromMs: number, toMs: number, signal: AbortSignal): Promise<Answer> {

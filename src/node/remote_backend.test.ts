@@ -5,12 +5,15 @@ import { LocalWorkers, type WorkerMessage } from '../actors/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import { VirtualClock } from '../runtime/testing/index.ts';
 import type { PrometheusConfig } from './config_types.ts';
-import { NodeRemoteBackend } from './remote_backend.ts';
+import { NodeRemoteBackend, type RemoteBackendDeps } from './remote_backend.ts';
 
 type Message = Extract<WorkerMessage, { readonly replyTo?: unknown }>;
 
 /** A worker that streams one part and then waits for `finish`. */
-function backendWith(readsMax: number): { backend: NodeRemoteBackend; told: string[]; registry: Registry } {
+function backendWith(
+  readsMax: number,
+  changes: Partial<RemoteBackendDeps> = {},
+): { backend: NodeRemoteBackend; told: string[]; registry: Registry } {
   const told: string[] = [];
   const worker = {
     tell: (message: WorkerMessage) => {
@@ -20,6 +23,7 @@ function backendWith(readsMax: number): { backend: NodeRemoteBackend; told: stri
     ask: async (make: (replyTo: unknown) => Message) => {
       const { type } = make(undefined);
       told.push(type);
+      if (type === 'federate') return { status: 200, body: new Uint8Array(), warnings: 0 };
       return type === 'remoteRead' ? { type: 'chunks' } : { bytes: Buffer.from('part'), isLast: false };
     },
   } as unknown as ActorRef<WorkerMessage>;
@@ -32,10 +36,13 @@ function backendWith(readsMax: number): { backend: NodeRemoteBackend; told: stri
   const backend = new NodeRemoteBackend({
     workers,
     features: [],
+    partialResponse: true,
+    isTablePresent: async () => true,
     limits,
     config: () => config,
     clock,
     registry,
+    ...changes,
   });
   return { backend, told, registry };
 }
@@ -60,4 +67,16 @@ test('a client that goes gives its place to the next, whether it has taken anyth
   }
   assert.equal(told.at(-1), 'remoteReadEnd');
   assert.equal(await running(), 0);
+});
+
+test('by a table that may be an old one remote read is refused, and federation counted or refused', async () => {
+  const isTablePresent = async (): Promise<boolean> => false;
+  const { backend, registry } = backendWith(1, { isTablePresent });
+  assert.partialDeepStrictEqual(await backend.read(new Uint8Array(1), new AbortController().signal), {
+    status: 503,
+  });
+  assert.equal((await backend.federate(['up'], '')).status, 200);
+  assert.match(await registry.metrics(), /^prometheus_web_federation_warnings_total 1$/m);
+  const strict = backendWith(1, { isTablePresent, partialResponse: false });
+  assert.equal((await strict.backend.federate(['up'], '')).status, 503);
 });

@@ -36,6 +36,10 @@ export interface RemoteBackendDeps {
     readonly frameBytesMax: number;
     readonly lookbackMs: number;
   };
+  /** False: federation that lacks data fails. */
+  readonly partialResponse: boolean;
+  /** Whether what is read from now on sees all shards where they are. */
+  readonly isTablePresent: () => Promise<boolean>;
   /** Undefined until the configuration is loaded. */
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
   readonly clock: Clock;
@@ -124,6 +128,8 @@ export class NodeRemoteBackend implements RemoteBackend {
       const { readSamplesMax, frameBytesMax } = this.#deps.limits;
       const { externalLabels } = this.#config().global;
       const spec = { body, externalLabels, samplesMax: readSamplesMax, frameBytesMax };
+      if (!(await this.#deps.isTablePresent())) throw incomplete();
+      signal.throwIfAborted();
       const reader = this.#deps.workers.next();
       worker = reader;
       const start = await reader.ask<RemoteReadStart>(
@@ -144,6 +150,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     const format = negotiateFederateFormat(accept);
     try {
       const { externalLabels } = this.#config().global;
+      const isTablePresent = await this.#deps.isTablePresent();
       const nowMs = this.#deps.clock.nowMs();
       const spec = { selectors, format, externalLabels, nowMs, lookbackMs: this.#deps.limits.lookbackMs };
       const outcome = await this.#deps.workers
@@ -151,7 +158,9 @@ export class NodeRemoteBackend implements RemoteBackend {
         .ask<FederateOutcome>((replyTo) => ({ type: 'federate', spec, replyTo }), federateDeadlineMs);
       if (outcome.status === 500) this.#federationErrors.inc();
       if (outcome.status !== 200) return outcome;
-      this.#federationWarnings.inc(outcome.warnings);
+      const warnings = Math.max(outcome.warnings, isTablePresent ? 0 : 1);
+      if (warnings > 0 && !this.#deps.partialResponse) throw incomplete();
+      this.#federationWarnings.inc(warnings);
       return { status: 200, body: outcome.body, contentType: federateContentType(format) };
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
@@ -167,6 +176,9 @@ export class NodeRemoteBackend implements RemoteBackend {
     return config;
   }
 }
+
+const incomplete = (): CodedError =>
+  new CodedError('incomplete', 'nodes that may hold some of the data are not heard of');
 
 /** The parts of a streamed answer, as the worker makes them. */
 async function* pieces(

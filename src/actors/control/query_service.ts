@@ -114,12 +114,17 @@ export class QueryService {
 
   lookup(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
     const turn = { queueSeconds: 0 };
-    return this.#run(lookupTimeoutMs, signal, turn, (id) => (replyTo) => ({
+    return this.#run(lookupTimeoutMs, signal, turn, (id, { isTableOld }) => (replyTo) => ({
       type: 'lookup',
       id,
-      spec,
+      spec: { ...spec, isTableOld },
       replyTo,
     }));
+  }
+
+  /** For who reads in another way: whether what begins now sees all shards where they are. */
+  isTablePresent(): Promise<boolean> {
+    return this.#ready(lookupTimeoutMs);
   }
 
   /** Counts a query, traces it, and tells of it when it is over. */

@@ -5,8 +5,15 @@
 import type { Clock } from '../../base/index.ts';
 import type { Labels } from '../../model/index.ts';
 import { exprToJson, parseExpr, parseSelector, prettyExpr, selectorsOf } from '../../promql/index.ts';
-import { findExemplars, findSeries, findStrings, type Replicas } from '../../query/index.ts';
+import {
+  findExemplars,
+  findSeries,
+  findStrings,
+  IncompleteAnswerError,
+  type Replicas,
+} from '../../query/index.ts';
 import type { AnswerMessage, LookupSpec } from './messages.ts';
+import type { AskingQuery } from './remote_replicas.ts';
 
 const deadlineMs = 30_000;
 /** Texts are joined to pieces of about so many characters. */
@@ -16,10 +23,10 @@ const truncated = 'results truncated due to limit';
 const encoder = new TextEncoder();
 
 export class Lookups {
-  readonly #replicasFor: (deadlineMs: number) => Replicas;
+  readonly #replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas;
   readonly #clock: Clock;
 
-  constructor(replicasFor: (deadlineMs: number) => Replicas, clock: Clock) {
+  constructor(replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas, clock: Clock) {
     this.#replicasFor = replicasFor;
     this.#clock = clock;
   }
@@ -42,12 +49,13 @@ export class Lookups {
   }
 
   /** How many values labels have, and their bytes. */
-  async #valueCounts({ selectors, fromMs, toMs }: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+  async #valueCounts(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+    const { selectors, fromMs, toMs } = spec;
     const counts: object[] = [];
     const warnings = new Set<string>();
     for (const name of selectors) {
       const request = { anyOf: [], fromMs, toMs };
-      const found = await findStrings(this.#replicasFor(deadlineMs), request, name, signal);
+      const found = await findStrings(this.#replicasFor(deadlineMs, spec), request, name, signal);
       const bytes = found.values.reduce((sum, value) => sum + Buffer.byteLength(value), 0);
       counts.push({ name, count: found.values.length, bytes });
       for (const warning of found.warnings) warnings.add(warning);
@@ -55,23 +63,28 @@ export class Lookups {
     return { ...answerOf(JSON.stringify(counts)), warnings: [...warnings] };
   }
 
-  async #exemplars({ selectors, fromMs, toMs }: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+  async #exemplars(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+    const { selectors, fromMs, toMs } = spec;
     const anyOf = selectorsOf(parseExpr(selectors[0] ?? '')).map(({ matchers }) => matchers);
     if (anyOf.length === 0) return answerOf('');
     const request = { anyOf, fromMs, toMs };
-    const { series, warnings } = await findExemplars(this.#replicasFor(deadlineMs), request, signal);
-    return { data: await this.#listOf(series, JSON.stringify, signal), warnings, infos: [] };
+    const { series, warnings } = await findExemplars(this.#replicasFor(deadlineMs, spec), request, signal);
+    return {
+      data: await this.#listOf(series, JSON.stringify, signal),
+      warnings: warningsOf({ warnings }, spec),
+      infos: [],
+    };
   }
 
   async #lookup(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
     const { fromMs, toMs, limit, label } = spec;
     const anyOf = spec.selectors.map((text) => parseSelector(text));
     const request = { anyOf, fromMs, toMs, limit };
-    const replicas = this.#replicasFor(deadlineMs);
+    const replicas = this.#replicasFor(deadlineMs, spec);
     if (spec.what === 'series') {
       const found = await findSeries(replicas, request, signal);
       const data = await this.#listOf(found.values, labelsJson, signal);
-      return { data, warnings: warningsOf(found), infos: [] };
+      return { data, warnings: warningsOf(found, spec), infos: [] };
     }
     const found = await findStrings(
       replicas,
@@ -80,7 +93,7 @@ export class Lookups {
       signal,
     );
     const data = await this.#listOf(found.values, JSON.stringify, signal);
-    return { data, warnings: warningsOf(found), infos: [] };
+    return { data, warnings: warningsOf(found, spec), infos: [] };
   }
 
   /** A JSON list. Rejects with the signal's reason. */
@@ -123,7 +136,12 @@ function joined(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   return whole;
 }
 
-function warningsOf(found: { readonly warnings: readonly string[]; readonly isCut: boolean }): string[] {
+/** Throws IncompleteAnswerError for who wants all or nothing. */
+function warningsOf(
+  found: { readonly warnings: readonly string[]; readonly isCut?: boolean },
+  { partialResponse }: LookupSpec,
+): string[] {
+  if (partialResponse === false && found.warnings.length > 0) throw new IncompleteAnswerError(found.warnings);
   return found.isCut ? [...found.warnings, truncated] : [...found.warnings];
 }
 

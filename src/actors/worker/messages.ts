@@ -119,7 +119,7 @@ export interface SelectMessage {
   readonly isIncomplete: boolean;
 }
 
-export interface LookupSpec {
+export interface LookupSpec extends Partial<Pick<QuerySpec, 'partialResponse' | 'isTableOld'>> {
   /** `format` and `tree` read no data: they lay an expression out, or give its syntax tree. */
   readonly what: 'series' | 'labelNames' | 'labelValues' | 'valueCounts' | 'exemplars' | 'format' | 'tree';
   /** For label values. */

@@ -111,7 +111,7 @@ test('query passes timeout, limit, lookback, partial_response, stats and explain
   const args = ['a', 1_700_000_000_000, { ...options, explains: false, isFresh: false, request }];
   assert.deepEqual(server.calls, [{ method: 'query', args }]);
   await get(server, '/api/v1/query?query=a&stats=all&explain=true');
-  const asked = { partialResponse: true, stats: 'all', explains: true, isFresh: false, request };
+  const asked = { stats: 'all', explains: true, isFresh: false, request };
   assert.deepEqual(server.calls[1]?.args[2], asked);
   await get(server, '/api/v1/query?query=a&stats=0');
   assert.deepEqual(server.calls[2]?.args[2], { ...asked, stats: 'query', explains: false });
@@ -183,7 +183,7 @@ test('a form body counts before the query string', async () => {
     payload,
   });
   const request = { clientIP: '127.0.0.1', method: 'POST', path: '/api/v1/query' };
-  const options = { limit: 3, partialResponse: true, explains: false, isFresh: false, request };
+  const options = { limit: 3, explains: false, isFresh: false, request };
   assert.deepEqual(server.calls[0]?.args, ['2', 2000, options]);
 });
 

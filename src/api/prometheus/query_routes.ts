@@ -23,7 +23,7 @@ function queryOptions(params: Params, limit: number | undefined, request: Fastif
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(limit === undefined ? {} : { limit }),
     ...(lookbackMs === undefined ? {} : { lookbackMs }),
-    partialResponse: params.text('partial_response')?.toLowerCase() !== 'false',
+    ...partialResponseOf(params),
     ...(typeof traceparent === 'string' ? { traceparent } : {}),
     ...(stats === '' ? {} : { stats: stats === 'all' ? 'all' : 'query' }),
     explains: params.text('explain')?.toLowerCase() === 'true',
@@ -35,6 +35,15 @@ function queryOptions(params: Params, limit: number | undefined, request: Fastif
       path: request.url.replace(/\?.*$/, ''),
     },
   };
+}
+
+/** In the words that Thanos takes, which are Go's: a slip must not pass for leave to answer in part. */
+function partialResponseOf(params: Params): Pick<QueryOptions, 'partialResponse'> {
+  const text = params.text('partial_response') ?? '';
+  if (text === '') return {};
+  if (/^(true|t|1)$/i.test(text)) return { partialResponse: true };
+  if (/^(false|f|0)$/i.test(text)) return { partialResponse: false };
+  throw badParam('partial_response', `expected true or false, got ${quoteGo(text)}`);
 }
 
 /** Undefined means the server's own: when absent, and when it is not positive. */
@@ -74,7 +83,13 @@ function selectorsOf(params: Params): SelectorsRequest {
   const limit = params.count('limit');
   const fromMs = params.timeMs('start', minTimeMs);
   const toMs = params.timeMs('end', maxTimeMs);
-  return { selectors: params.all('match[]'), fromMs, toMs, ...(limit === undefined ? {} : { limit }) };
+  return {
+    selectors: params.all('match[]'),
+    fromMs,
+    toMs,
+    ...partialResponseOf(params),
+    ...(limit === undefined ? {} : { limit }),
+  };
 }
 
 type Ask = (params: Params, signal: AbortSignal, request: FastifyRequest) => Promise<Answer>;
