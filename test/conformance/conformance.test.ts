@@ -3,6 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import test from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { runScriptInCluster } from './in_cluster.ts';
 import { type CaseOutcome, runScript } from './run_script.ts';
 
 const here = path.dirname(fileURLToPath(import.meta.url));
@@ -14,15 +15,16 @@ async function scriptsOf(directory: string): Promise<string[]> {
 async function failuresOf(
   directory: string,
   name: string,
+  run: (text: string) => Promise<CaseOutcome[]> = runScript,
 ): Promise<{ total: number; failures: CaseOutcome[] }> {
-  const outcomes = await runScript(await readFile(path.join(directory, name), 'utf8'));
+  const outcomes = await run(await readFile(path.join(directory, name), 'utf8'));
   return { total: outcomes.length, failures: outcomes.filter(({ verdict }) => verdict !== undefined) };
 }
 
-test('all of our own cases pass', async () => {
+test('all of our own cases pass: in the engine, at one node, and at five while one joins and one is killed', async () => {
   const directory = path.join(here, 'cases');
   for (const name of await scriptsOf(directory)) {
-    const { total, failures } = await failuresOf(directory, name);
+    const { total, failures } = await failuresOf(directory, name, runScriptInCluster);
     assert.ok(total > 0, `${name} has cases`);
     const shown = failures.map(({ command, verdict }) => `${name}:${command.line} ${verdict?.reason}`);
     assert.deepEqual(shown, []);

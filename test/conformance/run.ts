@@ -1,12 +1,13 @@
 /**
- * `npm run conformance -- DIR [--strict] [--verbose]`: runs all `*.test` scripts of a folder in Prometheus'
+ * `npm run conformance -- DIR [--strict] [--verbose] [--cluster]`: runs all `*.test` scripts of a folder in Prometheus'
  * promqltest format and prints per file how many cases pass, then what the others lack, and at last the plain
  * line `N passed, N failed`. Exits 0 whatever passes, 2 when the runner itself can't run, and with --strict 1
- * when a case fails. --verbose names every failing case.
+ * when a case fails. --verbose names every failing case. --cluster has nodes answer them, too: see in_cluster.ts.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { runScriptInCluster } from './in_cluster.ts';
 import { type CaseOutcome, runScript } from './run_script.ts';
 
 function print(line: string): void {
@@ -21,16 +22,18 @@ function group({ verdict }: CaseOutcome): string {
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { strict: { type: 'boolean' }, verbose: { type: 'boolean' } },
+    options: { strict: { type: 'boolean' }, verbose: { type: 'boolean' }, cluster: { type: 'boolean' } },
   });
   const [directory] = positionals;
-  if (directory === undefined) throw new Error('usage: npm run conformance -- DIR [--strict] [--verbose]');
+  if (directory === undefined)
+    throw new Error('usage: npm run conformance -- DIR [--strict] [--verbose] [--cluster]');
   const files = (await readdir(directory)).filter((name) => name.endsWith('.test')).sort();
+  const run = values.cluster === true ? runScriptInCluster : runScript;
   let passed = 0;
   let failed = 0;
   const reasons = new Map<string, number>();
   for (const name of files) {
-    const outcomes = await runScript(await readFile(path.join(directory, name), 'utf8'));
+    const outcomes = await run(await readFile(path.join(directory, name), 'utf8'));
     const failures = outcomes.filter(({ verdict }) => verdict !== undefined);
     print(`${name}: ${outcomes.length - failures.length} passed, ${failures.length} failed`);
     passed += outcomes.length - failures.length;

@@ -2,7 +2,7 @@
  * Runs one script from its first to its last command on a fresh storage.
  */
 import { systemClock } from '../../src/base/index.ts';
-import { Engine } from '../../src/promql/index.ts';
+import { Engine, type EngineOptions } from '../../src/promql/index.ts';
 import { checkCase, type Verdict } from './check_case.ts';
 import { MemoryStorage } from './memory_storage.ts';
 import { type EvalCommand, parseScript } from './script.ts';
@@ -15,32 +15,38 @@ export interface CaseOutcome {
 const minuteMs = 60_000;
 
 /** The settings under which Prometheus' own scripts hold. */
-export function conformanceEngine(): Engine {
-  return new Engine({
-    limits: { samplesMax: 10_000, timeoutMs: 100 * minuteMs, lookbackMs: 5 * minuteMs },
-    features: {
-      experimentalFunctions: true,
-      durationExpressions: true,
-      extendedRangeSelectors: true,
-      fillModifiers: true,
-      delayedNameRemoval: true,
-      useStartTimestamps: true,
-    },
-    subqueryStepMs: minuteMs,
-    clock: systemClock,
-  });
+export const conformanceSettings: Required<Omit<EngineOptions, 'clock'>> = {
+  limits: { samplesMax: 10_000, timeoutMs: 100 * minuteMs, lookbackMs: 5 * minuteMs },
+  features: {
+    experimentalFunctions: true,
+    durationExpressions: true,
+    extendedRangeSelectors: true,
+    fillModifiers: true,
+    delayedNameRemoval: true,
+    useStartTimestamps: true,
+  },
+  subqueryStepMs: minuteMs,
+};
+
+export const conformanceEngine = (): Engine => new Engine({ ...conformanceSettings, clock: systemClock });
+
+/** Cases that follow one another, with the series that are there until the next section is taken. Throws ScriptError. */
+export function* sectionsOf(text: string): Generator<{ storage: MemoryStorage; commands: EvalCommand[] }> {
+  let storage = new MemoryStorage();
+  const commands: EvalCommand[] = [];
+  for (const command of [...parseScript(text), { kind: 'clear' } as const]) {
+    if (command.kind === 'eval') commands.push(command);
+    else if (commands.length > 0) yield { storage, commands: commands.splice(0) };
+    if (command.kind === 'clear') storage = new MemoryStorage();
+    if (command.kind === 'load') storage.load(command);
+  }
 }
 
 /** Throws ScriptError when the script itself is malformed. */
 export async function runScript(text: string, engine: Engine = conformanceEngine()): Promise<CaseOutcome[]> {
   const outcomes: CaseOutcome[] = [];
-  let storage = new MemoryStorage();
-  for (const command of parseScript(text)) {
-    if (command.kind === 'clear') {
-      storage = new MemoryStorage();
-    } else if (command.kind === 'load') {
-      storage.load(command);
-    } else outcomes.push({ command, verdict: await checkCase(engine, command, storage) });
-  }
+  for (const { storage, commands } of sectionsOf(text))
+    for (const command of commands)
+      outcomes.push({ command, verdict: await checkCase(engine, command, storage) });
   return outcomes;
 }

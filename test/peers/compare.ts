@@ -2,6 +2,14 @@
  * Answers of two Prometheus APIs to the same request, brought into a form in which they can be compared: sorted by
  * labels where the order is open, numbers equal within a tolerance.
  */
+import {
+  type Engine,
+  type EvaluationRange,
+  QueryError,
+  resultToJson,
+  type Storage,
+} from '../../src/promql/index.ts';
+
 const requestTimeoutMs = 20_000;
 /** What is left of numbers that cancel each other out depends on the order of summing. */
 const noiseFloor = 1e-8;
@@ -57,6 +65,23 @@ export async function api(
     signal: AbortSignal.timeout(requestTimeoutMs),
   });
   return (await response.json()) as ApiAnswer;
+}
+
+/** What the API would say of one engine over all data. */
+export async function engineAnswer(
+  engine: Engine,
+  storage: Storage,
+  query: string,
+  range: EvaluationRange,
+): Promise<ApiAnswer> {
+  try {
+    const result = await engine.evaluate(query, range, { storage }, new AbortController().signal);
+    const data: unknown = JSON.parse(resultToJson(result, range.instant));
+    return { status: 'success', data, warnings: result.warnings, infos: result.infos };
+  } catch (error) {
+    if (error instanceof QueryError) return { status: 'error', errorType: error.code, error: error.message };
+    throw error;
+  }
 }
 
 /** Labels as text that is the same for equal label sets. */

@@ -3,9 +3,9 @@
  * other difference is one of ours, or worth a line here.
  */
 import { seededRandom, systemClock } from '../../../src/base/index.ts';
-import { Engine, QueryError, resultToJson } from '../../../src/promql/index.ts';
+import { Engine } from '../../../src/promql/index.ts';
 import { GivenStorage } from '../../../src/promql/testing/storage.ts';
-import { type ApiAnswer, api, difference } from '../compare.ts';
+import { type ApiAnswer, api, difference, engineAnswer } from '../compare.ts';
 import { intervalMs, randomData, requestsOf, rounds } from './data.ts';
 import { randomLanguageQuery } from './language.ts';
 
@@ -175,7 +175,8 @@ export async function compareRandom(url: string, options: RandomOptions): Promis
     const query = randomLanguageQuery(random, random.below(depthMost) + 1, startMs / 1000);
     const range = drawRange(random.below(4), random.below(rounds - 20), startMs);
     const real = comparable(await ask(url, query, range));
-    const ours = comparable(await askEngine(engine, storage, query, range));
+    const ours = comparable(await engineAnswer(engine, storage, query, range));
+    storage.requests.length = 0;
     if (real.status === 'success' && ours.status === 'success') valid++;
     const compared = { tolerance: 1e-9, ordered: false };
     // Labels that are made of values may be the same in the digits that are compared.
@@ -252,24 +253,6 @@ function ask(url: string, query: string, { instant, startMs, endMs, stepMs }: Ra
     end: seconds(endMs),
     step: seconds(stepMs),
   });
-}
-
-async function askEngine(
-  engine: Engine,
-  storage: GivenStorage,
-  query: string,
-  range: Range,
-): Promise<ApiAnswer> {
-  try {
-    const result = await engine.evaluate(query, range, { storage }, new AbortController().signal);
-    const data: unknown = JSON.parse(resultToJson(result, range.instant));
-    return { status: 'success', data, warnings: result.warnings, infos: result.infos };
-  } catch (error) {
-    if (error instanceof QueryError) return { status: 'error', errorType: error.code, error: error.message };
-    throw error;
-  } finally {
-    storage.requests.length = 0;
-  }
 }
 
 /** Of a refusal, the words alone that a client of the HTTP API gets around it. */

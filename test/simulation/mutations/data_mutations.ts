@@ -1,7 +1,9 @@
 /** Ways to break the data plane, each as the smallest change of its source. The simulator of whole nodes has to catch every one. */
 import type { Edit, Mutation } from './mutations.ts';
 
-const inActors = (file: string) => (find: string, replace: string): Edit => ({ file: `../actors/${file}.ts`, find, replace });
+const inActors =
+  (file: string) =>
+  (find: string, replace: string): Edit => ({ file: `../actors/${file}.ts`, find, replace });
 const owner = inActors('replication/replication');
 const follower = inActors('replication/followed_shards');
 const stream = inActors('replication/follower_stream');
@@ -12,14 +14,20 @@ const tableView = inActors('table_view');
 const broken = (name: string, ...edits: readonly Edit[]): Mutation => ({ name: `data: ${name}`, edits });
 
 export const dataMutations: readonly Mutation[] = [
-  broken('acknowledges before replication', owner('if (stored !== undefined) awaited.push(stored);', 'stored?.catch(() => undefined);')),
+  broken(
+    'acknowledges before replication',
+    owner('if (stored !== undefined) awaited.push(stored);', 'stored?.catch(() => undefined);'),
+  ),
   broken(
     'skips fencing',
     follower('return entry.epoch > epoch || entry.owner === self || !isReplica;', 'return false;'),
   ),
   broken(
     'gives up on a late replica and does not shrink the set',
-    owner('if (isLate) this.#patience.noteLate(node, nowMs);', 'if (isLate) return awaited.forEach(({ stream }) => stream.release());'),
+    owner(
+      'if (isLate) this.#patience.noteLate(node, nowMs);',
+      'if (isLate) return awaited.forEach(({ stream }) => stream.release());',
+    ),
   ),
   broken('a replica joins before it is level', owner('each.stream.isLevel && ', '')),
   broken('hands a shard over to who is not level', {
@@ -29,9 +37,15 @@ export const dataMutations: readonly Mutation[] = [
   }),
   broken('drops a resubmission', handOver('else await this.#giveBatch(shard, owner, part);', '')),
   broken('resubmits within the out-of-order window only', handOver('{ handOverEpoch: batch.epoch }', '{}')),
-  broken('resubmits no sealed windows', handOver('await this.#giveWindow(shard, owner, epoch, part);', 'continue;')),
+  broken(
+    'resubmits no sealed windows',
+    handOver('await this.#giveWindow(shard, owner, epoch, part);', 'continue;'),
+  ),
   broken('copies a shard without its sealed windows', stream('await this.#copyWindow(part, copied)', "'ok'")),
-  broken('resumes a log too late', owner('stream.resume(since, ', 'stream.resume(this.#hosted.store(shard).lastSequence, ')),
+  broken(
+    'resumes a log too late',
+    owner('stream.resume(since, ', 'stream.resume(this.#hosted.store(shard).lastSequence, '),
+  ),
   broken('acknowledges a sample that comes again because the owner has it', {
     file: '../tsdb/shard/tsdb_shard.ts',
     find: 'if (this.#replicate === undefined) return undefined;',
@@ -42,13 +56,26 @@ export const dataMutations: readonly Mutation[] = [
     find: 'withoutDisk(entry, command.nodeId)',
     replace: 'entry',
   }),
-  broken('stays in sync without what it had not synced', { file: 'disk_reporter.ts', find: 'hasLostPower === true', replace: 'false' }),
-  broken('counts a shard at each of its holders', tableView('more.length === 0 ? whole : scattered.first', 'whole')),
+  broken('stays in sync without what it had not synced', {
+    file: 'disk_reporter.ts',
+    find: 'hasLostPower === true',
+    replace: 'false',
+  }),
+  broken(
+    'counts a shard at each of its holders',
+    tableView('more.length === 0 ? whole : scattered.first', 'whole'),
+  ),
   broken(
     'answers by an old table and does not say so',
     inActors('control/query_service')('!(await this.#ready(left()))', 'false'),
   ),
-  broken('a former owner goes on scraping', scrapes('if (!wanted.has(key)) this.#end', 'if (!discovered.has(key)) this.#end')),
+  broken(
+    'a former owner goes on scraping',
+    scrapes('if (!wanted.has(key)) this.#end', 'if (!discovered.has(key)) this.#end'),
+  ),
   broken('a move leaves stale markers', scrapes('if (isElsewhere) {', 'if (false) {')),
-  broken('each node has offsets of its own', scrapes('xxHash64([deps.clusterName])', 'xxHash64([view.self])')),
+  broken(
+    'each node has offsets of its own',
+    scrapes('xxHash64([deps.clusterName])', 'xxHash64([view.self])'),
+  ),
 ];

@@ -12,5 +12,8 @@ test('every mutation still fits the source: they are run too rarely to notice', 
       return text.split(find).length !== 2;
     }),
   );
-  assert.deepEqual(unfit.map(({ name }) => name), []);
+  assert.deepEqual(
+    unfit.map(({ name }) => name),
+    [],
+  );
 });

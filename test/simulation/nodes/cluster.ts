@@ -3,12 +3,12 @@ import { delay } from '../../../src/base/index.ts';
 import type { NodeRole, ShardEntry, ShardTable } from '../../../src/cluster/index.ts';
 import { VirtualLines } from './lines.ts';
 import { VirtualNetwork } from './network.ts';
-import { type NodeParts, VirtualNode } from './node.ts';
+import { type NodeParts, type NodeShape, VirtualNode } from './node.ts';
 import { scrapeIntervalMs, VirtualTargets } from './targets.ts';
 import { VirtualTransports } from './transport.ts';
 import { World } from './world.ts';
 
-export interface ClusterShape {
+export interface ClusterShape extends NodeShape {
   readonly seed: number;
   /** With data. */
   readonly nodes: number;
@@ -16,8 +16,6 @@ export interface ClusterShape {
   readonly copies: number;
   /** Default false. */
   readonly hasWitness?: boolean;
-  /** Of each node; default 1. */
-  readonly workers?: number;
   /** Default none. */
   readonly targets?: number;
 }
@@ -92,7 +90,7 @@ export class VirtualCluster {
 
   /** A node more, yet to be started. */
   add(role: NodeRole): VirtualNode {
-    const { nodes, hasWitness, shards, copies, workers = 1 } = this.shape;
+    const { nodes, hasWitness, shards, copies } = this.shape;
     const expect = hasWitness === true ? nodes + 1 : nodes;
     const addressOf = (index: number): string => `10.0.0.${index + 1}:7946`;
     const listenAddress = addressOf(this.nodes.length);
@@ -102,7 +100,7 @@ export class VirtualCluster {
       ...{ httpAddress: '', alertmanagerAddress: '' },
       join: Array.from({ length: expect }, (_, i) => addressOf(i)).filter((seed) => seed !== listenAddress),
     };
-    const node = new VirtualNode(options, workers, this.#parts);
+    const node = new VirtualNode(options, this.shape, this.#parts);
     this.nodes.push(node);
     return node;
   }

@@ -42,6 +42,7 @@ export function drawHistory(seed: number, rounds = 2): HistoryOptions {
   const oneOf = <T>(all: readonly T[]): T => all[random.below(all.length)] as T;
   const nodes = oneOf([2, 2, 3, 3, 3, 4, 5]);
   const round = (): Injury[] => {
+    if (nodes > 2 && random.below(12) === 0) return ['oversleep'];
     const first = oneOf([...passingInjuries, ...moves, ...losses]);
     if (losses.some((loss) => loss === first) || random.below(2) === 0) return [first];
     // While shards move they have as many copies as ever, unless one of two nodes is drained.

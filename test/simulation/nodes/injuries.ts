@@ -4,11 +4,14 @@ import type { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 
 /** These destroy nothing that was stored: any number of them may come together. */
-export const passingInjuries = ['kill', 'restart', 'pause', 'stallDisk', 'cut', 'split'] as const;
+export const passingInjuries = ['kill', 'restart', 'pause', 'stallDisk', 'cut', 'cutLink', 'split'] as const;
 export const moves = ['join', 'drain'] as const;
 /** What they take has to be with others: no other node is hurt meanwhile. */
 export const losses = ['cutPower', 'loseDisk'] as const;
-export type Injury = (typeof passingInjuries | typeof moves | typeof losses)[number] | 'loseAlone';
+export type Injury =
+  | (typeof passingInjuries | typeof moves | typeof losses)[number]
+  | 'oversleep'
+  | 'loseAlone';
 
 type Injure = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
 
@@ -69,6 +72,23 @@ const injure: Readonly<Record<Injury, Injure>> = {
   },
   cut: (cluster, node) => split(cluster, [node]),
   split: (cluster, node) => split(cluster, [node, cluster.world.oneOf(cluster.nodes)]),
+  cutLink: async (cluster, node) => {
+    const others = cluster.nodes.filter((one) => one !== node).map(({ id }) => id);
+    cluster.network.cut(node.id, others.toSpliced(cluster.world.random.below(others.length), 1));
+    await awhile(cluster);
+    cluster.network.mend(node.id);
+  },
+  /** Of three with data at least: an owner wakes when who took its place has handed the shards on. */
+  oversleep: async (cluster, node) => {
+    const { id } = cluster.world.oneOf(cluster.withData.filter((one) => one !== node));
+    node.pause();
+    await setMember(cluster, id, 'draining');
+    await cluster.until(`${id} owns nothing`, () =>
+      cluster.table.shards.every(({ owner }) => owner !== id && owner !== node.id),
+    );
+    node.resume();
+    await setMember(cluster, id, 'active');
+  },
   join: async (cluster) => {
     const node = cluster.add('node');
     await node.start();

@@ -31,10 +31,11 @@ import { clusterState } from '../../../src/node/cluster_state.ts';
 import { keepDeclared } from '../../../src/node/declaration.ts';
 import { ClusterPeers } from '../../../src/node/peer_calls.ts';
 import { peerHandlers } from '../../../src/node/peer_handlers.ts';
-import { decodeSeries } from '../../../src/promql/index.ts';
+import { decodeSeries, type EvaluationRange } from '../../../src/promql/index.ts';
 import { openAnswer } from '../../../src/query/answer.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/payload.ts';
 import { ActorSystem, connectThread } from '../../../src/runtime/index.ts';
+import type { ApiAnswer } from '../../peers/compare.ts';
 import type { Series } from '../../replication/client.ts';
 import { VirtualDisk } from './disk.ts';
 import type { VirtualLines } from './lines.ts';
@@ -49,6 +50,12 @@ interface Life {
   readonly workers: LocalWorkers;
   readonly queries: QueryService;
   readonly stop: () => Promise<void>;
+}
+
+export interface NodeShape {
+  /** Default 1. */
+  readonly workers?: number;
+  readonly engine?: Pick<WorkerSettings, 'limits' | 'features'>;
 }
 
 export interface NodeParts {
@@ -84,10 +91,10 @@ export class VirtualNode {
   /** When it last had a majority again, on the monotonic clock. */
   #thawedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: ClusterOptions, workers: number, parts: NodeParts) {
+  constructor(options: ClusterOptions, { workers = 1, engine }: NodeShape, parts: NodeParts) {
     this.id = options.nodeId;
     this.#options = options;
-    this.#settings = settingsOf(options, this.isWitness ? 0 : workers);
+    this.#settings = { ...settingsOf(options, this.isWitness ? 0 : workers), ...engine };
     this.#parts = parts;
     this.disk = new VirtualDisk(parts.world);
   }
@@ -249,17 +256,26 @@ export class VirtualNode {
     );
   }
 
-  /** The answer to an instant query, a vector as a matrix of one point. Undefined: by its own words it is not complete. */
-  query(expr: string, atMs: number): Promise<readonly Series[] | undefined> {
+  /** Rejects with the query's error, too. */
+  answer(expr: string, range: EvaluationRange): Promise<ApiAnswer> {
     return this.#serve(async ({ queries }) => {
-      const range = { startMs: atMs, endMs: atMs, stepMs: 0, instant: true };
       const spec = { expr, ...range, limits: this.#settings.limits, partialResponse: true, seriesMax: 0 };
-      const { data, warnings } = await queries.query(spec, new AbortController().signal, {});
-      if (warnings.length > 0) return undefined;
-      type Result = Series & { readonly value?: Series['values'][number] };
-      const { result } = JSON.parse(new TextDecoder().decode(data)) as { result: readonly Result[] };
-      return result.map(({ metric, value, values }) => ({ metric, values: value ? [value] : values }));
+      const { data, warnings, infos } = await queries.query(spec, new AbortController().signal, {});
+      return { status: 'success', data: JSON.parse(new TextDecoder().decode(data)), warnings, infos };
     });
+  }
+
+  /** The series of an instant query, a vector as a matrix of one point. Undefined: by its own words the answer is not complete. */
+  async query(expr: string, atMs: number): Promise<readonly Series[] | undefined> {
+    const { data, warnings = [] } = await this.answer(expr, {
+      startMs: atMs,
+      endMs: atMs,
+      stepMs: 1,
+      instant: true,
+    });
+    if (warnings.length > 0) return undefined;
+    const { result } = data as { result: readonly (Series & { value?: Series['values'][number] })[] };
+    return result.map(({ metric, value, values }) => ({ metric, values: value ? [value] : values }));
   }
 
   /** A counter without labels, of its first worker. */
@@ -296,7 +312,12 @@ const settingsOf = (options: ClusterOptions, workers: number): WorkerSettings =>
   version: options.version,
   dataPath: 'data',
   layout: { shards: options.shards, stores: Math.max(1, workers), workers },
-  storage: { retentionMs: 90 * 86_400_000, retentionBytes: 0, outOfOrderWindowMs: 0, exemplarsMax: 10 },
+  storage: {
+    retentionMs: 100 * 365 * 86_400_000,
+    retentionBytes: 0,
+    outOfOrderWindowMs: 0,
+    exemplarsMax: 10,
+  },
   fsync: 'interval',
   limits: { samplesMax: 50_000_000, timeoutMs: askMs, lookbackMs: 300_000 },
   features: {},

@@ -52,7 +52,7 @@ export class VirtualTargets {
     const settings = {
       configs: [config],
       settleMs: 2 * scrapeIntervalMs,
-      evaluationIntervalMs: scrapeIntervalMs,
+      evaluationIntervalMs: 60_000,
       storage,
     };
     await worker.ask<void>((replyTo) => ({ type: 'scrape', settings, replyTo }), 10_000);
