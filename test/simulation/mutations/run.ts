@@ -16,7 +16,7 @@ const { values } = parseArgs({
 });
 const root = join(import.meta.dirname, '../../..');
 const controlPlane = ['test/simulation/run.ts', '--storage=0', '--actors=0'];
-const wholeNodes = ['test/simulation/nodes/run.ts'];
+const wholeNodes = ['test/simulation/nodes/run.ts', '--rounds=2'];
 
 function copyTree(): string {
   const copy = mkdtempSync(join(tmpdir(), 'torchring-mutations-'));

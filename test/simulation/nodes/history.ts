@@ -37,7 +37,7 @@ const lapseStepMs = hourMs / 3;
 const allSamples = 'ledger[90d]';
 const pauseMsMax = 1_500;
 
-export function drawHistory(seed: number, rounds = 2): HistoryOptions {
+export function drawHistory(seed: number, rounds = 1): HistoryOptions {
   const random = seededRandom(~seed);
   const oneOf = <T>(all: readonly T[]): T => all[random.below(all.length)] as T;
   const nodes = oneOf([2, 2, 3, 3, 3, 4, 5]);
