@@ -9,6 +9,19 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Such a text's length is a varint of one byte. */
 const shortTextMax = 64;
+/** V8 keeps a longer text that was put together as a tree of its parts. */
+const joinedTextMax = 12;
+
+/** A label's name, say, is read sooner than the decoder is called. Undefined where it is not ASCII. */
+function asciiAt(bytes: Uint8Array, at: number, length: number): string | undefined {
+  let text = '';
+  for (let i = at; i < at + length; i++) {
+    const code = bytes[i] as number;
+    if (code >= 0x80) return undefined;
+    text += String.fromCharCode(code);
+  }
+  return text;
+}
 
 /** The growable buffer that encoders append to. It lends its bytes out, so columns are written in place. */
 export class ByteWriter {
@@ -212,9 +225,11 @@ export class ByteReader {
   }
 
   text(): string {
-    const bytes = this.block();
+    const length = this.varint();
+    const at = this.#take(length);
+    const short = length <= joinedTextMax ? asciiAt(this.#bytes, at, length) : undefined;
     try {
-      return decoder.decode(bytes);
+      return short ?? decoder.decode(this.#bytes.subarray(at, at + length));
     } catch (cause) {
       throw new ByteFormatError(`text before offset ${this.#at} is not UTF-8`, { cause });
     }

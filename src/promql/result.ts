@@ -10,7 +10,7 @@ import type { MatrixSeries, QueryValue, SampleVector, StepSeries } from './types
 export class InstantVector {
   readonly #timestampMs: number;
   readonly #labels: Labels[] = [];
-  #values = new Float64Array(64);
+  #values = new Float64Array(8);
   /** Longer than the labels only while a sample is added; empty until there is a histogram. */
   readonly #histograms: (FloatHistogram | null)[] = [];
   #hasDropped = false;
@@ -50,7 +50,7 @@ export class InstantVector {
       const keys = new Set(labels.map((one) => one.key()));
       if (keys.size < labels.length) throw new ExecutionError(sameLabelsetMessage);
     }
-    const columns = { labels, values: this.#values.subarray(0, labels.length) };
+    const columns = { labels, values: this.#values.slice(0, labels.length) };
     const histograms = this.#histograms.length === 0 ? {} : { histograms: this.#histograms };
     const vector = { type: 'vector', timestampMs: this.#timestampMs, ...columns, ...histograms } as const;
     return this.#parts > 1 ? inLabelOrder(vector) : vector;

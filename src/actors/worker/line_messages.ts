@@ -23,7 +23,6 @@ export interface ShardBatch {
 
 const bypassFlag = 1;
 const promiseFlag = 2;
-const headBytesMax = 32;
 
 /** Where messages are put together, one after the other: new memory would cost more than what is written to it. */
 const shared = new ByteWriter(1 << 14);
@@ -62,8 +61,10 @@ export interface ShardsRequest {
   readonly payload: Uint8Array;
 }
 
+/** Holds until the next message is encoded. */
 export function encodeShardsRequest({ shards, payload }: ShardsRequest): Uint8Array<ArrayBuffer> {
-  const writer = new ByteWriter(payload.length + shards.length * 2 + headBytesMax);
+  const writer = shared;
+  writer.reset();
   writer.varint(shards.length);
   for (const shard of shards) writer.varint(shard);
   writer.raw(payload);

@@ -71,7 +71,8 @@ export function writeNumbers(writer: ByteWriter, values: Float64Array, present: 
   const packed = new Float64Array(values.length);
   let count = 0;
   for (let i = 0; i < values.length; i++) if (present[i] === 1) packed[count++] = values[i] as number;
-  writePacked(writer, packed.subarray(0, count));
+  // A view would move a short column out of V8's heap.
+  writePacked(writer, count === packed.length ? packed : packed.subarray(0, count));
 }
 
 function writePacked(writer: ByteWriter, values: Float64Array): void {

@@ -33,6 +33,8 @@ const extrapolationReach = 1.1;
 const zeroMargin = 1 + 1e-9;
 /** Windows of so few steps are found anew sooner than remembered. */
 const fewSteps = 16;
+/** Columns of so few V8 has in its heap, where they cost next to nothing. */
+const heapSteps = 8;
 /** Steps of all windows that a cache remembers: 40 MB with the distances. */
 const cachedStepsMax = 1 << 19;
 
@@ -64,10 +66,12 @@ export class StepWindows {
     this.#shift = shift;
     const { steps } = grid;
     // In one piece: to get a small array its memory takes as long as to fill it.
-    const memory = new ArrayBuffer(steps * 10);
-    this.from = new Int32Array(memory, 0, steps);
-    this.to = new Int32Array(memory, steps * 4, steps);
-    this.#present = [8, 9].map((bytes) => new Uint8Array(memory, steps * bytes, steps));
+    const memory = steps <= heapSteps ? undefined : new ArrayBuffer(steps * 10);
+    this.from = memory ? new Int32Array(memory, 0, steps) : new Int32Array(steps);
+    this.to = memory ? new Int32Array(memory, steps * 4, steps) : new Int32Array(steps);
+    this.#present = [8, 9].map((at) =>
+      memory ? new Uint8Array(memory, steps * at, steps) : new Uint8Array(steps),
+    );
     this.lookAt(timestamps);
   }
 
@@ -79,7 +83,8 @@ export class StepWindows {
     this.timestamps = timestamps;
     this.#samples = undefined;
     this.#hasDistances = false;
-    this.#coverage.fill(undefined);
+    this.#coverage[1] = undefined;
+    this.#coverage[2] = undefined;
     let from = 0;
     let to = 0;
     let windowMax = 0;
@@ -171,11 +176,16 @@ export class StepWindows {
 }
 
 function distancesOf(steps: number): EdgeDistances {
-  const memory = new Float64Array(steps * 6);
-  const column = (i: number): Float64Array => memory.subarray(i * steps, (i + 1) * steps);
+  const memory = steps <= heapSteps ? undefined : new Float64Array(steps * 6);
+  const column = (i: number): Float64Array =>
+    memory?.subarray(i * steps, (i + 1) * steps) ?? new Float64Array(steps);
   return {
-    ...{ sampled: column(0), toStart: column(1), toEnd: column(2) },
-    ...{ factor: column(3), ratePerSecond: column(4), zeroShare: column(5) },
+    sampled: column(0),
+    toStart: column(1),
+    toEnd: column(2),
+    factor: column(3),
+    ratePerSecond: column(4),
+    zeroShare: column(5),
   };
 }
 

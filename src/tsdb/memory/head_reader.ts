@@ -59,7 +59,7 @@ export class HeadReader {
   ): SeriesColumns[] {
     const from = Math.max(fromMs, this.#index.table.get(shard, Cell.floorMs));
     const answer: SeriesColumns[] = [];
-    if (from > toMs || this.#index.seriesCount(shard) === 0) return answer;
+    if (from > toMs) return answer;
     const { slots, labels } = this.#matches.find(shard, matchers);
     // Of most shards, when a query wants a few series.
     if (slots.length === 0) return answer;
@@ -87,9 +87,10 @@ export class HeadReader {
   selectLate(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): EpochColumns[] {
     const { table } = this.#index;
     const to = Math.min(toMs, table.get(shard, Cell.floorMs) - 1);
+    if (fromMs > to) return [];
     const state = table.find(shard);
     const isNone = state === undefined || (state.cut === undefined && table.get(shard, Cell.late) === 0);
-    if (isNone || fromMs > to) return [];
+    if (isNone) return [];
     const byEpoch = new Map<number, SeriesColumns[]>();
     const column = this.#column;
     const arena = new ColumnArena();

@@ -24,6 +24,8 @@ export interface Matched {
   labels: (Labels | undefined)[];
 }
 
+const noneMatched: Matched = { slots: new Uint32Array(0), labels: [] };
+
 interface Entry extends Matched {
   readonly state: ShardState;
   /** Of the state, when it was matched. */
@@ -54,7 +56,7 @@ export class MatchCache {
   /** The series that pass all matchers. */
   find(shard: number, matchers: readonly Matcher[]): Matched {
     const state = this.#index.table.find(shard);
-    if (state === undefined) return { slots: new Uint32Array(0), labels: [] };
+    if (state === undefined) return noneMatched;
     if (matchers !== this.#matchers) this.#select(matchers);
     const known = this.#selection.byShard.get(shard);
     if (known?.state === state && known.changes === state.changes) {

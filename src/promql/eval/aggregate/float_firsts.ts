@@ -48,10 +48,11 @@ export class FloatFirsts {
   }
 
   merge(other: FloatFirsts): void {
-    other.#prune();
-    for (const member of other.#members) this.#members.push(member);
-    this.#isPruned = false;
-    this.#prune();
+    if (other.#whole !== undefined) other.#prune();
+    for (const member of other.#members) {
+      this.#isPruned = false;
+      this.#keep(member);
+    }
   }
 
   /** The first labels of each step, undefined where there is no float. */
@@ -77,6 +78,7 @@ export class FloatFirsts {
     if (this.#whole !== undefined) {
       this.#members.push({ labels: this.#whole.labels, present: new Uint8Array(this.#steps).fill(1) });
     }
+    if (this.#members.length === 1 && this.#whole !== undefined) return;
     const kept: Member[] = [];
     const isTaken = new Uint8Array(this.#steps);
     let left = this.#steps;

@@ -140,7 +140,8 @@ export class FloatSums {
   /** Steps with values, then for these: counts, sums, what they lost; then the steps whose sums are scaled. */
   write(writer: ByteWriter, withCounts: boolean): void {
     const { counts } = this;
-    const present = counts.length === 0 ? new Uint8Array(0) : Uint8Array.from(counts, (n) => +(n > 0));
+    const present = new Uint8Array(counts.length);
+    for (let i = 0; i < counts.length; i++) if ((counts[i] as number) > 0) present[i] = 1;
     writeSteps(writer, present);
     if (withCounts) writeNumbers(writer, counts, present);
     writeNumbers(writer, this.#sums, present);
