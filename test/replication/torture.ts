@@ -152,6 +152,10 @@ class Torture {
     await this.#whole();
     this.#apart = undefined;
     await this.#allComplete();
+    for (const one of this.#cluster.nodes) {
+      const crash = one.logLines().find((line) => line.includes('a shard worker crashed'));
+      if (crash !== undefined) throw new Error(`${one.id}: ${crash}`);
+    }
     const gap = await this.#scrapeGap(startedMs);
     const missing = this.#targets.longest;
     this.#options.report(
@@ -272,7 +276,7 @@ function troubleOf({ members, shards, frozen }: ClusterView, ids: readonly strin
 
 /**
  * Resolves with the longest time for which a target was missing, in milliseconds. Rejects, with the nodes' last words, when a sample
- * is missing, there twice, or the cluster not whole again in time.
+ * is missing, there twice, a worker has crashed, or the cluster not whole again in time.
  */
 export async function torture(options: TortureOptions): Promise<number> {
   const { nodes, hasWitness = false } = options;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { silentLogger, systemClock } from '../../base/index.ts';
+import { type Clock, silentLogger, systemClock } from '../../base/index.ts';
 import { TransportError } from '../errors.ts';
 import type { ClusterTlsFiles } from '../transport/tls_files.ts';
 import { type Caller, Door } from './door.ts';
@@ -19,10 +19,11 @@ interface Given {
   readonly nodeId: string;
   readonly secret?: string;
   readonly tls?: ClusterTlsFiles;
+  readonly clock?: Clock;
 }
 
 /** A door that answers each question with itself, and who came. */
-async function openDoor(context: TestContext, { nodeId, secret = 's', tls }: Given) {
+async function openDoor(context: TestContext, { nodeId, secret = 's', tls, clock = systemClock }: Given) {
   const callers: Caller[] = [];
   const identity = { clusterName: 'c', secret, nodeId, protocolMin: 1, protocolMax: 1 };
   const line = (stream: ConstructorParameters<typeof Line>[0]): Line =>
@@ -35,7 +36,7 @@ async function openDoor(context: TestContext, { nodeId, secret = 's', tls }: Giv
   const door = await Door.open(
     { identity, host: '127.0.0.1', tls },
     {
-      clock: systemClock,
+      clock,
       log: silentLogger,
       onCaller: (caller, stream) => {
         callers.push(caller);
@@ -72,4 +73,18 @@ test('who has another secret, or no certificate of the cluster, gets no line', a
   assert.deepEqual([...a.callers, ...secured.callers], []);
   a.door.close();
   await assert.rejects(other.dial(a.door.port), TransportError);
+});
+
+test('a connection that comes about when it was given up, as after a split, harms nobody', async (context) => {
+  const deadlines: (() => void)[] = [];
+  const after: Clock['after'] = (_, run) => {
+    deadlines.push(run);
+    return { cancel: () => undefined };
+  };
+  const a = await openDoor(context, { nodeId: 'a', clock: { ...systemClock, after } });
+  const b = await openDoor(context, { nodeId: 'b' });
+  const late = a.dial(b.door.port);
+  deadlines.pop()?.();
+  await assert.rejects(late, /no connection in time/);
+  (await a.dial(b.door.port)).end('done');
 });

@@ -55,7 +55,10 @@ const connectMs = 3_000;
 const windowBytes = 8 << 20;
 const http2Settings = { initialWindowSize: windowBytes, maxFrameSize: 1 << 20 };
 
-const widen = (session: Http2Session): void => session.setLocalWindowSize(windowBytes);
+/** Node tells of a connection also when its session was given up before. */
+function widen(session: Http2Session): void {
+  if (!session.destroyed) session.setLocalWindowSize(windowBytes);
+}
 
 export class Door {
   readonly #options: DoorOptions;
