@@ -484,8 +484,7 @@ export class TorchringNode {
     this.#stopFollowing();
     await this.#cluster?.leave();
     await this.#web.passwords.close();
-    await this.#threads?.stop(stopDeadlineMs);
-    this.#power.clear();
+    if (await this.#threads?.stop(stopDeadlineMs)) this.#power.clear();
     await this.#system.shutdown(stopDeadlineMs);
     await this.#queryLog.close();
     await this.#tracing.stop();

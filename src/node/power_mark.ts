@@ -38,6 +38,8 @@ export class PowerMark {
   /** To be called when what `hasLostPower` said is remembered elsewhere, and before anything is acknowledged. */
   set(): void {
     this.#isOwn = true;
+    // What was written earlier in this boot may still wait for the disk, whatever the policy is now.
+    if (existsSync(this.#file) && !this.hasLostPower()) return;
     if (this.#fsync === 'always') rmSync(this.#file, { force: true });
     else writeFileSync(this.#file, thisBoot(), { flush: true });
     // Windows opens no directories, and has its names on the disk with the files.

@@ -93,11 +93,13 @@ test('who lost its disk is relied on no more, and what was under way with it is 
   assert.deepEqual(withoutDisk({ ...alone, replicas: ['a'], holders: [] }, 'a'), nobody);
 });
 
-test('who lost power is a holder, unless nobody else is in sync', () => {
+test('who lost power is a holder; when nobody else is in sync, the other replicas are', () => {
   assert.deepEqual(withoutPower(entry, 'b'), { ...entry, epoch: 4, inSync: ['a'], holders: ['b'] });
   const moved = { owner: 'b', epoch: 4, replicas: ['b', 'a', 'c'], inSync: ['b'], holders: ['a'] };
   assert.deepEqual(withoutPower(entry, 'a'), moved);
-  assert.equal(withoutPower(moved, 'b'), moved);
+  assert.deepEqual(withoutPower(moved, 'b'), { ...moved, epoch: 5, holders: ['a', 'c'] });
+  const only = { ...entry, replicas: ['a'], inSync: ['a'] };
+  assert.equal(withoutPower(only, 'a'), only);
   assert.deepEqual(withoutPower(entry, 'c'), { ...entry, epoch: 4 }, 'its joining is void');
   assert.equal(withoutPower(entry, 'd'), entry);
 });

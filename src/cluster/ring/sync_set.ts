@@ -73,13 +73,19 @@ export function withoutDisk(entry: ShardEntry, nodeId: string): ShardEntry {
 
 /**
  * The entry after a node has lost power, and with it what it had not synced: it is in sync no more, unless it is the last. It is a
- * holder then, since the others may have lost theirs at the same moment, and other writes. The epoch grows as in `withoutDisk`.
+ * holder then, since the others may have lost theirs at the same moment, and other writes. Where it is the last, the other replicas are
+ * holders: they may have left only just. The epoch grows as in `withoutDisk`.
  */
 export function withoutPower(entry: ShardEntry, nodeId: string): ShardEntry {
   const wasInSync = entry.inSync.includes(nodeId);
   const inSync = entry.inSync.filter((id) => id !== nodeId);
   const [heir] = inSync;
-  if (heir === undefined || !(wasInSync || entry.replicas.includes(nodeId))) return entry;
+  if (!wasInSync && !entry.replicas.includes(nodeId)) return entry;
+  if (heir === undefined) {
+    const holders = [...new Set([...entry.holders, ...entry.replicas])].filter((id) => id !== nodeId);
+    if (holders.length === 0) return entry;
+    return { owner: nodeId, epoch: entry.epoch + 1, replicas: entry.replicas, inSync: entry.inSync, holders };
+  }
   const owner = entry.owner === nodeId ? heir : entry.owner;
   return {
     owner,

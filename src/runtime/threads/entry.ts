@@ -27,7 +27,7 @@ export async function runThread<D>(main: ThreadMain<D>): Promise<void> {
   const starting = main({ index, data, link });
   control.on('message', (message: ToThread) => {
     if (message.type === 'ping') send({ type: 'pong', id: message.id });
-    else void finish(starting, control, link, send);
+    else void finish(starting, link, send);
   });
   try {
     await starting;
@@ -42,13 +42,12 @@ export async function runThread<D>(main: ThreadMain<D>): Promise<void> {
 /** What is starting is stopped when it is up; one that fails its start ends by that. */
 async function finish(
   starting: Promise<() => Promise<void>>,
-  control: MessagePort,
   link: MessagePort,
   send: (message: FromThread) => void,
 ): Promise<void> {
   const stop = await starting.catch(() => undefined);
   await stop?.();
-  send({ type: 'stopped' });
   link.close();
-  control.close();
+  // The group ends the thread when it has heard this.
+  send({ type: 'stopped' });
 }

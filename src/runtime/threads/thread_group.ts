@@ -72,9 +72,10 @@ export class ThreadGroup<D> {
     }
   }
 
-  /** Asks all to stop; those that haven't after `deadlineMs` are terminated. */
-  async stop(deadlineMs: number): Promise<void> {
-    await Promise.all(this.#threads.map((thread) => thread.stop(deadlineMs)));
+  /** Asks all to stop; those that haven't after `deadlineMs` are terminated. Whether all did it in order. */
+  async stop(deadlineMs: number): Promise<boolean> {
+    const ends = await Promise.all(this.#threads.map((thread) => thread.stop(deadlineMs)));
+    return !ends.includes(false);
   }
 
   /** Probes in a row that each worker hasn't answered. */
@@ -97,6 +98,7 @@ class Thread<D> {
   #startedMs = 0;
   #ready = false;
   #stopping = false;
+  #hasStopped = false;
   #lastError: Error | undefined = undefined;
   #restartTimer: Timer | undefined = undefined;
   #first: { resolve: () => void; reject: (error: Error) => void } | undefined = undefined;
@@ -118,12 +120,12 @@ class Thread<D> {
     });
   }
 
-  async stop(deadlineMs: number): Promise<void> {
+  async stop(deadlineMs: number): Promise<boolean> {
     this.#stopping = true;
     this.#restartTimer?.cancel();
     this.#probe?.stop();
     const worker = this.#worker;
-    if (worker === undefined) return;
+    if (worker === undefined) return false;
     const exited = new Promise<void>((resolve) => worker.once('exit', () => resolve()));
     this.#send({ type: 'stop' });
     const late = this.#options.clock.after(deadlineMs, () => {
@@ -132,6 +134,7 @@ class Thread<D> {
     });
     await exited;
     late.cancel();
+    return this.#hasStopped;
   }
 
   #start(): void {
@@ -168,7 +171,11 @@ class Thread<D> {
   #receive(message: FromThread): void {
     if (message.type === 'pong') this.#probe?.pong(message.id);
     else if (message.type === 'ready') this.#becomeReady();
-    else if (message.type === 'failed') {
+    else if (message.type === 'stopped') {
+      this.#hasStopped = true;
+      // A timer, or a connection that is being made to who is away, would keep it for a while.
+      void this.#worker?.terminate();
+    } else if (message.type === 'failed') {
       this.#options.log.error({ thread: this.#index, err: message.text }, 'worker thread failed to start');
     }
   }

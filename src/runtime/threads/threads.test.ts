@@ -37,9 +37,10 @@ async function group(count: number, extra: Partial<Options> = {}) {
       (replyTo) => ({ type: 'echo', value, replyTo }),
       5000,
     );
-  const stop = async (deadlineMs = 5000): Promise<void> => {
-    await threads.stop(deadlineMs);
+  const stop = async (deadlineMs = 5000): Promise<boolean> => {
+    const isInOrder = await threads.stop(deadlineMs);
     await system.shutdown(100);
+    return isInOrder;
   };
   return { threads, stop, refs, echo };
 }
@@ -48,7 +49,7 @@ test('workers start, answer and stop gracefully', async () => {
   const { threads, stop, echo } = await group(2);
   await threads.start();
   assert.deepEqual(await Promise.all([echo(0, 7), echo(1, 8)]), [7, 8]);
-  await stop();
+  assert.equal(await stop(), true);
 });
 
 /** Blocks the worker for 5 s and measures by how much a timer of this thread was late meanwhile, at most. */
@@ -139,7 +140,7 @@ test('a worker that hangs in its stop is terminated at the deadline', async () =
   const { threads, stop } = await group(1, { data: () => ({ hangStop: true }) });
   await threads.start();
   const beganMs = systemClock.monotonicMs();
-  await stop(200);
+  assert.equal(await stop(200), false);
   const tookMs = systemClock.monotonicMs() - beganMs;
   assert.ok(tookMs >= 190 && tookMs < 4000, `${tookMs} ms`);
 });
