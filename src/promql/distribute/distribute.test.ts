@@ -147,3 +147,13 @@ test('inside subqueries fragments have the steps of these', () => {
   assert.deepEqual(stepsOf('max_over_time(rate(sum(x)[1m:10s])[5m:1m])'), [[-290, 60, 10]]);
   assert.deepEqual(stepsOf('max_over_time(sum(x)[1s:1h] @ 100)'), []);
 });
+
+test('the longest chains are planned at once, also where no level of them is pushed', () => {
+  const before = process.cpuUsage();
+  for (const operand of ['a', '1']) {
+    const chain = `+${operand}`.repeat(1_490);
+    for (const text of [`(a @ start()${chain})[5m:1m]`, `(vector(1)${chain})[5m:1m]`])
+      assert.equal(distribute(parseExpr(text), range).fragments.length, 0);
+  }
+  assert.ok(process.cpuUsage(before).user < 3e6);
+});

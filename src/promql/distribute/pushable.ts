@@ -10,6 +10,7 @@ import {
   type AggregateExpr,
   type BinaryExpr,
   type CallExpr,
+  childrenOf,
   type DurationNode,
   type Expr,
   isSetOperator,
@@ -21,6 +22,15 @@ import {
 export type MaySet = (label: string) => boolean;
 
 export const setsNone: MaySet = () => false;
+
+/** The planner asks again at each level of a tree that it can't push: of a long chain that would take minutes. Trees never change. */
+function remembered<E extends Expr, T>(judge: (expr: E) => T): (expr: E) => T {
+  const known = new WeakMap<E, T>();
+  return (expr) => {
+    if (!known.has(expr)) known.set(expr, judge(expr));
+    return known.get(expr) as T;
+  };
+}
 
 /** Why places can't compute parts of the aggregation; undefined when they can. */
 export function aggregateRefusal(expr: AggregateExpr, maySet: MaySet): string | undefined {
@@ -61,7 +71,7 @@ export function perSeriesRefusal(expr: Expr, maySet: MaySet): string | undefined
 }
 
 /** Long chains lean to the left, and what is wrong with one shows soonest on the right. */
-function matchRefusal({ op, lhs, rhs, matching }: BinaryExpr): string | undefined {
+const matchRefusal = remembered(({ op, lhs, rhs, matching }: BinaryExpr): string | undefined => {
   if (typeOf(lhs) !== 'vector' || typeOf(rhs) !== 'vector') return `${op} has no side that is constant`;
   const isByAll =
     matching === undefined ||
@@ -76,10 +86,10 @@ function matchRefusal({ op, lhs, rhs, matching }: BinaryExpr): string | undefine
   }
   // A series that has got another label matches one that lies elsewhere.
   return perSeriesRefusal(rhs, setsNone) ?? perSeriesRefusal(lhs, setsNone);
-}
+});
 
 /** Whether no two series of an expression that combines none differ in their name alone. */
-function hasOneOfEach(expr: Expr): boolean {
+const hasOneOfEach = remembered((expr: Expr): boolean => {
   switch (expr.kind) {
     case 'vector':
       return expr.matchers.some(({ type, name }) => type === MatchType.Equal && name === metricNameLabel);
@@ -97,7 +107,7 @@ function hasOneOfEach(expr: Expr): boolean {
     default:
       return false;
   }
-}
+});
 
 function callRefusal(expr: CallExpr, maySet: MaySet): string | undefined {
   const { perSeries, setsLabel } = functionTable[expr.func];
@@ -115,7 +125,7 @@ function callRefusal(expr: CallExpr, maySet: MaySet): string | undefined {
 }
 
 /** The same on every node: numbers, strings, the time of the step, and arithmetic on them. */
-function isConstant(expr: Expr): boolean {
+const isConstant = remembered((expr: Expr): boolean => {
   switch (expr.kind) {
     case 'number':
     case 'string':
@@ -130,7 +140,7 @@ function isConstant(expr: Expr): boolean {
     default:
       return false;
   }
-}
+});
 
 /**
  * A parameter is evaluated wherever a fragment is, step by step: it may depend on the time, but neither on series nor on
@@ -170,11 +180,8 @@ function usesQueryTimes(node: DurationNode | undefined): boolean {
 }
 
 /** Whether it names the start, the end or the range of the query, which a fragment takes to be its own. */
-export function namesQueryRange(expr: Expr): boolean {
-  let isNamed = false;
-  walk(expr, (node) => {
-    if ('at' in node && node.at !== undefined && node.at.kind !== 'timestamp') isNamed = true;
-    if (node.kind === 'call' && ['start', 'end', 'range'].includes(node.func)) isNamed = true;
-  });
-  return isNamed;
-}
+export const namesQueryRange: (expr: Expr) => boolean = remembered((expr: Expr): boolean => {
+  if ('at' in expr && expr.at !== undefined && expr.at.kind !== 'timestamp') return true;
+  if (expr.kind === 'call' && ['start', 'end', 'range'].includes(expr.func)) return true;
+  return childrenOf(expr).some(namesQueryRange);
+});

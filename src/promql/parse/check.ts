@@ -45,7 +45,8 @@ export function typeOf(expr: Expr): ValueType {
     case 'paren':
       return typeOf(expr.expr);
     case 'binary':
-      return typeOf(expr.lhs) === 'scalar' && typeOf(expr.rhs) === 'scalar' ? 'scalar' : 'vector';
+      // Long chains lean to the left.
+      return typeOf(expr.rhs) === 'scalar' && typeOf(expr.lhs) === 'scalar' ? 'scalar' : 'vector';
     case 'call':
       return functionSignatures[expr.func].returns;
   }
