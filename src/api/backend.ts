@@ -200,7 +200,7 @@ export interface PrometheusBackend {
   labelNames(request: SelectorsRequest, signal: AbortSignal): Promise<Answer>;
   labelValues(name: string, request: SelectorsRequest, signal: AbortSignal): Promise<Answer>;
   /** Of the series of all selectors in an expression; without `data` when it has none. */
-  exemplars(expr: string, fromMs: number, toMs: number, signal: AbortSignal): Promise<Answer>;
+  exemplars(expr: string, request: Omit<SelectorsRequest, 'selectors'>, signal: AbortSignal): Promise<Answer>;
   /** An expression laid out over lines, as a JSON string. */
   formatQuery(expr: string, signal: AbortSignal): Promise<Answer>;
   /** An expression's syntax tree. */

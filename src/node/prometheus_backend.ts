@@ -191,8 +191,12 @@ export class NodeBackend implements PrometheusBackend {
     );
   }
 
-  exemplars(expr: string, fromMs: number, toMs: number, signal: AbortSignal): Promise<Answer> {
-    return this.#lookup('exemplars', '', { selectors: [expr], fromMs, toMs }, signal);
+  exemplars(
+    expr: string,
+    request: Omit<SelectorsRequest, 'selectors'>,
+    signal: AbortSignal,
+  ): Promise<Answer> {
+    return this.#lookup('exemplars', '', { ...request, selectors: [expr] }, signal);
   }
 
   formatQuery(expr: string, signal: AbortSignal): Promise<Answer> {

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import type { NodeCall } from '../../src/query/node_calls.ts';
 import { randomData, requestsOf } from '../peers/promql/data.ts';
 import { until } from './api.ts';
 import { startSingleNode } from './single_node.ts';
@@ -51,7 +52,11 @@ interface Answer {
   readonly data?: {
     readonly result: { readonly histogram?: unknown }[];
     readonly explain?: string;
-    readonly stats?: { readonly timings: object; readonly samples: Record<string, unknown> };
+    readonly stats?: {
+      readonly timings: object;
+      readonly samples: Record<string, unknown>;
+      readonly nodes: readonly NodeCall[];
+    };
   };
 }
 
@@ -137,6 +142,13 @@ test('statistics, plans, the query log and rules that record histograms', async 
   assert.match(all.data?.explain ?? '', /\[pushed down\].* remote: series=12 samples=\d+/);
   const some = await ask(url, 'sum(ops_total)', { stats: '1' });
   assert.deepEqual(Object.keys(some.data?.stats?.samples ?? {}), ['totalQueryableSamples', 'peakSamples']);
+  const calls = some.data?.stats?.nodes ?? [];
+  assert.ok(calls.every(({ expr, pushedDown }) => pushedDown && expr === 'sum(ops_total)'));
+  const read = (all.data?.stats?.nodes ?? []).flatMap(({ shards }) => shards);
+  assert.equal(
+    read.reduce((sum, { series }) => sum + series, 0),
+    12,
+  );
   assert.equal((await ask(url, '1')).data?.stats, undefined);
   await until('a rule has recorded a histogram', 10_000, async () => {
     const { data } = await ask(url, 'native:sum', { time: String(Date.now() / 1000) });

@@ -45,6 +45,21 @@ async function scrapes(url: string, atSeconds: number): Promise<number | undefin
   return Number(answer.data.result[0]?.value[1] ?? 0);
 }
 
+/** Who wants no half answer gets none. */
+async function allOrNothing(url: string): Promise<void> {
+  for (const path of [
+    'query?query=up',
+    'series?match[]=up',
+    'query_exemplars?query=up',
+    'labels?',
+    'label/job/values?',
+  ]) {
+    const statusOf = async (wish: string): Promise<number> =>
+      (await fetch(`${url}/api/v1/${path}&partial_response=${wish}`)).status;
+    assert.deepEqual(await Promise.all(['true', 'false', 'never'].map(statusOf)), [200, 503, 400], path);
+  }
+}
+
 /** An alert that begins while there is no majority is paged all the same. */
 async function pagedAlone(url: string): Promise<void> {
   const [exporter] = cluster.exporters;
@@ -78,6 +93,7 @@ test('the survivor of two takes over everything, and gives it back', async (cont
       return leader === null && fresh === spreadTargets ? true : undefined;
     });
     context.diagnostic(`taken over after ${Math.round(performance.now() - killedMs)} ms`);
+    await allOrNothing(first.url);
     await pagedAlone(first.url);
     const aloneSeconds = Date.now() / 1000;
     await second.start();

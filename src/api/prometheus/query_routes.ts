@@ -126,7 +126,11 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
     if (toMs < fromMs) {
       throw new ApiError('bad_data', 'end timestamp must not be before start timestamp');
     }
-    return backend.exemplars(params.text('query') ?? '', fromMs, toMs, signal);
+    return backend.exemplars(
+      params.text('query') ?? '',
+      { fromMs, toMs, ...partialResponseOf(params) },
+      signal,
+    );
   });
   route('/format_query', (params, signal) =>
     blaming('query', backend.formatQuery(params.text('query') ?? '', signal)),
