@@ -26,6 +26,8 @@ const queries = [
   'avg by (job) (avg_over_time(x[5m]))',
   'count_values("v", x > bool 500)',
   'sum(x) / (sum(x) + count(x))',
+  'max_over_time(sum by (job) (rate(x[5m]))[5m:1m])',
+  'sum by (rack) (label_replace(x, "rack", "$1", "instance", ".*(.)"))',
   'rate(x[5m])',
   'quantile by (job) (0.9, x)',
 ];

@@ -8,11 +8,7 @@ export interface Asked {
   readonly cpuSeconds: () => number;
 }
 
-export async function* askOverHttp(asked: Asked, endMs: number): AsyncGenerator<Timed> {
-  for await (const [timed] of askInTurn([asked], endMs)) yield timed as Timed;
-}
-
-/** The same of several who are compared: for each query a result of each. */
+/** Of several who are compared: for each query a result of each. */
 export async function* askInTurn(all: readonly Asked[], endMs: number): AsyncGenerator<Timed[]> {
   const idle = await askOften(all, { name: 'empty', text: 'nothing' }, endMs);
   for (const query of chosenQueries()) {
@@ -28,7 +24,8 @@ function askOften(all: readonly Asked[], query: BenchQuery, endMs: number): Prom
   );
 }
 
-async function ask({ url }: Asked, query: BenchQuery, endMs: number): Promise<Run> {
+/** Rejects unless it is answered. */
+export async function ask({ url }: Asked, query: BenchQuery, endMs: number): Promise<Run> {
   const { text, stepMs } = query;
   const parameters =
     stepMs === undefined
