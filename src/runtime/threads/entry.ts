@@ -48,6 +48,7 @@ async function finish(
   const stop = await starting.catch(() => undefined);
   await stop?.();
   link.close();
-  // The group ends the thread when it has heard this.
+  // The group ends the thread when it has heard this: its last lines of log go before.
+  await new Promise((written) => process.stderr.write('', written));
   send({ type: 'stopped' });
 }
