@@ -17,8 +17,8 @@ interface Moment {
 }
 
 interface Absence {
-  /** The node has all records of this node's log up to here. */
-  sequence: number;
+  /** The node has all records of this node's log up to here; undefined: nobody knows what it has. */
+  sequence: number | undefined;
   readonly disk: number;
   /** Since when the table has it in sync again. */
   backSinceMs: number | undefined;
@@ -99,6 +99,11 @@ export class Absences {
     const known = this.#shards.get(shard) ?? this.#begin(shard);
     for (const [node, disk] of known.inSync)
       if (!entry.inSync.includes(node)) this.#left(known, node, disk, storedThrough(node));
+    // A table from before a split has it in sync. When it leaves again it lacks all of the split, not only what came shortly before.
+    for (const node of this.#view.isUnlisted ? entry.inSync : []) {
+      if (known.inSync.has(node) || known.absent.has(node)) continue;
+      known.absent.set(node, { sequence: undefined, disk: this.#view.diskOf(node), backSinceMs: undefined });
+    }
     known.inSync = new Map(
       entry.inSync.map((node) => [node, known.inSync.get(node) ?? this.#view.diskOf(node)]),
     );

@@ -148,7 +148,10 @@ class History {
       if (outcome.firstError !== undefined) cluster.fault(`${node.id} refuses: ${outcome.firstError}`);
       cluster.note(`${node.id} acknowledges write ${write.value}`);
       this.#acknowledged++;
-      if (cluster.nodes.length > 2 && node.wasFrozenSince(sentMs)) this.#apart.push(write);
+      // Of two nodes one has a majority by itself when the other has given up its vote.
+      const mayHaveMajority =
+        cluster.nodes.length > 2 || cluster.nodes.some((one) => one.cluster?.group()?.voters.length === 1);
+      if (mayHaveMajority && node.wasFrozenSince(sentMs)) this.#apart.push(write);
       else write.owedSinceMs = clock.monotonicMs();
       return;
     }

@@ -18,6 +18,8 @@ type Injure = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
 /** Too short to be missed, about as long as that takes, or long enough for the others to go on without it. */
 function awhile(cluster: VirtualCluster): Promise<void> {
   const { world } = cluster;
+  // Longer than owners look back in their logs for who has left.
+  if (world.random.below(10) === 0) return cluster.pause(world.between(35_000, 50_000));
   return cluster.pause(
     world.between(
       ...world.oneOf<[number, number]>([

@@ -35,3 +35,23 @@ test('the survivor of two hands over what was stored meanwhile, and not what bot
   };
   await cluster.world.runUntil(run());
 });
+
+test('who goes on alone soon after its own start sends the other all that it missed, however long that was', async () => {
+  const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8, targets: 12 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    const [young, other] = cluster.nodes as [VirtualNode, VirtualNode];
+    await cluster.pause(10_000);
+    await young.stop();
+    await young.start();
+    await cluster.pause(10_000);
+    await cluster.whole();
+    other.pause();
+    await cluster.pause(minuteMs);
+    const aloneUntilMs = cluster.world.clock.nowMs();
+    other.resume();
+    await cluster.whole();
+    assert.equal(await cluster.differingShard(aloneUntilMs), undefined);
+  };
+  await cluster.world.runUntil(run());
+});
