@@ -4,6 +4,7 @@
  * name, since its order of labels is random.
  */
 import type { Random } from '../../src/base/index.ts';
+import { pick } from '../../src/base/testing/pick.ts';
 
 type Rule = Record<string, string | number | readonly string[]>;
 
@@ -111,8 +112,6 @@ const values = [
   'zzz',
 ] as const;
 const separators = [';', '', ':', '-', '☃'] as const;
-
-const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)] as T;
 
 function sources(random: Random): string[] {
   return Array.from({ length: random.below(4) }, () => pick(random, labelNames));

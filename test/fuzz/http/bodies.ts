@@ -5,14 +5,13 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import type { RawRequest } from '../../../src/api/testing/raw_http.ts';
 import type { Random } from '../../../src/base/index.ts';
+import { pick } from '../../../src/base/testing/pick.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/model/index.ts';
 import { encodeRemoteWrite, snappyCompress } from '../../../src/remote/index.ts';
 import { encodeOtlp } from '../../../src/remote/otlp/testing/encode.ts';
 
 const bombBytes = 256 * 1024 * 1024;
 const nestingLevels = 100_000;
-
-const pick = <T>(random: Random, list: readonly T[]): T => list[random.below(list.length)] as T;
 
 /** Made once: they take a second each. */
 const once = <T>(make: () => T): (() => T) => {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { pipeline, Readable } from 'node:stream';
 import type { Random } from '../../../src/base/index.ts';
+import { pick } from '../../../src/base/testing/pick.ts';
 import {
   bucket,
   double,
@@ -51,7 +52,6 @@ function endless(response: ServerResponse): void {
   pipeline(Readable.from(pieces), response, () => undefined);
 }
 
-const pick = <T>(random: Random, list: readonly T[]): T => list[random.below(list.length)] as T;
 const repeated = (random: Random): string => {
   const count = 10 ** random.below(6);
   return pick(random, [

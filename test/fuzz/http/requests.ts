@@ -2,6 +2,7 @@
 import { gzipSync } from 'node:zlib';
 import type { RawRequest } from '../../../src/api/testing/raw_http.ts';
 import type { Random } from '../../../src/base/index.ts';
+import { pick } from '../../../src/base/testing/pick.ts';
 
 const paths: readonly string[] = [
   ...[
@@ -153,8 +154,6 @@ const headers: readonly (readonly [string, string])[] = [
 ];
 const others = ['PUT', 'DELETE', 'HEAD', 'OPTIONS', 'PATCH'];
 const methods = [...Array<string>(12).fill('GET'), ...Array<string>(6).fill('POST'), ...others];
-
-const pick = <T>(random: Random, list: readonly T[]): T => list[random.below(list.length)] as T;
 
 function parameters(random: Random): string {
   return Array.from({ length: random.below(5) }, () => {

@@ -3,6 +3,7 @@
  * pieces repeated many times. Each text follows from its number alone, so that one that made trouble can be drawn again.
  */
 import { type Random, seededRandom } from '../../../src/base/index.ts';
+import { pick } from '../../../src/base/testing/pick.ts';
 import { functionSignatures } from '../../../src/promql/index.ts';
 import { randomQuery } from '../../peers/random_query.ts';
 
@@ -157,10 +158,6 @@ export function drawText(seed: number, index: number): string {
             ? inRow(random, charactersMost, () => String.fromCharCode(character(random)))
             : repeated(random);
   return text.slice(0, lengthMax);
-}
-
-function pick<T>(random: Random, from: readonly T[]): T {
-  return from[random.below(from.length)] as T;
 }
 
 function validQuery(random: Random): string {

@@ -7,6 +7,7 @@
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
 import { errorText, seededRandom, shuffle } from '../../../src/base/index.ts';
+import { pick } from '../../../src/base/testing/pick.ts';
 import { placementShard } from '../../../src/cluster/index.ts';
 import { longestGap } from '../../replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
@@ -39,21 +40,20 @@ const pauseMsMax = 1_500;
 
 export function drawHistory(seed: number, rounds = 1): HistoryOptions {
   const random = seededRandom(~seed);
-  const oneOf = <T>(all: readonly T[]): T => all[random.below(all.length)] as T;
-  const nodes = oneOf([2, 2, 3, 3, 3, 4, 5]);
+  const nodes = pick(random, [2, 2, 3, 3, 3, 4, 5]);
   const round = (): Injury[] => {
     if (nodes > 2 && random.below(12) === 0) return ['oversleep'];
-    const first = oneOf([...passingInjuries, ...moves, ...losses]);
+    const first = pick(random, [...passingInjuries, ...moves, ...losses]);
     if (losses.some((loss) => loss === first) || random.below(2) === 0) return [first];
     // While shards move they have as many copies as ever, unless one of two nodes is drained.
     const hasCopies = first === 'join' || (first === 'drain' && nodes > 2);
-    return [first, hasCopies && random.below(3) === 0 ? 'cutPower' : oneOf(passingInjuries)];
+    return [first, hasCopies && random.below(3) === 0 ? 'cutPower' : pick(random, passingInjuries)];
   };
   return {
     ...{ seed, nodes, shards: 8, targets: 3 },
     hasWitness: nodes === 2 && random.below(2) === 0,
-    copies: Math.min(nodes, oneOf([2, 2, 2, 3])),
-    workers: oneOf([1, 1, 1, 2]),
+    copies: Math.min(nodes, pick(random, [2, 2, 2, 3])),
+    workers: pick(random, [1, 1, 1, 2]),
     rounds: Array.from({ length: rounds }, round),
   };
 }

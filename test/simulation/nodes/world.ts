@@ -1,5 +1,6 @@
 /** Time, chance, and processes that share one thread with the test: each can be paused, and ends at once when it is killed. */
 import { type Clock, type Random, seededRandom, type Timer } from '../../../src/base/index.ts';
+import { pick } from '../../../src/base/testing/pick.ts';
 import type { LinkPort } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/runtime/testing/virtual_clock.ts';
 
@@ -36,7 +37,7 @@ export class World {
   }
 
   oneOf<T>(all: readonly T[]): T {
-    return all[this.random.below(all.length)] as T;
+    return pick(this.random, all);
   }
 
   /** Something was sent that a thread has to take before time goes on. */
