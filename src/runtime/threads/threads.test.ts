@@ -49,7 +49,9 @@ test('workers start, answer and stop gracefully', async () => {
   const { threads, stop, echo } = await group(2);
   await threads.start();
   assert.deepEqual(await Promise.all([echo(0, 7), echo(1, 8)]), [7, 8]);
+  const beganMs = systemClock.monotonicMs();
   assert.equal(await stop(), true);
+  assert.ok(systemClock.monotonicMs() - beganMs < 4000, 'they were ended only by the deadline');
 });
 
 /** Blocks the worker for 5 s and measures by how much a timer of this thread was late meanwhile, at most. */
