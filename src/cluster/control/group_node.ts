@@ -14,7 +14,6 @@ import type { Config, Entry, RaftEffect, RaftMessage, ReadPoint, StoredRaft } fr
 import type { ShardTable } from '../ring/shard_table.ts';
 import { decodeCommand, encodeCommand } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
-import type { ControlMember } from './members.ts';
 import { TableKeeper } from './table_keeper.ts';
 import { VoterKeeper } from './voter_keeper.ts';
 
@@ -105,8 +104,8 @@ export class GroupNode {
   /** Of nodes that told of a new disk or lost power, where in the log; a restored state says nothing of what came before it. */
   readonly #disks = new Map<string, number>();
   #disksKnownFrom = 0;
-  /** Who asked to go without its vote, and until which tick that holds. */
-  readonly #resigning = new Map<string, number>();
+  /** Who asked to go without its vote: until which tick that holds, and for which of its lives. */
+  readonly #resigning = new Map<string, { untilTick: number; startedAtMs: number | undefined }>();
 
   constructor(
     settings: GroupSettings,
@@ -302,14 +301,25 @@ export class GroupNode {
     for (const change of this.state.apply(decoded)) changes.add(change);
     // Of an older term it was meant for another leader.
     if (decoded.kind === 'transfer' && term === this.term) this.transfer(decoded.nodeId);
-    if (decoded.kind === 'resign') this.#resigning.set(decoded.nodeId, this.#ticks + resignTicks);
+    if (decoded.kind === 'resign' && this.#isNews(index)) {
+      const startedAtMs = this.#startOf(decoded.nodeId);
+      this.#resigning.set(decoded.nodeId, { untilTick: this.#ticks + resignTicks, startedAtMs });
+    }
+  }
+
+  /** Whether an entry was committed after this node, since its start, had caught up. */
+  #isNews(index: number): boolean {
+    return index > (this.#raft?.caughtUpIndex ?? Number.POSITIVE_INFINITY);
+  }
+
+  #startOf(nodeId: string): number | undefined {
+    return this.#peers.find(({ id }) => id === nodeId)?.startedAtMs;
   }
 
   #noteDisk(nodeId: string, index: number): void {
     this.#disks.set(nodeId, index);
     // A disk that this node lost before may be in the log that the new one is given: only what comes later is said of this one.
-    const isNews = index > (this.#raft?.caughtUpIndex ?? Number.POSITIVE_INFINITY);
-    if (nodeId === this.#settings.nodeId && isNews) this.#hasToldOfDisk = true;
+    if (nodeId === this.#settings.nodeId && this.#isNews(index)) this.#hasToldOfDisk = true;
   }
 
   #startRaft(group: Group): void {
@@ -336,17 +346,22 @@ export class GroupNode {
     if (command !== undefined) this.propose(encodeCommand(command));
   }
 
-  /** Of two voters the other may be back without its disk, as somebody who never votes for the one that it was. */
+  /** Of two nodes the other may be back without its disk, as somebody who never votes for the one that it was. */
   #findHeir(raft: RaftCore): void {
     const { voters } = raft.log.config;
-    const other = voters.length === 2 ? voters.find((id) => id !== this.selfId) : undefined;
-    if (other === undefined) return;
-    const heir = this.#aliveInGroup().find(({ id, raftId }) => id === nodeOf(other) && raftId !== other);
+    const [other, ...more] = voters.filter((id) => id !== this.selfId);
+    if (other === undefined || more.length > 0) return;
+    const alive = this.#aliveInGroup();
+    const heir = alive.find(({ id, raftId }) => id === nodeOf(other) && raftId !== other);
     if (heir === undefined || raft.voters.includes(heir.raftId)) return;
+    const { nodeId } = this.#settings;
+    const isThird = ({ id }: { id: string }): boolean => id !== heir.id && id !== nodeId;
+    const members = this.#loggedState(raft).members.filter(({ status }) => status !== 'forgotten');
     // A third may have voted since, and agreed with the other on what is not here.
-    const isThird = ({ id, status }: ControlMember): boolean =>
-      id !== heir.id && id !== this.#settings.nodeId && status !== 'forgotten';
-    if (!this.#loggedState(raft).members.some(isThird)) raft.inherit(other, heir.raftId);
+    if (members.some(isThird)) return;
+    // Who had the only vote may have let one in of whom this log says nothing: gossip is given time to show it.
+    const isLeftAlone = this.isFrozen && !alive.some(isThird) && members.some(({ id }) => id === nodeId);
+    if (voters.includes(this.selfId) || isLeftAlone) raft.inherit(other, heir.raftId);
   }
 
   #keepVoters(raft: RaftCore): void {
@@ -380,7 +395,10 @@ export class GroupNode {
   }
 
   #forgetResigned(): void {
-    for (const [id, untilTick] of this.#resigning) if (this.#ticks >= untilTick) this.#resigning.delete(id);
+    for (const [id, { untilTick, startedAtMs }] of this.#resigning) {
+      const isBack = (this.#startOf(id) ?? startedAtMs) !== startedAtMs;
+      if (isBack || this.#ticks >= untilTick) this.#resigning.delete(id);
+    }
   }
 
   /** By id. This node may not have told gossip yet that it belongs to the group. */

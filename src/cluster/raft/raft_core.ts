@@ -62,7 +62,7 @@ export class RaftCore {
   #transfer: { readonly to: string; ticks: number } | undefined;
   /** Who is to vote next, once a majority of them has answered what was sent after that time. */
   #change: { readonly voters: readonly string[]; readonly afterMs: number } | undefined;
-  #heir: { readonly of: string; readonly id: string } | undefined;
+  #heir: string | undefined;
   /** Somebody was told to campaign in spite of this leader; when the message arrives nobody knows. */
   #leaseIsVoid = false;
 
@@ -101,8 +101,7 @@ export class RaftCore {
     return this.#log;
   }
   get voters(): readonly string[] {
-    const { of, id: heir = '' } = this.#heir ?? {};
-    return this.#log.config.voters.map((id) => (id === of ? heir : id));
+    return this.#heir === undefined ? this.#log.config.voters : [this.#settings.selfId, this.#heir];
   }
   /** The latest time of which this leader surely knows that nobody else led: a majority answered what it sent then. */
   get heardMs(): number {
@@ -166,13 +165,12 @@ export class RaftCore {
   }
 
   /**
-   * Of two voters the other, `of`, has lost its disk, and votes as `id` from now on. This node has all that was ever agreed on, and
-   * nothing can be without it, so that it needs nobody's consent. Void while it leads.
+   * The only voter besides this node, `of`, has lost its disk: from now on it votes as `id`, and this node with it. The caller knows that
+   * there is no third: then all that is left of what was agreed on is here, and nobody's consent is needed. Void while it leads.
    */
   inherit(of: string, id: string): void {
-    const { voters } = this.#log.config;
-    const isOther = voters.length === 2 && voters.includes(of) && this.#canCampaign;
-    if (isOther && this.#role !== 'leader') this.#heir = { of, id };
+    const others = this.#log.config.voters.filter((voter) => voter !== this.#settings.selfId);
+    if (others.length === 1 && others[0] === of && this.#role !== 'leader') this.#heir = id;
   }
 
   /** Hands over to a voter as soon as it has the whole log (section 3.10); given up after an election's time. */

@@ -55,3 +55,61 @@ test('who goes on alone soon after its own start sends the other all that it mis
   };
   await cluster.world.runUntil(run());
 });
+
+test('who has given up its vote goes on with the other when that has lost its disk', async () => {
+  const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8, targets: 6 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    const [resigned, voter] = cluster.nodes as [VirtualNode, VirtualNode];
+    const { clock } = cluster.world;
+    const builder = new WriteBatchBuilder();
+    for (let i = 0; i < series; i++) builder.add(labelsOf(i), clock.nowMs(), i);
+    assert.equal((await voter.ingest(builder.finish())).unavailable, 0);
+    await resigned.stop();
+    await cluster.pause(10_000);
+    assert.deepEqual(voter.cluster?.group()?.voters, [voter.id]);
+    voter.loseDisk();
+    // The tables that it has agreed on alone have gone with it.
+    cluster.table = { version: 0, shards: [] };
+    await Promise.all([resigned.start(), voter.start()]);
+    await cluster.whole();
+    await cluster.pause(15_000);
+    for (const node of cluster.nodes) {
+      assert.equal((await node.query('m[1h]', clock.nowMs()))?.length, series);
+      assert.equal((await node.query('up[10s]', clock.nowMs()))?.length, cluster.targets.count);
+    }
+    assert.equal(await cluster.differingShard(clock.nowMs() - 5_000), undefined);
+  };
+  await cluster.world.runUntil(run());
+});
+
+test('who has given up its vote leaves the lead to a third that has come since', async () => {
+  const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    const [resigned, voter] = cluster.nodes as [VirtualNode, VirtualNode];
+    await resigned.stop();
+    await cluster.add('node').start();
+    await cluster.pause(20_000);
+    voter.loseDisk();
+    await cluster.pause(10_000);
+    await Promise.all([resigned.start(), voter.start()]);
+    await cluster.pause(minuteMs);
+    assert.equal(resigned.cluster?.isLeader(), false);
+  };
+  await cluster.world.runUntil(run());
+});
+
+test('one of two that restarts has its vote again as soon as it is back', async () => {
+  const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    for (const node of [...cluster.nodes, ...cluster.nodes]) {
+      await node.stop();
+      await node.start();
+      await cluster.pause(2_500);
+      assert.equal(node.cluster?.group()?.voters.length, 2);
+    }
+  };
+  await cluster.world.runUntil(run());
+});
