@@ -8,11 +8,12 @@ import { type FloatHistogram, Labels } from '../model/index.ts';
 import { ExecutionError, QueryCanceledError, QueryError, QueryTimeoutError } from './errors.ts';
 import { evaluatePartially } from './eval/aggregate/aggregate.ts';
 import type { AggregateState } from './eval/aggregate/aggregate_state.ts';
-import { Annotations } from './eval/annotations.ts';
+import { Annotations, PartialAnnotations } from './eval/annotations.ts';
 import { QueryContext, type QueryOptions } from './eval/context.ts';
 import { TreeEvaluator } from './eval/evaluate.ts';
 import { extendedSamples } from './eval/extended.ts';
 import { type Grid, gridOf, queryTimes } from './eval/grid.ts';
+import type { PairNote } from './eval/pair_notes.ts';
 import { type NextPart, partReader, partsOf, partsOfAggregate } from './eval/parts.ts';
 import { prefetch, type Sources } from './eval/prefetch.ts';
 import type { QueryProfile } from './eval/profile.ts';
@@ -131,6 +132,7 @@ interface PartialEvaluation {
   readonly state: AggregateState;
   readonly warnings: string[];
   readonly infos: string[];
+  readonly pairNotes: readonly PairNote[];
   readonly samples: SampleStats;
 }
 
@@ -201,7 +203,7 @@ export class Engine {
     signal: AbortSignal,
     options: EvaluationOptions = {},
   ): Promise<PartialEvaluation> {
-    const annotations = new Annotations(options.text);
+    const annotations = new PartialAnnotations(options.text);
     const steps = { ...range, instant: false };
     return this.#run(expr, steps, annotations, signal, options, async (run) => {
       const parts = partsOfAggregate(expr, sources.storage);
@@ -209,7 +211,8 @@ export class Engine {
       await nextPart();
       const state = await evaluatePartially(expr, run.evaluator, nextPart);
       const samples = run.context.stats(run.evaluator.counts);
-      return { grid: run.grid, state, warnings: annotations.warnings, infos: annotations.infos, samples };
+      const { warnings, infos, pairNotes } = annotations;
+      return { grid: run.grid, state, warnings, infos, pairNotes, samples };
     });
   }
 

@@ -1,7 +1,7 @@
 /**
  * Partial aggregates on the wire.
  *
- *     version, op, startMs, stepMs (64-bit floats), varint steps, texts of warnings and infos,
+ *     version, op, startMs, stepMs (64-bit floats), varint steps, texts of warnings and infos, in version 4 notes of pairs,
  *     varints of the samples looked at, the most held at once, of these the shared ones, the series read; ms of work (64-bit
  *     float),
  *     1 and a varint of the samples looked at for each step, or 0,
@@ -16,12 +16,15 @@ import type { PartialAggregate } from '../distribute/partial.ts';
 import { AggregateState } from '../eval/aggregate/aggregate_state.ts';
 import type { ReadContext, Setup } from '../eval/aggregate/group_state.ts';
 import { stateKinds } from '../eval/aggregate/states.ts';
+import type { PairNote } from '../eval/pair_notes.ts';
 import type { AggregateOp } from '../parse/tree.ts';
 import type { SampleStats } from '../types.ts';
 import { readNumbers, writeNumbers } from './columns.ts';
 import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
 
 const partialVersion = 3;
+/** Written only where there are notes of pairs, which few queries have: the others are understood by older nodes, too. */
+const withPairsVersion = 4;
 
 /** Wire codes are the places; never reused. */
 const partialOps: readonly AggregateOp[] = [
@@ -52,18 +55,20 @@ export function encodePartial({
   state,
   warnings,
   infos,
+  pairNotes,
   samples,
 }: PartialAggregate): Uint8Array<ArrayBuffer> {
   const { steps, parameter, label } = state.setup;
   const groups = [...state.groups.values()];
   const writer = new ByteWriter(256 + groups.length * (64 + steps * 8));
-  writer.u8(partialVersion);
+  writer.u8(pairNotes.length > 0 ? withPairsVersion : partialVersion);
   writer.u8(partialOps.indexOf(state.op));
   writer.f64(startMs);
   writer.f64(stepMs);
   writer.varint(steps);
   writeTexts(writer, warnings);
   writeTexts(writer, infos);
+  if (pairNotes.length > 0) writePairNotes(writer, pairNotes);
   writeSamples(writer, samples);
   writer.u8(parameter.length > 0 ? 1 : 0);
   if (parameter.length > 0) writeNumbers(writer, parameter, new Uint8Array(steps).fill(1));
@@ -84,7 +89,8 @@ export function encodePartial({
  */
 export function decodePartial(bytes: Uint8Array, like?: PartialAggregate): PartialAggregate {
   const reader = new ByteReader(bytes);
-  checkVersion(reader, partialVersion, 'a partial aggregate');
+  const hasPairs = bytes[0] === withPairsVersion;
+  checkVersion(reader, hasPairs ? withPairsVersion : partialVersion, 'a partial aggregate');
   const op = partialOps[reader.u8()];
   if (op === undefined) throw new ByteFormatError('the operator of a partial aggregate is not known here');
   const startMs = reader.f64();
@@ -93,10 +99,11 @@ export function decodePartial(bytes: Uint8Array, like?: PartialAggregate): Parti
   if (steps > stepsMax) throw new ByteFormatError(`${steps} steps are too many`);
   const warnings = readTexts(reader);
   const infos = readTexts(reader);
+  const pairNotes = hasPairs ? readPairNotes(reader) : [];
   const samples = readSamples(reader, steps);
   const setup = readSetup(reader, steps, needsParameter(op));
   const state = new AggregateState(op, like?.state.setup ?? setup);
-  const partial = { startMs, stepMs, state, warnings, infos, samples };
+  const partial = { startMs, stepMs, state, warnings, infos, pairNotes, samples };
   if (like !== undefined) checkAlike(partial, setup, like);
   readGroups(reader, state);
   if (reader.remaining > 0) throw new ByteFormatError(`${reader.remaining} bytes follow a partial aggregate`);
@@ -162,6 +169,28 @@ function readTexts(reader: ByteReader): string[] {
   const texts: string[] = [];
   for (let i = 0; i < count; i++) texts.push(reader.text());
   return texts;
+}
+
+function writePairNotes(writer: ByteWriter, notes: readonly PairNote[]): void {
+  writeLabelTable(
+    writer,
+    notes.map(({ labels }) => labels),
+  );
+  for (const { severity, text, span, steps } of notes) {
+    writer.u8(severity === 'warning' ? 1 : 0);
+    writer.text(text);
+    for (const number of [span.start, span.end, steps.length, ...steps]) writer.varint(number);
+  }
+}
+
+function readPairNotes(reader: ByteReader): PairNote[] {
+  return readLabelTable(reader).map((labels) => ({
+    labels,
+    severity: reader.u8() === 1 ? 'warning' : 'info',
+    text: reader.text(),
+    span: { start: reader.varint(), end: reader.varint() },
+    steps: Array.from({ length: boundedCount(reader) }, () => reader.varint()),
+  }));
 }
 
 function writeSamples(writer: ByteWriter, samples: SampleStats): void {

@@ -221,6 +221,22 @@ test('any partition, merged in any order and tree, gives the answer of one place
   );
 });
 
+test("of pairs that can't be combined the last of each step is told of, wherever they were", async () => {
+  const [, engine] = engines as [Engine, Engine];
+  const texts = ['x % x offset 1m', 'x - x offset 1m - x offset 2m', '(x > x offset 1m) + 1', 'x </ 1 > x'];
+  await fc.assert(
+    fc.asyncProperty(mixedSeries(steps, 8), fc.constantFrom(...texts), merges, async (series, of, plan) => {
+      const text = `vector(1) or\n count(${of})`;
+      const all = series.map((one, i) => columnsOf({ ...one, name: 'x' }, i));
+      const places = [0, 1, 2].map((place) => all.filter((_, i) => i % 3 === place));
+      const storage = new GivenStorage(all);
+      const single = await engine.evaluate(text, { ...range, instant: false }, { storage }, never);
+      assertSame(await inParts(engine, text, places, plan), single, text, 0);
+    }),
+    { numRuns: 400 },
+  );
+});
+
 test('topk of an instant is in order of value, equal values in order of labels, wherever they were', async () => {
   const [engine] = engines as [Engine, Engine];
   const values = [3, 1, 3, Number.NaN, 2, 3];

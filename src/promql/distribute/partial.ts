@@ -6,6 +6,7 @@ import type { Engine, EvaluationOptions } from '../engine.ts';
 import { lineAndColumn } from '../errors.ts';
 import type { AggregateState, Pacing } from '../eval/aggregate/aggregate_state.ts';
 import { Annotations } from '../eval/annotations.ts';
+import { lastPairNotes, type PairNote } from '../eval/pair_notes.ts';
 import { joinStats } from '../eval/sample_counts.ts';
 import { type Fragment, unwrapParens } from '../parse/tree.ts';
 import type { QueryRange, RemoteResult, SampleStats, StepSeries, Storage } from '../types.ts';
@@ -18,6 +19,7 @@ export interface PartialAggregate {
   /** With positions in the fragment's text. */
   readonly warnings: readonly string[];
   readonly infos: readonly string[];
+  readonly pairNotes: readonly PairNote[];
   /** What was looked at and held for it. */
   readonly samples: SampleStats;
 }
@@ -50,6 +52,7 @@ export async function mergePartials(
     ...a,
     warnings: [...new Set([...a.warnings, ...b.warnings])],
     infos: [...new Set([...a.infos, ...b.infos])],
+    pairNotes: lastPairNotes([...a.pairNotes, ...b.pairNotes]),
     samples: joinStats(a.samples, b.samples),
   };
 }
@@ -66,7 +69,10 @@ export async function finishPartial(
 ): Promise<RemoteResult> {
   const { startMs, stepMs, state } = partial;
   const annotations = new Annotations(query);
-  annotations.merge(inQuery(partial.warnings, fragment, query), inQuery(partial.infos, fragment, query));
+  const ofPairs = new Annotations(positionedText(fragment.text));
+  ofPairs.ofPairs(partial.pairNotes);
+  for (const { warnings, infos } of [partial, ofPairs])
+    annotations.merge(inQuery(warnings, fragment, query), inQuery(infos, fragment, query));
   const groups = [...state.groups].sort(([, a], [, b]) => a.labels.compare(b.labels));
   state.groups.clear();
   for (const [key, group] of groups) state.groups.set(key, group);

@@ -4,6 +4,7 @@
  */
 import { lineAndColumn } from '../errors.ts';
 import type { Span } from '../parse/tree.ts';
+import { lastPairNotes, type PairNote } from './pair_notes.ts';
 import { RepairDetail } from './repair_detail.ts';
 
 /** More different annotations than this are not kept. */
@@ -72,6 +73,13 @@ export class Annotations {
     });
   }
 
+  ofPairs(notes: readonly PairNote[]): void {
+    for (const { severity, text, span } of notes) {
+      if (severity === 'warning') this.warn(text, span);
+      else this.info(text, span);
+    }
+  }
+
   /** Texts that are complete already, e.g. from another node. */
   merge(warnings: readonly string[], infos: readonly string[]): void {
     for (const warning of warnings) this.#addText(this.#warnings, warning);
@@ -97,6 +105,15 @@ export class Annotations {
     if (this.#text === undefined) return `1:${span.start + 1}`;
     const { line, column } = lineAndColumn(this.#text, span.start);
     return `${line}:${column}`;
+  }
+}
+
+/** Of an evaluation over some of the series: what is said of pairs is kept apart, for others may have later ones. */
+export class PartialAnnotations extends Annotations {
+  pairNotes: readonly PairNote[] = [];
+
+  override ofPairs(notes: readonly PairNote[]): void {
+    if (notes.length > 0) this.pairNotes = lastPairNotes([...this.pairNotes, ...notes]);
   }
 }
 

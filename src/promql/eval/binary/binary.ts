@@ -6,8 +6,9 @@ import { ExecutionError } from '../../errors.ts';
 import { type BinaryExpr, isSetOperator } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Evaluator, QueryContext } from '../context.ts';
+import { StepNotes } from '../pair_notes.ts';
 import { dropNames, type ScalarValue, type Value, type VectorValue, withoutEmpty } from '../values.ts';
-import { combineMixed, elementAt, StepNotes } from './mixed_operators.ts';
+import { combineMixed, elementAt } from './mixed_operators.ts';
 import { type ElementOperator, elementOperator } from './operators.ts';
 import { evaluateSet } from './sets.ts';
 import { evaluateVectors } from './vectors.ts';
@@ -72,7 +73,7 @@ function vectorWithScalar(
     } else if (operator.kind === 'arithmetic') arithmetic(operator.apply, one, scalar, swapped);
     else compare(operator.holds, one, scalar, swapped, expr.returnBool);
   }
-  notes.annotate(context.annotations, expr.span);
+  context.annotations.ofPairs(notes.finish(expr.span));
   const left = withoutEmpty(series);
   if (operator.kind === 'arithmetic' || expr.returnBool) {
     return { type: 'vector', series: dropNames(left, context.options.delayedNameRemoval) };
@@ -101,7 +102,7 @@ function mixed(
       continue;
     }
     const { value, note } = combineMixed(op, left, right);
-    if (note !== undefined) notes.add(i, 0, note);
+    if (note !== undefined) notes.add(i, 0, series.labels, note);
     if (value === undefined) present[i] = 0;
     else if (typeof value !== 'number' && histograms !== undefined) histograms[i] = value;
   }

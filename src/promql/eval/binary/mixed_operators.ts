@@ -2,19 +2,14 @@
  * Binary operators on elements of which at least one is a native histogram, and the operators that only histograms have.
  */
 import { CounterResetHint, type FloatHistogram } from '../../../model/index.ts';
-import type { BinaryOperator, Span } from '../../parse/tree.ts';
+import type { BinaryOperator } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
-import type { Annotations } from '../annotations.ts';
 import { unlessIncompatible } from '../notes.ts';
+import type { Note } from '../pair_notes.ts';
 import { histogramAt } from '../values.ts';
 import { trimHistogram } from './trim.ts';
 
 export type Element = number | FloatHistogram;
-
-export interface Note {
-  readonly severity: 'warning' | 'info';
-  readonly text: string;
-}
 
 export interface Outcome {
   /** Undefined when the two can't be combined, which is as if they had not met. */
@@ -105,22 +100,4 @@ function added(op: '+' | '-', sum: ReturnType<FloatHistogram['add']> | undefined
   if (!sum.boundsReconciled) return computed(histogram.compact());
   const text = `mismatched custom buckets were reconciled during ${during}`;
   return computed(histogram.compact(), { severity: 'info', text });
-}
-
-/** The notes of one expression: as in Prometheus, of each step only the one of its last pair. */
-export class StepNotes {
-  readonly #notes = new Map<number, { readonly order: number; readonly note: Note }>();
-
-  /** `order` is the place of a pair among those of a step. */
-  add(step: number, order: number, note: Note): void {
-    const known = this.#notes.get(step);
-    if (known === undefined || known.order <= order) this.#notes.set(step, { order, note });
-  }
-
-  annotate(annotations: Annotations, span: Span): void {
-    for (const { note } of this.#notes.values()) {
-      if (note.severity === 'warning') annotations.warn(note.text, span);
-      else annotations.info(note.text, span);
-    }
-  }
 }

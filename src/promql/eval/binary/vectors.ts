@@ -7,12 +7,13 @@ import { ExecutionError } from '../../errors.ts';
 import type { BinaryExpr, VectorMatching } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { QueryContext } from '../context.ts';
+import { StepNotes } from '../pair_notes.ts';
 import { joinLabels, type LabelJoin } from '../passing.ts';
 import { StepColumns } from '../step_columns.ts';
 import { anyPresent, isEmptyColumn, mergeSameLabels, noHistograms, type VectorValue } from '../values.ts';
 import { combineColumns } from './columns.ts';
 import { defaultMatching, groupByMatch, matchLabels } from './matching.ts';
-import { combineMixed, type Element, elementAt, type Outcome, StepNotes } from './mixed_operators.ts';
+import { combineMixed, type Element, elementAt, type Outcome } from './mixed_operators.ts';
 import { type ElementOperator, elementOperator } from './operators.ts';
 
 const manyMatches =
@@ -51,7 +52,7 @@ export async function evaluateVectors(
     if (fills) pairer.fill(members, partners, reduce, matched);
     if (context.due) await context.pause();
   }
-  notes.annotate(context.annotations, expr.span);
+  context.annotations.ofPairs(notes.finish(expr.span));
   return { type: 'vector', series: failure.throwUnlessLater(pairer.results) };
 }
 
@@ -253,7 +254,7 @@ class Pairer {
     for (let i = 0; i < steps; i++) {
       if (left.present[i] !== 1 || right.present[i] !== 1) continue;
       const { value, held, note } = this.#combine(elementAt(left, i), elementAt(right, i));
-      if (note !== undefined) notes.add(i, place, note);
+      if (note !== undefined) notes.add(i, place, many.labels, note);
       if (value === undefined) continue;
       matched[i] = 1;
       if (used !== undefined) this.#take(used, i);
