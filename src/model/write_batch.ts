@@ -49,7 +49,10 @@ export class WriteBatchBuilder {
   /** Adds the sample at `index` of two columns, moving its bits. */
   addFrom(labels: Labels, timestampMs: number, values: Float64Array, index: number, startTimeMs = 0): void {
     const at = this.#begin(labels, timestampMs, startTimeMs);
-    this.#values.set(values.subarray(index, index + 1), at);
+    const value = values[index] as number;
+    // Only a NaN may lose bits as a number.
+    if (Number.isNaN(value)) this.#values.set(values.subarray(index, index + 1), at);
+    else this.#values[at] = value;
   }
 
   readonly #one = new Float64Array(1);
@@ -108,6 +111,7 @@ export class WriteBatchBuilder {
   }
 
   #refOf(labels: Labels): number {
+    if (labels === this.#series.at(-1)) return this.#series.length - 1;
     const key = labels.key();
     const known = this.#refByKey.get(key);
     if (known !== undefined) return known;

@@ -86,6 +86,17 @@ const burst = fc.record({
   step: fc.constantFrom(1, 1, 2, 2, 5, 2 ** 33),
   count: fc.integer({ min: 1, max: 150 }),
 });
+/** As a copy of the shard brings them. */
+const merge = fc.record({
+  ...kind('merge'),
+  ...target,
+  t: time,
+  value,
+  epoch,
+  start,
+  step: fc.constantFrom(1, 2, 3),
+  count: fc.integer({ min: 1, max: 300 }),
+});
 const column = fc.record({
   ...kind('column'),
   ...target,
@@ -106,6 +117,7 @@ const rare = fc.record({ kind: fc.constantFrom('dropShard' as const, 'collectEmp
 const command = fc.oneof(
   { weight: 12, arbitrary: one },
   { weight: 8, arbitrary: burst },
+  { weight: 6, arbitrary: merge },
   { weight: 4, arbitrary: column },
   { weight: 6, arbitrary: removal },
   { weight: 1, arbitrary: rare },
@@ -114,6 +126,7 @@ const command = fc.oneof(
 );
 type Command = typeof command extends fc.Arbitrary<infer T> ? T : never;
 type ColumnCommand = typeof column extends fc.Arbitrary<infer T> ? T : never;
+type MergeCommand = typeof merge extends fc.Arbitrary<infer T> ? T : never;
 type Time = typeof time extends fc.Arbitrary<infer T> ? T : never;
 
 class Pair {
@@ -189,6 +202,14 @@ class Pair {
     }
   }
 
+  merge(series: ModelSeries, fromMs: number, { value, epoch, start, step, count }: MergeCommand): void {
+    const isAnyLate = fromMs <= Math.max(this.model.floor(series.shard) - 1, ...series.samples.keys());
+    for (let k = 0; k < count; k++)
+      this.append(series, fromMs + k * step, k % 5 === 4 ? 0 : value, epoch, start, true);
+    this.head.endAppends();
+    if (isAnyLate) this.model.fold(series);
+  }
+
   timeOf({ plain, sample, shift }: Time, { shard, set }: { shard: number; set: number }): number {
     const labels = labelSets[set] as Labels;
     const series = this.model.of(shard).find((one) => one.labels === labels);
@@ -201,7 +222,10 @@ class Pair {
     const { shard } = step;
     const at = 't' in step ? this.timeOf(step.t, step) : 0;
     const series = (): ModelSeries => this.model.open(shard, labelSets[step.set] as Labels);
-    if (step.kind === 'one') this.append(series(), at, step.value, step.epoch, step.start, step.late);
+    if (step.kind === 'one' && step.late)
+      this.merge(series(), at, { ...step, kind: 'merge', step: 1, count: 1 });
+    else if (step.kind === 'one') this.append(series(), at, step.value, step.epoch, step.start, false);
+    else if (step.kind === 'merge') this.merge(series(), at, step);
     else if (step.kind === 'column') this.appendColumn(series(), at, step);
     else if (step.kind === 'burst') {
       const one = series();

@@ -23,6 +23,10 @@ export interface SeriesSteps {
   readonly starts?: StepRuns | undefined;
 }
 
+/** Late samples are folded in when they are so many, and such a share of the others: each pays for a bounded part of the rewriting. */
+const foldedMin = 8;
+const foldedShareMin = 1 / 32;
+
 export class HeadSamples {
   readonly runs: SampleRuns = new SampleRuns();
   readonly #series: SeriesTable;
@@ -172,6 +176,36 @@ export class HeadSamples {
     this.#countLate(shard, 1);
     if (timeMs < this.#table.get(shard, Cell.floorMs)) this.#table.add(shard, Cell.late, 1);
     else if (timeMs < this.#table.get(shard, Cell.oldestMs)) this.#table.set(shard, Cell.oldestMs, timeMs);
+  }
+
+  /**
+   * Writes a series anew with its late samples from the floor on among the others, if these are enough to be worth it; those that have
+   * lost their place go. Aside they take some twenty times the memory, and a new replica gets hours of them: all that is not sealed.
+   */
+  foldLate(slot: number): void {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    const shard = page.shard[i] as number;
+    const state = this.#state(page, i);
+    const late = state.late.get(slot);
+    if (late === undefined) return;
+    const floorMs = this.#table.get(shard, Cell.floorMs);
+    const count = late.count - late.countBefore(floorMs);
+    if (count < foldedMin || count < this.runs.size(page, i) * foldedShareMin) return;
+    const column = this.#work;
+    this.#readInOrder(slot, page, i, column);
+    const inOrder = column.count;
+    late.readInto(column, floorMs, Number.POSITIVE_INFINITY);
+    for (let k = inOrder; k < column.count; k++)
+      this.#table.enters(shard, column.times[k] as number, column.epochs[k] as number);
+    column.sort();
+    column.keepHighest();
+    this.#deleteLate(slot, state.late, floorMs, Number.POSITIVE_INFINITY);
+    this.#clearInOrder(slot, page, i);
+    this.#appendAll(slot, page, i, column);
+    // Each late sample has steps of its own there.
+    if ((this.#extras(slot) & SeriesExtra.late) === 0)
+      this.#starts.get(slot)?.keepAt(column.times, column.count);
   }
 
   /** The start time of the sample at `timeMs`, and of newer ones until another is set if it is the newest. */
@@ -398,14 +432,9 @@ export class HeadSamples {
     const column = new SampleColumn();
     this.#readInOrder(slot, page, i, column);
     const before = this.#clearInOrder(slot, page, i);
-    let kept = 0;
-    for (let k = 0; k < column.count; k++) {
-      const timeMs = column.times[k] as number;
-      if (timeMs >= fromMs && timeMs <= toMs) continue;
-      this.#append(slot, page, i, column, k);
-      kept++;
-    }
-    return before - kept;
+    column.leaveOut(fromMs, toMs);
+    this.#appendAll(slot, page, i, column);
+    return before - column.count;
   }
 
   /** Late samples that are newer than what a deletion left in order are in order now. */
@@ -418,10 +447,9 @@ export class HeadSamples {
     late.readInto(column, fromMs, Number.POSITIVE_INFINITY);
     column.keepHighest();
     this.#deleteLate(slot, state.late, fromMs, Number.POSITIVE_INFINITY);
-    for (let k = 0; k < column.count; k++) {
+    for (let k = 0; k < column.count; k++)
       this.#table.enter(page.shard[i] as number, column.times[k] as number, column.epochs[k] as number);
-      this.#append(slot, page, i, column, k);
-    }
+    this.#appendAll(slot, page, i, column);
   }
 
   #readInOrder(slot: number, page: SeriesPage, i: number, into: SampleColumn): void {
@@ -431,13 +459,17 @@ export class HeadSamples {
     this.#fillEpochs(slot, page, i, into);
   }
 
-  #append(slot: number, page: SeriesPage, i: number, column: SampleColumn, k: number): void {
-    const timeMs = column.times[k] as number;
-    const epoch = column.epochs[k] as number;
-    if (page.epoch[i] !== epoch) this.changeEpoch(slot, timeMs, epoch);
-    this.runs.push(page, i, column.times, k, column.words, k * 2);
-    const histogram = column.histograms?.[k] ?? null;
-    if (histogram !== null) this.addHistogram(slot, timeMs, histogram);
-    this.#table.add(page.shard[i] as number, Cell.samples, 1);
+  /** Of a column with epochs, which is newer than all that the series has in order. */
+  #appendAll(slot: number, page: SeriesPage, i: number, column: SampleColumn): void {
+    const { times, epochs, histograms = [], count } = column;
+    for (let from = 0, to = 0; from < count; from = to) {
+      const epoch = epochs[from] as number;
+      while (to < count && epochs[to] === epoch) to++;
+      if (page.epoch[i] !== epoch) this.changeEpoch(slot, times[from] as number, epoch);
+      this.runs.pushColumn(page, i, column, from, to);
+    }
+    for (const [k, histogram] of histograms.entries())
+      if (histogram !== null) this.addHistogram(slot, times[k] as number, histogram);
+    this.#table.add(page.shard[i] as number, Cell.samples, count);
   }
 }

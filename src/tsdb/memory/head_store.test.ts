@@ -63,6 +63,20 @@ test('limits of series, symbols and labels answer -1 and leave nothing behind', 
   assert.equal(newHead().ref(1, Labels.fromPairs(many)), -1);
 });
 
+test('the past of series that have newer samples does not stay aside, so that any amount of it is taken', () => {
+  const head = newHead({ outOfOrderSamplesMax: 500 });
+  for (let n = 0; n < 20; n++) {
+    const ref = head.ref(1, series(n));
+    head.append(ref, 1000, one, 0);
+    for (let t = 0; t < 480; t++) assert.equal(head.appendLate(ref, t, one, 0, 0), Verdict.ok);
+  }
+  head.endAppends();
+  assert.deepEqual(
+    head.select(1, [], 0, 1000).map(({ values }) => values.length),
+    new Array(20).fill(481),
+  );
+});
+
 test('samples kept aside are bounded over all shards', () => {
   const head = newHead();
   for (const shard of [1, 2]) head.append(head.ref(shard, series(1)), 1000, one, 0);
@@ -71,6 +85,7 @@ test('samples kept aside are bounded over all shards', () => {
   assert.equal(head.appendLate(head.ref(1, series(1)), 500, one, 0, 0), Verdict.limited);
   assert.equal(head.appendLate(head.ref(1, series(1)), 0, one, 0, 0), Verdict.duplicate);
   assert.equal(head.appendLate(head.ref(1, series(1)), 0, one, 1, 0), Verdict.conflict);
+  head.restore(() => assert.equal(head.appendLate(head.ref(1, series(1)), 499, one, 0, 0), Verdict.ok));
   for (const _ of head.dropBefore(1, 500));
   assert.equal(head.stats(1).samples, 1);
   assert.equal(head.appendLate(head.ref(2, series(1)), 500, one, 0, 0), Verdict.ok);

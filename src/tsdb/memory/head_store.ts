@@ -31,6 +31,7 @@ import { HeadIndex } from './head_index.ts';
 import { type EpochColumns, HeadReader } from './head_reader.ts';
 import { HeadSamples } from './head_samples.ts';
 import { HeadSealing } from './head_sealing.ts';
+import { LateIntake } from './late_intake.ts';
 import { SampleColumn } from './sample_column.ts';
 import { pageMask, SeriesExtra, type SeriesPage, tailSamples } from './series_page.ts';
 import { Cell, cellBits } from './shard_table.ts';
@@ -50,7 +51,7 @@ export interface HeadOptions {
 
 export interface HeadStats {
   readonly series: number;
-  /** All that are held: one that took another's place counts beside it until both are sealed. */
+  /** All that are held: one that took another's place may count beside it until both are sealed. */
   readonly samples: number;
 }
 
@@ -85,6 +86,7 @@ export class HeadStore {
   readonly #options: HeadOptions;
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
+  readonly #late: LateIntake;
   readonly #reader: HeadReader;
   readonly #sealing: HeadSealing;
   readonly #standing = new SampleColumn();
@@ -100,6 +102,7 @@ export class HeadStore {
     const { symbols, hashSeed, seriesPerShardMax, windowMs = defaultWindowMs } = options;
     this.#index = new HeadIndex(symbols, hashSeed, seriesPerShardMax, windowMs);
     this.#samples = new HeadSamples(this.#index.series, this.#index.table);
+    this.#late = new LateIntake(this.#samples, options.outOfOrderSamplesMax);
     this.#reader = new HeadReader(this.#index, this.#samples);
     this.#sealing = new HeadSealing(this.#index, this.#samples);
     this.images = new HeadImages(this.#index, this.#samples);
@@ -235,7 +238,7 @@ export class HeadStore {
 
   /**
    * Takes a sample of any age, written under `epoch`: in order if it is at or above the floor and the series' newest,
-   * aside otherwise. Where there is one at its time that epoch decides.
+   * aside otherwise. Where there is one at its time that epoch decides. `endAppends` has to follow.
    */
   appendLate(ref: number, timeMs: number, values: Float64Array, index: number, epoch: number): Verdict {
     if (values !== this.#values) this.#lookAt(values);
@@ -244,6 +247,22 @@ export class HeadStore {
 
   appendLateHistogram(ref: number, timeMs: number, histogram: FloatHistogram, epoch: number): Verdict {
     return this.#appendLate(ref, timeMs, zeroWords, 0, histogram, epoch);
+  }
+
+  /** To be called behind appends of which some may have been late, before anything is deleted or sealed. */
+  endAppends(): void {
+    this.#late.end();
+  }
+
+  /** Makes appends, and ends them, that were accepted before: none of them is refused for being one late sample too many. */
+  restore(appends: () => void): void {
+    this.#late.isBounded = false;
+    try {
+      appends();
+    } finally {
+      this.#late.isBounded = true;
+      this.endAppends();
+    }
   }
 
   /** Whether what is read of the series at that time is this sample; `values` are not looked at where there is a histogram. */
@@ -526,7 +545,8 @@ export class HeadStore {
     if (slot < 0) return Verdict.unknown;
     const page = series.page(slot);
     const shard = page.shard[slot & pageMask] as number;
-    if (timeMs >= table.get(shard, Cell.floorMs) && timeMs > page.newestMs(slot & pageMask)) {
+    const closedMs = Math.max(table.get(shard, Cell.floorMs) - 1, page.newestMs(slot & pageMask));
+    if (timeMs > closedMs) {
       const own = this.#epoch;
       this.#epoch = epoch;
       this.#time[0] = timeMs;
@@ -534,16 +554,7 @@ export class HeadStore {
       this.#epoch = own;
       return verdict;
     }
-    const standing = this.#standing;
-    this.#samples.standing(slot, timeMs, standing);
-    const isThere = standing.count > 0;
-    const same = isThere && standing.equals(0, words, wordsAt, histogram);
-    if (isThere && epoch <= (standing.epochs[0] as number))
-      return same ? Verdict.duplicate : Verdict.conflict;
-    if (this.#samples.lateCount >= this.#options.outOfOrderSamplesMax) return Verdict.limited;
-    // One that says the same under a higher epoch is kept, too: what comes under an epoch in between must lose.
-    this.#samples.addLate(slot, timeMs, epoch, words, wordsAt, histogram);
-    if (!isThere) return Verdict.ok;
-    return same ? Verdict.raised : Verdict.replaced;
+    this.#late.seek(slot, timeMs, closedMs);
+    return this.#late.take(words, wordsAt, histogram, epoch);
   }
 }

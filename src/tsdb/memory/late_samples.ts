@@ -53,10 +53,12 @@ export class LateSamples {
     histogram: FloatHistogram | null,
   ): void {
     if (this.#count === this.#times.length) this.#resize(this.#count * 2);
-    const place = this.countBefore(timeMs + 1);
-    this.#times.copyWithin(place + 1, place, this.#count);
-    this.#epochs.copyWithin(place + 1, place, this.#count);
-    this.#words.copyWithin((place + 1) * 2, place * 2, this.#count * 2);
+    const place = timeMs >= this.newestMs ? this.#count : this.countBefore(timeMs + 1);
+    if (place < this.#count) {
+      this.#times.copyWithin(place + 1, place, this.#count);
+      this.#epochs.copyWithin(place + 1, place, this.#count);
+      this.#words.copyWithin((place + 1) * 2, place * 2, this.#count * 2);
+    }
     this.#times[place] = timeMs;
     this.#epochs[place] = epoch;
     this.#words[place * 2] = words[at] as number;

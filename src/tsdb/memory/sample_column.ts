@@ -83,7 +83,10 @@ export class SampleColumn {
     let sorted = 1;
     while (sorted < count && this.#compare(sorted - 1, sorted) <= 0) sorted++;
     if (sorted >= count) return;
-    const order = Uint32Array.from({ length: count }, (_, k) => k).sort((a, b) => this.#compare(a, b));
+    // A plain array's sort finds the two or three ascending runs that there are, and merges them.
+    const order: number[] = [];
+    for (let k = 0; k < count; k++) order.push(k);
+    order.sort((a, b) => this.#compare(a, b));
     const before = { times: times.slice(0, count), epochs: epochs.slice(0, count) };
     const wordsBefore = words.slice(0, count * 2);
     for (let k = 0; k < count; k++) {
@@ -104,6 +107,11 @@ export class SampleColumn {
   /** Keeps what was written under that epoch. */
   keepEpoch(epoch: number): void {
     this.#keep((k) => this.epochs[k] === epoch);
+  }
+
+  /** Keeps what is outside of the range, both ends included. */
+  leaveOut(fromMs: number, toMs: number): void {
+    this.#keep((k) => (this.times[k] as number) < fromMs || (this.times[k] as number) > toMs);
   }
 
   /** The histograms as a column of their own, null where the sample is a float; undefined when there is none. */

@@ -202,10 +202,16 @@ export class SampleRuns {
     return dropped + dropFromTail(page, i, floorMs);
   }
 
+  /** How many samples series `i` has. */
+  size(page: SeriesPage, i: number): number {
+    let count = page.tailCount[i] as number;
+    for (let run = page.firstRun[i] as number; run !== 0; run = this.#next(run)) count += this.#count(run);
+    return count;
+  }
+
   /** Forgets all samples of series `i`; returns how many. */
   clear(page: SeriesPage, i: number): number {
-    let dropped = page.tailCount[i] as number;
-    for (let run = page.firstRun[i] as number; run !== 0; run = this.#next(run)) dropped += this.#count(run);
+    const dropped = this.size(page, i);
     this.#freeChain(page.firstRun[i] as number);
     page.firstRun[i] = 0;
     page.lastFullRun[i] = 0;

@@ -63,6 +63,16 @@ export class StepRuns {
     }
   }
 
+  /** Keeps the values at `count` ascending times, in as few pairs as that takes. */
+  keepAt(times: Float64Array, count: number): void {
+    const values = new Float64Array(count);
+    this.fill(times, count, values);
+    this.#from = new Float64Array(2);
+    this.#values = new Float64Array(2);
+    this.#count = 0;
+    for (let k = 0; k < count; k++) this.set(times[k] as number, values[k] as number);
+  }
+
   /** Forgets what held before `timeMs` alone. */
   dropBefore(timeMs: number): void {
     const i = this.#lastAtOrBefore(timeMs);

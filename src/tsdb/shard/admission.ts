@@ -109,6 +109,7 @@ export class Admission {
       countVerdict(outcome, verdict);
       if (isRefusal(verdict, rules)) outcome.firstError ??= refusalText(verdict, batch, i, rules);
     }
+    this.#head.endAppends();
     if (verdicts !== undefined) outcome.verdicts = verdicts;
     const exemplars = this.#takeExemplars(place, batch, refs, rules, outcome);
     const parts = this.#parts(place, batch, exemplars, rules.epoch);

@@ -94,7 +94,7 @@ export class HeadReplay implements RecordSink {
     const isPlain = columns.histograms === undefined && !this.#hasStartTimes;
     if (!isPlain || epoch !== this.#lotEpoch || this.#lot.isFull) this.#drain();
     if (isPlain) this.#gather(epoch, columns);
-    else this.#append(epoch, columns);
+    else this.#head.restore(() => this.#append(epoch, columns));
   }
 
   #gather(epoch: number, { count, ids, times, values }: ReplayColumns): void {
@@ -110,7 +110,10 @@ export class HeadReplay implements RecordSink {
   }
 
   #drain(): void {
-    if (this.#lot.count === 0) return;
+    if (this.#lot.count > 0) this.#head.restore(() => this.#appendLot());
+  }
+
+  #appendLot(): void {
     const head = this.#head;
     const epoch = this.#lotEpoch;
     head.setEpoch(epoch);

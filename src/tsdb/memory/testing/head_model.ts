@@ -76,6 +76,15 @@ export class HeadModel {
     return Verdict.ok;
   }
 
+  /** Enough late samples from the floor on are in order from now on, and what they have replaced is gone. */
+  fold({ samples, shard }: ModelSeries): void {
+    const above = [...samples].filter(([t]) => t >= this.floor(shard));
+    const late = above.flatMap(([, there]) => there).filter(({ isLate }) => isLate).length;
+    const inOrder = [...samples.values()].flat().filter(({ isLate }) => !isLate).length;
+    if (late < 8 || late * 32 < inOrder) return;
+    for (const [t, there] of above) samples.set(t, [{ ...(there.at(-1) as ModelSample), isLate: false }]);
+  }
+
   cut(shard: number, floor: number): void {
     this.floors.set(shard, Math.max(floor, this.floor(shard)));
     for (const { samples } of this.of(shard))
