@@ -88,7 +88,8 @@ export async function feedInTurn(urls: readonly string[], path: string, atOnce =
   await Promise.all(sending);
 }
 
-async function send(url: string, body: Uint8Array<ArrayBuffer>): Promise<void> {
+/** One remote write request. Rejects unless it is taken. */
+export async function send(url: string, body: Uint8Array<ArrayBuffer>): Promise<void> {
   const headers = {
     'content-encoding': 'snappy',
     'content-type': 'application/x-protobuf',

@@ -65,6 +65,8 @@ export interface PeerProcess {
   stop(): Promise<void>;
   /** SIGKILL; resolves when it is gone. */
   kill(): Promise<void>;
+  /** SIGSTOP for so long. */
+  freeze(ms: number): Promise<void>;
 }
 
 export interface PeerStart {
@@ -92,6 +94,11 @@ export async function startProcess(start: PeerStart): Promise<PeerProcess> {
     readyMs: performance.now() - beganMs,
     usage: () => usageOf(child.pid as number),
     stop: () => stopChild(child),
+    freeze: async (ms) => {
+      child.kill('SIGSTOP');
+      await sleep(ms);
+      child.kill('SIGCONT');
+    },
     kill: async () => {
       const exit = once(child, 'exit');
       child.kill('SIGKILL');

@@ -73,7 +73,7 @@ interface Template {
  * The scrapes of a target differ in time and values only: the first goes through the encoder, in the later ones these bytes
  * are replaced. Each series' message ends with its sample: a double, a tag and a varint that has six bytes in these centuries.
  */
-class Templates {
+export class Templates {
   readonly #templates = new Map<ScrapedTarget, Template>();
 
   encode(scrape: Scrape): Uint8Array<ArrayBuffer> {
@@ -114,8 +114,11 @@ function templateOf({ target, timeMs, values }: Scrape): Template {
 }
 
 /** Bodies of whole scrapes, no two of one target: messages of one kind, one behind the other, are one message. */
-function* bodies(set: ScrapeSource, rounds: number): Generator<Body> {
-  const templates = new Templates();
+export function* bodies(
+  set: ScrapeSource,
+  rounds: number,
+  templates: Templates = new Templates(),
+): Generator<Body> {
   for (let k = 0; k < rounds; k++) {
     let held: Uint8Array[] = [];
     let samples = 0;

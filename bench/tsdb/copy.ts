@@ -46,6 +46,8 @@ async function* measure(path: string, series: number): AsyncGenerator<Figure> {
   await replica.appendRound(set);
   const of = `2 h of ${countText(series)} series`;
   yield* copied(`${of} behind newer samples`, owner, replica, set.nowMs);
+  // Who is handed something is an owner, and says it again to its replicas.
+  for (const shard of replica.shards) shard.setReplicator(() => undefined);
   yield* copied(`${of} that are there`, owner, replica, set.nowMs);
   await replica.close();
   await owner.close();

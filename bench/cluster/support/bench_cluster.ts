@@ -1,5 +1,5 @@
 /** Nodes of one cluster as processes, each with its default settings, and what all of them together have used. */
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -9,8 +9,8 @@ import { type PeerProcess, startProcess } from '../../peers/process.ts';
 
 const program = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));
 const portsPerNode = 3;
-const settleDeadlineMs = 120_000;
-const lookMs = 200;
+const settleDeadlineMs = 300_000;
+const lookMs = 500;
 
 export interface BenchClusterOptions {
   /** Of data and logs; has to be there. */
@@ -21,28 +21,29 @@ export interface BenchClusterOptions {
 }
 
 export class BenchCluster {
-  readonly nodes: readonly PeerProcess[];
-  readonly #configFile: string;
+  readonly nodes: PeerProcess[];
+  readonly #ports: number[];
+  readonly #options: BenchClusterOptions;
 
-  private constructor(nodes: readonly PeerProcess[], configFile: string) {
+  private constructor(nodes: PeerProcess[], ports: readonly number[], options: BenchClusterOptions) {
     this.nodes = nodes;
-    this.#configFile = configFile;
+    this.#ports = [...ports];
+    this.#options = options;
   }
 
   /** Resolves when every shard has its copies. Nothing is scraped yet. */
   static async start(options: BenchClusterOptions): Promise<BenchCluster> {
-    const { directory, nodes, copies } = options;
+    const { directory, nodes } = options;
     await mkdir(directory, { recursive: true });
-    const configFile = configFileIn(directory);
-    await writeFile(configFile, 'global: {}\n');
+    await writeFile(configFileIn(directory), 'global: {}\n');
     const ports = await freePorts(nodes * portsPerNode);
     const starts = Array.from({ length: nodes }, (_, index) => startNode(index, ports, options));
     const started = await Promise.allSettled(starts);
     const running = started.flatMap((start) => (start.status === 'fulfilled' ? [start.value] : []));
-    const cluster = new BenchCluster(running, configFile);
+    const cluster = new BenchCluster(running, ports, options);
     try {
       await Promise.all(starts);
-      await cluster.#settled(copies);
+      await cluster.settled();
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -52,7 +53,7 @@ export class BenchCluster {
 
   /** Has all nodes read this prometheus.yml. */
   async configure(text: string): Promise<void> {
-    await writeFile(this.#configFile, text);
+    await writeFile(configFileIn(this.#options.directory), text);
     for (const { url } of this.nodes) {
       const response = await fetch(`${url}/-/reload`, { method: 'POST' });
       if (!response.ok) throw new Error(`${url} did not take it: ${await response.text()}`);
@@ -68,24 +69,43 @@ export class BenchCluster {
     await Promise.all(this.nodes.map((node) => node.stop()));
   }
 
-  async #settled(copies: number): Promise<void> {
+  /** Starts so many nodes more, at once. */
+  async grow(count: number): Promise<void> {
+    this.#ports.push(...(await freePorts(count * portsPerNode)));
+    const { length } = this.nodes;
+    const starts = Array.from({ length: count }, (_, i) => startNode(length + i, this.#ports, this.#options));
+    this.nodes.push(...(await Promise.all(starts)));
+  }
+
+  /** Starts a node again that has ended, with its disk or an empty one. */
+  async revive(index: number, disk: 'kept' | 'lost'): Promise<void> {
+    if (disk === 'lost') await rm(join(this.#options.directory, nodeIdOf(index)), { recursive: true });
+    this.nodes[index] = await startNode(index, this.#ports, this.#options);
+  }
+
+  /** Resolves when, as every node sees it, so many nodes own the shards, each shard has its copies, and nothing moves. */
+  async settled(owners: number = this.nodes.length): Promise<void> {
     const endMs = performance.now() + settleDeadlineMs;
-    for (const { url } of this.nodes) {
-      while (!(await hasCopies(url, copies))) {
-        if (performance.now() > endMs) throw new Error(`shards had no ${copies} copies in time`);
-        await sleep(lookMs);
-      }
+    const isSo = ({ shards, movements, frozen }: ClusterView): boolean =>
+      !frozen &&
+      movements.length === 0 &&
+      new Set(shards.map(({ owner }) => owner)).size === owners &&
+      shards.every(({ inSync }) => inSync.length === this.#options.copies);
+    while (!(await Promise.all(this.nodes.map(viewOf))).every((view) => view !== undefined && isSo(view))) {
+      if (performance.now() > endMs)
+        throw new Error(`the shards were not in place within ${settleDeadlineMs} ms`);
+      await sleep(lookMs);
     }
   }
 }
 
+export const nodeIdOf = (index: number): string => `node-${index + 1}`;
+
 const configFileIn = (directory: string): string => join(directory, 'prometheus.yml');
 
-async function hasCopies(url: string, copies: number): Promise<boolean> {
+async function viewOf({ url }: PeerProcess): Promise<ClusterView | undefined> {
   const response = await fetch(`${url}/api/v1/cluster`);
-  const { data } = (await response.json()) as { readonly data?: ClusterView };
-  const shards = data?.shards ?? [];
-  return shards.length > 0 && shards.every(({ inSync }) => inSync.length === copies);
+  return ((await response.json()) as { readonly data?: ClusterView }).data;
 }
 
 async function startNode(
@@ -99,9 +119,9 @@ async function startNode(
   const flags = [
     program,
     'node',
-    `--node.id=node-${index + 1}`,
+    `--node.id=${nodeIdOf(index)}`,
     `--config.file=${configFileIn(directory)}`,
-    `--storage.tsdb.path=${join(directory, `node-${index + 1}`)}`,
+    `--storage.tsdb.path=${join(directory, nodeIdOf(index))}`,
     `--web.listen-address=127.0.0.1:${port}`,
     `--alertmanager.listen-address=127.0.0.1:${portOf(index, 1)}`,
     `--cluster.listen-address=127.0.0.1:${portOf(index, 2)}`,
@@ -111,6 +131,6 @@ async function startNode(
     '--web.enable-remote-write-receiver',
     '--web.enable-lifecycle',
   ];
-  const logFile = join(directory, `node-${index + 1}.log`);
+  const logFile = join(directory, `${nodeIdOf(index)}.log`);
   return startProcess({ program: process.execPath, flags, port, readyPath: '/-/ready', logFile });
 }

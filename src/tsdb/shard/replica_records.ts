@@ -3,7 +3,7 @@
  * replica_batches.ts reads them there. All are put together in a writer that the caller lends.
  */
 import type { ByteWriter } from '../../base/index.ts';
-import type { BatchMetadata, Labels, WriteBatch } from '../../model/index.ts';
+import type { BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../model/index.ts';
 import { encodeSamples, type NewSeries, noSamples, type SampleParts } from '../log/record.ts';
 import { SampleVerdict } from './verdicts.ts';
 
@@ -25,18 +25,32 @@ export function repeatedRecord(
   verdicts: Uint8Array | undefined,
   idOf: (labels: Labels) => number,
 ): Uint8Array<ArrayBuffer> {
-  const repeated = [...batch.refs.keys()].filter((i) => verdicts?.[i] === SampleVerdict.duplicate);
-  const ids = repeated.map((i) => idOf(batch.series.at(batch.refs[i] as number) as Labels));
-  const known = repeated.filter((_, at) => (ids[at] as number) > 0);
-  const histograms = known.map((i) => batch.histograms?.[i] ?? null);
-  const values = new Float64Array(known.length);
-  for (const [at, i] of known.entries()) values.set(batch.values.subarray(i, i + 1), at);
+  const { refs, timestamps, values } = batch;
+  const ids = new Uint32Array(refs.length);
+  const times = new Float64Array(refs.length);
+  // Values move as words, so that no bit changes.
+  const from = new Uint32Array(values.buffer, values.byteOffset, refs.length * 2);
+  const words = new Uint32Array(refs.length * 2);
+  const histograms: (FloatHistogram | null)[] = [];
+  let [count, series, id] = [0, -1, 0];
+  for (let i = 0; i < refs.length; i++) {
+    if (verdicts?.[i] !== SampleVerdict.duplicate) continue;
+    // What is handed over comes series by series.
+    if (refs[i] !== series) {
+      series = refs[i] as number;
+      id = idOf(batch.series.at(series) as Labels);
+    }
+    if (id === 0) continue;
+    ids[count] = id;
+    times[count] = timestamps[i] as number;
+    words[count * 2] = from[i * 2] as number;
+    words[count * 2 + 1] = from[i * 2 + 1] as number;
+    if (batch.histograms !== undefined) histograms.push(batch.histograms[i] ?? null);
+    count++;
+  }
   return recordOf(payload, {
     ...noSamples,
-    count: known.length,
-    ids: Uint32Array.from(ids.filter((id) => id > 0)),
-    times: Float64Array.from(known, (i) => batch.timestamps[i] as number),
-    values,
+    ...{ count, ids, times, values: new Float64Array(words.buffer) },
     ...(histograms.some((histogram) => histogram !== null) ? { histograms } : {}),
   });
 }
