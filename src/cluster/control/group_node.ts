@@ -352,16 +352,20 @@ export class GroupNode {
     const [other, ...more] = voters.filter((id) => id !== this.selfId);
     if (other === undefined || more.length > 0) return;
     const alive = this.#aliveInGroup();
+    const { nodeId } = this.#settings;
+    const isThird = ({ id }: { id: string }): boolean => id !== nodeOf(other) && id !== nodeId;
+    const votes = voters.includes(this.selfId);
+    // Who had the only vote may have let a third in of whom this log says nothing: gossip is given time to show it.
+    if (!votes && (!this.isFrozen || alive.some(isThird))) {
+      raft.inherit(other, undefined);
+      return;
+    }
     const heir = alive.find(({ id, raftId }) => id === nodeOf(other) && raftId !== other);
     if (heir === undefined || raft.voters.includes(heir.raftId)) return;
-    const { nodeId } = this.#settings;
-    const isThird = ({ id }: { id: string }): boolean => id !== heir.id && id !== nodeId;
     const members = this.#loggedState(raft).members.filter(({ status }) => status !== 'forgotten');
     // A third may have voted since, and agreed with the other on what is not here.
     if (members.some(isThird)) return;
-    // Who had the only vote may have let one in of whom this log says nothing: gossip is given time to show it.
-    const isLeftAlone = this.isFrozen && !alive.some(isThird) && members.some(({ id }) => id === nodeId);
-    if (voters.includes(this.selfId) || isLeftAlone) raft.inherit(other, heir.raftId);
+    if (votes || members.some(({ id }) => id === nodeId)) raft.inherit(other, heir.raftId);
   }
 
   #keepVoters(raft: RaftCore): void {

@@ -165,12 +165,14 @@ export class RaftCore {
   }
 
   /**
-   * The only voter besides this node, `of`, has lost its disk: from now on it votes as `id`, and this node with it. The caller knows that
-   * there is no third: then all that is left of what was agreed on is here, and nobody's consent is needed. Void while it leads.
+   * The only voter besides this node, `of`, has lost its disk: from now on it votes as `id`, and this node with it; undefined takes that
+   * back. The caller knows that there is no third, so that all that is left of what was agreed on is here. Void while it leads.
    */
-  inherit(of: string, id: string): void {
+  inherit(of: string, id: string | undefined): void {
     const others = this.#log.config.voters.filter((voter) => voter !== this.#settings.selfId);
-    if (others.length === 1 && others[0] === of && this.#role !== 'leader') this.#heir = id;
+    if (others.join() !== of || this.#role === 'leader' || id === this.#heir) return;
+    this.#heir = id;
+    if (this.#role !== 'follower') this.#becomeFollower(this.#term, undefined);
   }
 
   /** Hands over to a voter as soon as it has the whole log (section 3.10); given up after an election's time. */

@@ -113,6 +113,7 @@ export class HeadImages {
       if (slot < 0) continue;
       const id = series.page(slot).id[slot & pageMask] as number;
       this.#samples.readAll(slot, fromMs, toMs, Late.both, column);
+      // What takes the place of these samples between two steps is in the records behind the image.
       const epochs = new Set(column.epochs.subarray(0, column.count));
       for (const epoch of [...epochs].sort((a, b) => a - b)) {
         this.#samples.readEpoch(slot, fromMs, toMs, Late.both, epoch, column);
