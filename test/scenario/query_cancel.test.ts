@@ -14,17 +14,26 @@ const deadlineMs = 60_000;
 const busySeconds = 0.5;
 const windowMs = 1000;
 const idleSeconds = 0.2;
+/** What a node may use until it has stopped: each of its workers ends the series that it is at, and one or two more. */
+const stoppingSeconds = 4;
 
 const startMs = Math.floor(Date.now() / 60_000) * 60_000 - 40 * 60_000;
 /** So many that each node owns some. */
 const targets = 24;
+const manyTimes = (part: (quantile: string) => string): string =>
+  Array.from({ length: 30 }, (_, i) => part(`quantile_over_time(0.${i + 10}, (queue * 2)[1h:1s])`)).join(
+    ' + ',
+  );
 /** Sorts windows of 3,600 values at 8,000 steps for each target, many times: tens of seconds at each node. */
 const heavy = {
-  query: Array.from(
-    { length: 30 },
-    (_, i) => `sum(quantile_over_time(0.${i + 10}, (queue * 2)[1h:1s]))`,
-  ).join(' + '),
+  query: manyTimes((quantile) => `sum(${quantile})`),
   ...{ start: String(startMs / 1000 + 400), end: String(startMs / 1000 + 1200), step: '0.1' },
+};
+
+/** Taken for small, and so asked on lines first, as it has few series and one step. */
+const deceptive = {
+  query: manyTimes((quantile) => `sum(max_over_time(${quantile}[800s:100ms]))`),
+  ...{ start: heavy.end, end: heavy.end },
 };
 
 /** One series of each target. */
@@ -43,11 +52,13 @@ async function cpuSeconds({ url }: PeerNode): Promise<number> {
   return Number(found);
 }
 
-/** All have used processors since `before`. */
-async function allWork(nodes: readonly PeerNode[], before: readonly number[]): Promise<void> {
-  await until('work at every node', deadlineMs, async () => {
+/** So many have used processors since `before`. */
+async function atWork(count: number, nodes: readonly PeerNode[], before: readonly number[]): Promise<void> {
+  await until(`work at ${count} nodes`, deadlineMs, async () => {
     const now = await Promise.all(nodes.map(cpuSeconds));
-    return now.every((cpu, i) => cpu - (before[i] as number) > busySeconds) ? true : undefined;
+    return now.filter((cpu, i) => cpu - (before[i] as number) > busySeconds).length >= count
+      ? true
+      : undefined;
   });
 }
 
@@ -59,6 +70,14 @@ async function allRest(nodes: readonly PeerNode[]): Promise<void> {
     const after = await Promise.all(nodes.map(cpuSeconds));
     return after.every((cpu, i) => cpu - (before[i] as number) < idleSeconds) ? true : undefined;
   });
+}
+
+/** By the processor's time, not the wall's: the machine may be busy, and in the end any query is over. */
+async function allStop(nodes: readonly PeerNode[]): Promise<void> {
+  const before = await Promise.all(nodes.map(cpuSeconds));
+  await allRest(nodes);
+  const used = (await Promise.all(nodes.map(cpuSeconds))).map((cpu, i) => cpu - (before[i] as number));
+  assert.ok(Math.max(...used) < stoppingSeconds, `the nodes went on for ${used.join(', ')} s`);
 }
 
 test('a query that its client gives up, or that runs out of time, stops at all nodes', async (context) => {
@@ -81,20 +100,23 @@ test('a query that its client gives up, or that runs out of time, stops at all n
       ...(signal === undefined ? {} : { signal }),
     });
   const used = (): Promise<number[]> => Promise.all(nodes.map(cpuSeconds));
-  const abort = new AbortController();
   await allRest(nodes);
-  const atFirst = await used();
-  const given = ask({}, abort.signal).then(
-    (response) => response.text(),
-    () => 'given up',
-  );
-  await allWork(nodes, atFirst);
-  abort.abort();
-  assert.equal(await given, 'given up');
-  await allRest(nodes);
+  for (const query of [heavy, deceptive]) {
+    const abort = new AbortController();
+    const before = await used();
+    const given = ask(query, abort.signal).then(
+      (response) => response.text(),
+      () => 'given up',
+    );
+    // Of a small query not every node gets a part.
+    await atWork(query === heavy ? nodeCount : 2, nodes, before);
+    abort.abort();
+    assert.equal(await given, 'given up');
+    await allStop(nodes);
+  }
   const atSecond = await used();
   const late = ask({ timeout: '4s' });
-  await allWork(nodes, atSecond);
+  await atWork(nodeCount, nodes, atSecond);
   assert.equal((await late).status, 503);
-  await allRest(nodes);
+  await allStop(nodes);
 });

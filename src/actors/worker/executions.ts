@@ -6,10 +6,8 @@ import type { ReplyTo } from '../../runtime/index.ts';
 import { noTableError } from '../errors.ts';
 import type { ClusterView } from './cluster_view.ts';
 import type { HostedShards } from './hosted_shards.ts';
-import type { ShardsRequest } from './line_messages.ts';
+import { lineQueryMs, type ShardsRequest } from './line_messages.ts';
 
-/** Longer than any query runs: the payload says how long the asker waits. */
-const longestMs = 3_600_000;
 /** More would hold up the samples that go the same way. */
 const lineBytesMax = 1 << 20;
 
@@ -51,9 +49,11 @@ export class Executions {
     this.#running.get(id)?.abort(new CodedError('canceled', 'nobody waits for it any more'));
   }
 
-  /** For the worker at the other end of a line. Rejects when the answer is not for a line. */
+  /** For the worker at the other end of a line. Rejects when the answer is not for a line: too large, or too late. */
   async answerLine(request: ShardsRequest): Promise<Uint8Array> {
-    const answer = await this.#run(request, longestMs, new AbortController());
+    const abort = new AbortController();
+    const answer = await this.#run(request, lineQueryMs, abort);
+    abort.signal.throwIfAborted();
     if (answer.length <= lineBytesMax) return answer;
     throw new CodedError('too_large', `${answer.length} bytes are more than a line takes`);
   }

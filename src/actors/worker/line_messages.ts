@@ -8,6 +8,12 @@ import { type AppendOutcome, emptyOutcome } from '../../tsdb/index.ts';
  */
 export const lineKinds = { append: 0, copies: 1, execute: 2 } as const;
 
+/**
+ * A line knows neither signs of life nor cancellation: after so long both ends give up a part of a query, which then goes by way of the
+ * control threads.
+ */
+export const lineQueryMs = 250;
+
 /** A batch for one shard from another thread or node. */
 export interface ShardBatch {
   readonly shard: number;

@@ -20,7 +20,7 @@ import type { ActorRef } from '../../runtime/index.ts';
 import { noTableError } from '../errors.ts';
 import type { ClusterView } from './cluster_view.ts';
 import type { HostedShards } from './hosted_shards.ts';
-import { encodeShardsRequest, lineKinds } from './line_messages.ts';
+import { encodeShardsRequest, lineKinds, lineQueryMs } from './line_messages.ts';
 import type { ControlMessage, QuerySpec } from './messages.ts';
 import type { Neighbours } from './neighbours.ts';
 
@@ -69,9 +69,6 @@ const smallSeriesMs = 3e9;
 const smallSeriesSteps = 30_000;
 /** Series in memory say nothing of what is long past. */
 const recentMs = 3_600_000;
-
-/** A line knows no signs of life: who has not answered by then is asked by way of the control threads, which do. */
-const lineMs = 250;
 
 interface Deps {
   readonly view: ClusterView;
@@ -179,7 +176,7 @@ export class RemoteReplicas implements Replicas {
       line.ask(lineKinds.execute, encodeShardsRequest({ shards: own, payload })),
     );
     const { promise: late, resolve } = Promise.withResolvers<undefined>();
-    const timer = clock.after(lineMs, () => resolve(undefined));
+    const timer = clock.after(lineQueryMs, () => resolve(undefined));
     try {
       return await Promise.race([Promise.all(answers), late]);
     } catch {
