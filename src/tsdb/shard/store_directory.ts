@@ -20,6 +20,7 @@ import type { Cardinality } from '../cardinality.ts';
 import type { OpenEngine, StoreEngine } from '../engine.ts';
 import { isDiskTrouble, StoreError, storeErrorCodes } from '../errors.ts';
 import { type FsyncPolicy, GroupCommit } from '../group_commit.ts';
+import { joinedRanges } from '../joined_ranges.ts';
 import { openLevelEngine } from '../level_engine.ts';
 import { kindRange, LogKeyKind, shardOfKey, shardsFrom, storeKey } from '../log/keys.ts';
 import { type LogMetrics, logMetrics } from '../log/metrics.ts';
@@ -244,16 +245,19 @@ class EngineStoreDirectory implements StoreDirectory {
    * something else is written in their place: without this three bytes a sample stayed, beside less than one that is sealed.
    */
   async #compactLogs(): Promise<void> {
-    for (const shard of [...this.#truncated]) {
-      if (this.#closed !== undefined) return;
-      this.#truncated.delete(shard);
-      try {
-        for (const kind of [LogKeyKind.Record, LogKeyKind.Image])
-          await this.#engine.compact(kindRange(shard, kind));
-      } catch (error) {
-        if (!isDiskTrouble(error))
-          this.#options.log.error({ shard, err: errorText(error) }, 'Compacting a log failed');
+    const shards = [...this.#truncated].sort((a, b) => a - b);
+    this.#truncated.clear();
+    const ranges = shards.flatMap((shard) =>
+      [LogKeyKind.Image, LogKeyKind.Record].map((kind) => kindRange(shard, kind)),
+    );
+    try {
+      for await (const range of joinedRanges(ranges, this.#engine)) {
+        if (this.#closed !== undefined) return;
+        await this.#engine.compact(range);
       }
+    } catch (error) {
+      if (!isDiskTrouble(error) && this.#closed === undefined)
+        this.#options.log.error({ err: errorText(error) }, 'Compacting logs failed');
     }
   }
 
