@@ -32,12 +32,14 @@ const warmUpRounds = 480;
 /** The data begin so long ago: servers refuse what is yet to come. */
 const agoMs = 3.5 * 3_600_000;
 const requestsAtOnce = 4;
+/** The clusters run side by side and take turns with the requests: the speed of a machine changes from minute to minute. */
+const turns = 8;
 const seriesPerTarget = 1000;
 /** So long V8 compiles: three nodes have three times as much to compile, and each runs its code a third as often. */
 const scrapeWarmUpMs = 75_000;
 const scrapeMs = 40_000;
 /** Nodes without a load: until they are at rest, and as long as they are watched then. */
-const settleMs = 5_000;
+const settleMs = 30_000;
 const idleMs = 10_000;
 const goal = 2.2;
 
@@ -50,8 +52,12 @@ const sizes: readonly Size[] = (process.env['TORCHRING_BENCH_NODES'] ?? '1,3,6')
   .split(',')
   .map((nodes) => ({ nodes: Number(nodes), copies: Math.min(2, Number(nodes)) }));
 
-/** Puts the load on the cluster and calls `begin` when it is warm. Resolves with how many samples came since. */
-type Load = (cluster: BenchCluster, begin: () => void) => Promise<number>;
+interface Cost {
+  readonly samples: number;
+  /** In which they were taken in. */
+  readonly seconds: number;
+  readonly cpuSeconds: number;
+}
 
 export default async function* cost(): AsyncGenerator<Figure> {
   const only = process.env['TORCHRING_BENCH_ONLY'];
@@ -68,79 +74,101 @@ async function* ofRemoteWrite(root: string): AsyncGenerator<Figure> {
   const set = new DataSet({ series: chosenSeries(seriesDefault), startMs: systemClock.nowMs() - agoMs });
   const warmUp = join(root, 'warm-up');
   await recordRequests(warmUp, set, warmUpRounds);
-  const path = join(root, 'requests');
-  const { samples } = await recordRequests(path, set, Math.ceil(writtenSamples / set.seriesCount));
-  yield* compared('remote write', join(root, 'write'), async ({ nodes }, begin) => {
-    const urls = nodes.map(({ url }) => `${url}/api/v1/write`);
-    await feedInTurn(urls, warmUp, requestsAtOnce);
-    begin();
-    await feedInTurn(urls, path, requestsAtOnce);
-    return samples;
-  });
+  const slices = Array.from({ length: turns }, (_, turn) => join(root, `requests-${turn}`));
+  let samples = 0;
+  for (const path of slices)
+    samples += (await recordRequests(path, set, Math.ceil(writtenSamples / turns / set.seriesCount))).samples;
+  const feed = ({ nodes }: BenchCluster, path: string): Promise<void> =>
+    feedInTurn(
+      nodes.map(({ url }) => `${url}/api/v1/write`),
+      path,
+      requestsAtOnce,
+    );
+  const clusters: BenchCluster[] = [];
+  try {
+    for (const size of sizes) clusters.push(await startedIn(join(root, 'write'), size));
+    const meters = await Promise.all(clusters.map(meterOf));
+    for (const cluster of clusters) await feed(cluster, warmUp);
+    // What a cluster does in the background while another has its turn counts, too.
+    const runs = clusters.map((cluster, i) => ({ cluster, used: (meters[i] as Meter)(), seconds: 0 }));
+    for (const path of slices) {
+      for (const run of runs) {
+        const beganMs = performance.now();
+        await feed(run.cluster, path);
+        run.seconds += (performance.now() - beganMs) / 1000;
+      }
+    }
+    yield* compared(
+      'remote write',
+      runs.map(({ used, seconds }) => ({ samples, seconds, cpuSeconds: used() })),
+    );
+  } finally {
+    await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
 }
 
 async function* ofScrapes(root: string): AsyncGenerator<Figure> {
   const count = Math.max(1, Math.round(chosenSeries(100_000) / seriesPerTarget));
   const targets = await startTargets(count, seriesPerTarget);
   try {
-    yield* compared('scrapes', join(root, 'scrape'), async (cluster, begin) => {
-      await cluster.configure(configurationFor(count, targets.port));
-      await sleep(scrapeWarmUpMs);
-      const before = await servedScrapes(targets);
-      begin();
-      await sleep(scrapeMs);
-      return ((await servedScrapes(targets)) - before) * seriesPerTarget;
-    });
+    const costs: Cost[] = [];
+    for (const size of sizes) {
+      const cluster = await startedIn(join(root, 'scrape'), size);
+      try {
+        const meter = await meterOf(cluster);
+        await cluster.configure(configurationFor(count, targets.port));
+        await sleep(scrapeWarmUpMs);
+        const before = await servedScrapes(targets);
+        const used = meter();
+        await sleep(scrapeMs);
+        const samples = ((await servedScrapes(targets)) - before) * seriesPerTarget;
+        costs.push({ samples, seconds: scrapeMs / 1000, cpuSeconds: used() });
+      } finally {
+        await cluster.stop();
+      }
+    }
+    yield* compared('scrapes', costs);
   } finally {
     targets.child.kill();
   }
 }
 
-async function* compared(what: string, directory: string, load: Load): AsyncGenerator<Figure> {
+function startedIn(directory: string, size: Size): Promise<BenchCluster> {
+  return BenchCluster.start({ directory: join(directory, String(size.nodes)), ...size });
+}
+
+/** `costs` in the order of `sizes`. */
+function* compared(what: string, costs: readonly Cost[]): Generator<Figure> {
   let alone = Number.NaN;
-  for (const size of sizes) {
-    const cluster = await BenchCluster.start({ directory: join(directory, String(size.nodes)), ...size });
-    try {
-      const { cpuPerMillion, perSecond } = await costOf(cluster, load);
-      const where = size.nodes === 1 ? 'one node' : `${size.nodes} nodes, ${size.copies} copies`;
-      yield { figure: `${what}: taken in, ${where}`, value: perSecond, unit: 'samples/s' };
-      yield { figure: `${what}: CPU, ${where}`, value: cpuPerMillion, unit: 's/million samples' };
-      if (size.nodes === 1) alone = cpuPerMillion;
-      else
-        yield {
-          figure: `${what}: ${size.nodes} nodes by one`,
-          value: cpuPerMillion / alone,
-          unit: 'times',
-          peer: 'goal, at most',
-          peerValue: goal,
-        };
-    } finally {
-      await cluster.stop();
-    }
+  for (const [i, { nodes, copies }] of sizes.entries()) {
+    const { samples, seconds, cpuSeconds } = costs[i] as Cost;
+    const cpuPerMillion = cpuSeconds / (samples / 1e6);
+    const where = nodes === 1 ? 'one node' : `${nodes} nodes, ${copies} copies`;
+    yield { figure: `${what}: taken in, ${where}`, value: samples / seconds, unit: 'samples/s' };
+    yield { figure: `${what}: CPU, ${where}`, value: cpuPerMillion, unit: 's/million samples' };
+    if (nodes === 1) alone = cpuPerMillion;
+    else
+      yield {
+        figure: `${what}: ${nodes} nodes by one`,
+        value: cpuPerMillion / alone,
+        unit: 'times',
+        peer: 'goal, at most',
+        peerValue: goal,
+      };
   }
 }
 
-async function costOf(
-  cluster: BenchCluster,
-  load: Load,
-): Promise<{ readonly cpuPerMillion: number; readonly perSecond: number }> {
-  await sleep(settleMs);
-  const idle = stopwatch(cluster);
-  await sleep(idleMs);
-  const { cpuSeconds: idleCpu, seconds: idleSeconds } = idle();
-  let stop = idle;
-  const samples = await load(cluster, () => {
-    stop = stopwatch(cluster);
-  });
-  const { cpuSeconds, seconds } = stop();
-  const loadCpu = cpuSeconds - (idleCpu / idleSeconds) * seconds;
-  return { cpuPerMillion: loadCpu / (samples / 1e6), perSecond: samples / seconds };
-}
+/** Begins to measure; what it returns gives the CPU seconds since, less those of as long without a load. */
+type Meter = () => () => number;
 
-function stopwatch(cluster: BenchCluster): () => { readonly cpuSeconds: number; readonly seconds: number } {
-  const [cpuSeconds, sinceMs] = [cluster.cpuSeconds, performance.now()];
-  return () => ({
-    cpuSeconds: cluster.cpuSeconds - cpuSeconds,
-    seconds: (performance.now() - sinceMs) / 1000,
-  });
+/** To be called while the cluster has no load. */
+async function meterOf(cluster: BenchCluster): Promise<Meter> {
+  await sleep(settleMs);
+  const atRest = cluster.cpuSeconds;
+  await sleep(idleMs);
+  const idlePerMs = (cluster.cpuSeconds - atRest) / idleMs;
+  return () => {
+    const [cpuSeconds, sinceMs] = [cluster.cpuSeconds, performance.now()];
+    return () => cluster.cpuSeconds - cpuSeconds - idlePerMs * (performance.now() - sinceMs);
+  };
 }
