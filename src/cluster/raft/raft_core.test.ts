@@ -153,6 +153,17 @@ test('of two voters the one that kept its disk goes on with who the other is now
   assert.deepEqual(one.voters, ['a', 'b', 'c'], 'c may have agreed with b on what a has not heard of');
 });
 
+test('who campaigns without a vote of its own and takes that back is not elected by an answer on its way', () => {
+  const node = core('a', stored(1, [entry(1, 1)]), ['b']);
+  node.inherit('b', 'b#2');
+  tickUntil(node, (effects) => sent(effects).length > 0);
+  receive(node, 'b#2', 2, { kind: 'voteResponse', preVote: true, granted: true });
+  assert.equal(node.role, 'candidate');
+  node.inherit('b', undefined);
+  receive(node, 'b#2', 2, { kind: 'voteResponse', preVote: false, granted: true });
+  assert.deepEqual([node.role, node.voters], ['follower', ['b']]);
+});
+
 test('3.5 conflicting entries are replaced by the leader, in memory and on disk', () => {
   const node = core('a', stored(2, [entry(1, 1), entry(2, 2), entry(3, 2)]));
   const effects = receive(node, 'b', 3, append(1, 1, [entry(2, 3, 'new')]));

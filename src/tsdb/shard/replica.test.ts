@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteWriter } from '../../base/index.ts';
-import { Labels, type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
+import { Labels, Matcher, MatchType, type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { encodeDeletion, encodeSamples, type SampleParts } from '../log/record.ts';
 import { FaultyDisk } from '../testing/faulty_disk.ts';
@@ -286,6 +286,23 @@ test('an empty record is at a replica when all before it is', async () => {
   resolve();
   await Promise.all([samples, empty]);
   await directory.close();
+});
+
+test('samples that were deleted between two pieces of a hand-over are not taken for being there', async () => {
+  await withPair(async (pair) => {
+    const ticksAgo = (...backs: number[]): WriteBatch =>
+      batchFrom(
+        backs.map((back) => ({ series: 1, back, value: 0 })),
+        pair.nowMs,
+      );
+    await pair.append(ticksAgo(7, 6, 5, 4, 3, 2, 1, 0), 1);
+    await pair.append(ticksAgo(7, 6, 5, 4, 3), 1, true);
+    const all = [Matcher.create(MatchType.Regexp, '__name__', '.+')];
+    await pair.owner.delete(all, pair.nowMs - 2 * tickMs, pair.nowMs - tickMs);
+    await pair.append(ticksAgo(2, 1), 1, true);
+    const [series] = await pair.owner.select([], 0, pair.nowMs);
+    assert.equal(series?.timestamps.length, 8);
+  });
 });
 
 test('a record that can not be read, or names what was not defined, is refused and changes nothing', () => {
