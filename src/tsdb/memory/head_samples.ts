@@ -180,7 +180,7 @@ export class HeadSamples {
 
   /**
    * Writes a series anew with its late samples from the floor on among the others, if these are enough to be worth it; those that have
-   * lost their place go. Aside they take some twenty times the memory, and a new replica gets hours of them: all that is not sealed.
+   * lost their place go. Aside they take 24 bytes each, and a new replica gets hours of them: all that is not sealed.
    */
   foldLate(slot: number): void {
     const page = this.#series.page(slot);
