@@ -19,9 +19,9 @@ const manifest = join(folder, 'bundle.json');
 
 /** Where threads begin, by the names that they get. */
 const entries = {
-  main: 'src/node/main.ts',
-  worker_main: 'src/actors/worker/worker_main.ts',
-  password_thread: 'src/node/password_thread.ts',
+  main: 'src/cli/main.ts',
+  worker_main: 'src/node/worker/worker_main.ts',
+  password_thread: 'src/web/password_thread.ts',
 };
 /** They look for files of theirs beside their code. */
 const packagesLeftOut = new Set(['classic-level', '@nxtedition/rocksdb']);
@@ -144,6 +144,11 @@ function setUp(building, seen) {
     if (found.errors.length > 0) return { path, external: true };
     return { path: kind === 'require-call' ? found.path : pathToFileURL(found.path).href, external: true };
   });
+  // An index only re-exports, so a thread loads the files whose names it uses and not the whole module.
+  building.onResolve({ filter: /^\..*\/index\.ts$/ }, ({ path, resolveDir }) => ({
+    path: resolve(resolveDir, path),
+    sideEffects: false,
+  }));
   building.onLoad({ filter: /\.ts$/ }, ({ path }) => {
     note(path, seen);
     return { loader: 'ts', contents: withPlaces(readFileSync(path, 'utf8'), path) };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ConfigError } from '../model/index.ts';
+import { ConfigError } from '../config/index.ts';
 import { type LoadedAlertmanagerConfig, parseAlertmanagerConfig } from './config.ts';
 import { parseMatchers } from './matcher_text.ts';
 

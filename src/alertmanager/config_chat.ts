@@ -1,6 +1,6 @@
 // Decoders of the integrations that post to a chat: Slack, Mattermost, Rocket.Chat, Discord, Microsoft Teams,
 // Telegram, Webex, WeChat. Defaults are Alertmanager's.
-import { type Decoder, decode } from '../model/index.ts';
+import { type Decoder, decode } from '../config/index.ts';
 import {
   atMostOne,
   exactlyOne,

@@ -8,7 +8,7 @@ import {
   httpClient,
   parseGoUrl,
   type Report,
-} from '../model/index.ts';
+} from '../config/index.ts';
 import type { NotifierConfig } from './config_receivers.ts';
 import type { AlertmanagerGlobalConfig } from './config_types.ts';
 

@@ -12,7 +12,7 @@ import {
   type ObjectDecoder,
   type Report,
   tlsConfig,
-} from '../model/index.ts';
+} from '../config/index.ts';
 import {
   discordConfig,
   mattermostConfig,

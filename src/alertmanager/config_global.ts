@@ -6,7 +6,7 @@ import {
   type ObjectDecoder,
   type Report,
   tlsConfig,
-} from '../model/index.ts';
+} from '../config/index.ts';
 import { httpUrl, secretUrl } from './config_common.ts';
 import { hostPort } from './config_paging.ts';
 import type { AlertmanagerGlobalConfig } from './config_types.ts';

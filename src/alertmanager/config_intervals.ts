@@ -1,5 +1,5 @@
 // Decoders of `time_intervals`: ranges written as text, such as `monday:friday` or `-3:-1`.
-import { type Decoder, decode } from '../model/index.ts';
+import { type Decoder, decode } from '../config/index.ts';
 import type { IntegerRange, MinuteRange, NamedTimeInterval, TimeInterval } from './config_types.ts';
 
 const { field, string, list } = decode;

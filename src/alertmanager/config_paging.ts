@@ -9,7 +9,7 @@ import {
   type TlsConfig,
   tlsConfig,
   type YamlNode,
-} from '../model/index.ts';
+} from '../config/index.ts';
 import {
   atMostOne,
   exactlyOne,

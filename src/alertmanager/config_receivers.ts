@@ -1,6 +1,6 @@
 // The integrations of a receiver, as configured; fields left out there are already inherited from `global`.
 // Texts are templates unless they are addresses or keys.
-import type { HttpClientConfig, SigV4Config, TlsConfig } from '../model/index.ts';
+import type { HttpClientConfig, SigV4Config, TlsConfig } from '../config/index.ts';
 
 export interface NotifierConfig {
   readonly sendResolved: boolean;

@@ -1,5 +1,7 @@
 // Decoders of `route` and `inhibit_rules`: matchers in their three spellings become one list.
-import { AnchoredRegex, type Decoder, decode, isValidLabelName, type Report } from '../model/index.ts';
+
+import { type Decoder, decode, type Report } from '../config/index.ts';
+import { AnchoredRegex, isValidLabelName } from '../model/index.ts';
 import type { InhibitRule, MatcherConfig, Route } from './config_types.ts';
 import { parseMatchers, sortMatchers } from './matcher_text.ts';
 

@@ -1,6 +1,6 @@
 // What alertmanager.yml says once defaults are filled in and receivers have inherited from `global`. Plain
 // data that survives a structured clone.
-import type { HttpClientConfig, TlsConfig } from '../model/index.ts';
+import type { HttpClientConfig, TlsConfig } from '../config/index.ts';
 import type { NotifierConfigs } from './config_receivers.ts';
 
 export interface MatcherConfig {

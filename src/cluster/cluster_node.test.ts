@@ -18,13 +18,13 @@ import {
 } from '../../proto/gen/torchring/v1/node_pb.ts';
 import { ProposeRequestSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import { CodedError, type Logger, seededRandom, silentLogger, systemClock } from '../base/index.ts';
+import { ClientPool, TransportError, transportErrorCodes } from '../rpc/index.ts';
 import { type ClusterNode, startCluster } from './cluster_node.ts';
-import { proposalErrorCodes, TransportError, transportErrorCodes } from './errors.ts';
+import { proposalErrorCodes } from './errors.ts';
 import type { ClusterHooks } from './hooks.ts';
 import type { ClusterOptions } from './options.ts';
 import { protocolMax, protocolMin } from './protocol.ts';
 import type { ShardEntry } from './ring/shard_table.ts';
-import { ClientPool } from './transport/client.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'torchring-cluster-'));
 const running = new Set<ClusterNode>();
@@ -305,7 +305,7 @@ test('a wrong secret or cluster name is refused, with one line on each side', as
 });
 
 test('a node with a certificate of another authority is refused, and the one that it called says so', async () => {
-  const file = (name: string): string => join(import.meta.dirname, '../node/testing/tls', name);
+  const file = (name: string): string => join(import.meta.dirname, '../web/testing/tls', name);
   const tls = (name: string): ClusterOptions['tls'] => ({
     caFile: file('ca.pem'),
     certFile: file(`${name}.pem`),

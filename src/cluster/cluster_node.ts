@@ -3,7 +3,7 @@
  * rooms need: who is there, who leads, who owns what, calls to peers, and proposals to the group.
  */
 import type { Clock, Logger, Random, Registry } from '../base/index.ts';
-import { advertisedAddress } from './address.ts';
+import { advertisedAddress, type Calls, PeerClient } from '../rpc/index.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
@@ -20,7 +20,6 @@ import { type ClusterMetrics, clusterMetrics } from './metrics.ts';
 import { type ClusterOptions, checkClusterOptions } from './options.ts';
 import { PeerOutbox } from './outbox.ts';
 import { ownMeta } from './own_meta.ts';
-import { PeerClient } from './peer_client.ts';
 import { PlacementReporter } from './placement_reporter.ts';
 import { Proposer } from './proposer.ts';
 import type { Group } from './raft/birth_types.ts';
@@ -30,8 +29,8 @@ import { provisionalTable } from './ring/provisional.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import { type ClusterStorage, LevelStorage } from './storage/level_storage.ts';
 import { TakeOverTimer } from './take_over.ts';
-import { type Calls, openGrpcTransport, type Transport } from './transport/transport.ts';
 import { askToNote, UnlistedData } from './unlisted_data.ts';
+import { openGrpcTransport, type Transport } from './wire/transport.ts';
 
 const proposalDeadlineMs = 5_000;
 /** For giving up its vote a node that stops takes no longer. */

@@ -9,6 +9,7 @@ import {
   ProposeResponse_Status as Status,
 } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import type { Clock, Logger, Random, Timer } from '../base/index.ts';
+import { ClusterFormatError } from '../rpc/index.ts';
 import { decodeCommand } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import {
@@ -18,7 +19,6 @@ import {
   type GroupSettings,
   type LogPosition,
 } from './control/group_node.ts';
-import { ClusterFormatError } from './errors.ts';
 import type { PeerOutbox } from './outbox.ts';
 import { commandBytesMax, tickMs } from './raft/options.ts';
 import { nodeOf } from './raft/raft_id.ts';

@@ -1,13 +1,13 @@
 /** What a node answers to its peers: the cluster's own calls here, the others by whoever registered for them. */
 import { create } from '@bufbuild/protobuf';
 import { BirthResponseSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
+import type { NodeHandlers } from '../rpc/index.ts';
+import { TransportError, transportErrorCodes } from '../rpc/index.ts';
 import type { ControlGroup } from './control_group.ts';
-import { TransportError, transportErrorCodes } from './errors.ts';
 import type { Membership } from './membership.ts';
-import { packetFromWire, responseToWire } from './transport/gossip_codec.ts';
-import type { NodeHandlers } from './transport/grpc_service.ts';
-import { birthFromWire, raftAnswerToWire, raftFromWire } from './transport/raft_codec.ts';
 import type { UnlistedData } from './unlisted_data.ts';
+import { packetFromWire, responseToWire } from './wire/gossip_codec.ts';
+import { birthFromWire, raftAnswerToWire, raftFromWire } from './wire/raft_codec.ts';
 
 /** The calls that upper rooms answer. */
 export type UpperHandlers = Partial<Pick<NodeHandlers, 'deliver' | 'store' | 'execute'>>;

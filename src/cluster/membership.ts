@@ -3,8 +3,8 @@
  * packet wants to say back at once rides in the call's response.
  */
 import type { Clock, Logger, Random, Timer } from '../base/index.ts';
-import { resolveAddresses } from './address.ts';
-import { TransportError, transportErrorCodes } from './errors.ts';
+import type { Calls } from '../rpc/index.ts';
+import { LogThrottle, resolveAddresses, TransportError, transportErrorCodes } from '../rpc/index.ts';
 import { GossipNode } from './gossip/gossip_node.ts';
 import type { GossipOptions } from './gossip/options.ts';
 import type {
@@ -16,9 +16,7 @@ import type {
   MemberState,
 } from './gossip/types.ts';
 import type { ClusterMetrics } from './metrics.ts';
-import { packetFromWire, packetToWire } from './transport/gossip_codec.ts';
-import { LogThrottle } from './transport/throttled_log.ts';
-import type { Calls } from './transport/transport.ts';
+import { packetFromWire, packetToWire } from './wire/gossip_codec.ts';
 
 const callDeadlineMs = 2_000;
 /** A node that reaches nobody for this long says so. */

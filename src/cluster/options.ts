@@ -1,12 +1,11 @@
 /** What a node's operator decides about the cluster, and what is checked of it. */
 import type { Logger } from '../base/index.ts';
-import { parseHostPort } from './address.ts';
-import { ClusterOptionError } from './errors.ts';
+import type { ClusterTlsFiles } from '../rpc/index.ts';
+import { ClusterOptionError, parseHostPort } from '../rpc/index.ts';
 import type { GossipOptions } from './gossip/options.ts';
 import type { NodeRole } from './gossip/types.ts';
 import { isNodeId } from './node_id.ts';
 import type { RaftOptions } from './raft/options.ts';
-import type { ClusterTlsFiles } from './transport/tls_files.ts';
 
 export interface ClusterOptions {
   readonly nodeId: string;

@@ -4,13 +4,13 @@
  * comes back with its call.
  */
 import type { Logger } from '../base/index.ts';
+import type { Calls } from '../rpc/index.ts';
 import type { ClusterMetrics } from './metrics.ts';
 import type { BirthMessage } from './raft/birth_types.ts';
 import { nodeOf } from './raft/raft_id.ts';
 import type { RaftMessage } from './raft/types.ts';
-import { birthToWire, raftFromWire, raftToWire } from './transport/raft_codec.ts';
-import type { Calls } from './transport/transport.ts';
 import type { UnlistedData } from './unlisted_data.ts';
+import { birthToWire, raftFromWire, raftToWire } from './wire/raft_codec.ts';
 
 const callDeadlineMs = 5_000;
 const waitingMax = 256;

@@ -9,13 +9,14 @@ import {
   ProposeResponse_Status as Status,
 } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import { type Clock, delay } from '../base/index.ts';
+import type { Calls } from '../rpc/index.ts';
+import { TransportError } from '../rpc/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import { encodeCommand } from './control/commands.ts';
 import type { ControlGroup } from './control_group.ts';
-import { ProposalError, proposalErrorCodes, TransportError } from './errors.ts';
+import { ProposalError, proposalErrorCodes } from './errors.ts';
 import type { ClusterMetrics } from './metrics.ts';
 import { commandBytesMax } from './raft/options.ts';
-import type { Calls } from './transport/transport.ts';
 
 const retryMs = 50;
 /** One attempt at a leader that may have died unnoticed. */

@@ -4,7 +4,7 @@
  * even if that owner never comes back.
  */
 import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
-import type { PeerClient } from './peer_client.ts';
+import type { PeerClient } from '../rpc/index.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 
 /** An owner that stored something here without a majority may go on doing so: nothing is settled for so long. */

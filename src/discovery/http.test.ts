@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { type HttpClientConfig, httpClient } from '../model/index.ts';
+import { type HttpClientConfig, httpClient } from '../config/index.ts';
 import { createHttpDiscovery } from './http.ts';
 import { RunningDiscovery } from './testing/running.ts';
 

@@ -8,7 +8,7 @@ import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type HttpClientConfig, httpClient } from '../model/index.ts';
+import { type HttpClientConfig, httpClient } from '../config/index.ts';
 import { openDispatcher } from './dispatcher.ts';
 import { BodyBeginning } from './exchange.ts';
 import { proxyFor, proxyRules } from './proxy.ts';

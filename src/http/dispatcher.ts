@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { buildConnector, Dispatcher } from 'undici';
-import type { ProxyConfig, TlsConfig } from '../model/index.ts';
+import type { ProxyConfig, TlsConfig } from '../config/index.ts';
 import { exchangeLeniently, headerBytesMax, isCareless } from './careless.ts';
 import { type Answer, type ExchangeOptions, exchange } from './exchange.ts';
 import { createLookup } from './lookup.ts';

@@ -1,5 +1,5 @@
 /** Headers that an HTTP section adds to each request: credentials and the user's own. */
-import type { HttpClientConfig } from '../model/index.ts';
+import type { HttpClientConfig } from '../config/index.ts';
 import { oauth2Header } from './oauth2.ts';
 import { readSecret } from './secret.ts';
 

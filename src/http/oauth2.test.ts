@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Clock, systemClock } from '../base/index.ts';
-import { httpClient, type OAuth2Config } from '../model/index.ts';
+import { httpClient, type OAuth2Config } from '../config/index.ts';
 import { TokenSource } from './oauth2.ts';
 
 interface Asked {

@@ -4,7 +4,7 @@
  */
 import { createPrivateKey, randomUUID, sign } from 'node:crypto';
 import { type Clock, errorText, systemClock } from '../base/index.ts';
-import type { OAuth2Config } from '../model/index.ts';
+import type { OAuth2Config } from '../config/index.ts';
 import { openDispatcher } from './dispatcher.ts';
 import { BodyBeginning, exchange } from './exchange.ts';
 import { requestErrorText } from './request_error.ts';

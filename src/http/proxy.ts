@@ -1,6 +1,6 @@
 /** Whether a request goes through a proxy: the rules of Go's httpproxy package, by which Prometheus' users write `no_proxy`. */
 import { BlockList, isIP } from 'node:net';
-import type { ProxyConfig } from '../model/index.ts';
+import type { ProxyConfig } from '../config/index.ts';
 
 /** Which proxy serves which scheme; empty: none. */
 export interface ProxyRules {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { type HttpClientConfig, httpClient } from '../model/index.ts';
+import { type HttpClientConfig, httpClient } from '../config/index.ts';
 import { type HttpConnections, openDispatcher } from './dispatcher.ts';
 import { send, shownUrl } from './send.ts';
 

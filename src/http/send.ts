@@ -1,6 +1,6 @@
 /** One exchange with what its HTTP section asks for: authentication, own headers, redirects. */
 import { isIP } from 'node:net';
-import type { HttpClientConfig } from '../model/index.ts';
+import type { HttpClientConfig } from '../config/index.ts';
 import type { HttpConnections } from './dispatcher.ts';
 import type { Answer, ExchangeOptions } from './exchange.ts';
 import { hasSecretHeaders, secretHeaders } from './headers.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { httpClient } from '../model/index.ts';
+import { httpClient } from '../config/index.ts';
 import { ChunkedBody } from './chunked_body.ts';
 import { openDispatcher } from './dispatcher.ts';
 import { BodyBeginning } from './exchange.ts';

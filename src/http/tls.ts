@@ -1,5 +1,5 @@
 /** `tls_config` as the platform's TLS wants it. Its files may change at any time; what they hold is compared by content. */
-import type { TlsConfig, TlsVersion } from '../model/index.ts';
+import type { TlsConfig, TlsVersion } from '../config/index.ts';
 import { readSecret } from './secret.ts';
 
 const tlsVersionName: Readonly<Record<TlsVersion, 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3'>> = {

@@ -4,15 +4,10 @@ export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from
 export { ByteTable } from './byte_table.ts';
 export { ColumnPool } from './column_pool.ts';
 export { type Lookups, lowerBound, type SeriesColumns } from './columns.ts';
-export * from './config/exports.ts';
-export {
-  durationMaxMs,
-  formatDuration,
-  parseDuration,
-  parseSignedDuration,
-} from './durations.ts';
+export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './durations.ts';
 export { BadRegexError, DurationError, HistogramError } from './errors.ts';
 export { exemplarLabels } from './exemplar_labels.ts';
+export { fromFlat, type LabelsFlat } from './flat_labels.ts';
 export { type AdditionRemarks, HistogramAccumulator } from './histogram/accumulator.ts';
 export {
   customBucketsSchema,

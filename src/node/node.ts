@@ -8,65 +8,63 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
 import {
+  AlertService,
   controlName,
   controlProps,
   DiscoveryManager,
   LocalWorkers,
-  MoveBudget,
-  PresentTable,
-  QueryMetrics,
   QueryService,
   RuleManager,
+  RuleSources,
   SharedDiscoveries,
-  type WorkerData,
-  type WorkerSettings,
 } from '../actors/index.ts';
+import { SilenceStore } from '../alerting/index.ts';
 import { createAlertmanagerMetrics } from '../alertmanager/index.ts';
 import { alertmanagerApi, prometheusApi } from '../api/index.ts';
 import { type Clock, delay, type Logger, type Random, type Registry } from '../base/index.ts';
 import { type ClusterNode, type ClusterOptions, startCluster } from '../cluster/index.ts';
 import { createDiscoveryMetrics } from '../discovery/index.ts';
 import { AnchoredRegex, formatDuration } from '../model/index.ts';
+import { QueryMetrics } from '../reads/index.ts';
+import { Deletions, MoveBudget } from '../replication/index.ts';
 import { type AlertSink, createRuleMetrics, ruleGroupKey } from '../rules/index.ts';
 import { ActorSystem, NodeLink, type ThreadGroup } from '../runtime/index.ts';
-import { Admin, actOnStores } from './admin.ts';
-import { AlertSender } from './alert_sender.ts';
-import { AlertService } from './alert_service.ts';
-import { type AlertmanagerParts, NodeAlertmanagerBackend } from './alertmanager_backend.ts';
-import { AlertmanagerEndpoints } from './alertmanager_endpoints.ts';
-import { readSecret } from './cluster_secret.ts';
-import type { TracingConfig } from './config.ts';
-import { ConfigApplier } from './config_applier.ts';
-import { diskFiles } from './config_files.ts';
-import { ConfigReloader } from './config_reloader.ts';
-import { ConfigSource } from './config_source.ts';
-import type { StorageConfig } from './config_types.ts';
-import { hasPrometheusData } from './data_directory.ts';
-import { keepDeclared } from './declaration.ts';
-import { Deletions } from './deletions.ts';
-import type { EarlyWorkers } from './early_workers.ts';
-import { featureList } from './feature_list.ts';
-import { autoReloads, countsSteps, featuresWithoutEffect } from './features.ts';
-import type { ParsedNodeFlags } from './flags.ts';
-import { type HttpListener, hostAndPort, listen, routePrefix } from './http_server.ts';
-import type { LoadedConfig } from './load_config.ts';
-import { ClusterTransport } from './node_transport.ts';
-import { Notifications, notificationTexts } from './notifications.ts';
+import { PresentTable } from '../shards/index.ts';
+import type { TracingConfig } from '../tracing/index.ts';
+import { type SpanExporter, Tracing } from '../tracing/index.ts';
+import { type HttpListener, hostAndPort, listen, routePrefix, WebSettings } from '../web/index.ts';
+import { AlertSender } from './alertmanagers/alert_sender.ts';
+import { AlertmanagerEndpoints } from './alertmanagers/alertmanager_endpoints.ts';
+import { Admin, actOnStores } from './backends/admin.ts';
+import { type AlertmanagerParts, NodeAlertmanagerBackend } from './backends/alertmanager_backend.ts';
+import { Notifications, notificationTexts } from './backends/notifications.ts';
+import { type ClusterParts, NodeBackend } from './backends/prometheus_backend.ts';
+import { NodeRemoteBackend } from './backends/remote_backend.ts';
+import { Reports } from './backends/reports.ts';
+import { ConfigApplier } from './config/config_applier.ts';
+import { diskFiles } from './config/config_files.ts';
+import { ConfigReloader } from './config/config_reloader.ts';
+import { ConfigSource } from './config/config_source.ts';
+import type { StorageConfig } from './config/config_types.ts';
+import type { LoadedConfig } from './config/load_config.ts';
+import { featureList } from './flags/feature_list.ts';
+import { autoReloads, countsSteps, featuresWithoutEffect } from './flags/features.ts';
+import type { ParsedNodeFlags } from './flags/flags.ts';
 import { createRegistry, ownMetrics } from './own_metrics.ts';
-import { ClusterPeers } from './peer_calls.ts';
-import { peerHandlers } from './peer_handlers.ts';
-import { PowerMark } from './power_mark.ts';
-import { type ClusterParts, NodeBackend } from './prometheus_backend.ts';
+import { readSecret } from './peers/cluster_secret.ts';
+import { keepDeclared } from './peers/declaration.ts';
+import { ClusterTransport } from './peers/node_transport.ts';
+import { ClusterPeers } from './peers/peer_calls.ts';
+import { peerHandlers } from './peers/peer_handlers.ts';
 import { QueryLog } from './query_log.ts';
-import { NodeRemoteBackend } from './remote_backend.ts';
-import { Reports } from './reports.ts';
-import { RuleSources } from './rule_sources.ts';
-import { SilenceStore } from './silence_store.ts';
-import { type SpanExporter, Tracing } from './tracing/tracing.ts';
+import { hasPrometheusData } from './storage/data_directory.ts';
+import { PowerMark } from './storage/power_mark.ts';
 import { version } from './version.ts';
-import { WebSettings } from './web_server.ts';
-import { tlsFiles, workerSettings } from './worker_settings.ts';
-import { workerThreads } from './worker_threads.ts';
+import type { EarlyWorkers } from './worker/early_workers.ts';
+import type { WorkerSettings } from './worker/start_worker.ts';
+import type { WorkerData } from './worker/worker_entry.ts';
+import { tlsFiles, workerSettings } from './worker/worker_settings.ts';
+import { workerThreads } from './worker/worker_threads.ts';
 
 const stopDeadlineMs = 10_000;
 /** How long a stopping node lets HTTP requests finish: well below what container runtimes wait before they kill. */
@@ -384,7 +382,7 @@ export class TorchringNode {
 
   /** Loaded when somebody wants traces. */
   readonly #openExporter = async (config: TracingConfig): Promise<SpanExporter> => {
-    const { openExporter } = await import('./tracing/exporters.ts');
+    const { openExporter } = await import('../tracing/export.ts');
     const { nodeId } = this.#settings;
     const resource = {
       'service.name': 'torchring',

@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Registry } from 'prom-client';
-import { QueryMetrics, type QueryRecord } from '../actors/index.ts';
+import type { QueryRecord } from '../actors/index.ts';
 import { silentLogger, systemClock } from '../base/index.ts';
+import { QueryMetrics } from '../reads/index.ts';
 import { QueryLog } from './query_log.ts';
 
 const timings = {

@@ -12,7 +12,7 @@ import {
   type Scope,
   type SigV4Config,
   sigv4,
-} from '../model/index.ts';
+} from '../config/index.ts';
 
 const { field, newerField, string, secret, bool, int, uint, duration } = decode;
 

@@ -1,13 +1,7 @@
 // The rules room's configuration: the groups of a rule file. Expressions and templates are other rooms'
 // languages; whether a text is one of theirs is asked of functions given from outside.
-import {
-  type Decoder,
-  decode,
-  decodeYaml,
-  isValidLabelName,
-  isValidMetricName,
-  type Report,
-} from '../model/index.ts';
+import { type Decoder, decode, decodeYaml, type Report } from '../config/index.ts';
+import { isValidLabelName, isValidMetricName } from '../model/index.ts';
 
 const { field, string, int, duration, list } = decode;
 

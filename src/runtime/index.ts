@@ -4,6 +4,7 @@ export type { Runnable, Scheduler } from './dispatcher.ts';
 export { runtimeErrorCodes } from './errors.ts';
 export { NodeLink, type NodeTransport, type PayloadCodec } from './remote/node_link.ts';
 export { connectThread, type LinkPort, ThreadLink } from './remote/thread_link.ts';
+export { settle } from './settle.ts';
 export { backoffMs, type FailureDirective, type Supervision } from './supervision.ts';
 export { ActorSystem, type ActorSystemDeps } from './system.ts';
 export { runThread, type ThreadContext, type ThreadMain } from './threads/entry.ts';

@@ -1,18 +1,18 @@
 // Decoders of `global` and of `scrape_configs` entries, and the step that lets entries inherit from `global`.
 // Which discovery sections exist is another room's business: their decoder comes as an argument.
+
 import {
-  compareBytes,
   type Decoder,
   decode,
   type FieldSpec,
   httpClient,
   type InlineDecoder,
   legacyNameProblem,
-  metadataLabels,
   type ObjectDecoder,
   type Report,
   relabelConfigs,
-} from '../model/index.ts';
+} from '../config/index.ts';
+import { compareBytes, metadataLabels } from '../model/index.ts';
 import type {
   GlobalConfig,
   NameEscapingScheme,

@@ -1,6 +1,6 @@
 // What a `scrape_configs` entry says, with everything inherited from `global` already filled in. Plain data:
 // it is read in the control thread and used in the shard workers, so it must survive a structured clone.
-import type { HttpClientConfig, RelabelConfig } from '../model/index.ts';
+import type { HttpClientConfig, RelabelConfig } from '../config/index.ts';
 import type { ScrapeFeatures } from './features.ts';
 
 export type ScrapeProtocol =

@@ -3,6 +3,7 @@
  * a deadline over the whole exchange, and bounds on what is read, before and after decompression.
  */
 import { type Clock, errorText, type Timer } from '../base/index.ts';
+import type { HttpClientConfig } from '../config/index.ts';
 import {
   type Answer,
   type HttpConnections,
@@ -12,7 +13,7 @@ import {
   statusText,
   type TakeChunk,
 } from '../http/index.ts';
-import { type HttpClientConfig, quoteGo } from '../model/index.ts';
+import { quoteGo } from '../model/index.ts';
 import { type BodyRoom, ReceivedBody, unpackBody } from './body.ts';
 import { ScrapeError } from './errors.ts';
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Labels, type RelabelAction, type RelabelConfig } from '../model/index.ts';
+import type { RelabelAction, RelabelConfig } from '../config/index.ts';
+import { Labels } from '../model/index.ts';
 import { Relabeler } from './relabel.ts';
 
 const relabel = (labels: Labels, rules: readonly RelabelConfig[]): Labels | undefined =>

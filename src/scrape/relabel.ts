@@ -4,13 +4,13 @@
  * samples, alerts and remote writes all pass through rules of this kind.
  */
 import { createHash } from 'node:crypto';
+import type { RelabelConfig } from '../config/index.ts';
 import {
   AnchoredRegex,
   isValidLabelName,
   type Labels,
   LabelsBuilder,
   type NameScheme,
-  type RelabelConfig,
 } from '../model/index.ts';
 
 /** Returns false when the label set is to be dropped. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterAction, ClusterView } from '../../src/api/index.ts';
-import { runCluster } from '../../src/node/cluster_command.ts';
+import { runCluster } from '../../src/cli/cluster_command.ts';
 import { query, until } from '../scenario/api.ts';
 import { killLeaders } from './leader_kills.ts';
 import { LoopbackCluster, type LoopbackNode } from './loopback_cluster.ts';

@@ -6,9 +6,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
 import { api } from './compare.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { startCluster, startReal, testDirectory } from './programs.ts';
 
 const config = (directory: string): string => `alerting:
   alertmanagers:

@@ -7,16 +7,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { type Question, type Reply, startDnsServer, typeCodes } from '../../src/http/testing/dns_server.ts';
 import { until } from '../scenario/api.ts';
-import {
-  freePorts,
-  type Program,
-  skipWithoutPeers,
-  startCluster,
-  startReal,
-  testDirectory,
-} from './programs.ts';
+import { type Program, startCluster, startReal, testDirectory } from './programs.ts';
 import { assertSamePages, targetsPage } from './targets.ts';
 
 const testTimeoutMs = 240_000;

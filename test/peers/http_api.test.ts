@@ -9,9 +9,10 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type RawAnswer, type RawRequest, rawHttp } from '../../src/api/testing/raw_http.ts';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
 import { requests } from './http_api_requests.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { startCluster, startReal, testDirectory } from './programs.ts';
 import { randomData, requestsOf } from './promql/data.ts';
 
 const exposition = `# HELP fixed_total Counts.

@@ -8,15 +8,9 @@ import { writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
-import {
-  freePorts,
-  realTool,
-  skipWithoutPeers,
-  startClusterWithAlertmanager,
-  startReal,
-  testDirectory,
-} from './programs.ts';
+import { realTool, startClusterWithAlertmanager, startReal, testDirectory } from './programs.ts';
 
 const testTimeoutMs = 240_000;
 

@@ -7,16 +7,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/index.ts';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
 import { type ApiAnswer, api, difference, type LabelRecord, labelText } from './compare.ts';
-import {
-  freePorts,
-  type PeerNode,
-  skipWithoutPeers,
-  startCluster,
-  startReal,
-  testDirectory,
-} from './programs.ts';
+import { type PeerNode, startCluster, startReal, testDirectory } from './programs.ts';
 import { orderedQueries, queries } from './queries.ts';
 import { randomQuery } from './random_query.ts';
 import { untilSent } from './remote_write.ts';

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { seededRandom } from '../../src/base/index.ts';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
-import { freePorts, realTool, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { realTool, startCluster, startReal, testDirectory } from './programs.ts';
 import { randomGroups, randomRules } from './random_relabel.ts';
 import { assertSamePages, targetsPage } from './targets.ts';
 

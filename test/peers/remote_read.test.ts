@@ -15,9 +15,10 @@ import {
   WriteRequestSchema,
 } from '../../proto/gen/prometheus/remote_pb.ts';
 import type { HistogramSchema, TimeSeriesSchema } from '../../proto/gen/prometheus/types_pb.ts';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { snappyCompress, snappyUncompress } from '../../src/remote/index.ts';
 import { api, difference } from './compare.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { startCluster, startReal, testDirectory } from './programs.ts';
 
 type Series = MessageInitShape<typeof TimeSeriesSchema>;
 type Histogram = MessageInitShape<typeof HistogramSchema>;

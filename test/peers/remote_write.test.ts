@@ -6,9 +6,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { startCluster, startReal, testDirectory } from './programs.ts';
 import { missing, ownMetric, passSeconds, samplesOf, untilSent } from './remote_write.ts';
 
 const testTimeoutMs = 240_000;

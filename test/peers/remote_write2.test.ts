@@ -7,16 +7,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
 import { api } from './compare.ts';
-import {
-  freePorts,
-  type Program,
-  skipWithoutPeers,
-  startCluster,
-  startReal,
-  testDirectory,
-} from './programs.ts';
+import { type Program, startCluster, startReal, testDirectory } from './programs.ts';
 import { missing, ownMetric, passSeconds, samplesOf, untilSent } from './remote_write.ts';
 
 interface ExemplarSeries {

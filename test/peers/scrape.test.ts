@@ -8,9 +8,10 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { startCluster, startReal, testDirectory } from './programs.ts';
 
 const testTimeoutMs = 240_000;
 /** What a scrape sees of itself: differs by who scrapes, and may stand still at both. */

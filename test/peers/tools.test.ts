@@ -6,18 +6,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
 import { api } from './compare.ts';
-import {
-  freePorts,
-  type PeerNode,
-  type Program,
-  realTool,
-  skipWithoutPeers,
-  startCluster,
-  startReal,
-  testDirectory,
-} from './programs.ts';
+import { type PeerNode, type Program, realTool, startCluster, startReal, testDirectory } from './programs.ts';
 import { untilSent } from './remote_write.ts';
 
 const testTimeoutMs = 180_000;

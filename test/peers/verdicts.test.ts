@@ -9,10 +9,11 @@ import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { RequestSchema } from '../../proto/gen/io/prometheus/write/v2/types_pb.ts';
 import { seededRandom } from '../../src/base/index.ts';
+import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { encodeRemoteWrite, snappyCompress } from '../../src/remote/index.ts';
 import { api } from './compare.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { startCluster, startReal, testDirectory } from './programs.ts';
 
 const seed = Number(process.env['TORCHRING_PEERS_SEED'] ?? 1);
 const requests = 600;

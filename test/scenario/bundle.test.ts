@@ -29,11 +29,11 @@ beforeEach(() => {
   writeFileSync(join(root, 'node_modules/.package-lock.json'), '{}');
   writeFileSync(join(root, 'package.json'), '{ "type": "module" }');
   cpSync(join(installation, 'bin'), join(root, 'bin'), { recursive: true });
-  write('src/node/word.ts', "export const word: string = 'one';\n");
+  write('src/cli/word.ts', "export const word: string = 'one';\n");
   write(
-    'src/node/main.ts',
+    'src/cli/main.ts',
     `import { word } from './word.ts';
-     const worker = new URL('../actors/worker/worker_main.ts', import.meta.url);
+     const worker = new URL('../node/worker/worker_main.ts', import.meta.url);
      export async function main(): Promise<number> {
        console.log(word as string, new Error().stack?.includes('main.mjs') ? 'bundled' : 'source', import.meta.url);
        await import(worker.href);
@@ -41,10 +41,10 @@ beforeEach(() => {
      }`,
   );
   write(
-    'src/actors/worker/worker_main.ts',
+    'src/node/worker/worker_main.ts',
     "console.log('worker', new Error().stack?.includes('worker_main.mjs') ? 'bundled' : 'source');\n",
   );
-  write('src/node/password_thread.ts', 'export {};\n');
+  write('src/web/password_thread.ts', 'export {};\n');
 });
 after(() => rmSync(root, { recursive: true, force: true }));
 
@@ -68,7 +68,7 @@ test('what is run is the bundle, and what it looks for lies beside the sources',
 
 test('a source that has changed makes a new one', () => {
   assert.match(run(), /^one bundled/);
-  write('src/node/word.ts', "export const word: string = 'two';\n");
+  write('src/cli/word.ts', "export const word: string = 'two';\n");
   assert.match(run(), /^two bundled/);
   assert.equal(builds().length, 2);
 });
@@ -91,6 +91,6 @@ test('without a place for it the sources run as they are', () => {
 });
 
 test('a source that is no program is said so, and runs into its own error', () => {
-  write('src/node/word.ts', 'export const word = ;\n');
+  write('src/cli/word.ts', 'export const word = ;\n');
   assert.throws(run, /starts from its sources.*\n(.*\n)*.*word\.ts/);
 });

@@ -13,7 +13,7 @@ import type {
   MemberMeta,
   MemberState,
 } from '../../../src/cluster/gossip/types.ts';
-import { packetToWire } from '../../../src/cluster/transport/gossip_codec.ts';
+import { packetToWire } from '../../../src/cluster/wire/gossip_codec.ts';
 import { EventQueue } from '../../../test/simulation/event_queue.ts';
 
 export interface WorldOptions {

@@ -5,14 +5,14 @@
  */
 import { CodedError } from '../../base/index.ts';
 import type { ShardTable } from '../../cluster/index.ts';
+import type { MoveBudget } from '../../replication/index.ts';
 import type { ActorProps, Behavior } from '../../runtime/index.ts';
+import { settle } from '../../runtime/index.ts';
+import type { ControlMessage } from '../../shards/index.ts';
+import { actorErrorCodes } from '../../shards/index.ts';
+import { noTracer, type Span, type Tracer, traced } from '../../tracing/index.ts';
 import type { AppendOutcome } from '../../tsdb/index.ts';
-import { actorErrorCodes } from '../errors.ts';
-import { settle } from '../settle.ts';
-import type { ControlMessage } from '../worker/messages.ts';
 import type { LocalWorkers, ShardExecution, ShardWrite } from './local_workers.ts';
-import type { MoveBudget } from './move_budget.ts';
-import { noTracer, type Span, type Tracer, traced } from './tracer.ts';
 
 export type SyncChange = Omit<Extract<ControlMessage, { type: 'changeInSync' }>, 'type' | 'replyTo'>;
 

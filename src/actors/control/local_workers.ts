@@ -1,11 +1,10 @@
 /** The shard workers of this node as the control thread addresses them: by shard, in turn, or all. */
 import { CodedError } from '../../base/index.ts';
 import { hashMod, xxHash64Words } from '../../model/index.ts';
+import { compareKind } from '../../replication/index.ts';
 import type { ActorRef } from '../../runtime/index.ts';
+import { actorErrorCodes, type StoreLayout, workerOfShard } from '../../shards/index.ts';
 import type { AppendOutcome } from '../../tsdb/index.ts';
-import { actorErrorCodes } from '../errors.ts';
-import { compareKind } from '../replication/digest.ts';
-import { type StoreLayout, workerOfShard } from '../store_layout.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 
 export interface ShardWrite {

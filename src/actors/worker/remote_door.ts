@@ -1,7 +1,10 @@
 /** Where a worker takes what other programs send and ask for. */
 
 import { type Clock, errorText, type Logger, type Registry } from '../../base/index.ts';
+import type { Router } from '../../ingest/index.ts';
+import { nothingWritten, RemoteWrites, remoteWriteOutcome } from '../../ingest/index.ts';
 import type { Replicas } from '../../query/index.ts';
+import { federate, RemoteReads } from '../../reads/index.ts';
 import {
   createRemoteWriteMetrics,
   loadOtlp,
@@ -9,12 +12,8 @@ import {
   type TranslatedOtlp,
 } from '../../remote/index.ts';
 import type { ReplyTo } from '../../runtime/index.ts';
-import { settle } from '../settle.ts';
-import { federate } from './federation.ts';
-import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from './remote_messages.ts';
-import { RemoteReads } from './remote_reads.ts';
-import { nothingWritten, RemoteWrites, remoteWriteOutcome } from './remote_writes.ts';
-import type { Router } from './router.ts';
+import { settle } from '../../runtime/index.ts';
+import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../shards/index.ts';
 
 interface Deps {
   readonly router: Pick<Router, 'ingest'>;

@@ -1,11 +1,10 @@
 /** What a worker tells of its targets and its data, for the pages that show the whole cluster: JSON lists. */
 import { type Matcher, matchesAll } from '../../model/index.ts';
 import { parseSelector } from '../../promql/index.ts';
-import type { ClusterView } from './cluster_view.ts';
-import type { HostedShards } from './hosted_shards.ts';
+import type { Moves } from '../../replication/index.ts';
+import type { ClusterView, HostedShards } from '../../shards/index.ts';
+import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
-import type { Moves } from './moves.ts';
-import type { ScrapeManager } from './scrape_manager.ts';
 
 interface Sources {
   readonly scrapes: ScrapeManager;

@@ -4,40 +4,27 @@
  * messages; when it is full, senders are told so and try again or answer 503.
  */
 import { type Clock, CodedError, errorText, type Logger, Pace, type Registry } from '../../base/index.ts';
+import type { IngestOutcome, ReceivedWrites, Router } from '../../ingest/index.ts';
 import { decodeWriteBatch } from '../../model/index.ts';
 import { combineAnswers } from '../../query/index.ts';
-import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../runtime/index.ts';
-import { actorErrorCodes } from '../errors.ts';
-import type { Comparisons } from '../replication/comparisons.ts';
-import type { FollowedShards } from '../replication/followed_shards.ts';
-import type { Replication } from '../replication/replication.ts';
-import { settle } from '../settle.ts';
-import type { ClusterView } from './cluster_view.ts';
-import type { Executions } from './executions.ts';
-import type { HandOver } from './hand_over.ts';
-import type { HostedShards } from './hosted_shards.ts';
-import type { Lookups } from './lookups.ts';
 import type {
   AnswerMessage,
-  ClusterState,
-  IngestOutcome,
-  ReportFilter,
-  ReportKind,
-  ScrapeSettings,
+  Executions,
+  Lookups,
+  Queries,
   SelectMessage,
   SelectSpec,
-  WorkerMessage,
-} from './messages.ts';
-import type { Moves } from './moves.ts';
-import type { Neighbours } from './neighbours.ts';
-import type { Queries } from './queries.ts';
-import { type QueryMessage, queryProps } from './query_actor.ts';
-import type { ReceivedWrites } from './received_writes.ts';
+} from '../../reads/index.ts';
+import type { Comparisons, FollowedShards, HandOver, Moves, Replication } from '../../replication/index.ts';
+import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../runtime/index.ts';
+import { settle } from '../../runtime/index.ts';
+import type { ClusterState, ClusterView, HostedShards, Neighbours } from '../../shards/index.ts';
+import { actOnStores, actorErrorCodes } from '../../shards/index.ts';
+import { type QueryMessage, queryProps } from '../query/query_actor.ts';
+import type { ScrapeManager } from '../scrape/scrape_manager.ts';
+import type { ReportFilter, ReportKind, ScrapeSettings, WorkerMessage } from './messages.ts';
 import type { RemoteDoor } from './remote_door.ts';
 import { reportOf } from './reports.ts';
-import type { Router } from './router.ts';
-import type { ScrapeManager } from './scrape_manager.ts';
-import { actOnStores } from './store_actions.ts';
 
 const workerMailboxMax = 4096;
 const lookupDeadlineMs = 30_000;

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { after, afterEach, before, test } from 'node:test';
 import { Registry } from 'prom-client';
 import { type Clock, seededRandom, silentLogger } from '../../base/index.ts';
-import { type HttpClientConfig, httpClient } from '../../model/index.ts';
+import { type HttpClientConfig, httpClient } from '../../config/index.ts';
 import type { WebhookConfig } from '../config.ts';
 import type { NotifyRequest } from '../effects.ts';
 import { createAlertmanagerMetrics } from '../metrics.ts';

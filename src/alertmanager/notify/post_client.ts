@@ -1,6 +1,7 @@
 /** POST to a receiver as its HTTP section asks; of the answer the status and what it begins with. */
+
+import type { HttpClientConfig } from '../../config/index.ts';
 import { BodyBeginning, type HttpConnections, openDispatcher, send } from '../../http/index.ts';
-import type { HttpClientConfig } from '../../model/index.ts';
 
 /** Of an answer that is read into an error message. */
 const answerBytesMax = 1024;

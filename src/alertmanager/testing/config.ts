@@ -1,5 +1,5 @@
 /** Small Alertmanager configurations for tests, with every field filled in. */
-import { type HttpClientConfig, httpClient } from '../../model/index.ts';
+import { type HttpClientConfig, httpClient } from '../../config/index.ts';
 import type {
   AlertmanagerConfig,
   AlertmanagerGlobalConfig,

@@ -3,7 +3,7 @@
  * a kind or version it does not know must stop rather than diverge.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
-import { ClusterFormatError } from '../errors.ts';
+import { ClusterFormatError } from '../../rpc/index.ts';
 import { type ShardEntry, type ShardTable, singleEntry } from '../ring/shard_table.ts';
 import { readList, readText, writeList, writeText } from './lists.ts';
 import {

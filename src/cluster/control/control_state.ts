@@ -4,7 +4,7 @@
  * nothing, the same way everywhere.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
-import { ClusterFormatError } from '../errors.ts';
+import { ClusterFormatError } from '../../rpc/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
 import {

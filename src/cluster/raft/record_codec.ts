@@ -4,7 +4,7 @@
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { xxHash64Bytes } from '../../model/index.ts';
-import { ClusterFormatError } from '../errors.ts';
+import { ClusterFormatError } from '../../rpc/index.ts';
 import type { BirthRecord, Group } from './birth_types.ts';
 import type { Entry, HardState, Snapshot } from './types.ts';
 

@@ -5,7 +5,7 @@
  */
 import type { AbstractBatchOperation, AbstractLevel } from 'abstract-level';
 import { ClassicLevel } from 'classic-level';
-import { ClusterFormatError } from '../errors.ts';
+import { ClusterFormatError } from '../../rpc/index.ts';
 import type { BirthStorage } from '../raft/birth_storage.ts';
 import type { BirthRecord } from '../raft/birth_types.ts';
 import {

@@ -8,7 +8,7 @@ import {
   type ObjectDecoder,
   parseGoUrl,
   type Report,
-} from '../../model/index.ts';
+} from '../../config/index.ts';
 import { mechanism, minuteMs, secondMs } from './mechanism.ts';
 import type { FileSdConfig, StaticGroup } from './static_types.ts';
 

@@ -7,7 +7,7 @@ import {
   type ObjectDecoder,
   type Report,
   type Scope,
-} from '../../model/index.ts';
+} from '../../config/index.ts';
 import { mechanism, minuteMs } from './mechanism.ts';
 
 const { field, newerField, string, secret, int, duration, list } = decode;

@@ -7,7 +7,7 @@ import {
   type Report,
   type TlsConfig,
   tlsConfig,
-} from '../../model/index.ts';
+} from '../../config/index.ts';
 import { mechanism, minuteMs } from './mechanism.ts';
 
 const { field, string, secret, bool, int, duration, list } = decode;

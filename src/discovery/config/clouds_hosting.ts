@@ -6,7 +6,7 @@ import {
   httpClient,
   type ObjectDecoder,
   type Report,
-} from '../../model/index.ts';
+} from '../../config/index.ts';
 import { mechanism, minuteMs } from './mechanism.ts';
 
 const { field, newerField, string, secret, int, duration, list } = decode;

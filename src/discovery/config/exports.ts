@@ -1,10 +1,5 @@
 // What the discovery sections offer; one line of the room's index takes it all.
-export {
-  addressProblem,
-  type DnsSdConfig,
-  type HttpSdConfig,
-  staticGroups,
-} from './basic.ts';
+export { addressProblem, type DnsSdConfig, type HttpSdConfig, staticGroups } from './basic.ts';
 export type { AwsSdConfig, AwsServiceSdConfig, Ec2SdConfig, LightsailSdConfig } from './clouds_aws.ts';
 export type { AzureSdConfig, GceSdConfig, OciSdConfig, OpenstackSdConfig } from './clouds_enterprise.ts';
 export type {

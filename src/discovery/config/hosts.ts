@@ -7,7 +7,7 @@ import {
   type ObjectDecoder,
   type TlsConfig,
   tlsConfig,
-} from '../../model/index.ts';
+} from '../../config/index.ts';
 import { checkHttpUrl } from './basic.ts';
 import { mechanism, minuteMs } from './mechanism.ts';
 

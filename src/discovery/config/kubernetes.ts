@@ -7,7 +7,7 @@ import {
   httpClient,
   type ObjectDecoder,
   type Report,
-} from '../../model/index.ts';
+} from '../../config/index.ts';
 import { checkFieldSelector, checkLabelSelector } from './kubernetes_selectors.ts';
 import { mechanism } from './mechanism.ts';
 

@@ -1,6 +1,6 @@
 // What the sections of all mechanisms share: a section decodes to an object that names its mechanism, so that
 // the union of them can be told apart.
-import { decode, type Fields, type ObjectDecoder, type Report, type Scope } from '../../model/index.ts';
+import { decode, type Fields, type ObjectDecoder, type Report, type Scope } from '../../config/index.ts';
 
 /** A mechanism's section: its fields, and a check of what only makes sense together. */
 export function mechanism<T extends { readonly mechanism: string }>(

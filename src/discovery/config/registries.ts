@@ -7,7 +7,7 @@ import {
   type ObjectDecoder,
   parseGoUrl,
   type Report,
-} from '../../model/index.ts';
+} from '../../config/index.ts';
 import { mechanism, minuteMs, secondMs } from './mechanism.ts';
 
 const { field, newerField, string, secret, bool, duration, list } = decode;

@@ -1,6 +1,6 @@
 // All `*_sd_configs` sections together: they stand inline among the fields of a scrape job or of an
 // Alertmanager endpoint, any number of each, and become one list.
-import { type Decoder, decode, type InlineDecoder, type MapNode, type Scope } from '../../model/index.ts';
+import { type Decoder, decode, type InlineDecoder, type MapNode, type Scope } from '../../config/index.ts';
 import {
   addressProblem,
   type DnsSdConfig,

@@ -1,7 +1,8 @@
 /** What the room's tests share: a job's configuration, a sink that remembers, and a loop over a real server. */
 import { Registry } from 'prom-client';
 import { systemClock } from '../../base/index.ts';
-import { decodeUtf8, httpClient, Labels, type WriteBatch } from '../../model/index.ts';
+import { httpClient } from '../../config/index.ts';
+import { decodeUtf8, Labels, type WriteBatch } from '../../model/index.ts';
 import { BodyRoom } from '../body.ts';
 import type { ScrapeConfig } from '../config_types.ts';
 import {

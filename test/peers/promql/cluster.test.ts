@@ -3,15 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import {
-  freePorts,
-  type PeerNode,
-  type Program,
-  skipWithoutPeers,
-  startCluster,
-  startReal,
-  testDirectory,
-} from '../programs.ts';
+import { freePorts, skipWithoutPeers } from '../../../src/base/testing/peer.ts';
+import { type PeerNode, type Program, startCluster, startReal, testDirectory } from '../programs.ts';
 import { churn } from './churn.ts';
 import { compareRandom } from './compare_random.ts';
 import { clusterFlags, emptyReceiver } from './receiver.ts';

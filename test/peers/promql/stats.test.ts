@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../../src/base/index.ts';
+import { freePorts, skipWithoutPeers } from '../../../src/base/testing/peer.ts';
 import { Engine } from '../../../src/promql/index.ts';
 import { GivenStorage } from '../../../src/promql/testing/storage.ts';
-import { freePorts, skipWithoutPeers, startReal, testDirectory } from '../programs.ts';
+import { startReal, testDirectory } from '../programs.ts';
 import { randomData, requestsOf } from './data.ts';
 import { emptyReceiver } from './receiver.ts';
 

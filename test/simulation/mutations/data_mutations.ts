@@ -1,15 +1,15 @@
 /** Ways to break the data plane, each as the smallest change of its source. The simulator of whole nodes has to catch every one. */
 import type { Edit, Mutation } from './mutations.ts';
 
-const inActors =
+const inSource =
   (file: string) =>
-  (find: string, replace: string): Edit => ({ file: `../actors/${file}.ts`, find, replace });
-const owner = inActors('replication/replication');
-const follower = inActors('replication/followed_shards');
-const stream = inActors('replication/follower_stream');
-const handOver = inActors('worker/hand_over');
-const scrapes = inActors('worker/scrape_manager');
-const tableView = inActors('table_view');
+  (find: string, replace: string): Edit => ({ file: `../${file}.ts`, find, replace });
+const owner = inSource('replication/replication');
+const follower = inSource('replication/followed_shards');
+const stream = inSource('replication/follower_stream');
+const handOver = inSource('replication/hand_over');
+const scrapes = inSource('actors/scrape/scrape_manager');
+const tableView = inSource('shards/table_view');
 
 const broken = (name: string, ...edits: readonly Edit[]): Mutation => ({ name: `data: ${name}`, edits });
 
@@ -67,7 +67,7 @@ export const dataMutations: readonly Mutation[] = [
   ),
   broken(
     'answers by an old table and does not say so',
-    inActors('control/query_service')('!(await this.#ready(left()))', 'false'),
+    inSource('control/query_service')('!(await this.#ready(left()))', 'false'),
   ),
   broken(
     'a former owner goes on scraping',

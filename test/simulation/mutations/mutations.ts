@@ -16,8 +16,8 @@ export interface Mutation {
 const core = 'raft/raft_core.ts';
 /** Owners are a model here: that what they get wrong is seen, too, shows that the ledger looks closely. */
 const owners = '../../test/simulation/replicas/replicas.ts';
-const view = '../actors/worker/cluster_view.ts';
-const tableView = '../actors/table_view.ts';
+const view = '../shards/cluster_view.ts';
+const tableView = '../shards/table_view.ts';
 
 export const mutations: readonly Mutation[] = [
   {

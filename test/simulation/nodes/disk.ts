@@ -13,7 +13,7 @@ export class VirtualDisk {
   readonly #notes = new Set<Note>();
   /** Until then, on the monotonic clock, no write to a store ends. */
   stalledUntilMs = 0;
-  /** As src/node/power_mark.ts finds it. */
+  /** As src/node/storage/power_mark.ts finds it. */
   hasLostPower = false;
 
   constructor(world: World) {

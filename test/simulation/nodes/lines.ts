@@ -4,7 +4,7 @@
  */
 import { Duplex } from 'node:stream';
 import { CodedError } from '../../../src/base/index.ts';
-import type { DoorDeps, OpenedDoor } from '../../../src/cluster/index.ts';
+import type { DoorDeps, OpenedDoor } from '../../../src/rpc/index.ts';
 import type { Host, VirtualNetwork } from './network.ts';
 import type { World } from './world.ts';
 

@@ -2,20 +2,15 @@
  * A node of the virtual cluster: the product's gossip, Raft, shard workers, scrape loops and queries, put together as in
  * src/node/node.ts. Time, chance, threads, sockets and the disk are the simulator's.
  */
-import { noTracer } from '../../../src/actors/control/tracer.ts';
+
 import {
   controlName,
   controlProps,
   LocalWorkers,
-  PresentTable,
-  QueryMetrics,
   QueryService,
   type WorkerMessage,
-  type WorkerSettings,
   workerName,
 } from '../../../src/actors/index.ts';
-import type { IngestOutcome } from '../../../src/actors/worker/messages.ts';
-import { startWorker } from '../../../src/actors/worker/start_worker.ts';
 import {
   CodedError,
   delay,
@@ -26,15 +21,21 @@ import {
 } from '../../../src/base/index.ts';
 import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_node.ts';
 import { type ClusterOptions, emptyTable, identityOf, type ShardTable } from '../../../src/cluster/index.ts';
+import type { IngestOutcome } from '../../../src/ingest/ingest_outcome.ts';
 import { encodeWriteBatch, type SeriesColumns, type WriteBatch } from '../../../src/model/index.ts';
-import { clusterState } from '../../../src/node/cluster_state.ts';
-import { keepDeclared } from '../../../src/node/declaration.ts';
-import { ClusterPeers } from '../../../src/node/peer_calls.ts';
-import { peerHandlers } from '../../../src/node/peer_handlers.ts';
+import type { WorkerSettings } from '../../../src/node/index.ts';
+import { clusterState } from '../../../src/node/peers/cluster_state.ts';
+import { keepDeclared } from '../../../src/node/peers/declaration.ts';
+import { ClusterPeers } from '../../../src/node/peers/peer_calls.ts';
+import { peerHandlers } from '../../../src/node/peers/peer_handlers.ts';
+import { startWorker } from '../../../src/node/worker/start_worker.ts';
 import { decodeSeries, type EvaluationRange } from '../../../src/promql/index.ts';
 import { openAnswer } from '../../../src/query/answer.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/payload.ts';
+import { QueryMetrics } from '../../../src/reads/index.ts';
 import { ActorSystem, connectThread } from '../../../src/runtime/index.ts';
+import { PresentTable } from '../../../src/shards/index.ts';
+import { noTracer } from '../../../src/tracing/tracer.ts';
 import type { ApiAnswer } from '../../peers/compare.ts';
 import type { Series } from '../../replication/client.ts';
 import { VirtualDisk } from './disk.ts';

@@ -5,24 +5,28 @@
 
 import { create } from '@bufbuild/protobuf';
 import type { ExecuteChunk } from '../../../proto/gen/torchring/v1/node_pb.ts';
-import { type StoreRequest, StoreRequestSchema } from '../../../proto/gen/torchring/v1/node_pb.ts';
-import { CodedError, errorText } from '../../../src/base/index.ts';
 import {
-  type CallContext,
-  type CallOptions,
   type ExecuteRequest,
   type StoreAnswer,
-  TransportError,
-  transportErrorCodes,
-} from '../../../src/cluster/index.ts';
+  type StoreRequest,
+  StoreRequestSchema,
+} from '../../../proto/gen/torchring/v1/node_pb.ts';
+import { CodedError, errorText } from '../../../src/base/index.ts';
+import type { Transport } from '../../../src/cluster/wire/transport.ts';
+import type { Calls } from '../../../src/rpc/grpc/client.ts';
 import type {
   NodeHandlers,
   UnaryCalls,
   UnaryHandlers,
   UnaryName,
-} from '../../../src/cluster/transport/grpc_service.ts';
-import type { StoreParts } from '../../../src/cluster/transport/store_calls.ts';
-import type { Calls, Transport } from '../../../src/cluster/transport/transport.ts';
+} from '../../../src/rpc/grpc/grpc_service.ts';
+import type { StoreParts } from '../../../src/rpc/grpc/store_calls.ts';
+import {
+  type CallContext,
+  type CallOptions,
+  TransportError,
+  transportErrorCodes,
+} from '../../../src/rpc/index.ts';
 import type { Host, VirtualNetwork } from './network.ts';
 
 interface Listener extends Host {

@@ -2,11 +2,12 @@
  * Queries over all shards at any node: whom it asks, and what it says is missing, is the product's own choice. Nothing is counted
  * twice, and an answer without a warning has all that was acknowledged a while ago.
  */
-import { ClusterView } from '../../../src/actors/worker/cluster_view.ts';
+
 import type { Clock } from '../../../src/base/index.ts';
 import type { GroupNode } from '../../../src/cluster/control/group_node.ts';
 import type { ShardTable } from '../../../src/cluster/ring/shard_table.ts';
 import { type Assignment, StaleTableError } from '../../../src/query/index.ts';
+import { ClusterView } from '../../../src/shards/cluster_view.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { SimCluster } from '../sim_cluster.ts';
 import type { SimNode } from '../sim_node.ts';

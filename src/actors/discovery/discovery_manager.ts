@@ -1,0 +1,203 @@
+/**
+ * Runs the discovery mechanisms of all jobs on this node and tells every worker what each job's targets are. Every node
+ * sees all targets; which of them a node scrapes is decided by the shard table. Equal sections are run once, whichever jobs
+ * they stand in, so that a reload which renames a job or adds one asks nobody anew.
+ */
+import { errorText, type Timer } from '../../base/index.ts';
+import { createDiscovery, type DiscoveryDeps, type TargetGroup } from '../../discovery/index.ts';
+import type { ActorRef, ActorSystem } from '../../runtime/index.ts';
+import type { ScrapeConfig } from '../../scrape/index.ts';
+import type { LocalWorkers } from '../control/local_workers.ts';
+import type { GroupMessage, WorkerMessage } from '../worker/messages.ts';
+import { type DiscoveryMessage, discoveryProps } from './discovery_actor.ts';
+import { groupMessage, sameGroups } from './group_messages.ts';
+
+type JobConfig = Pick<ScrapeConfig<{ readonly mechanism: string }>, 'jobName' | 'serviceDiscoveryConfigs'>;
+
+/** How long the targets of a replaced section stay when what replaced it doesn't tell of any. */
+const leftoverMsMax = 10_000;
+
+/** Who else is told of targets than the workers. */
+export interface DiscoveryListener {
+  /** What Prometheus calls this discovery in its metrics. */
+  readonly name: 'scrape' | 'notify';
+  readonly onGroups: (job: string, groups: readonly GroupMessage[]) => void;
+}
+
+/** Undefined: nobody serves the section's mechanism. */
+export type CreateDiscovery = typeof createDiscovery;
+
+const workersOnly: DiscoveryListener = { name: 'scrape', onGroups: () => undefined };
+
+/** One section of the configuration, at work. */
+interface Provider {
+  readonly actor: ActorRef<DiscoveryMessage>;
+  /** Undefined until it has told for the first time. */
+  groups: readonly GroupMessage[] | undefined;
+  /** What they were made from. */
+  found: readonly TargetGroup[] | undefined;
+}
+
+interface RunningJob {
+  /** By the text of their sections. */
+  readonly providers: ReadonlyMap<string, Provider>;
+  /** What sections found that were replaced in a reload, until those in their place have found something. */
+  leftover: readonly GroupMessage[];
+  timer: Timer | undefined;
+}
+
+export class DiscoveryManager {
+  readonly #system: ActorSystem;
+  readonly #workers: Pick<LocalWorkers, 'running'>;
+  readonly #deps: DiscoveryDeps;
+  readonly #listener: DiscoveryListener;
+  readonly #create: CreateDiscovery;
+  readonly #providers = new Map<string, Provider>();
+  readonly #jobs = new Map<string, RunningJob>();
+  #started = 0;
+
+  constructor(
+    system: ActorSystem,
+    workers: Pick<LocalWorkers, 'running'>,
+    deps: DiscoveryDeps,
+    listener: DiscoveryListener = workersOnly,
+    create: CreateDiscovery = createDiscovery,
+  ) {
+    this.#create = create;
+    this.#listener = listener;
+    const { name } = listener;
+    this.#system = system;
+    this.#workers = workers;
+    this.#deps = deps;
+    const { receivedUpdates, sentUpdates, delayedUpdates } = deps.metrics.manager;
+    for (const counter of [receivedUpdates, sentUpdates, delayedUpdates]) counter.inc({ name }, 0);
+  }
+
+  /** Takes a new set of jobs; sections that are in use already go on. */
+  configure(configs: readonly JobConfig[]): void {
+    const before = new Map(this.#jobs);
+    this.#jobs.clear();
+    let unserved = 0;
+    for (const { jobName, serviceDiscoveryConfigs } of configs) {
+      const providers = new Map<string, Provider>();
+      for (const section of serviceDiscoveryConfigs) {
+        const text = JSON.stringify(section);
+        const provider = this.#providers.get(text) ?? this.#start(section, text);
+        if (provider === undefined) unserved++;
+        else providers.set(text, provider);
+      }
+      this.#setJob(jobName, providers, before.get(jobName));
+      before.delete(jobName);
+    }
+    this.#deps.metrics.manager.failedConfigs.set({ name: this.#listener.name }, unserved);
+    for (const [jobName, job] of before) this.#forget(jobName, job);
+    this.#stopUnused();
+  }
+
+  #setJob(jobName: string, providers: ReadonlyMap<string, Provider>, known: RunningJob | undefined): void {
+    if (known !== undefined && sameKeys(known.providers, providers)) {
+      this.#jobs.set(jobName, known);
+      return;
+    }
+    known?.timer?.cancel();
+    const replaced = [...(known?.providers ?? [])].filter(([text]) => !providers.has(text));
+    const leftover = isKnown(providers)
+      ? []
+      : [...(known?.leftover ?? []), ...replaced.flatMap(([, { groups }]) => groups ?? [])];
+    const job: RunningJob = { providers, leftover, timer: undefined };
+    this.#jobs.set(jobName, job);
+    if (leftover.length > 0) {
+      job.timer = this.#deps.clock.after(leftoverMsMax, () => {
+        if (job.leftover.length === 0) return;
+        job.leftover = [];
+        this.#publish(jobName, job);
+      });
+    }
+    if (known === undefined || !sameGroups(groupsOf(known), groupsOf(job))) this.#publish(jobName, job);
+  }
+
+  /** Undefined: nobody serves this mechanism. */
+  #start(section: { readonly mechanism: string }, text: string): Provider | undefined {
+    const discovery = this.#create(section, this.#deps);
+    if (discovery === undefined) return undefined;
+    const onGroups = (found: readonly TargetGroup[]): void => this.#found(text, found);
+    const props = discoveryProps({ discovery, onGroups });
+    const provider: Provider = {
+      actor: this.#system.spawn(props, `discovery-${this.#listener.name}-${++this.#started}`),
+      groups: undefined,
+      found: undefined,
+    };
+    this.#providers.set(text, provider);
+    return provider;
+  }
+
+  #found(text: string, found: readonly TargetGroup[]): void {
+    const provider = this.#providers.get(text);
+    if (provider === undefined) return;
+    this.#deps.metrics.manager.receivedUpdates.inc({ name: this.#listener.name });
+    // Most refreshes find what was there before; nobody needs to hear of it again.
+    if (provider.found === found) return;
+    provider.found = found;
+    const groups = found.map(groupMessage);
+    if (provider.groups !== undefined && sameGroups(provider.groups, groups)) return;
+    provider.groups = groups;
+    for (const [jobName, job] of this.#jobs) if (job.providers.has(text)) this.#publish(jobName, job);
+  }
+
+  #stopUnused(): void {
+    const used = new Set([...this.#jobs.values()].flatMap(({ providers }) => [...providers.keys()]));
+    for (const [text, { actor }] of [...this.#providers]) {
+      if (used.has(text)) continue;
+      this.#providers.delete(text);
+      this.#system
+        .kill(actor)
+        .catch((error: unknown) =>
+          this.#deps.log.error({ err: errorText(error) }, 'a discovery did not stop'),
+        );
+    }
+  }
+
+  #forget(jobName: string, { timer }: RunningJob): void {
+    timer?.cancel();
+    const { name } = this.#listener;
+    this.#deps.metrics.manager.discoveredTargets.remove({ name, config: jobName });
+    this.#deps.metrics.manager.lastUpdate.remove({ name, config: jobName });
+  }
+
+  #publish(jobName: string, job: RunningJob): void {
+    if (isKnown(job.providers)) job.leftover = [];
+    const groups = groupsOf(job);
+    const { metrics, clock } = this.#deps;
+    const { name, onGroups } = this.#listener;
+    const targets = groups.reduce((sum, group) => sum + group.targets.length, 0);
+    metrics.manager.discoveredTargets.set({ name, config: jobName }, targets);
+    metrics.manager.lastUpdate.set({ name, config: jobName }, clock.nowMs() / 1000);
+    metrics.manager.sentUpdates.inc({ name });
+    onGroups(jobName, groups);
+    for (const worker of this.#workers.running) this.#tell(worker, jobName, groups);
+  }
+
+  /** Everything known so far, for a worker that has just started. */
+  replayTo(worker: ActorRef<WorkerMessage>): void {
+    for (const [jobName, job] of this.#jobs) this.#tell(worker, jobName, groupsOf(job));
+  }
+
+  #tell(worker: ActorRef<WorkerMessage>, job: string, groups: readonly GroupMessage[]): void {
+    worker.tellWhenRoom({ type: 'groups', job, groups }).catch((error: unknown) => {
+      this.#deps.metrics.manager.delayedUpdates.inc({ name: this.#listener.name });
+      this.#deps.log.error({ job, err: errorText(error) }, 'a worker did not take its targets');
+    });
+  }
+}
+
+/** Whether every section has told of its targets. */
+const isKnown = (providers: RunningJob['providers']): boolean =>
+  [...providers.values()].every(({ groups }) => groups !== undefined);
+
+const groupsOf = ({ providers, leftover }: RunningJob): readonly GroupMessage[] => [
+  ...leftover,
+  ...[...providers.values()].flatMap(({ groups }) => groups ?? []),
+];
+
+const sameKeys = (a: ReadonlyMap<string, unknown>, b: ReadonlyMap<string, unknown>): boolean =>
+  a.size === b.size && [...a.keys()].every((key) => b.has(key));

@@ -1,0 +1,176 @@
+/**
+ * Discovery by servers, asked once for the whole cluster: the section's actor runs where the table places its key, and what
+ * every node runs in place of the mechanism follows that actor. The last known targets stay while nobody answers; a node
+ * that hears nothing for long asks the servers itself until it is answered again.
+ */
+import { createHash } from 'node:crypto';
+import { delay, errorText, type Timer } from '../../base/index.ts';
+import type { ShardTable } from '../../cluster/index.ts';
+import {
+  createDiscovery,
+  type Discovery,
+  type DiscoveryDeps,
+  type Publish,
+  type TargetGroup,
+} from '../../discovery/index.ts';
+import { fromFlat } from '../../model/index.ts';
+import type { ActorSystem, NodeLink, VirtualActors } from '../../runtime/index.ts';
+import { KeyPlacement } from '../../shards/index.ts';
+import { jsonMessages } from '../json_messages.ts';
+import type { GroupMessage } from '../worker/messages.ts';
+import type { CreateDiscovery } from './discovery_manager.ts';
+import {
+  type FollowAnswer,
+  holdMs,
+  type SharedDiscoveryMessage,
+  sharedDiscoveryProps,
+} from './shared_discovery_actor.ts';
+
+/** What a node has itself, or reads from its own disk, is nobody else's business. */
+const localMechanisms: readonly string[] = ['static', 'file'];
+const followDeadlineMs = holdMs + 5_000;
+const retryMs = 1_000;
+/** Without an answer for so long a node asks for itself: longer than a failover takes. */
+const aloneAfterMs = 30_000;
+
+type Section = Parameters<CreateDiscovery>[0];
+
+export class SharedDiscoveries {
+  readonly #deps: DiscoveryDeps;
+  readonly #createOwn: CreateDiscovery;
+  readonly #virtual: VirtualActors<SharedDiscoveryMessage>;
+  readonly #placement = new KeyPlacement();
+  /** Those that are followed here, and by how many, by their keys. */
+  readonly #sections = new Map<string, { readonly section: Section; followers: number }>();
+  #lives = 0;
+
+  constructor(
+    system: ActorSystem,
+    link: NodeLink,
+    deps: DiscoveryDeps,
+    createOwn: CreateDiscovery = createDiscovery,
+  ) {
+    this.#deps = deps;
+    this.#createOwn = createOwn;
+    const startedMs = deps.clock.nowMs();
+    this.#virtual = system.virtual<SharedDiscoveryMessage>({
+      kind: 'shared_discovery',
+      props: (key) =>
+        sharedDiscoveryProps(
+          () => this.#make(key),
+          () => `${link.selfNodeId}/${startedMs}/${++this.#lives}`,
+        ),
+      selfNodeId: link.selfNodeId,
+      link,
+      codec: jsonMessages<SharedDiscoveryMessage>(['follow']),
+      ...this.#placement.options,
+    });
+  }
+
+  setTable(table: ShardTable): void {
+    this.#placement.setTable(table);
+    this.#virtual
+      .placementChanged()
+      .catch((error: unknown) => this.#deps.log.error({ err: errorText(error) }, 'moving discovery failed'));
+  }
+
+  /** As createDiscovery. */
+  readonly create: CreateDiscovery = (section, deps) => {
+    const own = this.#createOwn(section, deps);
+    if (own === undefined || localMechanisms.includes(section.mechanism)) return own;
+    return { start: (publish, signal) => this.#follow(section, own, publish, signal) };
+  };
+
+  /** Sections may hold secrets: a key tells nothing of them. */
+  #keyOf(section: Section): string {
+    return createHash('sha256').update(JSON.stringify(section)).digest('hex');
+  }
+
+  #make(key: string): Discovery | undefined {
+    const section = this.#sections.get(key)?.section;
+    return section === undefined ? undefined : this.#createOwn(section, this.#deps);
+  }
+
+  async #follow(section: Section, own: Discovery, publish: Publish, signal: AbortSignal): Promise<void> {
+    const key = this.#keyOf(section);
+    const entry = this.#sections.get(key) ?? { section, followers: 0 };
+    this.#sections.set(key, entry);
+    entry.followers++;
+    const standIn = new StandIn(own, publish, signal, this.#deps);
+    let known = '';
+    while (!signal.aborted) {
+      standIn.arm();
+      try {
+        const answer = await this.#ask(key, known, signal);
+        standIn.relieve();
+        if (answer.version === '') continue;
+        known = answer.version;
+        publish(answer.groups.map(targetGroup));
+      } catch (error) {
+        if (signal.aborted) break;
+        this.#deps.log.debug({ err: errorText(error) }, 'the node that discovers for all does not answer');
+        await delay(this.#deps.clock, retryMs, signal).catch(() => undefined);
+      }
+    }
+    standIn.relieve();
+    if (--entry.followers === 0) this.#sections.delete(key);
+  }
+
+  /** Rejects at once when the signal is aborted. */
+  #ask(key: string, known: string, signal: AbortSignal): Promise<FollowAnswer> {
+    return new Promise((resolve, reject) => {
+      const onAbort = (): void => reject(signal.reason);
+      signal.addEventListener('abort', onAbort, { once: true });
+      this.#virtual
+        .ref(key)
+        .ask<FollowAnswer>((replyTo) => ({ type: 'follow', known, replyTo }), followDeadlineMs)
+        .then(resolve, reject)
+        .finally(() => signal.removeEventListener('abort', onAbort));
+    });
+  }
+}
+
+const targetGroup = ({ source, targets, labels }: GroupMessage): TargetGroup => ({
+  source,
+  targets: targets.map(fromFlat),
+  labels: fromFlat(labels),
+});
+
+/** The mechanism on this node itself, for as long as nobody answers. */
+class StandIn {
+  readonly #discovery: Discovery;
+  readonly #publish: Publish;
+  readonly #signal: AbortSignal;
+  readonly #deps: DiscoveryDeps;
+  #timer: Timer | undefined;
+  #running: AbortController | undefined;
+
+  constructor(discovery: Discovery, publish: Publish, signal: AbortSignal, deps: DiscoveryDeps) {
+    this.#discovery = discovery;
+    this.#publish = publish;
+    this.#signal = signal;
+    this.#deps = deps;
+  }
+
+  arm(): void {
+    if (this.#timer !== undefined || this.#running !== undefined) return;
+    this.#timer = this.#deps.clock.after(aloneAfterMs, () => this.#start());
+  }
+
+  relieve(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#running?.abort();
+    this.#running = undefined;
+  }
+
+  #start(): void {
+    this.#timer = undefined;
+    const running = new AbortController();
+    this.#running = running;
+    this.#deps.log.warn('no node answers that discovers for all: this one asks for itself meanwhile');
+    this.#discovery
+      .start(this.#publish, AbortSignal.any([running.signal, this.#signal]))
+      .catch((error: unknown) => this.#deps.log.error({ err: errorText(error) }, 'a discovery failed'));
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * A discovery section on the one node that asks for the whole cluster. All nodes that have the section follow it: each says
+ * which version of the targets it knows, and is answered when there is another. Mailbox: the default bound, one message
+ * for each node and time. Nobody is answered while the mechanism has found nothing yet, so that a new place takes nobody's
+ * targets away.
+ */
+import { CodedError } from '../../base/index.ts';
+import type { Discovery, TargetGroup } from '../../discovery/index.ts';
+import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../runtime/index.ts';
+import { actorErrorCodes } from '../../shards/index.ts';
+import type { GroupMessage } from '../worker/messages.ts';
+import { groupMessage, sameGroups } from './group_messages.ts';
+
+/** How long a follower waits at most for news. */
+export const holdMs = 20_000;
+/** Without followers the actor ends after this. */
+const idleMs = 3 * holdMs;
+
+export interface FollowAnswer {
+  /** Of the targets; empty when there is nothing new. */
+  readonly version: string;
+  readonly groups: readonly GroupMessage[];
+}
+
+export type SharedDiscoveryMessage =
+  | { readonly type: 'published'; readonly groups: readonly TargetGroup[] }
+  | { readonly type: 'failed'; readonly error: unknown }
+  /** `known`: the version that the follower has, empty at first. */
+  | { readonly type: 'follow'; readonly known: string; readonly replyTo: ReplyTo<FollowAnswer> }
+  /** Answers all who have waited long enough. */
+  | { readonly type: 'release' }
+  | { readonly type: 'idle' };
+
+interface Waiting {
+  readonly replyTo: ReplyTo<FollowAnswer>;
+  readonly sinceMs: number;
+}
+
+const noNews: FollowAnswer = { version: '', groups: [] };
+
+class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
+  /** Undefined: this node is not configured for it, or not yet. */
+  readonly #discovery: Discovery | undefined;
+  /** Told apart from that of any other place or life. */
+  readonly #life: string;
+  #count = 0;
+  #current: FollowAnswer | undefined;
+  #waiting: Waiting[] = [];
+
+  constructor(discovery: Discovery | undefined, life: string) {
+    this.#discovery = discovery;
+    this.#life = life;
+  }
+
+  started(context: ActorContext<SharedDiscoveryMessage>): void {
+    this.#discovery
+      ?.start((groups) => void context.self.tell({ type: 'published', groups }), context.signal)
+      .catch((error: unknown) => context.self.tell({ type: 'failed', error }));
+    context.startTimer('idle', idleMs, { type: 'idle' });
+  }
+
+  receive(message: SharedDiscoveryMessage, context: ActorContext<SharedDiscoveryMessage>): void {
+    switch (message.type) {
+      case 'published':
+        this.#publish(message.groups);
+        break;
+      case 'failed':
+        throw message.error;
+      case 'follow':
+        this.#follow(message.known, message.replyTo, context);
+        break;
+      case 'release':
+        this.#release(context);
+        break;
+      case 'idle':
+        context.stopSelf();
+        break;
+    }
+  }
+
+  #publish(found: readonly TargetGroup[]): void {
+    const groups = found.map(groupMessage);
+    // Most refreshes find what was there before.
+    if (this.#current !== undefined && sameGroups(this.#current.groups, groups)) return;
+    this.#current = { version: `${this.#life}/${++this.#count}`, groups };
+    for (const { replyTo } of this.#waiting) replyTo.ok(this.#current);
+    this.#waiting = [];
+  }
+
+  #follow(
+    known: string,
+    replyTo: ReplyTo<FollowAnswer>,
+    context: ActorContext<SharedDiscoveryMessage>,
+  ): void {
+    if (this.#discovery === undefined) {
+      replyTo.fail(
+        new CodedError(actorErrorCodes.notConfigured, 'the node is not configured for this discovery'),
+      );
+      context.stopSelf();
+      return;
+    }
+    context.startTimer('idle', idleMs, { type: 'idle' });
+    if (this.#current !== undefined && this.#current.version !== known) {
+      replyTo.ok(this.#current);
+      return;
+    }
+    this.#waiting.push({ replyTo, sinceMs: context.clock.monotonicMs() });
+    if (this.#waiting.length === 1) context.startTimer('release', holdMs, { type: 'release' });
+  }
+
+  #release(context: ActorContext<SharedDiscoveryMessage>): void {
+    const nowMs = context.clock.monotonicMs();
+    const isDue = ({ sinceMs }: Waiting): boolean => nowMs - sinceMs >= holdMs;
+    for (const { replyTo } of this.#waiting.filter(isDue)) replyTo.ok(noNews);
+    this.#waiting = this.#waiting.filter((waiting) => !isDue(waiting));
+    const [oldest] = this.#waiting;
+    if (oldest !== undefined)
+      context.startTimer('release', oldest.sinceMs + holdMs - nowMs, { type: 'release' });
+  }
+}
+
+/** `makeDiscovery` is called at every start of the actor; `makeLife` gives a text that it never gave before, anywhere. */
+export function sharedDiscoveryProps(
+  makeDiscovery: () => Discovery | undefined,
+  makeLife: () => string,
+): Omit<ActorProps<SharedDiscoveryMessage>, 'kind'> {
+  return {
+    create: () => new SharedDiscoveryBehavior(makeDiscovery(), makeLife()),
+    supervision: { restartsMax: 100 },
+  };
+}

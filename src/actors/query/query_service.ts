@@ -1,0 +1,227 @@
+/**
+ * Queries as the HTTP APIs and the rules start them: at most so many at a time, the rest in a bounded line, each on the
+ * next worker in turn, cancelled there when the client goes away.
+ */
+import { type Clock, CodedError, errorText, Gate } from '../../base/index.ts';
+import type { QueryStats } from '../../promql/index.ts';
+import { QueryCanceledError, QueryTimeoutError } from '../../promql/language.ts';
+import type { AnswerMessage, LookupSpec, QueryMetrics, QuerySpec, VectorMessage } from '../../reads/index.ts';
+import { type StatsJson, statsJson } from '../../reads/index.ts';
+import { type ActorRef, type MakeAsk, runtimeErrorCodes } from '../../runtime/index.ts';
+import { actorErrorCodes } from '../../shards/index.ts';
+import { noTracer, type Tracer } from '../../tracing/index.ts';
+import type { LocalWorkers } from '../control/local_workers.ts';
+import type { WorkerMessage } from '../worker/messages.ts';
+
+/** What the coordinating worker may take beyond the query's own time-out. */
+const marginMs = 1_000;
+const lookupTimeoutMs = 60_000;
+/** Queries that wait for their turn, per running one allowed. */
+const waitingPerRunningMax = 50;
+
+/** Who asked, in the words of the query log: `httpRequest` or `ruleGroup` with its fields. */
+export type QueryOrigin = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+/** A query that is over. */
+export interface QueryRecord {
+  readonly spec: QuerySpec;
+  readonly origin: QueryOrigin;
+  readonly stats: StatsJson;
+  readonly error?: string;
+}
+
+export interface QueryServiceDeps {
+  readonly workers: LocalWorkers;
+  readonly concurrencyMax: number;
+  readonly clock: Clock;
+  readonly metrics: QueryMetrics;
+  /**
+   * Resolves when a query may begin, within so many milliseconds, with whether it sees all shards where they are; absent: at once.
+   */
+  readonly ready?: (withinMs: number) => Promise<boolean>;
+  /** Told of each query that is over. Must not throw. */
+  readonly onDone?: (record: QueryRecord) => void;
+  readonly tracer?: Tracer;
+}
+
+export class QueryService {
+  readonly #workers: LocalWorkers;
+  readonly #gate: Gate;
+  readonly #clock: Clock;
+  readonly #metrics: QueryMetrics;
+  readonly #onDone: (record: QueryRecord) => void;
+  readonly #tracer: Tracer;
+  readonly #ready: (withinMs: number) => Promise<boolean>;
+  #lastId = 0;
+
+  constructor({
+    workers,
+    concurrencyMax,
+    clock,
+    metrics,
+    ready = () => Promise.resolve(true),
+    onDone = () => undefined,
+    tracer = noTracer,
+  }: QueryServiceDeps) {
+    this.#tracer = tracer;
+    this.#ready = ready;
+    this.#workers = workers;
+    this.#gate = new Gate({
+      max: concurrencyMax,
+      waitingMax: concurrencyMax * waitingPerRunningMax,
+      whenFull: () =>
+        new CodedError(actorErrorCodes.tooManyQueries, 'too many queries are waiting, try again later'),
+    });
+    this.#clock = clock;
+    this.#metrics = metrics;
+    this.#onDone = onDone;
+  }
+
+  get running(): number {
+    return this.#gate.inside;
+  }
+
+  query(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<AnswerMessage> {
+    // The one who may remember some of its steps.
+    const worker = spec.instant ? undefined : () => this.#workers.nextFor(spec.expr);
+    return this.#recorded(spec, origin, (turn, traced) => {
+      const ask: Ask<AnswerMessage> = (id, left) => (replyTo) => ({
+        type: 'query',
+        id,
+        spec: within(traced, left),
+        replyTo,
+      });
+      return this.#run(spec.limits.timeoutMs, signal, turn, ask, worker);
+    });
+  }
+
+  vector(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<VectorMessage> {
+    return this.#recorded(spec, origin, (turn, traced) =>
+      this.#run(spec.limits.timeoutMs, signal, turn, (id, left) => (replyTo) => ({
+        type: 'vector',
+        id,
+        spec: within(traced, left),
+        replyTo,
+      })),
+    );
+  }
+
+  lookup(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+    const turn = { queueSeconds: 0 };
+    return this.#run(lookupTimeoutMs, signal, turn, (id, { isTableOld }) => (replyTo) => ({
+      type: 'lookup',
+      id,
+      spec: { ...spec, isTableOld },
+      replyTo,
+    }));
+  }
+
+  /** For who reads in another way: whether what begins now sees all shards where they are. */
+  isTablePresent(): Promise<boolean> {
+    return this.#ready(lookupTimeoutMs);
+  }
+
+  /** Counts a query, traces it, and tells of it when it is over. */
+  async #recorded<R extends { readonly stats?: QueryStats }>(
+    { traceparent: asked, ...plain }: QuerySpec,
+    origin: QueryOrigin,
+    run: (turn: Turn, spec: QuerySpec) => Promise<R>,
+  ): Promise<R> {
+    const { expr, startMs, endMs, stepMs, instant } = plain;
+    const times = instant ? { time: endMs } : { start: startMs, end: endMs, step: stepMs };
+    const span = this.#tracer.beginRequest('promql query', asked, { query: expr, ...times });
+    const spec = span === undefined ? plain : { ...plain, traceparent: span.traceparent };
+    const startedMs = this.#clock.monotonicMs();
+    const turn = { queueSeconds: 0 };
+    this.#metrics.running.inc();
+    try {
+      const result = await run(turn, spec);
+      const stats = statsJson(result.stats, spec, turn.queueSeconds);
+      this.#metrics.evaluated(stats);
+      this.#onDone({ spec, origin, stats });
+      span?.end();
+      return result;
+    } catch (error) {
+      const otherSeconds = (this.#clock.monotonicMs() - startedMs) / 1000 - turn.queueSeconds;
+      const stats = statsJson(undefined, spec, turn.queueSeconds, otherSeconds);
+      this.#onDone({ spec, origin, stats, error: errorText(error) });
+      span?.end(error);
+      throw error;
+    } finally {
+      this.#metrics.running.dec();
+    }
+  }
+
+  /** Rejects with `too_many_queries`, QueryCanceledError, or QueryTimeoutError after `waitMs`. */
+  async #enter(signal: AbortSignal, waitMs: number): Promise<void> {
+    signal.throwIfAborted();
+    if (this.#gate.tryEnter()) return;
+    const waiting = new AbortController();
+    const onAbort = (): void => waiting.abort(new QueryCanceledError('query queue'));
+    const timer = this.#clock.after(waitMs, () => waiting.abort(new QueryTimeoutError('query queue')));
+    signal.addEventListener('abort', onAbort, { once: true });
+    try {
+      await this.#gate.enter(waiting.signal);
+    } finally {
+      timer.cancel();
+      signal.removeEventListener('abort', onAbort);
+    }
+  }
+
+  /** The time in the line counts. */
+  async #run<R>(
+    timeoutMs: number,
+    signal: AbortSignal,
+    turn: Turn,
+    make: Ask<R>,
+    chosen: () => ActorRef<WorkerMessage> = () => this.#workers.next(),
+  ): Promise<R> {
+    const startedMs = this.#clock.monotonicMs();
+    try {
+      await this.#enter(signal, timeoutMs);
+    } finally {
+      turn.queueSeconds = (this.#clock.monotonicMs() - startedMs) / 1000;
+    }
+    const id = ++this.#lastId;
+    const { queueSeconds } = turn;
+    const left = (): number => Math.max(1, Math.ceil(timeoutMs - (this.#clock.monotonicMs() - startedMs)));
+    try {
+      const isTableOld = !(await this.#ready(left()));
+      signal.throwIfAborted();
+      const leftMs = left();
+      const worker = chosen();
+      const cancel = (): void => {
+        worker.tell({ type: 'cancel', id });
+      };
+      signal.addEventListener('abort', cancel, { once: true });
+      try {
+        return await worker.ask<R>(make(id, { leftMs, queueSeconds, isTableOld }), leftMs + marginMs);
+      } catch (error) {
+        // Nobody will take its answer.
+        if (error instanceof CodedError && error.code === runtimeErrorCodes.deadline) cancel();
+        throw error;
+      } finally {
+        signal.removeEventListener('abort', cancel);
+      }
+    } finally {
+      this.#gate.leave();
+    }
+  }
+}
+
+type Ask<R> = (id: number, left: Left) => MakeAsk<WorkerMessage, R>;
+
+/** Told how long a query waited for its turn. */
+interface Turn {
+  queueSeconds: number;
+}
+
+interface Left {
+  readonly leftMs: number;
+  readonly queueSeconds: number;
+  readonly isTableOld: boolean;
+}
+
+function within(spec: QuerySpec, { leftMs, queueSeconds, isTableOld }: Left): QuerySpec {
+  return { ...spec, queueSeconds, isTableOld, limits: { ...spec.limits, timeoutMs: leftMs } };
+}

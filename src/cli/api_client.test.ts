@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { hashSync } from 'bcryptjs';
+import type { FastifyInstance } from 'fastify';
+import { silentLogger } from '../base/index.ts';
+import { listen, WebSettings } from '../web/index.ts';
+import { ApiClient, type AskedNode } from './api_client.ts';
+
+const certificates = join(import.meta.dirname, '../web/testing/tls');
+
+/** A node that wants TLS and a user; where it is, and a way to write files for its clients. */
+async function serve(context: TestContext) {
+  const folder = mkdtempSync(join(tmpdir(), 'torchring-client-'));
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+  const [cert, key] = ['server.pem', 'server.key'].map((name) => join(certificates, name));
+  const web = `tls_server_config: {cert_file: ${cert}, key_file: ${key}}\nbasic_auth_users: {ann: "${hashSync('a b', 4)}"}`;
+  const settings = new WebSettings(file('web.yml', web), silentLogger);
+  const mount = async (app: FastifyInstance): Promise<void> => {
+    app.get('/api/v1/x', async () => ({ data: 1 }));
+  };
+  const limits = { readTimeoutMs: 10_000, connectionsMax: 10 };
+  const listener = await listen('127.0.0.1:0', mount, { settings, limits });
+  context.after(async () => {
+    await listener.close();
+    await settings.passwords.close();
+    rmSync(folder, { recursive: true });
+  });
+  return { address: listener.address, file };
+}
+
+async function ask(node: AskedNode): Promise<unknown> {
+  const client = await ApiClient.open(node);
+  try {
+    const { status, json } = await client.ask('GET', 'x', 5_000);
+    return status === 200 ? json : status;
+  } finally {
+    await client.close();
+  }
+}
+
+test('a node is asked with the credentials and the TLS of a file, or with the user of its URL', async (context) => {
+  const { address, file } = await serve(context);
+  const tls = `tls_config: {ca_file: ${join(certificates, 'ca.pem')}, server_name: server.test}\n`;
+  const url = `https://${address}/`;
+  await assert.rejects(ask({ url }), /did not answer: tls: .*certificate/);
+  assert.equal(await ask({ url, httpConfigFile: file('tls.yml', tls) }), 401);
+  file('password', 'a b\n');
+  const user = `${tls}basic_auth: {username: ann, password_file: password}\n`;
+  assert.deepEqual(await ask({ url, httpConfigFile: file('user.yml', user) }), { data: 1 });
+  const withUser = { url: `https://ann:a%20b@${address}`, httpConfigFile: file('tls.yml', tls) };
+  assert.deepEqual(await ask(withUser), { data: 1 });
+  await assert.rejects(ask({ url, httpConfigFile: file('bad.yml', 'user: ann') }), /bad\.yml:1: .*user/);
+});
+
+test('a password in a URL is in no error', async () => {
+  await assert.rejects(ask({ url: 'http://ann:secret@127.0.0.1:2' }), ({ message }: Error) => {
+    assert.doesNotMatch(message, /secret/);
+    return /connection refused/.test(message);
+  });
+});

@@ -1,0 +1,195 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import type { ClusterMemberView, ClusterView } from '../api/index.ts';
+import { type Member, type MemberMeta, type ShardTable, singleEntry } from '../cluster/index.ts';
+import { clusterView, type KnownCluster } from '../node/index.ts';
+import { VirtualClock } from '../runtime/testing/index.ts';
+import { type ClusterArguments, runCluster } from './cluster_command.ts';
+import { clusterProblems } from './cluster_report.ts';
+
+const nowMs = Date.parse('2026-01-01T00:01:00Z');
+
+function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView {
+  return {
+    id,
+    state: 'alive',
+    status: 'active',
+    since: '2026-01-01T00:00:00Z',
+    role: 'node',
+    zone: '',
+    shards: 1,
+    address: `${id}:7946`,
+    httpAddress: `${id}:9090`,
+    version: '1',
+    configHash: 'x',
+    ...changes,
+  };
+}
+
+function view(changes: Partial<ClusterView> = {}): ClusterView {
+  return {
+    name: 'c',
+    self: 'a',
+    leader: 'a',
+    frozen: false,
+    notifier: 'a',
+    version: 2,
+    members: [member('a'), member('b')],
+    controlGroup: { id: 'g', term: 3, voters: ['a', 'b'] },
+    shards: [
+      { shard: 0, owner: 'a', epoch: 1, holders: ['a'], replicas: [], inSync: [] },
+      { shard: 1, owner: 'a', epoch: 2, holders: ['a', 'b'], replicas: [], inSync: [] },
+    ],
+    movements: [],
+    placement: [],
+    ...changes,
+  };
+}
+
+test('a view tells who owns, who votes, what moves, and what waits for a node that is away', () => {
+  const clock = new VirtualClock();
+  const known = (id: string, state: Member['state']): Member => {
+    const meta = { ...member(id), startedAtMs: 0, groupId: 'g' } as unknown as MemberMeta;
+    return { meta, state, incarnation: 1, sinceMs: clock.monotonicMs() };
+  };
+  const table: ShardTable = {
+    version: 7,
+    shards: [singleEntry('a', 2, ['b']), singleEntry('a', 2, ['c'])],
+  };
+  const cluster: KnownCluster = {
+    nodeId: 'b',
+    leader: () => undefined,
+    isFrozen: true,
+    term: () => 4,
+    members: () => [known('c', 'dead'), known('b', 'suspect'), known('a', 'alive')],
+    controlMembers: () => [{ id: 'b', zone: '', role: 'node', status: 'draining' }],
+    table: () => table,
+    group: () => ({ groupId: 'g', voters: ['c', 'a'] }),
+  };
+  const seen = clusterView('c', cluster, undefined, clock);
+  assert.deepEqual(
+    seen.members.map(({ id, status, shards }) => `${id} ${status} ${shards}`),
+    ['a active 2', 'b draining 0', 'c active 0'],
+  );
+  assert.deepEqual(seen.controlGroup, { id: 'g', term: 4, voters: ['a', 'c'] });
+  assert.deepEqual(seen.movements, [
+    { shard: 0, from: 'b', to: 'a', handover: true, waiting: false, progress: null },
+    { shard: 1, from: 'c', to: 'a', handover: true, waiting: true, progress: null },
+  ]);
+  assert.deepEqual([seen.leader, seen.frozen, seen.notifier, seen.version], [null, true, null, 7]);
+});
+
+test('what is wrong is told worst first', () => {
+  assert.deepEqual(clusterProblems(view(), nowMs), []);
+  const dead = member('b', { state: 'dead' });
+  const broken = view({
+    leader: null,
+    frozen: true,
+    notifier: null,
+    members: [member('a'), dead, member('c', { configHash: 'y' }), member('d', { state: 'left' })],
+    movements: [{ shard: 1, from: 'b', to: 'a', handover: true, waiting: true, progress: null }],
+  });
+  assert.deepEqual(clusterProblems(broken, nowMs), [
+    'nobody leads, 1 of 2 voters are there (away: b): no shard is placed anew, and nobody is paged',
+    'b is dead since 1m, and what it holds of 1 shard is missing',
+    'nodes have different configurations: a | c',
+  ]);
+  assert.match(
+    clusterProblems({ ...broken, notifier: 'a' }, nowMs)[0] ?? '',
+    /and a pages, some perhaps twice$/,
+  );
+  assert.match(clusterProblems(view({ controlGroup: null }), nowMs)[0] ?? '', /not born/);
+});
+
+interface Outcome {
+  readonly code: number;
+  readonly out: string;
+  readonly error: string;
+  readonly requests: readonly string[];
+}
+
+/** Runs a command against a node that gives these answers, the last one again and again; a number is a bare status. */
+async function run(
+  context: TestContext,
+  answers: readonly unknown[],
+  asked: (url: string) => ClusterArguments = (url) => ({ action: 'status', json: false, url }),
+): Promise<Outcome> {
+  const requests: string[] = [];
+  const server = createServer(({ method, url }, response) => {
+    requests.push(`${method} ${url}`);
+    const answer = answers[Math.min(requests.length, answers.length) - 1];
+    if (typeof answer === 'number') response.writeHead(answer).end();
+    else response.end(JSON.stringify(answer));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const out: string[] = [];
+  const error: string[] = [];
+  const code = await runCluster(asked(url), {
+    out: (text) => out.push(text),
+    error: (text) => error.push(text),
+  });
+  return { code, out: out.join(''), error: error.join(''), requests };
+}
+
+test('a cluster is shown as tables or JSON, and the exit code says how it is', async (context) => {
+  const well = await run(context, [{ status: 'success', data: view() }]);
+  assert.equal(well.code, 0);
+  assert.match(well.out, /^c: all is well\n\n2 nodes, led by a in term 3, 2 shards by table 2\n/);
+  const movement = { from: 'b', to: 'a', handover: false, waiting: false };
+  const movements = [
+    { ...movement, shard: 0, progress: { bytesDone: 1e6, bytesTotal: 4e6, secondsLeft: 90 } },
+    { ...movement, shard: 1, progress: { bytesDone: 0, bytesTotal: 11e6, secondsLeft: 90 } },
+    { ...movement, shard: 2, to: 'c', progress: null },
+  ];
+  const moving = await run(context, [{ data: view({ movements }) }]);
+  assert.match(moving.out, /\nb +a +2 +1\.0 of 15 MB +1m30s +moves\nb +c +1 +- +- +moves\n$/);
+  const frozen = [{ data: view({ leader: null, frozen: true }) }];
+  const ill = await run(context, frozen, (url) => ({ action: 'status', json: true, url }));
+  assert.equal(ill.code, 3);
+  assert.equal((JSON.parse(ill.out) as ClusterView).frozen, true);
+  const shards = await run(context, frozen, (url) => ({ action: 'shards', json: false, url }));
+  assert.match(shards.out, /\n1 +a +2 +b\n$/);
+});
+
+test('a node is drained, and waited for', async (context) => {
+  const draining = (shards: number, status = 'draining'): unknown => ({
+    data: view({
+      members: [member('b', { status })],
+      shards: [0, 1].map((shard) => {
+        const replicas = shard < shards ? ['b'] : ['a'];
+        return { shard, owner: 'a', epoch: 1, holders: ['a'], replicas, inSync: ['a'] };
+      }),
+    }),
+  });
+  const answers = [204, draining(2), draining(1), draining(0, 'drained')];
+  const drained = await run(context, answers, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }));
+  assert.deepEqual([drained.code, drained.error], [0, '']);
+  assert.deepEqual(drained.requests.slice(0, 2), ['POST /api/v1/cluster/drain?id=b', 'GET /api/v1/cluster']);
+  assert.deepEqual(drained.out.split('\n').slice(1), [
+    '2 shards left to give away',
+    '1 shard left to give away',
+    'b is drained: it can be stopped',
+    '',
+  ]);
+  const other = [204, draining(2, 'active')];
+  const calledOff = await run(context, other, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }));
+  assert.deepEqual([calledOff.code, calledOff.error], [1, 'torchring: b is active, not draining\n']);
+  const refused = await run(context, [503], (url) => ({ action: 'forget', nodeId: 'b', wait: false, url }));
+  assert.deepEqual([refused.code, refused.out], [1, '']);
+});
+
+test('a node that is starting, is none of ours, or is not there: exit code 1 and the reason', async (context) => {
+  const starting = await run(context, [{ status: 'error', error: 'this node is starting' }]);
+  assert.deepEqual([starting.code, starting.out], [1, '']);
+  assert.equal(starting.error, 'torchring: this node is starting\n');
+  assert.match((await run(context, [[]])).error, /is it a node of Torchring/);
+  const askAt = (url: string) => run(context, [], () => ({ action: 'status', json: false, url }));
+  const away = await askAt('http://127.0.0.1:2');
+  assert.match(away.error, /^torchring: http:\/\/127.0.0.1:2 did not answer: .*connection refused/);
+  assert.match((await askAt('nonsense')).error, /did not answer: .*scheme/);
+});

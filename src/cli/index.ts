@@ -1,0 +1,2 @@
+export { runCheck } from './check.ts';
+export type { CheckKind } from './cli.ts';

@@ -1,0 +1,88 @@
+/** `torchring node`: one node in the foreground until a signal or /-/quit ends it. */
+import {
+  CodedError,
+  createLogger,
+  errorText,
+  forgetStart,
+  type Logger,
+  systemClock,
+  systemRandom,
+} from '../base/index.ts';
+import { ConfigError } from '../config/index.ts';
+import type { EarlyWorkers, ParsedNodeFlags } from '../node/index.ts';
+import { TorchringNode } from '../node/index.ts';
+
+/** The exit code of a start that the user's input prevented. */
+const exitBadInput = 2;
+
+/** So long a start may go on when the node is to stop: whoever asked will not wait for ever. */
+const startGraceMs = 5_000;
+/** For what was said last to get out. */
+const lingerMs = 1_000;
+
+/** Resolves with the exit code once the node has stopped. */
+export async function runNode(flags: ParsedNodeFlags, workers: EarlyWorkers): Promise<number> {
+  const log = createLogger({ level: flags.logLevel, format: flags.logFormat });
+  for (const text of flags.notYetEffective) log.warn({}, text);
+  const hangUps = reloadOnHangUp();
+  const stopSignal = nextStopSignal();
+  const isStarted = new AbortController();
+  void stopSignal.then(() => giveUpStart(isStarted.signal, log));
+  let node: TorchringNode;
+  try {
+    const deps = { clock: systemClock, random: systemRandom(), log, workers };
+    node = await TorchringNode.start(flags, deps);
+  } catch (error) {
+    log.error({ err: errorText(error) }, 'the node could not start');
+    process.stderr.write(`torchring: ${errorText(error)}\n`);
+    return error instanceof ConfigError || error instanceof CodedError ? exitBadInput : 1;
+  } finally {
+    isStarted.abort();
+  }
+  await workers.dismiss();
+  const forgetting = forgetStart(systemClock);
+  hangUps.start(node);
+  const quit = new Promise<string>((resolve) => node.onQuit(() => resolve('a request to quit')));
+  const reason = await Promise.race([stopSignal, quit]);
+  forgetting.cancel();
+  log.info({ reason }, 'stopping');
+  await node.stop();
+  log.info({}, 'see you next time');
+  // A connection whose other end is gone without a word would keep the process.
+  setTimeout(() => process.exit(0), lingerMs).unref();
+  return 0;
+}
+
+/** From the beginning, so that a node which is just up leaves its cluster in order. */
+function nextStopSignal(): Promise<string> {
+  return new Promise((resolve) => {
+    // Not once: on a terminal Ctrl-C comes to the whole group, and once more by way of the launcher.
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => resolve(signal));
+  });
+}
+
+/** A start that takes long is ended as if the process were killed, which costs nothing that was acknowledged. */
+function giveUpStart(isStarted: AbortSignal, log: Logger): void {
+  if (isStarted.aborted) return;
+  const late = systemClock.after(startGraceMs, () => {
+    log.warn({}, 'stopped before the start was over');
+    process.exit(0);
+  });
+  isStarted.addEventListener('abort', () => late.cancel());
+}
+
+/** From the beginning, as an unheard signal ends the process. One that comes during the start is heeded at its end. */
+function reloadOnHangUp(): { start(node: TorchringNode): void } {
+  let isAsked = false;
+  let reload = (): void => {
+    isAsked = true;
+  };
+  process.on('SIGHUP', () => reload());
+  return {
+    start(node) {
+      // The reason of a failure is in the log; the old configuration goes on.
+      reload = () => void node.reload().catch(() => undefined);
+      if (isAsked) reload();
+    },
+  };
+}

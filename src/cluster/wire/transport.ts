@@ -1,0 +1,27 @@
+/** All that a node's part in the cluster needs of the network: gRPC, or the simulator's. */
+
+import type { Clock, Logger } from '../../base/index.ts';
+import type { Calls, NodeHandlers } from '../../rpc/index.ts';
+import { ClientPool, loadCredentials, NodeServer } from '../../rpc/index.ts';
+import type { ClusterOptions } from '../options.ts';
+import { identityOf } from '../protocol.ts';
+
+export interface Transport {
+  readonly pool: Calls;
+  readonly server: Pick<NodeServer, 'start' | 'stop'>;
+}
+
+/** Nothing listens before `server.start`. Rejects when the files for TLS are unusable. */
+export async function openGrpcTransport(
+  options: ClusterOptions,
+  handlers: NodeHandlers,
+  deps: { readonly clock: Clock; readonly log: Logger },
+): Promise<Transport> {
+  const identity = identityOf(options);
+  const credentials = await loadCredentials(options.tls, deps);
+  const { client, serverName } = credentials;
+  return {
+    pool: new ClientPool({ identity, credentials: client, serverName }, deps),
+    server: new NodeServer({ listenAddress: options.listenAddress, identity, credentials, handlers }, deps),
+  };
+}

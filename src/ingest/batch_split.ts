@@ -1,0 +1,283 @@
+/**
+ * Divides a batch among the shards of its series. Senders that repeat themselves give the same `series` again, so the
+ * division is remembered by them: a whole batch costs one lookup, and where it has to be divided, the parts have
+ * the same arrays each time too, with the store's references in them. Metadata has no series: its shard is that of the
+ * metric's name.
+ */
+import { placementShard, type ShardTable } from '../cluster/index.ts';
+import {
+  type BatchMetadata,
+  type FloatHistogram,
+  hashMod,
+  type LabelSets,
+  type Labels,
+  metricNameLabel,
+  NumberedLabelSets,
+  type WriteBatch,
+  xxHash64Words,
+} from '../model/index.ts';
+
+export interface BatchPart {
+  readonly shard: number;
+  readonly batch: WriteBatch;
+}
+
+/** Which series of a batch one shard has. */
+interface PartPlan {
+  readonly shard: number;
+  readonly series: LabelSets;
+  readonly storeRefs: Int32Array;
+  /** Where the batch has the series of the part. */
+  readonly places: Uint32Array;
+}
+
+interface SplitPlan {
+  /** For so many shards. */
+  readonly shards: number;
+  /** For the placement rules that came with this version of the table. */
+  readonly placedSince: number;
+  /** The shard that has all series; the columns are empty then. */
+  readonly only: number | undefined;
+  readonly parts: readonly PartPlan[];
+  /** Per series of the batch: its part, and its place there. */
+  readonly partOf: Uint32Array;
+  readonly placeIn: Uint32Array;
+  /** 1 for each series of the batch that a placement rule has put elsewhere than its target; undefined: there is none. */
+  readonly away: Uint8Array | undefined;
+}
+
+/** The verdict of a sample whose shard gave none. */
+export const noVerdict = 0xff;
+
+export class BatchSplitter {
+  readonly #plans = new WeakMap<LabelSets, SplitPlan>();
+
+  /** One part per shard; the batch itself where all of it belongs to one, which is the rule for a scrape. */
+  split(batch: WriteBatch, table: ShardTable): readonly BatchPart[] {
+    const plan = this.#plan(batch, table);
+    const parts = plan.only === undefined ? partsOf(batch, plan) : [{ shard: plan.only, batch }];
+    return batch.metadata === undefined ? parts : withMetadata(parts, batch.metadata, table.shards.length);
+  }
+
+  /**
+   * What the stores have noted in the parts' references goes back to the batch, whose sender may have kept its own. What a sender
+   * keeps outlives a change of placement rules, so it has to be good where the target's shard is.
+   */
+  noteStoreRefs({ series, storeRefs }: WriteBatch): void {
+    const plan = this.#plans.get(series);
+    if (storeRefs === undefined || plan === undefined) return;
+    for (const part of plan.parts) {
+      for (let i = 0; i < part.places.length; i++) {
+        const storeRef = part.storeRefs[i] as number;
+        const place = part.places[i] as number;
+        if (storeRef !== -1 && plan.away?.[place] !== 1) storeRefs[place] = storeRef;
+      }
+    }
+  }
+
+  /** The parts' verdicts by the samples' positions in the batch; `of` gives those of a shard, undefined when all are ok. */
+  mergeVerdicts(batch: WriteBatch, of: (shard: number) => Uint8Array | 'none' | undefined): Uint8Array {
+    const plan = this.#plans.get(batch.series);
+    const merged = new Uint8Array(batch.refs.length);
+    if (plan === undefined) return merged;
+    if (plan.only !== undefined) {
+      const given = of(plan.only);
+      if (given === 'none') merged.fill(noVerdict);
+      else if (given !== undefined) merged.set(given);
+      return merged;
+    }
+    const verdicts = plan.parts.map(({ shard }) => of(shard));
+    const next = new Uint32Array(plan.parts.length);
+    for (let i = 0; i < merged.length; i++) {
+      const part = plan.partOf[batch.refs[i] as number] as number;
+      const given = verdicts[part];
+      const at = next[part] as number;
+      next[part] = at + 1;
+      if (given !== undefined) merged[i] = given === 'none' ? noVerdict : (given[at] as number);
+    }
+    return merged;
+  }
+
+  #plan(batch: WriteBatch, table: ShardTable): SplitPlan {
+    const known = this.#plans.get(batch.series);
+    const { shards, placement } = table;
+    if (known?.shards === shards.length && known.placedSince === (placement?.since ?? 0)) return known;
+    const plan = planOf(batch, table);
+    this.#plans.set(batch.series, plan);
+    return plan;
+  }
+}
+
+function planOf({ series, storeRefs }: WriteBatch, table: ShardTable): SplitPlan {
+  const placer = new Placer(table);
+  const places = new Map<number, number[]>();
+  let away: Uint8Array | undefined;
+  let place = 0;
+  for (const labels of series) {
+    const shard = placer.shardOf(labels);
+    const known = places.get(shard);
+    if (known === undefined) places.set(shard, [place]);
+    else known.push(place);
+    if (shard !== placer.home) {
+      away ??= new Uint8Array(series.length);
+      away[place] = 1;
+    }
+    place++;
+  }
+  const ground = { shards: table.shards.length, placedSince: table.placement?.since ?? 0, away };
+  const [only] = places.keys();
+  if (only !== undefined && places.size === 1 && away === undefined) return { ...ground, only, ...undivided };
+  const partOf = new Uint32Array(series.length);
+  const placeIn = new Uint32Array(series.length);
+  const parts = Array.from(places, ([shard, own], part): PartPlan => {
+    for (const [at, of] of own.entries()) {
+      partOf[of] = part;
+      placeIn[of] = at;
+    }
+    const ownPlaces = Uint32Array.from(own);
+    return {
+      shard,
+      series: new NumberedLabelSets(ownPlaces, (of) => series.at(of) as Labels),
+      // Another store's reference may mean another series.
+      storeRefs: Int32Array.from(own, (of) => (away?.[of] === 1 ? -1 : (storeRefs?.[of] ?? -1))),
+      places: ownPlaces,
+    };
+  });
+  return { ...ground, only: undefined, partOf, placeIn, parts };
+}
+
+const undivided = { parts: [], partOf: new Uint32Array(0), placeIn: new Uint32Array(0) };
+
+class Placer {
+  readonly #shards: number;
+  readonly #rules: ReadonlyMap<string, readonly string[]>;
+  #job = '';
+  #instance = '';
+  #ofRule: readonly string[] | undefined;
+  /** Of the series that was placed last: the shard of its target, where it would be without rules. */
+  home = 0;
+
+  constructor({ shards, placement }: ShardTable) {
+    this.#shards = shards.length;
+    this.#rules = new Map(placement?.jobs.map(({ job, labels }) => [job, labels]));
+  }
+
+  shardOf(labels: Labels): number {
+    const instance = labels.get('instance');
+    const job = labels.get('job');
+    // Neighbours mostly come from one target.
+    if (instance === '' || instance !== this.#instance || job !== this.#job) {
+      this.#instance = instance;
+      this.#job = job;
+      this.#ofRule = this.#rules.get(job);
+      this.home = placementShard(labels, this.#shards);
+    }
+    return this.#ofRule === undefined ? this.home : placementShard(labels, this.#shards, this.#ofRule);
+  }
+}
+
+/** The parts that have samples or exemplars. Their columns lie side by side in the same memory: many small pieces cost more. */
+function partsOf(batch: WriteBatch, plan: SplitPlan): BatchPart[] {
+  const { begins, places } = arranged(batch.refs, plan);
+  const columns = columnsOf(batch, plan, places);
+  const exemplars = Map.groupBy(batch.exemplars ?? [], ({ ref }) => plan.partOf[ref]);
+  return plan.parts.flatMap(({ shard, series, storeRefs }, part) => {
+    const [from, to] = [begins[part] as number, begins[part + 1] as number];
+    const own = exemplars.get(part);
+    if (from === to && own === undefined) return [];
+    const histograms = columns.histograms?.slice(from, to);
+    const ofPart: WriteBatch = {
+      series,
+      storeRefs,
+      refs: columns.refs.subarray(from, to),
+      timestamps: columns.timestamps.subarray(from, to),
+      values: columns.values.subarray(from, to),
+      ...(histograms?.some((histogram) => histogram !== null) ? { histograms } : {}),
+      ...(columns.startTimes === undefined ? {} : { startTimes: columns.startTimes.subarray(from, to) }),
+      ...(own === undefined
+        ? {}
+        : { exemplars: own.map((one) => ({ ...one, ref: plan.placeIn[one.ref] as number })) }),
+    };
+    return [{ shard, batch: ofPart }];
+  });
+}
+
+/** Part by part: where each begins, with the end behind the last one, and where each sample goes. */
+function arranged(
+  refs: Uint32Array,
+  { parts, partOf }: SplitPlan,
+): { readonly begins: Uint32Array; readonly places: Uint32Array } {
+  const begins = new Uint32Array(parts.length + 1);
+  for (let i = 0; i < refs.length; i++) {
+    const behind = (partOf[refs[i] as number] as number) + 1;
+    begins[behind] = (begins[behind] as number) + 1;
+  }
+  for (let part = 0; part < parts.length; part++)
+    begins[part + 1] = (begins[part + 1] as number) + (begins[part] as number);
+  const next = begins.slice();
+  const places = new Uint32Array(refs.length);
+  for (let i = 0; i < refs.length; i++) {
+    const part = partOf[refs[i] as number] as number;
+    const place = next[part] as number;
+    next[part] = place + 1;
+    places[i] = place;
+  }
+  return { begins, places };
+}
+
+/** The samples of the batch at their new places. */
+function columnsOf(
+  { refs, timestamps, values, histograms, startTimes }: WriteBatch,
+  { placeIn }: SplitPlan,
+  places: Uint32Array,
+): Pick<WriteBatch, 'refs' | 'timestamps' | 'values' | 'histograms' | 'startTimes'> {
+  const count = refs.length;
+  const moved = {
+    refs: new Uint32Array(count),
+    timestamps: new Float64Array(count),
+    values: new Float64Array(count),
+    ...(histograms === undefined ? {} : { histograms: new Array<FloatHistogram | null>(count).fill(null) }),
+    ...(startTimes === undefined ? {} : { startTimes: new Float64Array(count) }),
+  };
+  // Values move as words, so that no bit changes.
+  const from = new Uint32Array(values.buffer, values.byteOffset, count * 2);
+  const to = new Uint32Array(moved.values.buffer);
+  for (let i = 0; i < count; i++) {
+    const place = places[i] as number;
+    moved.refs[place] = placeIn[refs[i] as number] as number;
+    moved.timestamps[place] = timestamps[i] as number;
+    to[place * 2] = from[i * 2] as number;
+    to[place * 2 + 1] = from[i * 2 + 1] as number;
+    if (moved.histograms !== undefined) moved.histograms[place] = histograms?.[i] ?? null;
+    if (moved.startTimes !== undefined) moved.startTimes[place] = startTimes?.[i] ?? 0;
+  }
+  return moved;
+}
+
+function withMetadata(
+  parts: readonly BatchPart[],
+  metadata: readonly BatchMetadata[],
+  shards: number,
+): BatchPart[] {
+  const byShard = new Map<number, BatchMetadata[]>();
+  for (const one of metadata) {
+    const shard = hashMod(xxHash64Words([metricNameLabel, one.metric]), shards);
+    const sameShard = byShard.get(shard);
+    if (sameShard === undefined) byShard.set(shard, [one]);
+    else sameShard.push(one);
+  }
+  const joined = parts.map(({ shard, batch: { metadata: _, ...batch } }): BatchPart => {
+    const own = byShard.get(shard);
+    byShard.delete(shard);
+    return { shard, batch: own === undefined ? batch : { ...batch, metadata: own } };
+  });
+  for (const [shard, own] of byShard) joined.push({ shard, batch: { ...noSamples, metadata: own } });
+  return joined;
+}
+
+const noSamples: WriteBatch = {
+  series: [],
+  refs: new Uint32Array(0),
+  timestamps: new Float64Array(0),
+  values: new Float64Array(0),
+};

@@ -1,0 +1,34 @@
+/** What has become of batches, added up. */
+import { type AppendOutcome, emptyOutcome as emptyAppendOutcome } from '../tsdb/index.ts';
+
+export function emptyOutcome(): IngestOutcome {
+  return { ...emptyAppendOutcome(), unavailable: 0 };
+}
+
+/** Adds all but the verdicts, whose places only the caller knows. */
+export function addOutcome(sum: IngestOutcome, one: AppendOutcome & Partial<IngestOutcome>): void {
+  sum.appended += one.appended;
+  sum.duplicates += one.duplicates;
+  sum.outOfOrder += one.outOfOrder;
+  sum.tooOld += one.tooOld;
+  sum.tooFarInFuture += one.tooFarInFuture;
+  sum.conflicts += one.conflicts;
+  sum.limited += one.limited;
+  sum.exemplarsRefused += one.exemplarsRefused;
+  sum.exemplarsOutOfOrder += one.exemplarsOutOfOrder;
+  sum.unavailable += one.unavailable ?? 0;
+  if (one.firstError !== undefined) sum.firstError ??= one.firstError;
+  if (one.unavailableReason !== undefined) sum.unavailableReason = one.unavailableReason;
+  if (one.isHeld === true) sum.isHeld = true;
+}
+
+/** What became of a batch that was routed to the owners of its series. */
+export interface IngestOutcome extends AppendOutcome {
+  /** Samples whose owner could not be reached in time: to be sent again. */
+  unavailable: number;
+  unavailableReason?: string;
+  /** One SampleVerdict per sample of the batch, 255 for a sample whose shard gave none; absent when all are ok. */
+  verdicts?: Uint8Array;
+  /** An append that was not answered in time may still read the batch: its columns must stay as they are. */
+  isHeld?: true;
+}

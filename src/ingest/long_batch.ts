@@ -1,0 +1,166 @@
+/**
+ * Batches that would hold the thread for long, cut into pieces that go to their shards one behind the other: a scrape of a
+ * million new series takes seconds, and other targets of the thread are scraped and queries answered meanwhile.
+ *
+ * Each piece is atomic for readers and in the log, the batch as a whole is not: until the last piece is stored a query finds
+ * for some of the series the sample before, a series that has vanished may be there beside the one that took its place, and
+ * a crash leaves the first pieces only. A scrape's report comes last, so that `up` of a scrape says that all of it is there.
+ * Batches of known series are that long from 16,384 samples on, batches of new ones from 4,096.
+ */
+import { type Clock, Pace } from '../base/index.ts';
+import {
+  type BatchExemplar,
+  type LabelSets,
+  type Labels,
+  NumberedLabelSets,
+  type WriteBatch,
+} from '../model/index.ts';
+import { noVerdict } from './batch_split.ts';
+import type { IngestOutcome } from './ingest_outcome.ts';
+import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
+
+/** A piece costs no more than so many samples of known series. */
+const pieceCostMax = 1 << 14;
+/** Of a sample whose series has to be looked up or made first. */
+const newSeriesCost = 4;
+/** Shorter batches are never cut. */
+export const shortSamplesMax: number = pieceCostMax / newSeriesCost;
+/** A piece looks at so many neighbouring series of the batch at most. */
+const pieceSeriesMax = pieceCostMax;
+
+export interface Piece {
+  /** Where in the whole batch its samples begin. */
+  readonly from: number;
+  readonly batch: WriteBatch;
+}
+
+/** Some neighbours among the series of a batch. */
+interface SeriesRange {
+  readonly from: number;
+  readonly to: number;
+  readonly series: LabelSets;
+}
+
+export class BatchCutter {
+  /** By the series of the whole: what is remembered by those of a piece is right for the next batch, too. */
+  readonly #ranges = new WeakMap<LabelSets, Map<number, SeriesRange>>();
+
+  /** To be asked for the next piece when the one before is stored. One piece is the batch itself. */
+  *pieces(batch: WriteBatch): Generator<Piece> {
+    const count = batch.refs.length;
+    let exemplars = batch.exemplars ?? [];
+    let seriesEnd = 0;
+    for (let from = 0; from < count; ) {
+      const { to, seriesFrom, seriesTo } = cutAt(batch, from, seriesEnd);
+      if (to - from === count) {
+        yield { from, batch };
+        return;
+      }
+      const range = this.#range(batch.series, seriesFrom, to === count ? batch.series.length : seriesTo);
+      const isOwn = ({ ref }: BatchExemplar): boolean => ref >= range.from && ref < range.to;
+      const own = exemplars.filter(isOwn);
+      if (own.length > 0) exemplars = exemplars.filter((exemplar) => !isOwn(exemplar));
+      yield { from, batch: pieceOf(batch, from, to, range, own) };
+      seriesEnd = range.to;
+      from = to;
+    }
+  }
+
+  #range(all: LabelSets, from: number, to: number): SeriesRange {
+    let ranges = this.#ranges.get(all);
+    if (ranges === undefined) {
+      ranges = new Map();
+      this.#ranges.set(all, ranges);
+    }
+    const known = ranges.get(from);
+    if (known?.to === to) return known;
+    const places = Uint32Array.from({ length: to - from }, (_, i) => from + i);
+    const series = new NumberedLabelSets(places, (place) => all.at(place) as Labels);
+    const range = { from, to, series };
+    ranges.set(from, range);
+    return range;
+  }
+}
+
+interface Cut {
+  /** Where the piece's samples end. */
+  readonly to: number;
+  readonly seriesFrom: number;
+  readonly seriesTo: number;
+}
+
+/** `seriesEnd`: where the series of the piece before end. Those that have no samples belong to a piece, too. */
+function cutAt({ refs, storeRefs }: WriteBatch, from: number, seriesEnd: number): Cut {
+  let seriesFrom = Math.min(seriesEnd, refs[from] as number);
+  let seriesTo = seriesFrom;
+  let cost = 0;
+  let to = from;
+  for (; to < refs.length; to++) {
+    const ref = refs[to] as number;
+    cost += storeRefs === undefined || storeRefs[ref] === -1 ? newSeriesCost : 1;
+    const lowest = Math.min(seriesFrom, ref);
+    const end = Math.max(seriesTo, ref + 1);
+    if (to > from && (cost > pieceCostMax || end - lowest > pieceSeriesMax)) break;
+    seriesFrom = lowest;
+    seriesTo = end;
+  }
+  return { to, seriesFrom, seriesTo };
+}
+
+function pieceOf(
+  { refs, timestamps, values, storeRefs, histograms, startTimes, metadata }: WriteBatch,
+  from: number,
+  to: number,
+  range: SeriesRange,
+  exemplars: readonly BatchExemplar[],
+): WriteBatch {
+  return {
+    series: range.series,
+    refs: refs.slice(from, to).map((ref) => ref - range.from),
+    timestamps: timestamps.subarray(from, to),
+    values: values.subarray(from, to),
+    // The same memory, so that what the store notes is there for the next batch.
+    ...(storeRefs === undefined ? {} : { storeRefs: storeRefs.subarray(range.from, range.to) }),
+    ...(histograms === undefined ? {} : { histograms: histograms.slice(from, to) }),
+    ...(startTimes === undefined ? {} : { startTimes: startTimes.subarray(from, to) }),
+    ...(exemplars.length === 0
+      ? {}
+      : { exemplars: exemplars.map((exemplar) => ({ ...exemplar, ref: exemplar.ref - range.from })) }),
+    ...(metadata === undefined || from > 0 ? {} : { metadata }),
+  };
+}
+
+/**
+ * Stores a long batch piece by piece. Once one could not be stored wholly because an owner is out of reach the others are not
+ * tried: each would wait for that owner again. They count as unavailable.
+ */
+export async function ingestPieces(
+  { refs }: WriteBatch,
+  pieces: Iterable<Piece>,
+  ingest: (batch: WriteBatch) => Promise<IngestOutcome>,
+  clock: Clock,
+): Promise<IngestOutcome> {
+  const sum = emptyOutcome();
+  const pace = new Pace(clock, new AbortController().signal);
+  let verdicts: Uint8Array | undefined;
+  let done = 0;
+  for (const { from, batch } of pieces) {
+    // What has nothing to wait for would go on in the same turn of the event loop.
+    if (pace.due) await pace.pause();
+    const outcome = await ingest(batch);
+    addOutcome(sum, outcome);
+    done = from + batch.refs.length;
+    if (outcome.verdicts !== undefined) {
+      verdicts ??= new Uint8Array(refs.length);
+      verdicts.set(outcome.verdicts, from);
+    }
+    if (outcome.unavailable > 0) break;
+  }
+  if (done < refs.length) {
+    sum.unavailable += refs.length - done;
+    verdicts ??= new Uint8Array(refs.length);
+    verdicts.fill(noVerdict, done);
+  }
+  if (verdicts !== undefined) sum.verdicts = verdicts;
+  return sum;
+}

@@ -1,0 +1,76 @@
+/** Batches for shards of this worker that came from another thread or node. */
+import { type Clock, CodedError } from '../base/index.ts';
+import type { ClusterView, HostedShards, ShardBatch } from '../shards/index.ts';
+import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
+import type { AppendOutcome } from '../tsdb/index.ts';
+import type { Router } from './router.ts';
+import { ReceivedBatches } from './sent_batches.ts';
+
+const appendDeadlineMs = 5_000;
+
+export class ReceivedWrites {
+  readonly #view: ClusterView;
+  readonly #hosted: Pick<HostedShards, 'host' | 'isMine'>;
+  readonly #router: Pick<Router, 'withCopies'>;
+  readonly #received: ReceivedBatches;
+
+  constructor(
+    view: ClusterView,
+    hosted: Pick<HostedShards, 'host' | 'isMine'>,
+    router: Pick<Router, 'withCopies'>,
+    clock: Clock,
+  ) {
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#router = router;
+    this.#received = new ReceivedBatches(clock);
+  }
+
+  /** To be called in the order in which they came. Rejects with CodedError. */
+  async append(one: ShardBatch): Promise<AppendOutcome> {
+    const view = this.#view;
+    const { shard, epoch, bypassOutOfOrder, placedSince } = one;
+    if (shard >= view.table.shards.length) {
+      throw new CodedError(actorErrorCodes.unknownShard, `there is no shard ${shard} in this cluster`);
+    }
+    if (!view.owns(shard) || !this.#hosted.isMine(shard)) throw notOwnerError(shard, view.self);
+    // Queries that know no more than this node would take series for whole that lie in two shards from now on.
+    if (placedSince > view.placedSince) {
+      throw new CodedError(
+        actorErrorCodes.unavailable,
+        `${view.self} has not heard of the placement rules yet`,
+      );
+    }
+    const { batch, isRepeated } = this.#received.read(shard, one.batch);
+    const { actor } = await this.#hosted.host(shard);
+    // Opening a shard takes a while. What a former owner took in now would be missed by the hand-over.
+    if (!view.owns(shard)) throw notOwnerError(shard, view.self);
+    // Ordinary writes count under the ownership that holds now; handed-over data under the one it was written in.
+    const underEpoch = bypassOutOfOrder ? epoch : view.sampleEpoch(shard);
+    return this.#router.withCopies(shard, one.isPromised, () =>
+      actor.ask(
+        (replyTo) => ({ type: 'append', batch, epoch: underEpoch, bypassOutOfOrder, isRepeated, replyTo }),
+        appendDeadlineMs,
+      ),
+    );
+  }
+
+  /**
+   * The same for a sender that has a majority of the control group: what an owner without one stores alone does not count for it,
+   * nor what has waited for others until there was none.
+   */
+  async appendForMajority(one: ShardBatch): Promise<AppendOutcome> {
+    this.#assertCommitted();
+    const outcome = await this.append(one);
+    this.#assertCommitted();
+    return outcome;
+  }
+
+  #assertCommitted(): void {
+    if (!this.#view.isProvisional) return;
+    throw new CodedError(
+      actorErrorCodes.unavailable,
+      `${this.#view.self} stores without a majority: who has one has another owner`,
+    );
+  }
+}

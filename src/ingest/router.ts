@@ -1,0 +1,315 @@
+/**
+ * Takes samples to the owners of their series: to a shard of this worker directly, to any other by way of the control
+ * thread. A shard that moves meanwhile is followed until the deadline, so the caller's answer is final: stored, refused
+ * for good, or not reachable now. Sending twice is harmless, since a sample is a (series, time, value) in a set; the owner is
+ * told of it, or it would take what it has already for out of order.
+ */
+import { randomInt } from 'node:crypto';
+import { type Clock, CodedError, errorText } from '../base/index.ts';
+import { placementShard } from '../cluster/index.ts';
+import type { Labels, WriteBatch } from '../model/index.ts';
+import type { ActorRef } from '../runtime/index.ts';
+import type { ClusterView, ControlMessage, HostedShards, Neighbours } from '../shards/index.ts';
+import {
+  actorErrorCodes,
+  decodeOutcome,
+  encodeShardBatch,
+  lineKinds,
+  notOwnerError,
+} from '../shards/index.ts';
+import type { AppendOutcome } from '../tsdb/index.ts';
+import { type BatchPart, BatchSplitter } from './batch_split.ts';
+import type { IngestOutcome } from './ingest_outcome.ts';
+import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
+import { BatchCutter, ingestPieces, shortSamplesMax } from './long_batch.ts';
+import { SentBatches } from './sent_batches.ts';
+
+/** How long a batch may look for its owner: longer than a failover takes. */
+const routeDeadlineMs = 15_000;
+/** One attempt. */
+const attemptDeadlineMs = 5_000;
+/** Pause before the next attempt unless a new table comes first. */
+const retryPauseMs = 200;
+
+/** What the attempts to write a part have come to. */
+interface Attempts {
+  /** A shard of this worker may still read the batch. */
+  isHeld: boolean;
+  /** One that failed may have stored some of it all the same. */
+  mayBeStored: boolean;
+}
+
+type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
+
+interface PartResult {
+  readonly part: BatchPart;
+  /** Undefined: `error` says why not. */
+  readonly appended: PartOutcome | undefined;
+  readonly error: unknown;
+  readonly isHeld: boolean;
+}
+
+export interface RouteOptions {
+  /** Handed-over data: merged at any age under its own epoch. */
+  readonly handOverEpoch?: number;
+  /** Somebody will be told that the samples are safe: as many nodes as are wanted have to have them. */
+  readonly isPromised?: boolean;
+  /** Nobody waits for the answer: it may come a little later, if that spares work. */
+  readonly mayWait?: boolean;
+}
+
+export class Router {
+  readonly #view: ClusterView;
+  readonly #hosted: HostedShards;
+  readonly #control: ActorRef<ControlMessage>;
+  readonly #clock: Clock;
+  readonly #minInSync: number;
+  readonly #neighbours: Pick<Neighbours, 'lineTo'> | undefined;
+  readonly #splitter = new BatchSplitter();
+  readonly #cutter = new BatchCutter();
+  readonly #sent: SentBatches;
+  /** Shard of a target's labels, as long as the set lives. */
+  #shardOf = new WeakMap<Labels, number>();
+  /** For how many shards. */
+  #shards = 0;
+
+  #isStopped = false;
+
+  /** `minInSync` nodes have to have what is promised. */
+  constructor(
+    view: ClusterView,
+    hosted: HostedShards,
+    control: ActorRef<ControlMessage>,
+    clock: Clock,
+    minInSync = 1,
+    neighbours?: Pick<Neighbours, 'lineTo'>,
+  ) {
+    this.#neighbours = neighbours;
+    this.#minInSync = minInSync;
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#control = control;
+    this.#clock = clock;
+    this.#sent = new SentBatches(randomInt(2 ** 32), clock);
+  }
+
+  /** No further attempts: what is under way ends with this one. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Where the target with these labels is scraped: its job and instance decide, whatever rules its series are placed by. */
+  shardOf(labels: Labels): number {
+    const shards = this.#view.table.shards.length;
+    if (shards !== this.#shards) {
+      // The first table may know of another number than this node was started with.
+      this.#shards = shards;
+      this.#shardOf = new WeakMap();
+    }
+    let shard = this.#shardOf.get(labels);
+    if (shard === undefined) {
+      shard = placementShard(labels, shards);
+      this.#shardOf.set(labels, shard);
+    }
+    return shard;
+  }
+
+  /** Never rejects: what could not be stored is counted in the outcome. Long batches go piece by piece (long_batch.ts). */
+  ingest(batch: WriteBatch, options: RouteOptions = {}): Promise<IngestOutcome> {
+    if (batch.refs.length <= shortSamplesMax) return this.#ingest(batch, options);
+    const pieces = this.#cutter.pieces(batch);
+    // Each piece waits for the one before.
+    const inTurn = { ...options, mayWait: false };
+    return ingestPieces(batch, pieces, (piece) => this.#ingest(piece, inTurn), this.#clock);
+  }
+
+  async #ingest(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
+    const parts = this.#splitter.split(batch, this.#view.table);
+    const [first] = parts;
+    const results =
+      parts.length === 1 && first !== undefined
+        ? [await this.#ingestPart(first, options)]
+        : await Promise.all(parts.map((part) => this.#ingestPart(part, options)));
+    this.#splitter.noteStoreRefs(batch);
+    const outcome = emptyOutcome();
+    for (const { appended, error, part, isHeld } of results) {
+      if (isHeld) outcome.isHeld = true;
+      if (appended !== undefined) addOutcome(outcome, appended);
+      else if (isRefusal(error)) {
+        outcome.firstError ??= errorText(error);
+        outcome.exemplarsRefused += part.batch.exemplars?.length ?? 0;
+      } else {
+        outcome.unavailable += part.batch.refs.length;
+        outcome.unavailableReason = errorText(error);
+      }
+    }
+    this.#addVerdicts(outcome, batch, results);
+    return outcome;
+  }
+
+  async #ingestPart(part: BatchPart, options: RouteOptions): Promise<PartResult> {
+    const attempts = { isHeld: false, mayBeStored: false };
+    try {
+      const appended = await this.#write(part.shard, part.batch, options, attempts);
+      return { part, appended, error: undefined, isHeld: attempts.isHeld };
+    } catch (error) {
+      return { part, appended: undefined, error, isHeld: attempts.isHeld };
+    }
+  }
+
+  #addVerdicts(outcome: IngestOutcome, batch: WriteBatch, results: readonly PartResult[]): void {
+    const [only] = results;
+    if (results.length === 1 && only?.appended !== undefined) {
+      const { verdicts } = only.appended;
+      if (verdicts !== undefined) outcome.verdicts = verdicts;
+      return;
+    }
+    const byShard = new Map(results.map((result) => [result.part.shard, result]));
+    const verdictsOf = (shard: number): Uint8Array | 'none' | undefined => {
+      const result = byShard.get(shard);
+      return result !== undefined && result.appended === undefined ? 'none' : result?.appended?.verdicts;
+    };
+    if (results.every(({ part }) => verdictsOf(part.shard) === undefined)) return;
+    outcome.verdicts = this.#splitter.mergeVerdicts(batch, verdictsOf);
+  }
+
+  /** Rejects with `shard_unavailable` after the deadline, or with the store's error. */
+  write(shard: number, batch: WriteBatch, options: RouteOptions = {}): Promise<AppendOutcome> {
+    return this.#write(shard, batch, options, { isHeld: false, mayBeStored: false });
+  }
+
+  async #write(
+    shard: number,
+    batch: WriteBatch,
+    options: RouteOptions,
+    attempts: Attempts,
+  ): Promise<PartOutcome> {
+    const deadlineMs = this.#clock.monotonicMs() + routeDeadlineMs;
+    let wasUnknown = false;
+    for (;;) {
+      let reason: string;
+      try {
+        if (this.#view.owns(shard) && this.#hosted.isMine(shard)) {
+          return await this.#writeHere(shard, batch, options, attempts);
+        }
+        return await this.#writeAway(shard, batch, options, attempts);
+      } catch (error) {
+        if (!isPassing(error)) throw error;
+        // The next attempt says what the series are.
+        if (!wasUnknown && isUnknownStream(error)) {
+          wasUnknown = true;
+          continue;
+        }
+        if (!isReturned(error)) attempts.mayBeStored = true;
+        reason = errorText(error);
+      }
+      if (this.#isStopped || this.#clock.monotonicMs() >= deadlineMs) {
+        throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no reachable owner: ${reason}`);
+      }
+      await this.#view.changed(retryPauseMs);
+    }
+  }
+
+  async #writeHere(
+    shard: number,
+    batch: WriteBatch,
+    options: RouteOptions,
+    attempts: Attempts,
+  ): Promise<PartOutcome> {
+    const { actor } = await this.#hosted.host(shard);
+    // Opening a shard takes a while. What a former owner took in now would be missed by the hand-over.
+    if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
+    const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
+    const bypassOutOfOrder = options.handOverEpoch !== undefined;
+    const mayWait = options.mayWait === true;
+    const isRepeated = attempts.mayBeStored;
+    const append = (): Promise<AppendOutcome> =>
+      actor.ask<AppendOutcome>(
+        (replyTo) => ({ type: 'append', batch, epoch, bypassOutOfOrder, mayWait, isRepeated, replyTo }),
+        attemptDeadlineMs,
+      );
+    try {
+      return await this.withCopies(shard, options.isPromised === true, append);
+    } catch (error) {
+      if (!isReturned(error)) attempts.isHeld = true;
+      throw error;
+    }
+  }
+
+  /**
+   * Appends to a shard that this node owns, and has it as long: an append may wait for the store, and what a former owner then takes in
+   * goes to nobody else. Where it is promised, rejects with `too_few_copies` unless enough nodes had the shard
+   * before, and have it now: who was late and left meanwhile has not got it.
+   */
+  async withCopies<T>(shard: number, isPromised: boolean, append: () => Promise<T>): Promise<T> {
+    if (isPromised) this.#view.requireCopies(shard, this.#minInSync);
+    const epoch = this.#view.table.shards[shard]?.epoch;
+    const outcome = await append();
+    if (!this.#view.owns(shard) || this.#view.table.shards[shard]?.epoch !== epoch)
+      throw notOwnerError(shard, this.#view.self);
+    if (isPromised) this.#view.requireCopies(shard, this.#minInSync);
+    return outcome;
+  }
+
+  async #writeAway(
+    shard: number,
+    batch: WriteBatch,
+    { handOverEpoch, isPromised = false }: RouteOptions,
+    { mayBeStored }: Attempts,
+  ): Promise<AppendOutcome> {
+    const { owner = '' } = this.#view.table.shards[shard] ?? {};
+    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored);
+    const head = {
+      shard,
+      epoch: handOverEpoch ?? 0,
+      bypassOutOfOrder: handOverEpoch !== undefined,
+      placedSince: this.#view.placedSince,
+      isPromised,
+    };
+    try {
+      const line = this.#neighbours?.lineTo(owner, shard);
+      if (line !== undefined) {
+        const payload = encodeShardBatch({ ...head, batch: bytes });
+        return decodeOutcome(await line.ask(lineKinds.append, payload));
+      }
+      const own = bytes.slice();
+      return await this.#control.ask<AppendOutcome>(
+        (replyTo) => ({ type: 'route', ...head, batch: own, deadlineMs: attemptDeadlineMs, replyTo }),
+        attemptDeadlineMs * 2,
+        [own.buffer],
+      );
+    } catch (error) {
+      this.#sent.end(shard, stream);
+      throw error;
+    }
+  }
+}
+
+/** Codes of errors that another attempt won't change. */
+const finalCodes: readonly string[] = [
+  'bad_batch',
+  'store_failed',
+  'store_closed',
+  actorErrorCodes.unknownShard,
+  actorErrorCodes.tooFewCopies,
+];
+
+/** Everything about who owns the shard and who can be reached may pass; the store's own errors and bugs don't. */
+function isPassing(error: unknown): boolean {
+  return error instanceof CodedError && !finalCodes.includes(error.code);
+}
+
+function isUnknownStream(error: unknown): boolean {
+  return error instanceof CodedError && error.code === actorErrorCodes.unknownStream;
+}
+
+/** The shard's actor has not taken the batch. After any other error it may come to it yet. */
+function isReturned(error: unknown): boolean {
+  const codes: readonly string[] = ['mailbox_full', actorErrorCodes.tooFewCopies];
+  return error instanceof CodedError && codes.includes(error.code);
+}
+
+/** The samples themselves are at fault: sent again, they would be refused again. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof CodedError && error.code === 'bad_batch';
+}

@@ -1,0 +1,125 @@
+/**
+ * Alerts on their way to external Alertmanagers: each gets every alert, whatever becomes of the others. What one does not take
+ * is not tried again, for the rules send what is still firing again and again.
+ */
+import {
+  type Clock,
+  Counter,
+  errorText,
+  Gauge,
+  type Logger,
+  type Registry,
+  Summary,
+} from '../../base/index.ts';
+import { Labels, LabelsBuilder } from '../../model/index.ts';
+import type { PostedAlert } from '../../rules/index.ts';
+import type { AlertmanagerEndpoints, AlertReceiver } from './alertmanager_endpoints.ts';
+
+/** Alerts that may be under way at a time, over all Alertmanagers; further ones are dropped. */
+const underWayMax = 10_000;
+
+export interface AlertSenderOptions {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+type PerAlertmanager = 'alertmanager';
+
+export class AlertSender {
+  readonly #endpoints: Pick<AlertmanagerEndpoints, 'receivers'>;
+  readonly #options: AlertSenderOptions;
+  readonly #sent: Counter<PerAlertmanager>;
+  readonly #errors: Counter<PerAlertmanager>;
+  readonly #latency: Summary<PerAlertmanager>;
+  readonly #dropped: Counter;
+  #underWay = 0;
+
+  constructor(endpoints: Pick<AlertmanagerEndpoints, 'receivers'>, options: AlertSenderOptions) {
+    this.#endpoints = endpoints;
+    this.#options = options;
+    const registers = [options.registry];
+    const labelNames = ['alertmanager'] as const;
+    this.#sent = new Counter({
+      name: 'prometheus_notifications_sent_total',
+      help: 'Total number of alerts sent.',
+      labelNames,
+      registers,
+    });
+    this.#errors = new Counter({
+      name: 'prometheus_notifications_errors_total',
+      help: 'Total number of sent alerts affected by errors.',
+      labelNames,
+      registers,
+    });
+    this.#latency = new Summary({
+      name: 'prometheus_notifications_latency_seconds',
+      help: 'Latency quantiles for sending alert notifications.',
+      labelNames,
+      percentiles: [0.5, 0.9, 0.99],
+      maxAgeSeconds: 600,
+      ageBuckets: 5,
+      registers,
+    });
+    this.#dropped = new Counter({
+      name: 'prometheus_notifications_dropped_total',
+      help: 'Total number of alerts dropped due to errors when sending to Alertmanager.',
+      registers,
+    });
+    const length = (): number => this.#underWay;
+    new Gauge({
+      name: 'prometheus_notifications_queue_length',
+      help: 'The number of alert notifications in the queue.',
+      registers,
+      collect() {
+        this.set(length());
+      },
+    });
+    new Gauge({
+      name: 'prometheus_notifications_queue_capacity',
+      help: 'The capacity of the alert notifications queue.',
+      registers,
+    }).set(underWayMax);
+  }
+
+  /** Resolves when every Alertmanager has answered or failed; never rejects. */
+  async send(alerts: readonly PostedAlert[]): Promise<void> {
+    await Promise.all(this.#endpoints.receivers().map((receiver) => this.#sendTo(receiver, alerts)));
+  }
+
+  async #sendTo(receiver: AlertReceiver, all: readonly PostedAlert[]): Promise<void> {
+    const alerts = all.flatMap((alert) => relabeled(alert, receiver) ?? []);
+    if (alerts.length === 0) return;
+    if (this.#underWay + alerts.length > underWayMax) {
+      this.#dropped.inc(alerts.length);
+      return;
+    }
+    const { clock, log } = this.#options;
+    const { url, timeoutMs, client } = receiver;
+    const abort = new AbortController();
+    const timer = clock.after(timeoutMs, () => abort.abort(new Error('context deadline exceeded')));
+    const startedMs = clock.monotonicMs();
+    this.#underWay += alerts.length;
+    this.#sent.inc({ alertmanager: url }, alerts.length);
+    this.#errors.inc({ alertmanager: url }, 0);
+    try {
+      const headers = { 'content-type': 'application/json' };
+      const { status } = await client.post(url, JSON.stringify(alerts), headers, abort.signal);
+      if (status < 200 || status > 299) throw new Error(`bad response status ${status}`);
+    } catch (error) {
+      this.#errors.inc({ alertmanager: url }, alerts.length);
+      this.#dropped.inc(alerts.length);
+      log.error({ alertmanager: url, count: alerts.length, err: errorText(error) }, 'Error sending alerts');
+    } finally {
+      timer.cancel();
+      this.#underWay -= alerts.length;
+      this.#latency.observe({ alertmanager: url }, (clock.monotonicMs() - startedMs) / 1000);
+    }
+  }
+}
+
+/** As the section's `alert_relabel_configs` make it; undefined when they drop it. */
+function relabeled(alert: PostedAlert, { alertRelabeler }: AlertReceiver): PostedAlert | undefined {
+  const builder = new LabelsBuilder(Labels.fromRecord(alert.labels));
+  return alertRelabeler.apply(builder) ? { ...alert, labels: builder.labels().toRecord() } : undefined;
+}

@@ -1,0 +1,153 @@
+/**
+ * The Alertmanagers that /api/v1/alertmanagers lists: the cluster's own, and those of `alerting.alertmanagers` as discovery
+ * finds and relabeling leaves them.
+ */
+import { posix } from 'node:path';
+import { DiscoveryManager } from '../../actors/index.ts';
+import { createPostClient, type PostClient } from '../../alertmanager/index.ts';
+import { errorText, Gauge, type Registry } from '../../base/index.ts';
+import type { DiscoveryDeps } from '../../discovery/index.ts';
+import { fromFlat, LabelsBuilder } from '../../model/index.ts';
+import type { ActorSystem } from '../../runtime/index.ts';
+import { Relabeler } from '../../scrape/settings.ts';
+import type { AlertmanagerEndpointConfig } from '../config/config_types.ts';
+
+/** Targets and their common labels, each as names and values in turn. */
+interface FoundGroup {
+  readonly targets: readonly (readonly string[])[];
+  readonly labels: readonly string[];
+}
+
+interface Section {
+  readonly endpoint: AlertmanagerEndpointConfig;
+  readonly relabeler: Relabeler;
+  readonly alertRelabeler: Relabeler;
+  readonly client: PostClient;
+}
+
+/** Where alerts are to be posted, and how. */
+export interface AlertReceiver extends Pick<Section, 'alertRelabeler' | 'client'> {
+  readonly url: string;
+  readonly timeoutMs: number;
+}
+
+interface Endpoints {
+  readonly active: readonly string[];
+  readonly dropped: readonly string[];
+}
+
+/** As Prometheus calls the section in its metrics. */
+const sectionName = (index: number): string => `config-${index}`;
+
+export class AlertmanagerEndpoints {
+  readonly #own: () => string | undefined;
+  readonly #deps: DiscoveryDeps;
+  readonly #discovery: DiscoveryManager;
+  #sections: ReadonlyMap<string, Section> = new Map();
+  readonly #found = new Map<string, readonly FoundGroup[]>();
+
+  /** `own`: where the cluster's Alertmanager takes alerts, if it leads somewhere. */
+  constructor(
+    own: () => string | undefined,
+    { system, registry, discovery }: { system: ActorSystem; registry: Registry; discovery: DiscoveryDeps },
+  ) {
+    this.#own = own;
+    this.#deps = discovery;
+    this.#discovery = new DiscoveryManager(system, { running: [] }, discovery, {
+      name: 'notify',
+      onGroups: (name, groups) => this.#found.set(name, groups),
+    });
+    const count = (): number => this.list().active.length;
+    new Gauge({
+      name: 'prometheus_notifications_alertmanagers_discovered',
+      help: 'The number of alertmanagers discovered and active.',
+      registers: [registry],
+      collect() {
+        this.set(count());
+      },
+    });
+  }
+
+  configure(endpoints: readonly AlertmanagerEndpointConfig[]): void {
+    const before = this.#sections;
+    this.#sections = new Map(
+      endpoints.map((endpoint, index) => [
+        sectionName(index),
+        {
+          endpoint,
+          relabeler: new Relabeler(endpoint.relabelConfigs),
+          alertRelabeler: new Relabeler(endpoint.alertRelabelConfigs),
+          client: createPostClient(endpoint.httpClientConfig),
+        },
+      ]),
+    );
+    for (const { client } of before.values()) this.#close(client);
+    for (const name of this.#found.keys()) if (!this.#sections.has(name)) this.#found.delete(name);
+    this.#discovery.configure(
+      endpoints.map(({ serviceDiscoveryConfigs }, index) => ({
+        jobName: sectionName(index),
+        serviceDiscoveryConfigs,
+      })),
+    );
+  }
+
+  #close(client: PostClient): void {
+    client
+      .close()
+      .catch((error: unknown) =>
+        this.#deps.log.warn({ err: errorText(error) }, 'closing the client of an Alertmanager failed'),
+      );
+  }
+
+  /** The active ones of the configuration, without the cluster's own. */
+  receivers(): AlertReceiver[] {
+    return [...this.#sections].flatMap(([name, section]) => {
+      const { alertRelabeler, client, endpoint } = section;
+      const { timeoutMs } = endpoint;
+      return this.#activeOf(name, section).map((url) => ({ url, timeoutMs, alertRelabeler, client }));
+    });
+  }
+
+  #activeOf(name: string, section: Section): string[] {
+    const groups = this.#found.get(name) ?? [];
+    return [...new Set(groups.flatMap((group) => this.#endpointsOf(group, section).active))];
+  }
+
+  /** URLs; as with Prometheus, each active one once for each section that has it. */
+  list(): Endpoints {
+    const own = this.#own();
+    const active = own === undefined ? [] : [own];
+    const dropped: string[] = [];
+    for (const [name, section] of this.#sections) {
+      active.push(...this.#activeOf(name, section));
+      for (const group of this.#found.get(name) ?? [])
+        dropped.push(...this.#endpointsOf(group, section).dropped);
+    }
+    return { active, dropped };
+  }
+
+  /** As with Prometheus, a group with an address that is none counts for nothing. */
+  #endpointsOf({ targets, labels }: FoundGroup, { endpoint, relabeler }: Section): Endpoints {
+    const [active, dropped]: [string[], string[]] = [[], []];
+    for (const target of targets) {
+      const builder = new LabelsBuilder(fromFlat(labels));
+      for (const [name, value] of fromFlat(target)) builder.set(name, value);
+      builder.set('__scheme__', endpoint.scheme);
+      builder.set('__alerts_path__', posix.join('/', endpoint.pathPrefix, '/api/v2/alerts'));
+      const found = urlOf(builder);
+      if (!relabeler.apply(builder)) {
+        dropped.push(found);
+        continue;
+      }
+      if (builder.get('__address__').includes('/')) {
+        this.#deps.log.warn({ address: builder.get('__address__') }, 'an Alertmanager has no valid hostname');
+        return { active: [], dropped: [] };
+      }
+      active.push(urlOf(builder));
+    }
+    return { active, dropped };
+  }
+}
+
+const urlOf = (labels: LabelsBuilder): string =>
+  `${labels.get('__scheme__')}://${labels.get('__address__')}${labels.get('__alerts_path__')}`;

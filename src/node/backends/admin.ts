@@ -1,0 +1,181 @@
+/**
+ * The admin endpoints over the whole cluster: what they do is done by every worker of every node, or the answer names
+ * the nodes where it was not. A node that is away would bring back what was deleted: it has to make up for that.
+ */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { LocalWorkers } from '../../actors/index.ts';
+import { type Clock, CodedError, errorText, type Random } from '../../base/index.ts';
+import { type ClusterNode, dataNodes } from '../../cluster/index.ts';
+import type { Deletion, Deletions } from '../../replication/index.ts';
+import type { StoreAction } from '../../shards/index.ts';
+import { executeRequest } from '../peers/peer_calls.ts';
+import { copyIdentity } from '../storage/data_directory.ts';
+
+/** Marks such a request among those that execute parts of queries. */
+export const adminKind = 'admin';
+
+const deadlineMs = 600_000;
+const snapshotsFolder = 'snapshots';
+const decoder = new TextDecoder();
+const encoder = new TextEncoder();
+
+/** For a deletion to be remembered where samples are kept for ever. */
+const longestMs = 10 * 365 * 86_400_000;
+
+/** As it travels: a deletion has a key, a snapshot is named, each node knows its own directory. */
+type AdminAction =
+  | { readonly type: 'delete'; readonly key: string; readonly deletion: Deletion }
+  | { readonly type: 'cleanTombstones' }
+  | { readonly type: 'snapshot'; readonly name: string };
+
+type Members = Pick<ClusterNode, 'nodeId' | 'members' | 'controlMembers' | 'client' | 'table'>;
+
+interface Deps {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly deletions: Pick<Deletions, 'make' | 'record'>;
+  /** How long samples are kept; 0: for ever. */
+  readonly retentionMs: number;
+}
+
+export class Admin {
+  readonly #cluster: Members;
+  readonly #workers: LocalWorkers;
+  readonly #dataPath: string;
+  readonly #deps: Deps;
+
+  constructor(cluster: Members, workers: LocalWorkers, dataPath: string, deps: Deps) {
+    this.#cluster = cluster;
+    this.#workers = workers;
+    this.#dataPath = dataPath;
+    this.#deps = deps;
+  }
+
+  /**
+   * Resolves when nobody who is there has the series any more, and the others will delete them before they say what they have.
+   * Rejects with QueryError on a bad selector, and with CodedError `unavailable` naming the nodes that may bring them back.
+   */
+  async deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void> {
+    const key = this.#newName();
+    const failed = await this.#attempt({ type: 'delete', key, deletion: { selectors, fromMs, toMs } });
+    throwFailed(failed);
+    const present = this.#present();
+    const away = this.#cluster
+      .controlMembers()
+      .filter(({ id, role, status }) => role === 'node' && status !== 'forgotten' && !present.includes(id));
+    if (away.length === 0) return;
+    const { clock, deletions, retentionMs } = this.#deps;
+    const nowMs = Math.ceil(clock.nowMs());
+    // What they store from now on is new.
+    const missed = { selectors, fromMs, toMs: Math.min(toMs, nowMs) };
+    try {
+      await deletions.record(key, missed, nowMs + (retentionMs > 0 ? retentionMs : longestMs));
+    } catch (error) {
+      throwFailed([...away.map(({ id }) => `node ${id} is away`), errorText(error)]);
+    }
+  }
+
+  cleanTombstones(): Promise<void> {
+    return this.#everywhere({ type: 'cleanTombstones' });
+  }
+
+  /** Every node writes its own part to `snapshots/NAME` in its data directory; resolves with the name. */
+  async snapshot(): Promise<string> {
+    const name = this.#newName();
+    await this.#everywhere({ type: 'snapshot', name });
+    return name;
+  }
+
+  #newName(): string {
+    const { clock, random } = this.#deps;
+    const time = new Date(clock.nowMs()).toISOString().replace(/[-:]|\.\d+/g, '');
+    const id = random
+      .below(2 ** 48)
+      .toString(16)
+      .padStart(16, '0');
+    return `${time}-${id}`;
+  }
+
+  /** This node's part; `bytes` are what a peer sent. */
+  async local(bytes: Uint8Array): Promise<void> {
+    const action = JSON.parse(decoder.decode(bytes)) as AdminAction;
+    switch (action.type) {
+      case 'delete':
+        return this.#deps.deletions.make(action.key, action.deletion);
+      case 'cleanTombstones':
+        return actOnStores(this.#workers, action);
+      case 'snapshot': {
+        const path = this.#newSnapshot(action.name);
+        await actOnStores(this.#workers, { type: 'snapshot', path });
+        copyIdentity(this.#dataPath, path);
+      }
+    }
+  }
+
+  #newSnapshot(name: string): string {
+    if (!/^[\w-]+$/.test(name)) throw new CodedError('bad_data', 'a snapshot has a plain name');
+    const path = join(this.#dataPath, snapshotsFolder, name);
+    try {
+      mkdirSync(path, { recursive: true });
+    } catch (error) {
+      const reason = `create snapshot directory: ${errorText(error)}`;
+      throw new CodedError('internal', reason, { cause: error });
+    }
+    return path;
+  }
+
+  async #everywhere(action: AdminAction): Promise<void> {
+    const present = this.#present();
+    const holders = new Set(this.#cluster.table()?.shards.flatMap(dataNodes));
+    const away = [...holders].filter((id) => !present.includes(id)).map((id) => `node ${id} is away`);
+    throwFailed([...away, ...(await this.#attempt(action))]);
+  }
+
+  #present(): readonly string[] {
+    const isThere = (state: string): boolean => state === 'alive' || state === 'suspect';
+    return this.#cluster
+      .members()
+      .filter(({ state }) => isThere(state))
+      .map(({ meta }) => meta.id);
+  }
+
+  /** Where it was not done of those that are there, and why. */
+  async #attempt(action: AdminAction): Promise<readonly string[]> {
+    const cluster = this.#cluster;
+    const payload = encoder.encode(JSON.stringify(action));
+    const failed: string[] = [];
+    await Promise.all(
+      this.#present().map(async (id) => {
+        try {
+          if (id === cluster.nodeId) await this.local(payload);
+          else await this.#at(id, payload);
+        } catch (error) {
+          // A mistake of the asker is the same everywhere.
+          if (error instanceof CodedError && error.code === 'bad_data') throw error;
+          failed.push(`node ${id}: ${errorText(error)}`);
+        }
+      }),
+    );
+    return failed;
+  }
+
+  async #at(nodeId: string, payload: Uint8Array): Promise<void> {
+    const request = executeRequest({ kind: adminKind, shards: [], payload });
+    await this.#cluster.client(nodeId).execute(request, () => undefined, { deadlineMs });
+  }
+}
+
+/** Has every worker of this node do it. Rejects with CodedError `unavailable` while one of them starts. */
+export async function actOnStores(workers: LocalWorkers, action: StoreAction): Promise<void> {
+  if (!workers.isComplete) throw new CodedError('unavailable', 'a worker of this node is starting');
+  await Promise.all(
+    workers.running.map((worker) =>
+      worker.ask<void>((replyTo) => ({ type: 'storeAction', action, replyTo }), deadlineMs),
+    ),
+  );
+}
+
+function throwFailed(failed: readonly string[]): void {
+  if (failed.length > 0) throw new CodedError('unavailable', `not done everywhere: ${failed.join('; ')}`);
+}

@@ -1,0 +1,49 @@
+/** What is on its way from node to node by the shard table, and what the senders say of how far it is. */
+
+import type { MovementView } from '../../api/index.ts';
+import type { Member, ShardTable } from '../../cluster/index.ts';
+import type { MoveReport } from '../../replication/index.ts';
+
+/**
+ * Whoever holds data of a shard that others may lack hands it over to the owner, and the owner gives copies to the replicas that
+ * are not in sync. Both wait while one of the two is away.
+ */
+export function movementsOf(shards: ShardTable['shards'], members: readonly Member[]): MovementView[] {
+  const there = new Set(
+    members.filter(({ state }) => state === 'alive' || state === 'suspect').map(({ meta }) => meta.id),
+  );
+  return shards.flatMap(({ owner, replicas, inSync, holders }, shard) => {
+    const move = (from: string, to: string, handover: boolean): MovementView => {
+      const waiting = !there.has(from) || !there.has(to);
+      return { shard, from, to, handover, waiting, progress: null };
+    };
+    const lacking = replicas.filter((node) => !inSync.includes(node) && !holders.includes(node));
+    return [
+      ...holders.map((from) => move(from, owner, true)),
+      ...lacking.map((to) => move(owner, to, false)),
+    ];
+  });
+}
+
+/** The movements with what their senders have said. The node is done when the slowest of the sender's workers is. */
+export function withProgress(
+  movements: readonly MovementView[],
+  reports: readonly MoveReport[],
+): MovementView[] {
+  const known = new Map(reports.map((report) => [keyOf(report), report]));
+  const secondsLeft = new Map<string, number>();
+  for (const { from, to, secondsLeft: seconds } of reports) {
+    const pair = JSON.stringify([from, to]);
+    if (seconds !== null) secondsLeft.set(pair, Math.max(seconds, secondsLeft.get(pair) ?? 0));
+  }
+  return movements.map((movement) => {
+    const report = known.get(keyOf(movement));
+    if (report === undefined) return movement;
+    const { bytesDone, bytesTotal, from, to } = report;
+    const seconds = secondsLeft.get(JSON.stringify([from, to])) ?? null;
+    return { ...movement, progress: { bytesDone, bytesTotal, secondsLeft: seconds } };
+  });
+}
+
+const keyOf = ({ shard, from, to }: Pick<MovementView, 'shard' | 'from' | 'to'>): string =>
+  JSON.stringify([shard, from, to]);

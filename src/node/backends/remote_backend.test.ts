@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Registry } from 'prom-client';
+import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
+import type { ActorRef } from '../../runtime/index.ts';
+import { VirtualClock } from '../../runtime/testing/index.ts';
+import type { PrometheusConfig } from '../config/config_types.ts';
+import { NodeRemoteBackend, type RemoteBackendDeps } from './remote_backend.ts';
+
+type Message = Extract<WorkerMessage, { readonly replyTo?: unknown }>;
+
+/** A worker that streams one part and then waits for `finish`. */
+function backendWith(
+  readsMax: number,
+  changes: Partial<RemoteBackendDeps> = {},
+): { backend: NodeRemoteBackend; told: string[]; registry: Registry } {
+  const told: string[] = [];
+  const worker = {
+    tell: (message: WorkerMessage) => {
+      told.push(message.type);
+      return 'queued';
+    },
+    ask: async (make: (replyTo: unknown) => Message) => {
+      const { type } = make(undefined);
+      told.push(type);
+      if (type === 'federate') return { status: 200, body: new Uint8Array(), warnings: 0 };
+      return type === 'remoteRead' ? { type: 'chunks' } : { bytes: Buffer.from('part'), isLast: false };
+    },
+  } as unknown as ActorRef<WorkerMessage>;
+  const workers = new LocalWorkers({ shards: 1, stores: 1, workers: 1 });
+  workers.set(0, worker);
+  const registry = new Registry();
+  const config = { global: { externalLabels: {} } } as unknown as PrometheusConfig;
+  const limits = { readSamplesMax: 0, readsMax, frameBytesMax: 1, lookbackMs: 1 };
+  const clock = new VirtualClock();
+  const backend = new NodeRemoteBackend({
+    workers,
+    features: [],
+    partialResponse: true,
+    isTablePresent: async () => true,
+    limits,
+    config: () => config,
+    clock,
+    registry,
+    ...changes,
+  });
+  return { backend, told, registry };
+}
+
+test('a client that goes gives its place to the next, whether it has taken anything or not', async () => {
+  const { backend, told, registry } = backendWith(1);
+  const queries = registry.getSingleMetric('prometheus_remote_read_handler_queries');
+  const running = async (): Promise<number | undefined> => (await queries?.get())?.values[0]?.value;
+  const body = new Uint8Array(1);
+  const first = new AbortController();
+  assert.equal((await backend.read(body, first.signal)).type, 'chunks');
+  const waiting = backend.read(body, new AbortController().signal);
+  assert.equal(await running(), 2);
+  first.abort();
+  const second = await waiting;
+  assert.deepEqual(told, ['remoteRead', 'remoteReadEnd', 'remoteRead']);
+  assert.equal(second.type, 'chunks');
+  if (second.type !== 'chunks') return;
+  for await (const piece of second.pieces) {
+    assert.equal(String(piece), 'part');
+    break;
+  }
+  assert.equal(told.at(-1), 'remoteReadEnd');
+  assert.equal(await running(), 0);
+});
+
+test('by a table that may be an old one remote read is refused, and federation counted or refused', async () => {
+  const isTablePresent = async (): Promise<boolean> => false;
+  const { backend, registry } = backendWith(1, { isTablePresent });
+  assert.partialDeepStrictEqual(await backend.read(new Uint8Array(1), new AbortController().signal), {
+    status: 503,
+  });
+  assert.equal((await backend.federate(['up'], '')).status, 200);
+  assert.match(await registry.metrics(), /^prometheus_web_federation_warnings_total 1$/m);
+  const strict = backendWith(1, { isTablePresent, partialResponse: false });
+  assert.equal((await strict.backend.federate(['up'], '')).status, 503);
+});

@@ -1,0 +1,40 @@
+import { parseDuration } from '../../model/index.ts';
+import { identity } from './flag_parsers.ts';
+import type { FlagsOf } from './flag_spec.ts';
+
+export interface ConfigurationFlags {
+  readonly configFile: string;
+  /** Pause between two looks at the configuration's files, where they are looked at. 0: never. */
+  readonly configAutoReloadIntervalMs: number;
+  /** Empty: no built-in Alertmanager. */
+  readonly alertmanagerConfigFile: string;
+}
+
+export const configurationFlags: FlagsOf<ConfigurationFlags> = {
+  configFile: {
+    name: 'config.file',
+    group: 'Configuration',
+    help: 'Prometheus configuration file.',
+    value: 'path',
+    initial: 'prometheus.yml',
+    parse: identity,
+    isFile: true,
+  },
+  configAutoReloadIntervalMs: {
+    name: 'config.auto-reload-interval',
+    group: 'Configuration',
+    help: 'How often to look whether a configuration file has changed, with --enable-feature=auto-reload-config.',
+    value: 'duration',
+    initial: 30_000,
+    parse: parseDuration,
+  },
+  alertmanagerConfigFile: {
+    name: 'alertmanager.config.file',
+    group: 'Configuration',
+    help: 'Alertmanager configuration file; without it the cluster sends no notifications itself.',
+    value: 'path',
+    initial: '',
+    parse: identity,
+    isFile: true,
+  },
+};

@@ -1,0 +1,28 @@
+/** One flag. `parse` throws an Error with what is wrong with the text. */
+export interface FlagSpec<T> {
+  readonly name: string;
+  readonly group: FlagGroup;
+  readonly help: string;
+  /** What stands for the value in help; none for a switch. */
+  readonly value?: string;
+  readonly initial: T;
+  readonly parse: (text: string) => T;
+  /** Given again, it adds to a list; in the environment its values stand between commas. */
+  readonly repeatable?: boolean;
+  /** The value names a file that must exist when given. */
+  readonly isFile?: boolean;
+  /** What is not done yet about this value, if anything; said at start. */
+  readonly notYet?: (value: T) => string | undefined;
+}
+
+export type FlagGroup =
+  | 'Configuration'
+  | 'Web'
+  | 'Storage'
+  | 'Queries'
+  | 'Scraping'
+  | 'Rules and alerting'
+  | 'Cluster'
+  | 'Logging and features';
+
+export type FlagsOf<Values> = { readonly [K in keyof Values]: FlagSpec<Values[K]> };

@@ -1,0 +1,29 @@
+// What `torchring node` was told on its command line and by its environment, as one typed value. The table of
+// flags is in flag_table.ts, the command line's grammar in cli.ts.
+
+import type { AlertingFlags } from './alerting_flags.ts';
+import type { ClusterFlags } from './cluster_flags.ts';
+import type { ConfigurationFlags } from './configuration_flags.ts';
+import type { GeneralFlags } from './general_flags.ts';
+import type { QueryFlags } from './query_flags.ts';
+import type { ScrapeFlags } from './scrape_flags.ts';
+import type { StorageFlags } from './storage_flags.ts';
+import type { WebFlags } from './web_flags.ts';
+
+export interface NodeFlags
+  extends ConfigurationFlags,
+    WebFlags,
+    StorageFlags,
+    QueryFlags,
+    ScrapeFlags,
+    AlertingFlags,
+    ClusterFlags,
+    GeneralFlags {}
+
+/** The flags with what start-up wants to say about them. */
+export interface ParsedNodeFlags extends NodeFlags {
+  /** Every flag's value as text by its name, for the API's status page. */
+  readonly flagTexts: Readonly<Record<string, string>>;
+  /** Flags in use that do nothing yet, each with a line that says so. */
+  readonly notYetEffective: readonly string[];
+}

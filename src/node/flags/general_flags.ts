@@ -1,0 +1,43 @@
+import type { LogFormat, LogLevel } from '../../base/index.ts';
+import { logLevels } from '../../base/index.ts';
+import { oneOf } from './flag_parsers.ts';
+import type { FlagsOf } from './flag_spec.ts';
+
+export interface GeneralFlags {
+  readonly logLevel: LogLevel;
+  readonly logFormat: LogFormat;
+  /** Names given with --enable-feature, as written. */
+  readonly enableFeatures: readonly string[];
+}
+
+export const generalFlags: FlagsOf<GeneralFlags> = {
+  logLevel: {
+    name: 'log.level',
+    group: 'Logging and features',
+    help: 'Least severe messages that are logged.',
+    value: logLevels.join('|'),
+    initial: 'info',
+    parse: oneOf(logLevels),
+  },
+  logFormat: {
+    name: 'log.format',
+    group: 'Logging and features',
+    help: 'Form of log lines.',
+    value: 'logfmt|json',
+    initial: 'logfmt',
+    parse: oneOf(['logfmt', 'json']),
+  },
+  enableFeatures: {
+    name: 'enable-feature',
+    group: 'Logging and features',
+    help: "Features to enable, between commas, by Prometheus' names. Can be repeated.",
+    value: 'names',
+    initial: [],
+    parse: (text) =>
+      text
+        .split(',')
+        .map((name) => name.trim())
+        .filter((name) => name !== ''),
+    repeatable: true,
+  },
+};

@@ -1,0 +1,27 @@
+import { parseDuration } from '../../model/index.ts';
+import { parseSwitch } from './flag_parsers.ts';
+import type { FlagsOf } from './flag_spec.ts';
+
+export interface ScrapeFlags {
+  /** Scrapes have the timestamp of their schedule when they are not later than the tolerance. */
+  readonly scrapeAdjustTimestamps: boolean;
+  readonly scrapeTimestampToleranceMs: number;
+}
+
+export const scrapeFlags: FlagsOf<ScrapeFlags> = {
+  scrapeAdjustTimestamps: {
+    name: 'scrape.adjust-timestamps',
+    group: 'Scraping',
+    help: 'Give scrapes the timestamp of their schedule.',
+    initial: true,
+    parse: parseSwitch,
+  },
+  scrapeTimestampToleranceMs: {
+    name: 'scrape.timestamp-tolerance',
+    group: 'Scraping',
+    help: 'How late a scrape may be for it; at most 1 % of the interval.',
+    value: 'duration',
+    initial: 2,
+    parse: parseDuration,
+  },
+};

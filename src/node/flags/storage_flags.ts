@@ -1,0 +1,90 @@
+import { parseByteSize } from '../../config/index.ts';
+import { parseDuration } from '../../model/index.ts';
+import type { EngineName } from '../../tsdb/index.ts';
+import { identity, oneOf, wholeNumber } from './flag_parsers.ts';
+import type { FlagsOf } from './flag_spec.ts';
+
+const dayMs = 86_400_000;
+
+export type FsyncPolicy = 'always' | 'interval' | 'os';
+
+export interface StorageFlags {
+  readonly storagePath: string;
+  readonly retentionTimeMs: number;
+  /** 0: no limit. */
+  readonly retentionSizeBytes: number;
+  readonly storageFsync: FsyncPolicy;
+  readonly storageEngine: EngineName;
+  /** 0: no limit. */
+  readonly remoteReadSampleLimit: number;
+  /** 0: no limit. */
+  readonly remoteReadConcurrentLimit: number;
+  readonly remoteReadMaxBytesInFrame: number;
+}
+
+export const storageFlags: FlagsOf<StorageFlags> = {
+  storagePath: {
+    name: 'storage.tsdb.path',
+    group: 'Storage',
+    help: 'Directory for data.',
+    value: 'path',
+    initial: 'data/',
+    parse: identity,
+  },
+  retentionTimeMs: {
+    name: 'storage.tsdb.retention.time',
+    group: 'Storage',
+    help: 'How long samples are kept.',
+    value: 'duration',
+    initial: 15 * dayMs,
+    parse: parseDuration,
+  },
+  retentionSizeBytes: {
+    name: 'storage.tsdb.retention.size',
+    group: 'Storage',
+    help: 'How many bytes are kept, with a unit (B, KB, MB, GB, TB); 0: no limit.',
+    value: 'size',
+    initial: 0,
+    parse: parseByteSize,
+  },
+  storageFsync: {
+    name: 'storage.fsync',
+    group: 'Storage',
+    help: 'When writes are forced to the disk: always, at an interval, or as the system likes.',
+    value: 'always|interval|os',
+    initial: 'interval',
+    parse: oneOf(['always', 'interval', 'os']),
+  },
+  storageEngine: {
+    name: 'storage.engine',
+    group: 'Storage',
+    help: 'The engine of a new data directory; one that exists refuses another. RocksDB is an optional package.',
+    value: 'level|rocksdb',
+    initial: 'level',
+    parse: oneOf(['level', 'rocksdb']),
+  },
+  remoteReadSampleLimit: {
+    name: 'storage.remote.read-sample-limit',
+    group: 'Storage',
+    help: 'Most samples of one query of remote read that is not streamed; 0: no limit.',
+    value: 'n',
+    initial: 50_000_000,
+    parse: wholeNumber(0, Number.MAX_SAFE_INTEGER),
+  },
+  remoteReadConcurrentLimit: {
+    name: 'storage.remote.read-concurrent-limit',
+    group: 'Storage',
+    help: 'Most remote read requests that are answered at the same time; 0: no limit.',
+    value: 'n',
+    initial: 10,
+    parse: wholeNumber(0, 10_000),
+  },
+  remoteReadMaxBytesInFrame: {
+    name: 'storage.remote.read-max-bytes-in-frame',
+    group: 'Storage',
+    help: 'About how many bytes a frame of streamed remote read has at most.',
+    value: 'n',
+    initial: 1_048_576,
+    parse: wholeNumber(1, 2 ** 30),
+  },
+};

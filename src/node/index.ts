@@ -1,0 +1,28 @@
+export { clusterView, type KnownCluster } from './backends/cluster_view.ts';
+export {
+  directoryOf,
+  findRuleFiles,
+  ignoredMechanisms,
+  loadPrometheusConfig,
+  parsePrometheusConfig,
+} from './config/config.ts';
+export {
+  checkTemplates,
+  diskFiles,
+  fileProblem,
+  ruleFileChecks,
+  validateNotificationTemplate,
+} from './config/config_files.ts';
+export { tracingConfig } from './config/config_sections.ts';
+export type { PrometheusConfig } from './config/config_types.ts';
+export { loadConfig } from './config/load_config.ts';
+export type { FlagSpec } from './flags/flag_spec.ts';
+export { flagTable, flagText } from './flags/flag_table.ts';
+export { FlagError, type GivenFlags, normalizeArguments, resolveNodeFlags } from './flags/flag_values.ts';
+export type { NodeFlags, ParsedNodeFlags } from './flags/flags.ts';
+export { ignoredFlags } from './flags/ignored_flags.ts';
+export { TorchringNode } from './node.ts';
+export { executeRequest } from './peers/peer_calls.ts';
+export { version } from './version.ts';
+export { EarlyWorkers, workerCount } from './worker/early_workers.ts';
+export { startWorker, type WorkerSettings } from './worker/start_worker.ts';

@@ -1,0 +1,30 @@
+/** What the shard workers are told of the cluster. */
+
+import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts';
+import type { ClusterState, Doors } from '../../shards/index.ts';
+
+export type KnownCluster = Pick<
+  ClusterNode,
+  'nodeId' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional'
+>;
+
+/** Who is there and has what, with the `table` that the workers are to go by. */
+export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterState {
+  const members = cluster.members();
+  const { nodeId: self, isFrozen, isProvisional } = cluster;
+  const live = members.filter(({ state }) => state === 'alive' || state === 'suspect');
+  const unlisted = members.filter((one) => cluster.hasUnlistedData(one) && one.state !== 'forgotten');
+  return {
+    ...{ self, table, isFrozen, isProvisional },
+    live: live.map(({ meta }) => meta.id),
+    unlisted: unlisted.map(({ meta }) => meta.id),
+    disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
+    doors: new Map(members.map(({ meta }) => [meta.id, doorsOf(meta)])),
+  };
+}
+
+/** What others say of themselves may be no address at all: then there is nothing to be reached there. */
+const doorsOf = ({ advertiseAddress, linePorts }: MemberMeta): Doors => ({
+  host: advertiseAddress.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'),
+  ports: linePorts,
+});

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
+import { CodedError, silentLogger } from '../../base/index.ts';
+import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
+import { DeterministicScheduler, TestInbox } from '../../runtime/testing/index.ts';
+import { keepDeclared } from './declaration.ts';
+
+test('workers are asked by the table of the moment, until they have declared everything', async () => {
+  const scheduler = new DeterministicScheduler(1);
+  const workers = new LocalWorkers({ shards: 4, stores: 1, workers: 1 });
+  const inbox = new TestInbox<WorkerMessage>('/w0');
+  workers.set(0, inbox);
+  let hooks: ClusterHooks = {};
+  let mustDeclare = true;
+  let isCaughtUp = false;
+  let version = 7;
+  const stop = keepDeclared({
+    workers,
+    clock: scheduler.clock,
+    log: silentLogger,
+    cluster: {
+      subscribe: (given) => {
+        hooks = given;
+        return () => undefined;
+      },
+      get mustDeclare() {
+        return mustDeclare;
+      },
+      timesShared: 0,
+      catchUp: () => Promise.resolve(isCaughtUp),
+      table: () => ({ ...emptyTable(4), version }),
+      declaredAll: () => {
+        mustDeclare = false;
+        return Promise.resolve();
+      },
+    },
+  });
+  const asked = (): Extract<WorkerMessage, { type: 'declare' }> | undefined => {
+    const [message] = inbox.takeAll();
+    assert.ok(message === undefined || message.type === 'declare');
+    return message;
+  };
+  hooks.onTable?.({ ...emptyTable(4), version });
+  await scheduler.runFor(1_000);
+  assert.equal(asked(), undefined, 'others may have gone on without this node');
+  isCaughtUp = true;
+  version = 12;
+  await scheduler.runFor(1_000);
+  const first = asked();
+  assert.equal(first?.version, 12);
+  first?.replyTo.fail(new CodedError('shard_unavailable', 'table 12 is not heard of yet'));
+  await scheduler.runFor(2_000);
+  asked()?.replyTo.ok(undefined);
+  assert.equal(mustDeclare, true, 'others may not have heard of the table yet');
+  await scheduler.runFor(2_000);
+  assert.equal(mustDeclare, false);
+  stop();
+  assert.equal(scheduler.clock.pending, 0);
+});

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { create } from '@bufbuild/protobuf';
+import {
+  CopiesSchema,
+  ExecuteRequestSchema,
+  StoreRequestSchema,
+} from '../../../proto/gen/torchring/v1/node_pb.ts';
+import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
+import { CodedError, systemClock } from '../../base/index.ts';
+import { TestInbox } from '../../runtime/testing/index.ts';
+import { noTracer } from '../../tracing/index.ts';
+import { emptyOutcome } from '../../tsdb/index.ts';
+import type { Admin } from '../backends/admin.ts';
+import type { Reports } from '../backends/reports.ts';
+import { peerHandlers } from './peer_handlers.ts';
+
+test('a call that its caller cancels ends what the worker does for it', async () => {
+  const inbox = new TestInbox<WorkerMessage>('/worker');
+  const workers = new LocalWorkers({ shards: 2, stores: 1, workers: 1 });
+  workers.set(0, inbox);
+  const { execute } = peerHandlers({
+    cluster: { noteShared: () => Promise.resolve(), isProvisional: false },
+    workers,
+    reports: {} as Reports,
+    admin: {} as Admin,
+    clock: systemClock,
+    tracer: noTracer,
+  });
+  const abort = new AbortController();
+  const request = create(ExecuteRequestSchema, { kind: 'partial', shards: [1], payload: new Uint8Array(1) });
+  const chunks = execute(request, { from: 'b', signal: abort.signal })[Symbol.asyncIterator]();
+  const first = chunks.next();
+  abort.abort();
+  const [asked, cancel] = inbox.takeAll();
+  assert.ok(asked?.type === 'execute');
+  assert.deepEqual(cancel, { type: 'cancelExecute', id: asked.id });
+  asked.replyTo.fail(new CodedError('canceled', 'gone'));
+  await assert.rejects(first, { code: 'canceled' });
+});
+
+test('what a node stores for an owner without a majority it notes before that owner hears of it', async () => {
+  const inbox = new TestInbox<WorkerMessage>('/worker');
+  const workers = new LocalWorkers({ shards: 2, stores: 1, workers: 1 });
+  workers.set(0, inbox);
+  const events: string[] = [];
+  const written = Promise.withResolvers<void>();
+  const noteShared = (): Promise<void> => {
+    events.push('noted');
+    return written.promise;
+  };
+  const { store } = peerHandlers({
+    cluster: { noteShared, isProvisional: false },
+    workers,
+    reports: {} as Reports,
+    admin: {} as Admin,
+    clock: systemClock,
+    tracer: noTracer,
+  });
+  /** As replication/frames.ts has it: of shard 1. */
+  const statuses = { ok: [1, 1, 1, 0], stale: [1, 1, 1, 2] };
+  const copy = async (isAlone: boolean, status: keyof typeof statuses): Promise<void> => {
+    const copies = create(CopiesSchema, { shards: [1], isAlone });
+    const stored = store(create(StoreRequestSchema, { copies }), {
+      from: 'b',
+      signal: new AbortController().signal,
+    });
+    await new Promise(setImmediate);
+    const [asked] = inbox.takeAll();
+    assert.ok(asked?.type === 'replicate');
+    asked.replyTo.ok(Uint8Array.from(statuses[status]));
+    await stored;
+    events.push('answered');
+  };
+  await copy(false, 'ok');
+  await copy(true, 'stale');
+  assert.deepEqual(events.splice(0), ['answered', 'answered']);
+  const answered = copy(true, 'ok');
+  for (let i = 0; i < 3; i++) await new Promise(setImmediate);
+  assert.deepEqual(events, ['noted']);
+  written.resolve();
+  await answered;
+  assert.deepEqual(events, ['noted', 'answered']);
+  const copies = create(CopiesSchema, { isAlone: true });
+  const signal = new AbortController().signal;
+  await store(create(StoreRequestSchema, { copies }), { from: 'b', signal });
+  assert.equal(events.at(-1), 'noted', 'and so it does when it is asked for nothing else');
+});
+
+test('what the workers of a node have of an aggregation leaves as one answer where it is large', async () => {
+  const inbox = new TestInbox<WorkerMessage>('/worker');
+  const workers = new LocalWorkers({ shards: 2, stores: 2, workers: 2 });
+  for (const index of [0, 1]) workers.set(index, inbox);
+  const { signal } = new AbortController();
+  const ask = async (kind: string, bytes: number): Promise<number[]> => {
+    const asked = { kind, shards: [0, 1], payload: new Uint8Array(1), deadlineMs: 1000, signal };
+    const answers = workers.executeForPeer(asked);
+    for (const message of inbox.takeAll())
+      if (message.type === 'execute') message.replyTo.ok(new Uint8Array(bytes));
+    await new Promise((resolve) => setImmediate(resolve));
+    for (const message of inbox.takeAll())
+      if (message.type === 'combine') message.replyTo.ok(new Uint8Array(message.answers.length));
+    return (await answers).map(({ length }) => length);
+  };
+  assert.deepEqual(await ask('partial', 50_000), [2]);
+  assert.deepEqual(await ask('partial', 500), [500, 500]);
+  assert.deepEqual(await ask('select', 50_000), [50_000, 50_000]);
+});
+
+test('what a node stores without a majority does not count for who has one', async () => {
+  const inbox = new TestInbox<WorkerMessage>('/worker');
+  const workers = new LocalWorkers({ shards: 2, stores: 1, workers: 1 });
+  workers.set(0, inbox);
+  const cluster = { noteShared: () => Promise.resolve(), isProvisional: false };
+  const { store } = peerHandlers({
+    cluster,
+    workers,
+    reports: {} as Reports,
+    admin: {} as Admin,
+    clock: systemClock,
+    tracer: noTracer,
+  });
+  const write = async (hasMajority: boolean): Promise<string | undefined> => {
+    const request = create(StoreRequestSchema, { writes: [{ shard: 1, hasMajority }] });
+    const stored = store(request, { from: 'b', signal: new AbortController().signal });
+    const [asked] = inbox.takeAll();
+    if (asked?.type === 'append') {
+      // While it waits for a replica the majority is lost.
+      cluster.isProvisional = true;
+      asked.replyTo.ok(emptyOutcome());
+    }
+    const { results } = await stored;
+    return results[0]?.errorCode;
+  };
+  assert.equal(await write(true), 'unavailable');
+  assert.equal(await write(true), 'unavailable', 'and then it is not even asked for');
+  assert.equal(await write(false), '');
+});

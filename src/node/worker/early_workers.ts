@@ -1,0 +1,46 @@
+/**
+ * The threads of the shard workers, started before anything is known but their number: they load their code while the
+ * control thread loads its own. Imports nothing, so that nothing is loaded before them.
+ */
+import { availableParallelism } from 'node:os';
+import { Worker } from 'node:worker_threads';
+
+/** Workers that a node starts by itself at most. */
+const workersMax = 8;
+
+const entry = new URL('./worker_main.ts', import.meta.url);
+
+/** How many workers a node has for `--workers`, 0: by the machine's cores. A witness has no shards and needs none. */
+export function workerCount(flag: number, role: 'node' | 'witness'): number {
+  if (role === 'witness') return 0;
+  return flag > 0 ? flag : Math.max(1, Math.min(workersMax, availableParallelism() - 1));
+}
+
+export class EarlyWorkers {
+  readonly #waiting = new Map<number, Worker>();
+  #started = 0;
+
+  /** Starts what is missing of so many. */
+  start(count: number): void {
+    for (; this.#started < count; this.#started++) {
+      const worker = new Worker(entry, { name: `worker-${this.#started}` });
+      // A process that can't start must end all the same.
+      worker.unref();
+      this.#waiting.set(this.#started, worker);
+    }
+  }
+
+  /** The worker with that number, once. */
+  take(index: number): Worker | undefined {
+    const worker = this.#waiting.get(index);
+    this.#waiting.delete(index);
+    worker?.ref();
+    return worker;
+  }
+
+  /** Ends those that nobody took: a witness needs none, and an older data directory may have fewer stores than this machine has cores. */
+  async dismiss(): Promise<void> {
+    await Promise.all(Array.from(this.#waiting.values(), (worker) => worker.terminate()));
+    this.#waiting.clear();
+  }
+}

@@ -1,0 +1,165 @@
+/** Puts a shard worker together: its stores replayed, its actors up, its door open at `/worker`. */
+
+import { controlName, RemoteDoor, ScrapeManager, workerName, workerProps } from '../../actors/index.ts';
+import { type Clock, CodedError, type Logger, type Random, Registry } from '../../base/index.ts';
+import { ReceivedWrites, Router } from '../../ingest/index.ts';
+import { Engine, type EngineFeatures } from '../../promql/index.ts';
+import type { QueryLimits } from '../../reads/index.ts';
+import {
+  type AskingQuery,
+  createQueryCache,
+  Executions,
+  Lookups,
+  Queries,
+  RemoteReplicas,
+} from '../../reads/index.ts';
+import { Comparisons, FollowedShards, HandOver, Moves, Replication } from '../../replication/index.ts';
+import type { DoorOptions, openDoor as OpenDoor } from '../../rpc/index.ts';
+import { ActorSystem, connectThread, type LinkPort } from '../../runtime/index.ts';
+import type { createHttpClient } from '../../scrape/index.ts';
+import type { ControlMessage } from '../../shards/index.ts';
+import {
+  ClusterView,
+  decodeShardBatch,
+  decodeShardsRequest,
+  encodeOutcome,
+  HostedShards,
+  lineKinds,
+  Neighbours,
+  type StoreLayout,
+  storesOfWorker,
+} from '../../shards/index.ts';
+import {
+  type EngineName,
+  engineNamed,
+  type FsyncPolicy,
+  type OpenEngine,
+  type StoreSettings,
+} from '../../tsdb/index.ts';
+
+/** What a worker has to know from its birth; survives a structured clone. */
+export interface WorkerSettings {
+  readonly nodeId: string;
+  readonly clusterName: string;
+  readonly version: string;
+  readonly dataPath: string;
+  readonly layout: StoreLayout;
+  readonly storage: StoreSettings;
+  readonly fsync: FsyncPolicy;
+  /** The engine of the stores; LevelDB unless told otherwise. */
+  readonly engine?: EngineName;
+  /** So many nodes have to have what is acknowledged; 1 unless told otherwise. */
+  readonly minInSync?: number;
+  readonly limits: QueryLimits;
+  /** For steps of range queries that were computed before; default 0: none are remembered. */
+  readonly queryCacheBytes?: number;
+  /** Where the worker takes lines of other nodes' workers; absent: it has none. */
+  readonly door?: DoorOptions;
+  readonly features: EngineFeatures;
+}
+
+export interface WorkerDeps {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  /** In place of the engine that the settings name. */
+  readonly openEngine?: OpenEngine;
+  /** In place of a listener for lines, and connections. */
+  readonly openDoor?: typeof OpenDoor;
+  /** In place of connections to targets. */
+  readonly createClient?: typeof createHttpClient;
+}
+
+const shutdownDeadlineMs = 5_000;
+
+/** Resolves, when every shard is replayed, with the function that stops the worker. Rejects with StoreError. */
+export async function startWorker(
+  index: number,
+  settings: WorkerSettings,
+  link: LinkPort,
+  deps: WorkerDeps,
+): Promise<() => Promise<void>> {
+  const { clock, random, log, openDoor, openEngine = engineNamed(settings.engine ?? 'level') } = deps;
+  const registry = new Registry();
+  const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}` });
+  const control = connectThread(system, link, 'control').remoteRef<ControlMessage>(`/${controlName}`);
+  const { dataPath, layout, storage, fsync, nodeId, clusterName, version, limits, features } = settings;
+  const { queryCacheBytes = 0 } = settings;
+  const hosted = await HostedShards.open(
+    { dataPath, layout, workerIndex: index, storage, fsync, openEngine },
+    { system, clock, log, registry },
+  );
+  const shared = { control, clock, log, registry };
+  const view = new ClusterView(nodeId, layout.shards, clock);
+  const neighbours: Neighbours = new Neighbours(view, settings.door, {
+    ...shared,
+    openDoor,
+    stores: storesOfWorker(index, layout),
+    serve: (kind, payload) => answerLine(kind, payload, parts),
+  });
+  const router = new Router(view, hosted, control, clock, settings.minInSync, neighbours);
+  const engine = new Engine({ limits, features, clock });
+  const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
+  const moves = new Moves(view, hosted, control, clock);
+  const handOver = new HandOver(view, hosted, router, { ...shared, neighbours, moves, queryTimeoutMs });
+  const replication = new Replication(view, hosted, { ...shared, moves, neighbours });
+  hosted.onOpened = () => replication.reconcile();
+  const comparisons = new Comparisons(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
+  comparisons.start();
+  const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
+    new RemoteReplicas({ view, hosted, control, clock, neighbours }, deadlineMs, query);
+  const parts = {
+    neighbours,
+    received: new ReceivedWrites(view, hosted, router, clock),
+    replication,
+    comparisons,
+    moves,
+    followed: new FollowedShards(view, hosted, { clock, log, replication }),
+    view,
+    hosted,
+    router,
+    handOver,
+    scrapes: new ScrapeManager(view, hosted, router, { ...deps, registry, system, version, clusterName }),
+    queries: new Queries(engine, replicasFor, {
+      clock,
+      cache: createQueryCache(queryCacheBytes / layout.workers, { clock, registry }),
+    }),
+    lookups: new Lookups(replicasFor, clock),
+    executions: new Executions({ engine, hosted, view, clock, log }),
+    remote: new RemoteDoor({ router, replicasFor, memoryMax, registry, clock, log }),
+    registry,
+    clock,
+    log,
+  };
+  system.spawn(workerProps(parts), workerName);
+  return async () => {
+    neighbours.stop();
+    handOver.stop();
+    router.stop();
+    replication.stop();
+    comparisons.stop();
+    await system.shutdown(shutdownDeadlineMs);
+    await hosted.close();
+  };
+}
+
+/** What another node's worker asks. */
+async function answerLine(
+  kind: number,
+  payload: Uint8Array,
+  {
+    received,
+    followed,
+    executions,
+  }: {
+    readonly received: ReceivedWrites;
+    readonly followed: FollowedShards;
+    readonly executions: Executions;
+  },
+): Promise<Uint8Array> {
+  if (kind === lineKinds.copies) return followed.take(payload);
+  if (kind === lineKinds.execute) return executions.answerLine(decodeShardsRequest(payload));
+  if (kind === lineKinds.append)
+    return encodeOutcome(await received.appendForMajority(decodeShardBatch(payload)));
+  throw new CodedError('bad_request', `a worker was asked for ${kind}, which it does not know`);
+}

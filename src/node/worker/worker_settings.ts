@@ -1,0 +1,65 @@
+/** What the flags and the data directory say to the shard workers. */
+
+import { identityOf } from '../../cluster/index.ts';
+import type { ClusterTlsFiles } from '../../rpc/index.ts';
+import { hostAndPort } from '../../web/index.ts';
+import type { StorageConfig } from '../config/config_types.ts';
+import { engineFeatures } from '../flags/features.ts';
+import type { ParsedNodeFlags } from '../flags/flags.ts';
+import { readSecret } from '../peers/cluster_secret.ts';
+import { openDataDirectory } from '../storage/data_directory.ts';
+import { storageSettings } from '../storage/storage_settings.ts';
+import { version } from '../version.ts';
+import { workerCount } from './early_workers.ts';
+import type { WorkerSettings } from './start_worker.ts';
+
+/** Stores of a new data directory at least, so that another worker can be added on a larger machine. */
+const storesMin = 2;
+
+/** Undefined: nodes talk without TLS. */
+export function tlsFiles(flags: ParsedNodeFlags): ClusterTlsFiles | undefined {
+  if (flags.clusterTlsCertFile === '') return undefined;
+  return {
+    certFile: flags.clusterTlsCertFile,
+    keyFile: flags.clusterTlsKeyFile,
+    caFile: flags.clusterTlsCaFile,
+  };
+}
+
+/** Opens the data directory and lays the shards out over its stores. Throws CodedError. */
+export function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): WorkerSettings {
+  const workers = workerCount(flags.workers, flags.clusterRole);
+  const identity = openDataDirectory({
+    path: flags.storagePath,
+    nodeId: flags.nodeId,
+    clusterName: flags.clusterName,
+    shards: flags.clusterShards,
+    stores: Math.max(storesMin, workers),
+    engine: flags.storageEngine,
+  });
+  const { nodeId, clusterName, shards, stores } = identity;
+  return {
+    nodeId,
+    clusterName,
+    version,
+    dataPath: flags.storagePath,
+    layout: { shards, stores, workers: Math.min(workers, stores) },
+    storage: storageSettings(storage, flags),
+    fsync: flags.storageFsync,
+    engine: flags.storageEngine,
+    minInSync: flags.clusterMinInSync,
+    limits: {
+      samplesMax: flags.queryMaxSamples,
+      timeoutMs: flags.queryTimeoutMs,
+      lookbackMs: flags.queryLookbackDeltaMs,
+      ...(flags.queryMemoryMaxBytes > 0 ? { memoryMax: flags.queryMemoryMaxBytes } : {}),
+    },
+    queryCacheBytes: flags.queryCacheBytes,
+    door: {
+      identity: identityOf({ nodeId, clusterName, secret: readSecret(flags.clusterSecretFile) }),
+      host: hostAndPort(flags.clusterListenAddress).host,
+      tls: tlsFiles(flags),
+    },
+    features: engineFeatures(flags.enableFeatures),
+  };
+}

@@ -1,0 +1,101 @@
+/** What this worker does over its shards for queries that others coordinate: other workers of the node, and other nodes. */
+import { type Clock, CodedError, errorText, type Logger } from '../base/index.ts';
+import type { Engine, Storage } from '../promql/index.ts';
+import { errorAnswer, execute, okAnswer, ShardReads, StaleTableError } from '../query/index.ts';
+import type { ReplyTo } from '../runtime/index.ts';
+import type { ClusterView, HostedShards } from '../shards/index.ts';
+import { lineQueryMs, noTableError, type ShardsRequest } from '../shards/index.ts';
+
+/** More would hold up the samples that go the same way. */
+const lineBytesMax = 1 << 20;
+
+interface Deps {
+  readonly engine: Engine;
+  readonly hosted: Pick<HostedShards, 'view' | 'isMine'>;
+  readonly view: ClusterView;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export interface Execution extends ShardsRequest {
+  readonly id: number;
+  readonly deadlineMs: number;
+  readonly replyTo: ReplyTo<Uint8Array>;
+}
+
+export class Executions {
+  readonly #deps: Deps;
+  readonly #running = new Map<number, AbortController>();
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** For the control thread, which may `cancel` it. */
+  start({ id, deadlineMs, replyTo, ...request }: Execution): void {
+    const abort = new AbortController();
+    this.#running.set(id, abort);
+    this.#run(request, deadlineMs, abort)
+      .then((answer) => replyTo.ok(answer, [answer.buffer]))
+      .catch((error: unknown) =>
+        this.#deps.log.error({ err: errorText(error) }, 'an execution gave no answer'),
+      )
+      .finally(() => this.#running.delete(id));
+  }
+
+  cancel(id: number): void {
+    this.#running.get(id)?.abort(new CodedError('canceled', 'nobody waits for it any more'));
+  }
+
+  /** For the worker at the other end of a line. Rejects when the answer is not for a line: too large, or too late. */
+  async answerLine(request: ShardsRequest): Promise<Uint8Array> {
+    const abort = new AbortController();
+    const answer = await this.#run(request, lineQueryMs, abort);
+    abort.signal.throwIfAborted();
+    if (answer.length <= lineBytesMax) return answer;
+    throw new CodedError('too_large', `${answer.length} bytes are more than a line takes`);
+  }
+
+  /** What goes wrong is in the answer. */
+  async #run(
+    { shards, payload }: ShardsRequest,
+    deadlineMs: number,
+    abort: AbortController,
+  ): Promise<Uint8Array<ArrayBuffer>> {
+    const { engine, hosted, view, clock, log } = this.#deps;
+    const own = hosted.view(shards.filter((shard) => hosted.isMine(shard)));
+    const stop = (): void => abort.abort(new CodedError('timeout', 'the query took too long'));
+    let reads: ShardReads | undefined;
+    let timer = clock.after(deadlineMs, stop);
+    const context = {
+      engine,
+      startDeadline: (askedMs: number): void => {
+        if (askedMs <= 0 || askedMs >= deadlineMs) return;
+        timer.cancel();
+        timer = clock.after(askedMs, stop);
+      },
+      shards: own,
+      checkTable: (version: number): void => {
+        // Nor whether what is here is all that whoever asks takes it for.
+        if (view.table.version === 0) throw noTableError();
+        view.checkFresh(version, shards);
+      },
+      watchedShards: (): Storage => {
+        reads = new ShardReads(clock);
+        return reads.watch(own);
+      },
+    };
+    const { placedSince, table } = view;
+    try {
+      const part = await execute(payload, context, abort.signal);
+      // The shards were not read at one moment: a series that has another place since may have been seen in both.
+      if (view.placedSince !== placedSince) throw new StaleTableError(table.version, view.table.version);
+      return okAnswer(part, own.unreadable, reads?.list);
+    } catch (error) {
+      if (!(error instanceof CodedError)) log.error({ err: errorText(error) }, 'an execution failed');
+      return errorAnswer(error);
+    } finally {
+      timer.cancel();
+    }
+  }
+}

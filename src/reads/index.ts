@@ -1,0 +1,18 @@
+export { Executions } from './executions.ts';
+export { federate } from './federation.ts';
+export { Lookups } from './lookups.ts';
+export type {
+  AnswerMessage,
+  LookupSpec,
+  QueryLimits,
+  QuerySpec,
+  SelectMessage,
+  SelectSpec,
+  VectorMessage,
+} from './messages.ts';
+export { Queries } from './queries.ts';
+export { createQueryCache } from './query_cache.ts';
+export { QueryMetrics } from './query_metrics.ts';
+export { type StatsJson, statsJson } from './query_stats.ts';
+export { RemoteReads } from './remote_reads.ts';
+export { type AskingQuery, RemoteReplicas } from './remote_replicas.ts';

@@ -1,0 +1,89 @@
+/** Queries and their results as they travel between threads. */
+import type { HistogramFields, LabelsFlat, MatchType } from '../model/index.ts';
+import type { QueryStats } from '../promql/index.ts';
+
+export interface QueryLimits {
+  readonly samplesMax: number;
+  readonly timeoutMs: number;
+  readonly lookbackMs: number;
+  /** Bytes of data and results that a query may hold in one place. Default: any number. */
+  readonly memoryMax?: number;
+}
+
+export interface QuerySpec {
+  readonly expr: string;
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly stepMs: number;
+  readonly instant: boolean;
+  readonly limits: QueryLimits;
+  readonly partialResponse: boolean;
+  /** Result series at most; 0 = all. */
+  readonly seriesMax: number;
+  /** Statistics in the answer; `steps`: with the samples of each step. */
+  readonly stats?: 'samples' | 'steps';
+  /** The plan, with what its operators did, in the answer. Default false. */
+  readonly explains?: boolean;
+  /** Computes every step anew, and remembers none. Default false. */
+  readonly isFresh?: boolean;
+  /** The span that it belongs to, as in the HTTP header of that name. Absent: it is not traced. */
+  readonly traceparent?: string;
+  /** How long it waited for its turn. */
+  readonly queueSeconds?: number;
+  /** The shard table may be an old one, by which data is missed: the answer says so. */
+  readonly isTableOld?: boolean;
+}
+
+/** A result ready for the HTTP API. */
+export interface AnswerMessage {
+  /** UTF-8 JSON of the `data` field. */
+  readonly data: Uint8Array<ArrayBuffer>;
+  readonly warnings: readonly string[];
+  readonly infos: readonly string[];
+  /** Of queries. */
+  readonly stats?: QueryStats;
+}
+
+/** An instant vector as rules need it. */
+export interface VectorMessage {
+  readonly samples: readonly VectorSampleMessage[];
+  readonly warnings: readonly string[];
+  /** Data of the present may be missing. */
+  readonly isUnsettled: boolean;
+  readonly stats?: QueryStats;
+}
+
+export interface VectorSampleMessage {
+  readonly labels: LabelsFlat;
+  /** 0 beside a histogram. */
+  readonly value: number;
+  readonly histogram?: HistogramFields;
+}
+
+/** Raw series, stale markers included, as restoring rules needs them. */
+export interface SelectSpec {
+  readonly matchers: readonly { readonly type: MatchType; readonly name: string; readonly value: string }[];
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+export interface SelectMessage {
+  readonly series: readonly {
+    readonly labels: LabelsFlat;
+    readonly timestamps: Float64Array;
+    readonly values: Float64Array;
+  }[];
+  readonly isIncomplete: boolean;
+}
+
+export interface LookupSpec extends Partial<Pick<QuerySpec, 'partialResponse' | 'isTableOld'>> {
+  /** `format` and `tree` read no data: they lay an expression out, or give its syntax tree. */
+  readonly what: 'series' | 'labelNames' | 'labelValues' | 'valueCounts' | 'exemplars' | 'format' | 'tree';
+  /** For label values. */
+  readonly label: string;
+  /** Of exemplars, `format` and `tree`: one whole expression. Of value counts: the names of labels. */
+  readonly selectors: readonly string[];
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly limit: number;
+}

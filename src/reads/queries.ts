@@ -1,0 +1,158 @@
+/** Runs queries over the cluster in this worker, and turns results into what the control thread hands out. */
+
+import type { Clock } from '../base/index.ts';
+import { Matcher } from '../model/index.ts';
+import { type Engine, ExecutionError, type QueryValue, selectorsOf } from '../promql/index.ts';
+import {
+  askPastChanges,
+  type CoordinatedResult,
+  Coordinator,
+  isCacheable,
+  type RangeCache,
+  type Replicas,
+  selectSeries,
+} from '../query/index.ts';
+import { answerJson } from './answer_json.ts';
+import type { AnswerMessage, QuerySpec, SelectMessage, SelectSpec, VectorMessage } from './messages.ts';
+import { statsJson } from './query_stats.ts';
+import type { AskingQuery } from './remote_replicas.ts';
+
+/** Until the configuration is known: Prometheus' default evaluation interval. */
+const subqueryStepMsDefault = 60_000;
+
+export class Queries {
+  readonly #engine: Engine;
+  /** Follows the global evaluation interval. */
+  #subqueryStepMs = subqueryStepMsDefault;
+  readonly #replicasFor: (deadlineMs: number, query?: AskingQuery) => Replicas;
+
+  readonly #clock: Clock;
+  readonly #cache: RangeCache;
+
+  constructor(
+    engine: Engine,
+    replicasFor: (deadlineMs: number, query?: AskingQuery) => Replicas,
+    { clock, cache }: { readonly clock: Clock; readonly cache: RangeCache },
+  ) {
+    this.#engine = engine;
+    this.#clock = clock;
+    this.#cache = cache;
+    this.#replicasFor = replicasFor;
+  }
+
+  setSubqueryStep(stepMs: number): void {
+    this.#subqueryStepMs = stepMs;
+  }
+
+  /** Rejects with QueryError or IncompleteAnswerError. */
+  async answer(spec: QuerySpec, signal: AbortSignal): Promise<AnswerMessage> {
+    const result = await this.#run(spec, signal);
+    const { stats, infos, explain, nodes } = result;
+    const { value, isCut } = limited(result.value, spec.seriesMax);
+    const more = {
+      ...(spec.stats === undefined
+        ? {}
+        : { stats: { ...statsJson(stats, spec, spec.queueSeconds ?? 0), nodes } }),
+      ...(explain === undefined ? {} : { explain }),
+    };
+    const bytesMax = spec.limits.memoryMax ?? Number.POSITIVE_INFINITY;
+    const data = await answerJson({ value }, spec.instant, more, { clock: this.#clock, signal, bytesMax });
+    const warnings = isCut ? [...result.warnings, 'results truncated due to limit'] : result.warnings;
+    return { data, warnings, infos, stats };
+  }
+
+  /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
+  async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorMessage> {
+    const { value, warnings, isUnsettled, stats } = await this.#run(spec, signal);
+    return { samples: vectorOf(value), warnings, isUnsettled, stats };
+  }
+
+  #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
+    const { expr, startMs, endMs, stepMs, instant, limits, partialResponse, explains = false } = spec;
+    const { timeoutMs, lookbackMs } = limits;
+    const replicas = this.#replicasFor(timeoutMs, spec);
+    const coordinator = new Coordinator(this.#engine, replicas, this.#clock);
+    const tellsNodes = spec.stats !== undefined;
+    const countsSteps = spec.stats === 'steps';
+    const subqueryStepMs = this.#subqueryStepMs;
+    const evaluate = (fromMs: number): Promise<CoordinatedResult> => {
+      const range = { startMs: fromMs, endMs, stepMs, instant };
+      const query = {
+        expr,
+        range,
+        limits,
+        partialResponse,
+        subqueryStepMs,
+        countsSteps,
+        explains,
+        tellsNodes,
+      };
+      return coordinator.run(query, signal);
+    };
+    const selections = this.#rememberedSelections(spec);
+    if (selections === undefined) return evaluate(startMs);
+    // What was read at one place may be known at another a moment later: who remembers must ask the same ones.
+    const { isNear = false } = replicas.assignment(undefined, selections);
+    return this.#cache.run(
+      { key: `${isNear} ${lookbackMs} ${subqueryStepMs} ${expr}`, startMs, endMs, stepMs },
+      () => askPastChanges(replicas, selections, timeoutMs, signal),
+      evaluate,
+    );
+  }
+
+  /** What a query reads whose steps may be remembered. */
+  #rememberedSelections(spec: QuerySpec): (readonly Matcher[])[] | undefined {
+    // Statistics are about what was done for this answer.
+    if (spec.instant || spec.isFresh || spec.explains || spec.stats !== undefined || !this.#cache.isOn)
+      return undefined;
+    try {
+      const parsed = this.#engine.parse(spec.expr);
+      const selectors = selectorsOf(parsed);
+      return isCacheable(parsed) && selectors.length > 0
+        ? selectors.map(({ matchers }) => matchers)
+        : undefined;
+    } catch {
+      // The evaluation says what is wrong.
+      return undefined;
+    }
+  }
+
+  /** Raw series of the whole cluster. */
+  async select(
+    { matchers, fromMs, toMs }: SelectSpec,
+    deadlineMs: number,
+    signal: AbortSignal,
+  ): Promise<SelectMessage> {
+    const compiled = matchers.map(({ type, name, value }) => Matcher.create(type, name, value));
+    const request = { matchers: compiled, fromMs, toMs, stepMs: 0 };
+    const replicas = this.#replicasFor(deadlineMs);
+    const { series, isIncomplete } = await selectSeries(replicas, request, { timeoutMs: deadlineMs }, signal);
+    return {
+      series: series.map(({ labels, timestamps, values }) => ({ labels: labels.flat, timestamps, values })),
+      isIncomplete,
+    };
+  }
+}
+
+function limited(value: QueryValue, seriesMax: number): { value: QueryValue; isCut: boolean } {
+  if (seriesMax <= 0) return { value, isCut: false };
+  if (value.type === 'vector' && value.labels.length > seriesMax) {
+    return { value: { ...value, labels: value.labels.slice(0, seriesMax) }, isCut: true };
+  }
+  if (value.type === 'matrix' && value.series.length > seriesMax) {
+    return { value: { ...value, series: value.series.slice(0, seriesMax) }, isCut: true };
+  }
+  return { value, isCut: false };
+}
+
+function vectorOf(value: QueryValue): VectorMessage['samples'] {
+  if (value.type === 'vector') {
+    const { labels, values, histograms } = value;
+    return labels.map(({ flat }, i) => {
+      const histogram = histograms?.[i] ?? null;
+      return { labels: flat, value: values[i] as number, ...(histogram === null ? {} : { histogram }) };
+    });
+  }
+  if (value.type === 'scalar') return [{ labels: [], value: value.value }];
+  throw new ExecutionError('rule result is not a vector or scalar');
+}

@@ -1,0 +1,32 @@
+/** This worker's share of the steps of range queries that a node remembers, and what it counts of them. */
+
+import { type Clock, Counter, Gauge, type Registry } from '../base/index.ts';
+import { RangeCache } from '../query/index.ts';
+
+export function createQueryCache(
+  bytesMax: number,
+  { clock, registry }: { readonly clock: Clock; readonly registry: Registry },
+): RangeCache {
+  const steps = new Counter({
+    name: 'torchring_query_cache_steps_total',
+    help: 'Steps of range queries that could be remembered, by whether they were.',
+    labelNames: ['source'],
+    registers: [registry],
+  });
+  const cache = new RangeCache(bytesMax, {
+    clock,
+    onAnswered: (remembered, all) => {
+      steps.inc({ source: 'remembered' }, remembered);
+      steps.inc({ source: 'computed' }, all - remembered);
+    },
+  });
+  new Gauge({
+    name: 'torchring_query_cache_bytes',
+    help: 'What the remembered steps of range queries take, about.',
+    registers: [registry],
+    collect() {
+      this.set(cache.bytes);
+    },
+  });
+  return cache;
+}

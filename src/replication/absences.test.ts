@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { VirtualClock } from '../runtime/testing/index.ts';
+import { ClusterView } from '../shards/index.ts';
+import type { ShardStore } from '../tsdb/index.ts';
+import { Absences } from './absences.ts';
+
+/** Node a with shard 0, whose log grows by ten records a second. */
+class World {
+  readonly clock = new VirtualClock();
+  readonly view = new ClusterView('a', 1, this.clock);
+  readonly #store: { lastSequence: number };
+  readonly absences: Absences;
+  disk = 1;
+  storedThrough: number | undefined;
+  unlisted: readonly string[] = [];
+  #version = 0;
+
+  constructor(lastSequence = 1000) {
+    this.#store = { lastSequence };
+    const hosted = { hosted: [0], store: () => this.#store as ShardStore };
+    this.absences = new Absences(this.view, hosted, this.clock);
+    this.table(['a', 'b']);
+  }
+
+  table(inSync: readonly string[], replicas: readonly string[] = ['a', 'b']): void {
+    const shard = { owner: 'a', epoch: 1, replicas, inSync, holders: [] };
+    const table = { version: ++this.#version, shards: [shard] };
+    const disks = new Map([['b', this.disk]]);
+    this.view.update({ self: 'a', table, live: ['a'], unlisted: this.unlisted, disks });
+    this.absences.follow(() => this.storedThrough);
+  }
+
+  pass(seconds: number): void {
+    for (let i = 0; i < seconds; i++) {
+      this.clock.advance(1000);
+      this.#store.lastSequence += 10;
+    }
+  }
+
+  get since(): number | undefined {
+    return this.absences.missedSince(0, 'b');
+  }
+}
+
+test('a node that left lacks what was logged since half a minute before, or what it never confirmed', () => {
+  const world = new World();
+  world.pass(300);
+  assert.equal(world.since, undefined);
+  world.table(['a']);
+  const since = world.since ?? 0;
+  assert.ok(since <= 4000 - 300 && since >= 4000 - 420, `${since} of 4000`);
+  world.pass(100);
+  assert.equal(world.since, since);
+  world.absences.caughtUp(0, 'b', 4500);
+  assert.equal(world.since, 4500);
+
+  const unconfirmed = new World();
+  unconfirmed.pass(300);
+  unconfirmed.storedThrough = 2000;
+  unconfirmed.table(['a']);
+  assert.equal(unconfirmed.since, 2000);
+});
+
+test('of who left before there is half a minute of memory nothing is known, unless the log began with it', () => {
+  const late = new World();
+  late.pass(20);
+  late.table(['a']);
+  assert.equal(late.since, undefined);
+  const fresh = new World(0);
+  fresh.pass(20);
+  fresh.table(['a']);
+  assert.equal(fresh.since, 0);
+});
+
+test('who has lost its disk, or may have deleted its copy, lacks everything', () => {
+  const world = new World();
+  world.pass(300);
+  // It is back before the table has it out.
+  world.disk = 2;
+  world.table(['a', 'b']);
+  world.table(['a']);
+  assert.equal(world.since, undefined);
+
+  const released = new World();
+  released.pass(300);
+  released.table(['a']);
+  released.table(['a'], ['a']);
+  released.table(['a']);
+  assert.equal(released.since, undefined);
+});
+
+test('a node that is not in sync itself knows nothing of others', () => {
+  const world = new World();
+  world.pass(300);
+  world.table(['a']);
+  world.table(['b']);
+  world.table(['a']);
+  assert.equal(world.since, undefined);
+});
+
+test('who is in sync by a table from before a split, or for a moment, still lacks what it missed', () => {
+  const world = new World();
+  world.pass(300);
+  world.unlisted = ['a'];
+  world.table(['a']);
+  const { since } = world;
+  world.pass(200);
+  world.table(['a', 'b']);
+  world.pass(100);
+  world.table(['a']);
+  assert.equal(world.since, since);
+  world.unlisted = [];
+  world.table(['a', 'b']);
+  world.pass(5);
+  world.table(['a']);
+  assert.equal(world.since, since);
+  world.table(['a', 'b']);
+  world.pass(100);
+  world.table(['a']);
+  assert.ok((world.since ?? 0) > (since ?? 0) + 3000);
+});

@@ -1,0 +1,69 @@
+/** The receiver's side of windows that come as they are: one at a time for each shard, piece by piece. */
+import type { Clock } from '../base/index.ts';
+import type { WindowIntake } from '../tsdb/index.ts';
+import type { FrameStatus, ReplicaFrame } from './frames.ts';
+
+/** Where they go. */
+export interface WindowStore {
+  hasWindow(head: Uint8Array): Promise<boolean>;
+  receiveWindow(head: Uint8Array): Promise<WindowIntake | undefined>;
+}
+
+interface Arriving {
+  readonly intake: WindowIntake;
+  readonly stream: number;
+  /** When something of it came last. */
+  atMs: number;
+}
+
+export class ArrivingWindows {
+  readonly #arriving = new Map<number, Arriving>();
+  readonly #clock: Clock;
+  readonly #turnMs: number;
+  readonly #onFailure: (shard: number, error: unknown) => void;
+
+  /**
+   * A sender that has sent nothing for `turnMs` has lost its turn to others. `onFailure` is told why a window could not be taken: it
+   * has to begin anew.
+   */
+  constructor(clock: Clock, turnMs: number, onFailure: (shard: number, error: unknown) => void) {
+    this.#clock = clock;
+    this.#turnMs = turnMs;
+    this.#onFailure = onFailure;
+  }
+
+  /** Takes a frame of one of the `windowKinds`. Never rejects. */
+  async take({ shard, stream, kind, bytes }: ReplicaFrame, store: WindowStore): Promise<FrameStatus> {
+    const nowMs = this.#clock.monotonicMs();
+    const arriving = this.#arriving.get(shard);
+    const isOwn = arriving?.stream === stream;
+    try {
+      if (kind === 'window') {
+        if (arriving !== undefined && !isOwn && nowMs - arriving.atMs < this.#turnMs) return 'failed';
+        const intake = await store.receiveWindow(bytes);
+        if (intake === undefined) return 'hasWindow';
+        this.#arriving.set(shard, { intake, stream, atMs: nowMs });
+        return 'ok';
+      }
+      // The end may come twice.
+      if (arriving === undefined || !isOwn)
+        return kind === 'windowEnd' && (await store.hasWindow(bytes)) ? 'hasWindow' : 'noWindow';
+      arriving.atMs = nowMs;
+      if (kind === 'piece') {
+        await arriving.intake.put(bytes);
+      } else {
+        await arriving.intake.end();
+        this.#forget(shard, stream);
+      }
+      return 'ok';
+    } catch (error) {
+      this.#forget(shard, stream);
+      this.#onFailure(shard, error);
+      return 'noWindow';
+    }
+  }
+
+  #forget(shard: number, stream: number): void {
+    if (this.#arriving.get(shard)?.stream === stream) this.#arriving.delete(shard);
+  }
+}

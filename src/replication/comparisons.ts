@@ -1,0 +1,187 @@
+/**
+ * Whether the replicas of a shard have the same: in the background an owner asks those in sync, span after span of time, for a few
+ * numbers, once nothing more is expected there. Nothing should ever differ. What does is said, counted, and mended.
+ */
+import {
+  type Clock,
+  CodedError,
+  Counter,
+  errorText,
+  type Logger,
+  Pace,
+  type Registry,
+  type Timer,
+} from '../base/index.ts';
+import type { ActorRef } from '../runtime/index.ts';
+import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
+import {
+  compareKind,
+  type Digest,
+  type DigestRequest,
+  decodeDigest,
+  decodeDigestRequest,
+  digestOf,
+  encodeDigest,
+  encodeDigestRequest,
+  isSameDigest,
+} from './digest.ts';
+
+/** Short enough for a busy shard to be read at once, and long enough for reading a run of samples to be worth it. */
+const spanMs = 15 * 60_000;
+/** What is older is rarely written any more. */
+const settleMs = 5 * 60_000;
+/** Of an ownership that begins. */
+const firstLookBackMs = 2 * 60 * 60_000;
+const stepMs = 500;
+/** A late sample, or a deletion, may have reached one of two only. */
+const againMs = 30_000;
+const looksMax = 4;
+const deadlineMs = 20_000;
+
+interface Progress {
+  readonly epoch: number;
+  /** Everything before is compared. */
+  fromMs: number;
+  /** How often this span was found different. */
+  differences: number;
+  notBeforeMs: number;
+}
+
+interface Deps {
+  readonly control: ActorRef<ControlMessage>;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+  /** Has a node and this one give each other what they have of the shard. */
+  readonly mend: (shard: number, node: string) => void;
+}
+
+export class Comparisons {
+  readonly #view: ClusterView;
+  readonly #hosted: Pick<HostedShards, 'hosted' | 'store' | 'isMine'>;
+  readonly #deps: Deps;
+  readonly #progress = new Map<number, Progress>();
+  readonly #spans: Counter;
+  readonly #differences: Counter;
+  readonly #stopped = new AbortController();
+  #timer: Timer | undefined;
+  #calls = 0;
+
+  constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'store' | 'isMine'>, deps: Deps) {
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#deps = deps;
+    const registers = [deps.registry];
+    this.#spans = new Counter({
+      name: 'torchring_replication_compared_spans_total',
+      help: 'Spans of a quarter of an hour of owned shards that were compared with another replica.',
+      registers,
+    });
+    this.#differences = new Counter({
+      name: 'torchring_replication_differences_total',
+      help: 'Compared spans in which another replica had other samples; it is copied anew then.',
+      registers,
+    });
+  }
+
+  start(): void {
+    this.#timer = this.#deps.clock.after(stepMs, () => {
+      this.#step()
+        .catch((error: unknown) =>
+          this.#deps.log.debug({ err: errorText(error) }, 'replicas could not be compared now'),
+        )
+        .finally(() => {
+          if (!this.#stopped.signal.aborted) this.start();
+        });
+    });
+  }
+
+  stop(): void {
+    this.#stopped.abort(new CodedError('canceled', 'the worker stops'));
+    this.#timer?.cancel();
+  }
+
+  /** The other side: an encoded digest of what is asked for, if this node is in sync. */
+  async answer(payload: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
+    const request = decodeDigestRequest(payload);
+    const { self, table } = this.#view;
+    const { epoch, inSync = [] } = table.shards[request.shard] ?? {};
+    const isComparable = epoch === request.epoch && inSync.includes(self);
+    return encodeDigest(isComparable ? await this.#digest(request) : undefined);
+  }
+
+  async #digest({ shard, fromMs, toMs }: DigestRequest): Promise<Digest> {
+    const series = (await this.#hosted.store(shard)?.select([], fromMs, toMs)) ?? [];
+    return digestOf(series, new Pace(this.#deps.clock, this.#stopped.signal));
+  }
+
+  async #step(): Promise<void> {
+    const nowMs = this.#deps.clock.nowMs();
+    const { self, table, isUnlisted } = this.#view;
+    for (const shard of this.#hosted.hosted) {
+      const { owner, epoch = 0, inSync = [] } = table.shards[shard] ?? {};
+      const others = inSync.filter((node) => node !== self && this.#view.isLive(node));
+      if (owner !== self || isUnlisted || others.length === 0) continue;
+      const progress = this.#progressOf(shard, epoch, nowMs);
+      if (progress.fromMs + spanMs > nowMs - settleMs || progress.notBeforeMs > nowMs) continue;
+      // The next step looks at others first.
+      progress.notBeforeMs = nowMs + 1;
+      await this.#compare(shard, progress, others);
+      return;
+    }
+  }
+
+  #progressOf(shard: number, epoch: number, nowMs: number): Progress {
+    let progress = this.#progress.get(shard);
+    if (progress?.epoch !== epoch) {
+      const fromMs = Math.floor((nowMs - firstLookBackMs) / spanMs) * spanMs;
+      progress = { epoch, fromMs, differences: 0, notBeforeMs: 0 };
+      this.#progress.set(shard, progress);
+    }
+    return progress;
+  }
+
+  async #compare(shard: number, progress: Progress, others: readonly string[]): Promise<void> {
+    const { epoch, fromMs } = progress;
+    const request = { shard, epoch, fromMs, toMs: fromMs + spanMs - 1 };
+    const [mine, ...theirs] = await Promise.all([
+      this.#digest(request),
+      ...others.map((node) => this.#ask(node, request)),
+    ]);
+    // Whoever can't say is asked another time.
+    if (mine === undefined || theirs.includes(undefined)) return;
+    this.#spans.inc(theirs.length);
+    const different = others.filter((_, i) => !isSameDigest(mine, theirs[i] as Digest));
+    if (different.length > 0 && ++progress.differences < looksMax) {
+      progress.notBeforeMs = this.#deps.clock.nowMs() + againMs;
+      return;
+    }
+    progress.differences = 0;
+    progress.fromMs += spanMs;
+    for (const node of different) {
+      this.#differences.inc();
+      const span = new Date(fromMs).toISOString();
+      this.#deps.log.error({ shard, node, span }, 'a replica has other samples than its owner');
+      this.#deps.mend(shard, node);
+    }
+  }
+
+  async #ask(nodeId: string, request: DigestRequest): Promise<Digest | undefined> {
+    const payload = encodeDigestRequest(request);
+    const id = `compare-${this.#view.self}-${request.shard}-${++this.#calls}`;
+    const [answer] = await this.#deps.control.ask<readonly Uint8Array[]>(
+      (replyTo) => ({
+        type: 'fetch',
+        id,
+        nodeId,
+        kind: compareKind,
+        shards: [request.shard],
+        payload,
+        deadlineMs,
+        replyTo,
+      }),
+      deadlineMs,
+    );
+    return answer === undefined ? undefined : decodeDigest(answer);
+  }
+}

@@ -1,0 +1,262 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { CodedError, silentLogger } from '../base/index.ts';
+import type { ShardEntry } from '../cluster/index.ts';
+import { encodeWriteBatch, type WriteBatch } from '../model/index.ts';
+import { TestInbox, VirtualClock } from '../runtime/testing/index.ts';
+import type { ShardMessage } from '../shards/index.ts';
+import { ClusterView } from '../shards/index.ts';
+import {
+  emptyOutcome,
+  openStoreDirectory,
+  type PassOn,
+  type ShardStore,
+  type WindowCopy,
+} from '../tsdb/index.ts';
+import { batchOf, type Row, storeOptions } from '../tsdb/testing/fixtures.ts';
+import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
+import { FollowedShards } from './followed_shards.ts';
+import { decodeStatuses, encodeFrames, type ReplicaFrame } from './frames.ts';
+
+const beginMs = 1_700_000_000_000;
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+/** What an owner's log says of these appends. */
+async function recordsOf(...batches: readonly WriteBatch[]): Promise<readonly Uint8Array[]> {
+  const { openEngine } = new MemoryDisk();
+  const directory = await openStoreDirectory('owner', storeOptions({ openEngine }));
+  const owner = await directory.openShard(0);
+  const records: Uint8Array[] = [];
+  owner.setReplicator((record) => void records.push(record));
+  for (const batch of batches) await owner.append(batch, { epoch: 1, nowMs: beginMs });
+  await directory.close();
+  return records;
+}
+
+const [defining = new Uint8Array(), plain = new Uint8Array()] = await recordsOf(
+  batchOf([{ __name__: 'a' }, beginMs, 1]),
+  batchOf([{ __name__: 'a' }, beginMs + 1, 1]),
+);
+
+/** Node b, a replica of shard 0, over an actor that the test plays. */
+class World {
+  readonly clock = new VirtualClock(beginMs);
+  readonly view = new ClusterView('b', 1, this.clock);
+  readonly actor = new TestInbox<ShardMessage>('/shard-0');
+  readonly followed = new FollowedShards(
+    this.view,
+    { isMine: () => true, host: () => Promise.resolve({ actor: this.actor, store: this.#store }) },
+    {
+      clock: this.clock,
+      log: silentLogger,
+      replication: {
+        passOn: async (_shard, { head }, isStored) => {
+          assert.ok(this.isPassedOn);
+          this.passed.push(`${Buffer.from(head)} ${isStored ? 'stored' : 'to be stored'}`);
+        },
+      },
+    },
+  );
+  /** That are alive. */
+  series = 1;
+  readonly #store = {
+    stats: () => ({ series: this.series }),
+    hasWindow: async (head: Uint8Array) => `${Buffer.from(head)}` === 'known',
+    receiveWindow: async (head: Uint8Array, passOn?: PassOn) => {
+      if (`${Buffer.from(head)}` === 'known') return undefined;
+      return { put: async () => undefined, end: () => passOn?.({ head } as WindowCopy) };
+    },
+  } as unknown as ShardStore;
+  /** Windows that others were given. */
+  readonly passed: string[] = [];
+  isPassedOn = true;
+  #version = 0;
+
+  table(entry: Partial<ShardEntry>): void {
+    const shard = { owner: 'a', epoch: 2, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [], ...entry };
+    this.view.update({ self: 'b', table: { version: ++this.#version, shards: [shard] }, live: ['a', 'b'] });
+  }
+
+  async take(...frames: readonly Partial<ReplicaFrame>[]): Promise<string | undefined> {
+    const whole = frames.map(
+      (frame): ReplicaFrame => ({
+        shard: 0,
+        epoch: 2,
+        stream: 1,
+        kind: 'record',
+        dataEpoch: 0,
+        bytes: new Uint8Array(),
+        ...frame,
+      }),
+    );
+    return decodeStatuses(await this.followed.take(encodeFrames(whole))).get(0);
+  }
+
+  /** What the shard was told to append: the epochs, with `late` for handed-over data. */
+  appended(outcome: Partial<ReturnType<typeof emptyOutcome>> | Error = {}): string[] {
+    return this.actor.takeAll().map((message) => {
+      assert.ok(message.type === 'append');
+      if (outcome instanceof Error) message.replyTo.fail(outcome);
+      else message.replyTo.ok({ ...emptyOutcome(), ...outcome });
+      return `${message.epoch}${message.bypassOutOfOrder ? ' late' : ''}`;
+    });
+  }
+}
+
+test('records are appended in their order, and acknowledged when all are stored', async () => {
+  const world = new World();
+  world.table({});
+  const bytes = encodeWriteBatch(batchOf([{ __name__: 'old' }, 1000, 1]));
+  const taken = world.take(
+    { kind: 'begin' },
+    { bytes: defining },
+    { kind: 'batch', bytes, dataEpoch: 7 },
+    { bytes: plain },
+  );
+  await turn();
+  assert.deepEqual(world.appended(), ['1', '7 late', '1']);
+  assert.equal(await taken, 'ok');
+});
+
+test('a stream that is not known, or names what it has not defined, is to begin again', async () => {
+  const world = new World();
+  world.table({});
+  assert.equal(await world.take({ bytes: defining }), 'unknownStream');
+  assert.equal(await world.take({ kind: 'begin' }, { bytes: plain }), 'unknownStream');
+  assert.equal(await world.take({ kind: 'begin', stream: 2 }, { bytes: defining }), 'unknownStream');
+  // What came before it may fail later: nobody waits for that any more, and the worker lives on.
+  assert.equal(
+    await world.take({ kind: 'begin' }, { bytes: defining }, { stream: 3, bytes: plain }),
+    'unknownStream',
+  );
+  world.appended(new CodedError('store_failed', 'the disk'));
+  await turn();
+});
+
+test('a stream that begins behind records of one that is not known is known from then on', async () => {
+  for (const lost of [{ stream: 7 }, { bytes: plain }]) {
+    const world = new World();
+    world.table({});
+    await world.take({ kind: 'begin' });
+    const begun = world.take(lost, { kind: 'begin', stream: 2 }, { stream: 2, bytes: defining });
+    assert.equal(await begun, 'unknownStream');
+    world.appended();
+    const next = world.take({ stream: 2, bytes: plain });
+    await turn();
+    assert.deepEqual(world.appended(), ['1']);
+    assert.equal(await next, 'ok');
+  }
+});
+
+test('what there was no room for, or could not be written, is not acknowledged', async () => {
+  for (const outcome of [{ limited: 1 }, new CodedError('store_failed', 'the disk')]) {
+    const world = new World();
+    world.table({});
+    const taken = world.take({ kind: 'begin' }, { bytes: defining });
+    await turn();
+    world.appended(outcome);
+    assert.equal(await taken, 'failed');
+  }
+});
+
+test('records of an ownership that is over, or of which this node is no replica, are refused', async () => {
+  const world = new World();
+  const refused = [{ epoch: 3 }, { owner: 'b' }, { replicas: ['a', 'c'], inSync: ['a'] }];
+  for (const entry of refused) {
+    world.table(entry);
+    assert.equal(await world.take({ kind: 'begin' }), 'stale');
+  }
+});
+
+test('news of a change of owner is waited for, a moment long', async () => {
+  const world = new World();
+  world.table({ owner: 'b', epoch: 1 });
+  const early = world.take({ kind: 'begin' });
+  await turn();
+  world.table({});
+  assert.equal(await early, 'ok');
+  const tooEarly = world.take({ kind: 'begin', epoch: 3 });
+  await turn();
+  world.clock.advance(1_000);
+  assert.equal(await tooEarly, 'failed');
+});
+
+test('a stream whose series are mostly gone is to begin anew, one whose series are alive is not', async () => {
+  const world = new World();
+  world.table({});
+  const [many = new Uint8Array()] = await recordsOf(
+    batchOf(...Array.from({ length: 12_000 }, (_, n): Row => [{ a: `${n}` }, beginMs, 1])),
+  );
+  const take = async (frames: readonly Partial<ReplicaFrame>[]): Promise<string | undefined> => {
+    const taken = world.take(...frames);
+    await turn();
+    world.appended();
+    return taken;
+  };
+  for (const [series, then] of [
+    [4_000, 'ok'],
+    [2_000, 'unknownStream'],
+  ] as const) {
+    world.series = series;
+    assert.equal(await take([{ kind: 'begin' }, { bytes: many }]), 'ok');
+    assert.equal(await take([{ bytes: many }]), then);
+  }
+});
+
+test('while appends are under way for which nobody waits any more, no others are added', async () => {
+  const world = new World();
+  world.table({});
+  const late = world.take({ kind: 'begin' }, { bytes: defining });
+  await turn();
+  const waiting = world.actor.takeAll();
+  world.clock.advance(5_000);
+  assert.equal(await late, 'failed');
+  assert.equal(await world.take({ bytes: defining }), 'failed');
+  assert.deepEqual(world.appended(), []);
+  for (const message of waiting) if (message.type === 'append') message.replyTo.ok(emptyOutcome());
+  await turn();
+  const taken = world.take({ bytes: plain });
+  await turn();
+  world.appended();
+  assert.equal(await taken, 'ok');
+});
+
+test('thousands of records at once are more than an actor has room for: it gets some at a time', async () => {
+  const world = new World();
+  world.table({});
+  const records = Array.from({ length: 600 }, () => ({ bytes: plain }));
+  const taken = world.take({ kind: 'begin' }, { bytes: defining }, ...records);
+  const counts: number[] = [];
+  for (let stored = 0; stored < 601; stored += counts.at(-1) ?? 0) {
+    await turn();
+    counts.push(world.appended().length);
+  }
+  assert.deepEqual(counts, [250, 250, 101]);
+  assert.equal(await taken, 'ok');
+});
+
+test('the owner takes windows of one holder after the other, and only when all who are awaited have them', async () => {
+  const world = new World();
+  const take = (kind: ReplicaFrame['kind'], stream: number, name: string): Promise<string | undefined> =>
+    world.take({ kind: 'handOver' }, { kind, stream, bytes: Buffer.from(name) });
+  world.table({});
+  assert.equal(await take('window', 7, 'a'), 'stale', 'as a replica');
+  world.table({ owner: 'b', epoch: 3 });
+  assert.equal(await take('window', 7, 'a'), 'stale');
+  world.table({ owner: 'b', replicas: ['b'], inSync: ['b'], holders: ['a', 'c'] });
+  assert.equal(await take('window', 7, 'known'), 'hasWindow');
+  assert.equal(await take('window', 7, 'b'), 'ok');
+  assert.equal(await take('window', 8, 'c'), 'failed', 'another has its turn');
+  assert.equal(await take('piece', 8, 'c'), 'noWindow');
+  assert.equal(await take('piece', 7, 'b'), 'ok');
+  assert.deepEqual(world.passed, []);
+  assert.equal(await take('windowEnd', 7, 'b'), 'ok');
+  assert.deepEqual(world.passed, ['b to be stored', 'b stored']);
+  assert.equal(await take('window', 8, 'c'), 'ok');
+  world.isPassedOn = false;
+  assert.equal(await take('windowEnd', 8, 'c'), 'noWindow');
+  assert.equal(await take('window', 9, 'd'), 'ok');
+  assert.equal(await take('window', 7, 'e'), 'failed');
+  world.clock.advance(10_000);
+  assert.equal(await take('window', 7, 'e'), 'ok', 'who is silent loses its turn');
+});

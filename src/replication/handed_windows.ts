@@ -1,0 +1,76 @@
+/**
+ * The owner's side of sealed windows that holders hand over as they are. A window counts when everybody who is awaited has it, too,
+ * as a record would.
+ */
+import type { Clock } from '../base/index.ts';
+import type { ClusterView, HostedShards } from '../shards/index.ts';
+import type { WindowCopy } from '../tsdb/index.ts';
+import { ArrivingWindows } from './arriving_windows.ts';
+import type { FrameStatus, ReplicaFrame } from './frames.ts';
+
+/** Another holder of the shard waits so long for one that is silent. */
+const turnMs = 10_000;
+
+export type HandedFrames = readonly [ReplicaFrame, ...ReplicaFrame[]];
+
+/** Whether a holder hands these over: what an owner sends to its replicas is something else. */
+export function areHandedOver(frames: readonly ReplicaFrame[]): frames is HandedFrames {
+  return frames[0]?.kind === 'handOver';
+}
+
+interface Deps {
+  readonly clock: Clock;
+  /** See Replication. */
+  readonly passOn: (shard: number, copy: WindowCopy, isStored: boolean) => Promise<void>;
+  /** Is told why a window could not be taken. */
+  readonly onFailure: (shard: number, error: unknown) => void;
+}
+
+export class HandedWindows {
+  readonly #view: ClusterView;
+  readonly #hosted: Pick<HostedShards, 'host'>;
+  readonly #deps: Deps;
+  readonly #arriving: ArrivingWindows;
+  /** By shard the window that is on its way, when others have it. */
+  readonly #passed = new Map<number, WindowCopy>();
+
+  constructor(view: ClusterView, hosted: Pick<HostedShards, 'host'>, deps: Deps) {
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#deps = deps;
+    this.#arriving = new ArrivingWindows(deps.clock, turnMs, deps.onFailure);
+  }
+
+  /** Takes frames of a shard that begin with `handOver`. */
+  async take([{ dataEpoch: placedSince }, ...frames]: HandedFrames): Promise<FrameStatus> {
+    let status: FrameStatus = 'ok';
+    for (const frame of frames) status = await this.#take(frame, placedSince);
+    return status;
+  }
+
+  async #take(frame: ReplicaFrame, placedSince: number): Promise<FrameStatus> {
+    const { shard } = frame;
+    if (!this.#isOwner(frame)) return 'stale';
+    // Queries that know no more than this node would take series for whole that lie in two shards from now on.
+    if (this.#view.isProvisional || placedSince > this.#view.placedSince) return 'failed';
+    const { store } = await this.#hosted.host(shard);
+    const passOn = async (copy: WindowCopy): Promise<void> => {
+      await this.#deps.passOn(shard, copy, false);
+      this.#passed.set(shard, copy);
+    };
+    const status = await this.#arriving.take(frame, {
+      hasWindow: (head) => store.hasWindow(head),
+      receiveWindow: (head) => store.receiveWindow(head, passOn),
+    });
+    const passed = this.#passed.get(shard);
+    this.#passed.delete(shard);
+    if (passed !== undefined && status === 'ok') await this.#deps.passOn(shard, passed, true);
+    // What this node took as a former owner, or alone, does not count.
+    if (!this.#isOwner(frame)) return 'stale';
+    return this.#view.isProvisional ? 'failed' : status;
+  }
+
+  #isOwner({ shard, epoch }: ReplicaFrame): boolean {
+    return this.#view.owns(shard) && this.#view.table.shards[shard]?.epoch === epoch;
+  }
+}

@@ -1,0 +1,56 @@
+/** What the owner's side of replication says of itself, asked for when the metrics are shown. */
+import { Counter, Gauge, type Registry } from '../base/index.ts';
+
+export interface ReplicationReadings {
+  /** Records of the logs that were given to replicas, since the start. */
+  readonly records: () => number;
+  /** Shards of which a replica got what it lacked, since the start. */
+  readonly copiedShards: () => number;
+  readonly waitingBytes: () => number;
+  /** Replicas of shards, not nodes. */
+  readonly lateReplicas: () => number;
+}
+
+export function registerReplicationMetrics(registry: Registry, readings: ReplicationReadings): void {
+  const counter = (name: string, help: string, value: () => number): void => {
+    new Counter({
+      name,
+      help,
+      registers: [registry],
+      collect() {
+        this.reset();
+        this.inc(value());
+      },
+    });
+  };
+  const gauge = (name: string, help: string, value: () => number): void => {
+    new Gauge({
+      name,
+      help,
+      registers: [registry],
+      collect() {
+        this.set(value());
+      },
+    });
+  };
+  counter(
+    'torchring_replication_records_total',
+    'Records of owned shards sent to other replicas, each counted for each of them.',
+    readings.records,
+  );
+  counter(
+    'torchring_replication_copied_shards_total',
+    'Shards of which another replica was sent what it lacked.',
+    readings.copiedShards,
+  );
+  gauge(
+    'torchring_replication_waiting_bytes',
+    'Bytes that wait to be taken by other replicas.',
+    readings.waitingBytes,
+  );
+  gauge(
+    'torchring_replication_late_replicas',
+    'Replicas of owned shards that are not in sync.',
+    readings.lateReplicas,
+  );
+}

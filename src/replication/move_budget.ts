@@ -1,0 +1,80 @@
+/**
+ * How fast this node sends shards to nodes that are to have them: so many bytes a second over all of its workers. Whoever
+ * waits for leave gets it in the order of need: the shard with the fewest copies first.
+ */
+import { type Clock, CodedError, Counter, Gauge, type Registry, type Timer } from '../base/index.ts';
+import { actorErrorCodes } from '../shards/index.ts';
+
+export interface MoveBudgetOptions {
+  /** 0: no limit. */
+  readonly bytesPerSecond: number;
+  readonly clock: Clock;
+  readonly registry: Registry;
+}
+
+interface Waiting {
+  readonly bytes: number;
+  readonly copies: number;
+  readonly grant: () => void;
+}
+
+/** What was not used for so long is there at once. */
+const burstMs = 250;
+/** Each worker waits with a few shards for each node that gets some. */
+const waitingMax = 10_000;
+
+export class MoveBudget {
+  readonly #options: MoveBudgetOptions;
+  readonly #waiting: Waiting[] = [];
+  readonly #granted: Counter;
+  /** Until then what was granted takes, at the rate that is allowed. */
+  #paidUntilMs = Number.NEGATIVE_INFINITY;
+  #timer: Timer | undefined;
+
+  constructor(options: MoveBudgetOptions) {
+    this.#options = options;
+    this.#granted = new Counter({
+      name: 'torchring_moves_bytes_total',
+      help: 'Bytes of shards sent to nodes that are to have them.',
+      registers: [options.registry],
+    });
+    const waiting = this.#waiting;
+    new Gauge({
+      name: 'torchring_moves_waiting',
+      help: 'Pieces of shards that wait because more was sent than --cluster.max-move-rate allows.',
+      registers: [options.registry],
+      collect() {
+        this.set(waiting.length);
+      },
+    });
+  }
+
+  /** Resolves when so much may be sent of a shard that has so many copies. Rejects when too many wait. */
+  take(bytes: number, copies: number): Promise<void> {
+    if (this.#waiting.length >= waitingMax)
+      return Promise.reject(new CodedError(actorErrorCodes.unavailable, 'too many shards wait to be moved'));
+    return new Promise((grant) => {
+      const place = this.#waiting.findIndex((other) => other.copies > copies);
+      this.#waiting.splice(place < 0 ? this.#waiting.length : place, 0, { bytes, copies, grant });
+      this.#grant();
+    });
+  }
+
+  #grant(): void {
+    const { bytesPerSecond, clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs - burstMs);
+    while (this.#paidUntilMs <= nowMs) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      if (bytesPerSecond > 0) this.#paidUntilMs += (next.bytes / bytesPerSecond) * 1000;
+      this.#granted.inc(next.bytes);
+      next.grant();
+    }
+    if (this.#waiting.length === 0) return;
+    this.#timer ??= clock.after(this.#paidUntilMs - nowMs, () => {
+      this.#timer = undefined;
+      this.#grant();
+    });
+  }
+}

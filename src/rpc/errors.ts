@@ -1,0 +1,40 @@
+/** Errors of calls between nodes. */
+import { CodedError } from '../base/index.ts';
+
+/** A call between nodes failed; `code` says how. */
+export class TransportError extends CodedError {
+  override readonly name = 'TransportError';
+}
+
+export const transportErrorCodes = {
+  /** The peer could not be reached, or the connection broke: whether it acted is unknown. */
+  unavailable: 'CLUSTER_PEER_UNAVAILABLE',
+  deadline: 'CLUSTER_DEADLINE_EXCEEDED',
+  cancelled: 'CLUSTER_CALL_CANCELLED',
+  /** Cluster name or secret differ. */
+  refused: 'CLUSTER_PEER_REFUSED',
+  /** No member of that id is known. */
+  unknownNode: 'CLUSTER_UNKNOWN_NODE',
+  /** The peer has nothing registered for this kind of call yet. */
+  notServed: 'CLUSTER_NOT_SERVED',
+  /** The peer's handler failed; the message is the peer's. */
+  failed: 'CLUSTER_CALL_FAILED',
+  /** The listener's address can't be bound. */
+  listen: 'CLUSTER_LISTEN_ADDRESS',
+} as const;
+
+/** What is on disk or on the wire can't be what this version wrote. */
+export class ClusterFormatError extends CodedError {
+  override readonly name = 'ClusterFormatError';
+  constructor(message: string, options?: { cause?: unknown }) {
+    super('CLUSTER_BAD_FORMAT', message, options);
+  }
+}
+
+/** A cluster option is out of range or malformed. */
+export class ClusterOptionError extends CodedError {
+  override readonly name = 'ClusterOptionError';
+  constructor(message: string) {
+    super('CLUSTER_BAD_OPTION', message);
+  }
+}

@@ -1,0 +1,265 @@
+/**
+ * Calls to other nodes: one channel per address, every call with a deadline, the cluster's name and the
+ * proof of its secret. A refusal is logged here too, so that the operator finds it on both sides.
+ */
+import type { Message } from '@bufbuild/protobuf';
+import { type ChannelCredentials, Client, connectivityState, Metadata } from '@grpc/grpc-js';
+import type { ExecuteRequest, StoreAnswer } from '../../../proto/gen/torchring/v1/node_pb.ts';
+import type { Clock, Logger } from '../../base/index.ts';
+import { TransportError, transportErrorCodes } from '../errors.ts';
+import { type ClusterIdentity, identityHeaders } from '../identity.ts';
+import {
+  channelsMax,
+  connectMsMin,
+  deadlineMsMax,
+  flowWindowBytes,
+  keepaliveTimeMs,
+  keepaliveTimeoutMs,
+  messageBytesMax,
+  reconnectBackoffMaxMs,
+  reconnectBackoffMinMs,
+} from '../limits.ts';
+import { LogThrottle } from '../throttled_log.ts';
+import { ExecuteCalls, type TakeChunk } from './execute_calls.ts';
+import {
+  type GrpcMethod,
+  grpcMethod,
+  type StreamingName,
+  type UnaryCalls,
+  type UnaryName,
+} from './grpc_service.ts';
+import { fromServiceError } from './status.ts';
+import { StoreCalls, type StoreCallsDeps, type StoreParts } from './store_calls.ts';
+
+export interface ClientPoolOptions {
+  readonly identity: ClusterIdentity;
+  readonly credentials: ChannelCredentials;
+  readonly serverName: string | undefined;
+}
+
+interface Cancellable {
+  cancel(): void;
+}
+
+export interface CallOptions {
+  readonly deadlineMs: number;
+  readonly signal?: AbortSignal;
+}
+
+const methods: ReadonlyMap<UnaryName | StreamingName, GrpcMethod> = new Map(
+  (['gossip', 'raft', 'birth', 'propose', 'deliver', 'store', 'execute'] as const).map((name) => [
+    name,
+    grpcMethod(name),
+  ]),
+);
+
+function methodNamed(name: UnaryName | StreamingName): GrpcMethod {
+  const method = methods.get(name);
+  if (method === undefined) throw new TransportError(transportErrorCodes.notServed, `no such call: ${name}`);
+  return method;
+}
+
+export class ClientPool {
+  readonly #options: ClientPoolOptions;
+  readonly #clock: Clock;
+  readonly #log: Logger;
+  readonly #metadata: Metadata;
+  readonly #throttle: LogThrottle;
+  /** By address, least recently used first. */
+  readonly #channels = new Map<string, Client>();
+  /** When each was made. */
+  readonly #openedMs = new Map<string, number>();
+  /** Calls that wait for an answer, by address. */
+  readonly #underWay = new Map<string, Set<Cancellable>>();
+  /** By address, as the channels. */
+  readonly #stores = new Map<string, StoreCalls>();
+  readonly #executions = new Map<string, ExecuteCalls>();
+  #closed = false;
+
+  constructor(options: ClientPoolOptions, deps: { clock: Clock; log: Logger }) {
+    this.#options = options;
+    this.#clock = deps.clock;
+    this.#log = deps.log;
+    this.#metadata = Metadata.fromHttp2Headers(identityHeaders(options.identity));
+    this.#throttle = new LogThrottle(deps.clock);
+  }
+
+  /** One unary call. Rejects with TransportError. */
+  call<N extends UnaryName>(
+    address: string,
+    name: N,
+    request: UnaryCalls[N][0],
+    options: CallOptions,
+  ): Promise<UnaryCalls[N][1]> {
+    const method = methodNamed(name);
+    return new Promise((resolve, reject) => {
+      if (options.signal?.aborted) {
+        reject(new TransportError(transportErrorCodes.cancelled, `call to ${address}: cancelled`));
+        return;
+      }
+      const onAbort = (): void => call.cancel();
+      const call = this.#channel(address).makeUnaryRequest(
+        method.path,
+        method.serializeRequest,
+        method.deserializeResponse,
+        request as Message,
+        this.#metadata,
+        { deadline: this.#deadline(options.deadlineMs) },
+        (error, response) => {
+          options.signal?.removeEventListener('abort', onAbort);
+          this.#ended(address, call);
+          // The method's own codec made the response.
+          if (error === null && response !== undefined) resolve(response as unknown as UnaryCalls[N][1]);
+          else reject(this.#failure(error, address));
+        },
+      );
+      options.signal?.addEventListener('abort', onAbort, { once: true });
+      this.#begun(address, call);
+    });
+  }
+
+  /** Gives `take` each chunk of the answers when it comes. Rejects with TransportError, or what `take` throws. */
+  execute(
+    address: string,
+    request: ExecuteRequest,
+    take: TakeChunk,
+    { deadlineMs, signal }: CallOptions,
+  ): Promise<void> {
+    let calls = this.#executions.get(address);
+    if (calls === undefined) {
+      calls = new ExecuteCalls({
+        ...this.#lasting(address, 'execute'),
+        late: () => this.#giveUpConnecting(address),
+      });
+      this.#executions.set(address, calls);
+    }
+    return calls.run(request, take, Math.min(Math.max(1, deadlineMs), deadlineMsMax), signal);
+  }
+
+  /** Rejects with TransportError. */
+  store(address: string, parts: StoreParts, { deadlineMs }: CallOptions): Promise<StoreAnswer> {
+    let calls = this.#stores.get(address);
+    if (calls === undefined) {
+      calls = new StoreCalls(this.#lasting(address, 'store'));
+      this.#stores.set(address, calls);
+    }
+    return calls.send(parts, Math.min(deadlineMs, deadlineMsMax));
+  }
+
+  /** What calls need that last as long as both nodes are there. */
+  #lasting(address: string, name: StreamingName): StoreCallsDeps {
+    const method = methodNamed(name);
+    return {
+      clock: this.#clock,
+      address,
+      begin: () => {
+        const call = this.#channel(address).makeBidiStreamRequest(
+          method.path,
+          method.serializeRequest,
+          method.deserializeResponse,
+          this.#metadata,
+        );
+        this.#begun(address, call);
+        return call;
+      },
+      ended: (call) => this.#ended(address, call),
+      failureOf: (error) => this.#failure(error, address),
+    };
+  }
+
+  /** Drops the channel to an address that is not used any more. */
+  forget(address: string): void {
+    for (const calls of [this.#stores, this.#executions]) {
+      calls.get(address)?.end();
+      calls.delete(address);
+    }
+    this.#channels.get(address)?.close();
+    this.#channels.delete(address);
+    this.#openedMs.delete(address);
+  }
+
+  /**
+   * Ends the calls to an address whose node was found dead. A machine that loses its power refuses nothing: without
+   * this its callers would wait until their deadlines.
+   */
+  abandon(address: string): void {
+    for (const call of [...(this.#underWay.get(address) ?? [])]) call.cancel();
+    this.forget(address);
+  }
+
+  /**
+   * Where packets are lost a connection that is being made is tried again after longer and longer pauses, and comes late when the
+   * network is mended: the next call begins a new one.
+   */
+  #giveUpConnecting(address: string): void {
+    const state = this.#channels.get(address)?.getChannel().getConnectivityState(false);
+    if (state === undefined || state === connectivityState.READY) return;
+    // A busy node, too, needs its time to take a connection.
+    if (this.#clock.monotonicMs() - (this.#openedMs.get(address) ?? 0) >= connectMsMin) this.forget(address);
+  }
+
+  #begun(address: string, call: Cancellable): void {
+    const calls = this.#underWay.get(address) ?? new Set();
+    this.#underWay.set(address, calls.add(call));
+  }
+
+  #ended(address: string, call: Cancellable): void {
+    const calls = this.#underWay.get(address);
+    if (calls?.delete(call) === true && calls.size === 0) this.#underWay.delete(address);
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const calls of [this.#stores, this.#executions]) {
+      for (const one of calls.values()) one.end();
+      calls.clear();
+    }
+    for (const channel of this.#channels.values()) channel.close();
+    this.#channels.clear();
+  }
+
+  #deadline(deadlineMs: number): number {
+    return this.#clock.nowMs() + Math.min(Math.max(1, deadlineMs), deadlineMsMax);
+  }
+
+  #failure(error: unknown, address: string): TransportError {
+    const failure = fromServiceError(error, address);
+    if (failure.code === transportErrorCodes.deadline) this.#giveUpConnecting(address);
+    if (failure.code === transportErrorCodes.refused && this.#throttle.allows(address)) {
+      this.#log.warn({ peer: address, reason: failure.message }, 'a peer refused this node');
+    }
+    return failure;
+  }
+
+  #channel(address: string): Client {
+    if (this.#closed) throw new TransportError(transportErrorCodes.cancelled, 'the transport is closed');
+    const known = this.#channels.get(address);
+    if (known !== undefined) {
+      this.#channels.delete(address);
+      this.#channels.set(address, known);
+      return known;
+    }
+    const oldest = this.#channels.keys().next();
+    if (this.#channels.size >= channelsMax && !oldest.done) this.forget(oldest.value);
+    const channel = new Client(address, this.#options.credentials, {
+      'grpc.max_receive_message_length': messageBytesMax,
+      'grpc.max_send_message_length': messageBytesMax,
+      'grpc.keepalive_time_ms': keepaliveTimeMs,
+      'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
+      'grpc-node.flow_control_window': flowWindowBytes,
+      'grpc.initial_reconnect_backoff_ms': reconnectBackoffMinMs,
+      'grpc.max_reconnect_backoff_ms': reconnectBackoffMaxMs,
+      // Channels must not share connections across pools: each node of a test process stands alone.
+      'grpc.use_local_subchannel_pool': 1,
+      ...(this.#options.serverName === undefined
+        ? {}
+        : { 'grpc.ssl_target_name_override': this.#options.serverName }),
+    });
+    this.#channels.set(address, channel);
+    this.#openedMs.set(address, this.#clock.monotonicMs());
+    return channel;
+  }
+}
+
+/** Calls to other nodes, by their addresses. */
+export type Calls = Pick<ClientPool, 'call' | 'store' | 'execute' | 'abandon' | 'close'>;

@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { type Clock, silentLogger, systemClock } from '../../base/index.ts';
+import { TransportError } from '../errors.ts';
+import type { ClusterTlsFiles } from '../tls_files.ts';
+import { type Caller, Door } from './door.ts';
+import { Line } from './line.ts';
+
+const certificates = join(import.meta.dirname, '../../web/testing/tls');
+const filesOf = (name: string): ClusterTlsFiles => ({
+  caFile: join(certificates, 'ca.pem'),
+  certFile: join(certificates, `${name}.pem`),
+  keyFile: join(certificates, `${name}.key`),
+  serverName: 'localhost',
+});
+
+interface Given {
+  readonly nodeId: string;
+  readonly secret?: string;
+  readonly tls?: ClusterTlsFiles;
+  readonly clock?: Clock;
+}
+
+/** A door that answers each question with itself, and who came. */
+async function openDoor(context: TestContext, { nodeId, secret = 's', tls, clock = systemClock }: Given) {
+  const callers: Caller[] = [];
+  const identity = { clusterName: 'c', secret, nodeId, protocolMin: 1, protocolMax: 1 };
+  const line = (stream: ConstructorParameters<typeof Line>[0]): Line =>
+    new Line(stream, {
+      peer: 'peer',
+      clock: systemClock,
+      serve: async (_, payload) => payload,
+      onEnd: () => undefined,
+    });
+  const door = await Door.open(
+    { identity, host: '127.0.0.1', tls },
+    {
+      clock,
+      log: silentLogger,
+      onCaller: (caller, stream) => {
+        callers.push(caller);
+        line(stream);
+      },
+    },
+  );
+  context.after(() => door.close());
+  const dial = async (port: number): Promise<Line> => line(await door.dial({ host: '127.0.0.1', port }));
+  return { door, callers, dial };
+}
+
+for (const isSecured of [false, true]) {
+  test(`a line comes about between doors of one cluster, ${isSecured ? 'with' : 'without'} TLS`, async (context) => {
+    const tls = isSecured ? { tls: filesOf('server') } : {};
+    const a = await openDoor(context, { nodeId: 'a', ...tls });
+    const b = await openDoor(context, { nodeId: 'b', ...tls });
+    const line = await a.dial(b.door.port);
+    const payload = new Uint8Array(3 << 20).fill(7);
+    assert.deepEqual(await line.ask(0, payload), payload);
+    assert.deepEqual(b.callers, [{ nodeId: 'a', port: a.door.port }]);
+    line.end('done');
+  });
+}
+
+test('who has another secret, or no certificate of the cluster, gets no line', async (context) => {
+  const a = await openDoor(context, { nodeId: 'a' });
+  const other = await openDoor(context, { nodeId: 'x', secret: 'other' });
+  await assert.rejects(other.dial(a.door.port), /secret differs/);
+  const secured = await openDoor(context, { nodeId: 'b', tls: filesOf('server') });
+  await assert.rejects(a.dial(secured.door.port), TransportError);
+  const stranger = await openDoor(context, { nodeId: 'c', tls: filesOf('stranger') });
+  await assert.rejects(stranger.dial(secured.door.port), TransportError);
+  assert.deepEqual([...a.callers, ...secured.callers], []);
+  a.door.close();
+  await assert.rejects(other.dial(a.door.port), TransportError);
+});
+
+test('a connection that comes about when it was given up, as after a split, harms nobody', async (context) => {
+  const deadlines: (() => void)[] = [];
+  const after: Clock['after'] = (_, run) => {
+    deadlines.push(run);
+    return { cancel: () => undefined };
+  };
+  const a = await openDoor(context, { nodeId: 'a', clock: { ...systemClock, after } });
+  const b = await openDoor(context, { nodeId: 'b' });
+  const late = a.dial(b.door.port);
+  deadlines.pop()?.();
+  await assert.rejects(late, /no connection in time/);
+  (await a.dial(b.door.port)).end('done');
+});

@@ -1,0 +1,202 @@
+/**
+ * Where the lines of a worker begin and end: a listener of its own, and connections to those of other nodes' workers. It speaks
+ * gRPC over Node's own HTTP/2 (`WorkerService` in proto/): the library for it would be in the memory of every worker.
+ */
+import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { AddressInfo, Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { type Clock, errorText, type Logger } from '../../base/index.ts';
+import type { HostPort } from '../address.ts';
+import { TransportError, transportErrorCodes } from '../errors.ts';
+import { type ClusterIdentity, fromHeader, identityHeaders, refusalOf, secretProof } from '../identity.ts';
+import { LogThrottle } from '../throttled_log.ts';
+import { type ClusterTlsFiles, TlsFileWatch } from '../tls_files.ts';
+
+export interface DoorOptions {
+  readonly identity: ClusterIdentity;
+  /** Where to listen, at any free port. */
+  readonly host: string;
+  readonly tls?: ClusterTlsFiles | undefined;
+}
+
+/** The other end of a line that has come about. */
+export interface Caller {
+  readonly nodeId: string;
+  /** The port of the door at which the calling worker takes lines. */
+  readonly port: number;
+}
+
+export interface DoorDeps {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly onCaller: (caller: Caller, stream: Duplex) => void;
+}
+
+interface Pems {
+  ca?: Buffer;
+  cert?: Buffer;
+  key?: Buffer;
+}
+
+const { connect, createSecureServer, createServer } = process.getBuiltinModule('node:http2');
+
+const linePath = '/torchring.v1.WorkerService/Line';
+const portHeader = 'torchring-port';
+const unauthenticated = '16';
+const notFound = '12';
+const connectMs = 3_000;
+/** What may be on its way: a packet of copies has up to 4 MB. */
+const windowBytes = 8 << 20;
+const http2Settings = { initialWindowSize: windowBytes, maxFrameSize: 1 << 20 };
+
+/** Node tells of a connection also when its session was given up before. */
+function widen(session: Http2Session): void {
+  if (!session.destroyed) session.setLocalWindowSize(windowBytes);
+}
+
+export class Door {
+  readonly #options: DoorOptions;
+  readonly #deps: DoorDeps;
+  readonly #proof: string;
+  readonly #throttle: LogThrottle;
+  readonly #sockets = new Set<Socket>();
+  readonly #pems: Pems = {};
+  #server: Http2Server | undefined;
+  #watch: TlsFileWatch | undefined;
+
+  private constructor(options: DoorOptions, deps: DoorDeps) {
+    this.#options = options;
+    this.#deps = deps;
+    this.#proof = secretProof(options.identity);
+    this.#throttle = new LogThrottle(deps.clock);
+  }
+
+  /** Rejects when nothing can listen there, or the TLS files can't be used. */
+  static async open(options: DoorOptions, deps: DoorDeps): Promise<Door> {
+    const door = new Door(options, deps);
+    try {
+      await door.#open();
+    } catch (error) {
+      door.close();
+      throw error;
+    }
+    return door;
+  }
+
+  get port(): number {
+    return (this.#server?.address() as AddressInfo | null)?.port ?? 0;
+  }
+
+  close(): void {
+    this.#watch?.stop();
+    this.#server?.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  async #open(): Promise<void> {
+    const { tls, host } = this.#options;
+    const server = tls === undefined ? createServer({ settings: http2Settings }) : await this.#secured(tls);
+    this.#server = server;
+    server.on('connection', (socket: Socket) => {
+      this.#sockets.add(socket);
+      socket.on('close', () => this.#sockets.delete(socket));
+    });
+    server.on('session', widen);
+    // Who fails at TLS, or speaks something else, has lost its connection by that.
+    server.on('sessionError', () => undefined);
+    server.on('stream', (stream: ServerHttp2Stream, headers) => this.#admit(stream, headers));
+    await new Promise<void>((resolve, reject) => {
+      server.once('error', reject);
+      server.listen(0, host, () => resolve());
+    });
+  }
+
+  async #secured(files: ClusterTlsFiles): Promise<Http2Server> {
+    const watch = await TlsFileWatch.open(files, this.#deps);
+    this.#watch = watch;
+    const follow = Promise.withResolvers<void>();
+    const server = createSecureServer({
+      settings: http2Settings,
+      requestCert: true,
+      rejectUnauthorized: true,
+    });
+    const renew = (news: Pems): void => {
+      Object.assign(this.#pems, news);
+      const { ca, cert, key } = this.#pems;
+      if (ca === undefined || cert === undefined || key === undefined) return;
+      server.setSecureContext({ ca, cert, key });
+      follow.resolve();
+    };
+    watch.addCaCertificateListener((news) => news && renew({ ca: news.caCertificate }));
+    watch.addIdentityCertificateListener(
+      (news) => news && renew({ cert: news.certificate, key: news.privateKey }),
+    );
+    await follow.promise;
+    return server as unknown as Http2Server;
+  }
+
+  #admit(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
+    // Who calls went away.
+    stream.on('error', () => undefined);
+    const { session } = stream;
+    stream.on('close', () => session?.destroy());
+    const headerOf = (name: string): string => String(headers[name] ?? '');
+    const refuse = (status: string, reason: string): void => {
+      const answer = { 'grpc-status': status, 'grpc-message': encodeURIComponent(reason) };
+      stream.respond({ ':status': 200, 'content-type': 'application/grpc', ...answer }, { endStream: true });
+    };
+    const reason = refusalOf(this.#options.identity, this.#proof, headerOf);
+    if (reason !== undefined) {
+      const peer = stream.session?.socket.remoteAddress ?? '';
+      if (this.#throttle.allows(`${peer} ${reason}`))
+        this.#deps.log.warn({ peer, reason }, 'refused a line from a worker of another cluster');
+      refuse(unauthenticated, reason);
+    } else if (headers[':path'] === linePath) {
+      stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
+      this.#deps.onCaller({ nodeId: headerOf(fromHeader), port: Number(headerOf(portHeader)) }, stream);
+    } else refuse(notFound, 'there is no such call');
+  }
+
+  /** Connects to another worker's door. Rejects with TransportError. */
+  dial({ host, port }: HostPort): Promise<Duplex> {
+    const { identity, tls } = this.#options;
+    const name = host.includes(':') ? `[${host}]` : host;
+    const secured = {
+      ...this.#pems,
+      ...(tls?.serverName === undefined ? {} : { servername: tls.serverName }),
+    };
+    const session = connect(`${tls === undefined ? 'http' : 'https'}://${name}:${port}`, {
+      settings: http2Settings,
+      ...(tls === undefined ? {} : secured),
+    });
+    session.on('connect', widen);
+    const stream = session.request({
+      ...identityHeaders(identity),
+      ':method': 'POST',
+      ':path': linePath,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+      [portHeader]: String(this.port),
+    });
+    stream.on('close', () => session.destroy());
+    return new Promise((resolve, reject) => {
+      const fail = (reason: string): void => {
+        timer.cancel();
+        session.destroy();
+        reject(new TransportError(transportErrorCodes.unavailable, `line to ${name}:${port}: ${reason}`));
+      };
+      const timer = this.#deps.clock.after(connectMs, () => fail('no connection in time'));
+      session.on('error', (error) => fail(errorText(error)));
+      session.on('close', () => fail('the connection was closed'));
+      stream.on('error', (error) => fail(errorText(error)));
+      stream.once('response', (headers) => {
+        if (headers['grpc-status'] !== undefined)
+          fail(decodeURIComponent(String(headers['grpc-message'] ?? 'refused')));
+        else {
+          timer.cancel();
+          resolve(stream);
+        }
+      });
+    });
+  }
+}

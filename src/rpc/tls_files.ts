@@ -1,0 +1,121 @@
+/**
+ * The TLS files of a node, looked at again and again, since certificates are renewed while nodes run. New connections go by
+ * what is there now; what can't be used changes nothing.
+ */
+import { readFile } from 'node:fs/promises';
+import { createSecureContext } from 'node:tls';
+import type { experimental } from '@grpc/grpc-js';
+import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
+
+export interface ClusterTlsFiles {
+  readonly caFile: string;
+  readonly certFile: string;
+  readonly keyFile: string;
+  /** The name that peers' certificates carry when it isn't the host that is dialled. */
+  readonly serverName?: string;
+}
+
+interface Deps {
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+type CaListener = Parameters<experimental.CertificateProvider['addCaCertificateListener']>[0];
+type IdentityListener = Parameters<experimental.CertificateProvider['addIdentityCertificateListener']>[0];
+
+interface Pems {
+  readonly ca: Buffer;
+  readonly cert: Buffer;
+  readonly key: Buffer;
+}
+
+const lookIntervalMs = 30_000;
+
+/** Rejects with the file system's error, or OpenSSL's. */
+async function readPems({ caFile, certFile, keyFile }: ClusterTlsFiles): Promise<Pems> {
+  const [ca, cert, key] = await Promise.all([caFile, certFile, keyFile].map((file) => readFile(file)));
+  const pems = { ca, cert, key } as Pems;
+  createSecureContext(pems);
+  return pems;
+}
+
+export class TlsFileWatch implements experimental.CertificateProvider {
+  readonly #files: ClusterTlsFiles;
+  readonly #deps: Deps;
+  readonly #caListeners = new Set<CaListener>();
+  readonly #identityListeners = new Set<IdentityListener>();
+  #pems: Pems;
+  #timer: Timer | undefined;
+  #failure = '';
+
+  private constructor(files: ClusterTlsFiles, pems: Pems, deps: Deps) {
+    this.#files = files;
+    this.#pems = pems;
+    this.#deps = deps;
+  }
+
+  /** Rejects when the files can't be used. To be stopped. */
+  static async open(files: ClusterTlsFiles, deps: Deps): Promise<TlsFileWatch> {
+    const watch = new TlsFileWatch(files, await readPems(files), deps);
+    watch.#lookLater();
+    return watch;
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #lookLater(): void {
+    this.#timer = this.#deps.clock.after(lookIntervalMs, () => {
+      void this.#look().then(() => this.#timer !== undefined && this.#lookLater());
+    });
+  }
+
+  /** Never rejects: a renewal may be half done, and the next look comes. */
+  async #look(): Promise<void> {
+    const { log } = this.#deps;
+    try {
+      const pems = await readPems(this.#files);
+      this.#failure = '';
+      if ((['ca', 'cert', 'key'] as const).every((name) => pems[name].equals(this.#pems[name]))) return;
+      this.#pems = pems;
+      for (const listener of this.#caListeners) listener(this.#caUpdate);
+      for (const listener of this.#identityListeners) listener(this.#identityUpdate);
+      log.info('new connections to nodes go by the new TLS files');
+    } catch (error) {
+      const failure = errorText(error);
+      if (failure !== this.#failure)
+        log.warn({ err: failure }, 'the new TLS files can not be used, the old ones go on');
+      this.#failure = failure;
+    }
+  }
+
+  get #caUpdate(): { caCertificate: Buffer } {
+    return { caCertificate: this.#pems.ca };
+  }
+
+  get #identityUpdate(): { certificate: Buffer; privateKey: Buffer } {
+    return { certificate: this.#pems.cert, privateKey: this.#pems.key };
+  }
+
+  // Who is added is told afterwards, when it is ready to hear.
+
+  addCaCertificateListener(listener: CaListener): void {
+    this.#caListeners.add(listener);
+    process.nextTick(() => listener(this.#caUpdate));
+  }
+
+  removeCaCertificateListener(listener: CaListener): void {
+    this.#caListeners.delete(listener);
+  }
+
+  addIdentityCertificateListener(listener: IdentityListener): void {
+    this.#identityListeners.add(listener);
+    process.nextTick(() => listener(this.#identityUpdate));
+  }
+
+  removeIdentityCertificateListener(listener: IdentityListener): void {
+    this.#identityListeners.delete(listener);
+  }
+}

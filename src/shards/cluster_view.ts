@@ -1,0 +1,268 @@
+/**
+ * A worker's copy of who owns what: read by the router, the executor and the scrapers, and something to wait on when the
+ * copy turns out to be old.
+ */
+import { type Clock, CodedError, type Timer } from '../base/index.ts';
+import { emptyTable, type ShardTable, sampleEpoch } from '../cluster/index.ts';
+import { type Assignment, type NodeSet, StaleTableError } from '../query/index.ts';
+import { actorErrorCodes } from './errors.ts';
+import type { ClusterState, Doors } from './messages.ts';
+import { NodePaces } from './node_paces.ts';
+import { assignmentOf, isListed, isSameOwnership, shardsMoved } from './table_view.ts';
+
+/** How many past tables are kept to tell whether the shards of a request have moved since. */
+const pastTablesMax = 64;
+/** A node that does not answer is either found dead within this, or asked again. */
+const avoidMs = 10_000;
+
+export class ClusterView {
+  readonly #clock: Clock;
+  readonly #past = new Map<number, ShardTable>();
+  readonly #waiting = new Set<() => void>();
+  /** Nodes that did not answer a moment ago, or late again and again. */
+  readonly #avoided = new Map<string, Timer>();
+  readonly #paces = new NodePaces();
+  #state: ClusterState;
+  #assignment: Assignment;
+  /** The same for small queries, when one has asked for it. */
+  #near: Assignment | undefined;
+  /** When the present ownership of each shard was first heard of, on the monotonic clock. */
+  #ownedSinceMs: number[] = [];
+  /** Shards of which this node had a copy in sync, and is to have none any more: others have all of it. */
+  readonly #released = new Set<number>();
+  /** Until it is told, nothing is settled. */
+  #settleMs = Number.POSITIVE_INFINITY;
+
+  constructor(self: string, shards: number, clock: Clock) {
+    this.#clock = clock;
+    this.#state = { self, table: emptyTable(shards), live: [] };
+    this.#assignment = assignmentOf(this.#state.table, { live: new Set(), isSettled: () => false });
+  }
+
+  /** How long a new owner needs until every target has been scraped and every rule evaluated once. */
+  setSettleTime(settleMs: number): void {
+    this.#settleMs = settleMs;
+    this.#assign();
+  }
+
+  get self(): string {
+    return this.#state.self;
+  }
+
+  get table(): ShardTable {
+    return this.#state.table;
+  }
+
+  /** The version of the table that brought the placement rules in force; 0: there are none. */
+  get placedSince(): number {
+    return this.#state.table.placement?.since ?? 0;
+  }
+
+  get assignment(): Assignment {
+    // Time alone settles shards, so an assignment with unsettled ones is not kept.
+    if (this.#assignment.missing.some(({ isSettled }) => !isSettled)) this.#assign();
+    return this.#assignment;
+  }
+
+  /** For a small query: read here as far as this node has what there is, and on few others. */
+  get nearAssignment(): Assignment {
+    if (this.#near?.missing.some(({ isSettled }) => !isSettled) === true) this.#near = undefined;
+    this.#near ??= this.assignmentWithout(this.#avoided, true);
+    return this.#near;
+  }
+
+  /** Whether a living node but `nodeId` that is not `silent` has all of some of these shards. */
+  hasCopies(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
+    const { live, table } = this.#state;
+    const canAnswer = (node: string): boolean => node !== nodeId && live.includes(node) && !silent.has(node);
+    return shards.some((shard) => table.shards[shard]?.inSync.some(canAnswer) === true);
+  }
+
+  /** Reads elsewhere for a while what others have in sync. Whether any that is not `silent` has some of these shards. */
+  avoid(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
+    if (!this.hasCopies(nodeId, shards, silent)) return false;
+    this.#leaveAlone(nodeId, avoidMs);
+    return true;
+  }
+
+  /** Notes how long a node took for next to nothing: a slow one is read from only where nobody else will do. */
+  notePace(nodeId: string, tookMs: number): void {
+    const pauseMs = this.#paces.note(nodeId, tookMs, this.#clock.monotonicMs());
+    if (pauseMs > 0) this.#leaveAlone(nodeId, pauseMs);
+  }
+
+  #leaveAlone(nodeId: string, forMs: number): void {
+    this.#avoided.get(nodeId)?.cancel();
+    this.#avoided.set(
+      nodeId,
+      this.#clock.after(forMs, () => {
+        this.#avoided.delete(nodeId);
+        this.#assign();
+      }),
+    );
+    this.#assign();
+  }
+
+  #assign(): void {
+    this.#assignment = this.assignmentWithout(this.#avoided);
+    this.#near = undefined;
+  }
+
+  /** `avoided` nodes are not asked where others will do; `isNear` as in `nearAssignment`. */
+  assignmentWithout(avoided: NodeSet, isNear = false): Assignment {
+    const nowMs = this.#clock.monotonicMs();
+    const { table, live, unlisted } = this.#state;
+    const living = new Set(live);
+    const isSettled = (shard: number): boolean =>
+      living.has(table.shards[shard]?.owner ?? '') &&
+      nowMs - (this.#ownedSinceMs[shard] ?? nowMs) >= this.#settleMs;
+    const near = isNear ? { near: this.self } : {};
+    const assignment = assignmentOf(table, { live: living, avoided, isSettled, unlisted, ...near });
+    return { ...assignment, isFrozen: !this.hasMajority, isNear };
+  }
+
+  isLive(nodeId: string): boolean {
+    return this.#state.live.includes(nodeId);
+  }
+
+  get live(): readonly string[] {
+    return this.#state.live;
+  }
+
+  /** Whether any other node is there. */
+  get hasOthers(): boolean {
+    return this.#state.live.some((nodeId) => nodeId !== this.self);
+  }
+
+  /** Where the workers of a node take lines. */
+  doorsOf(nodeId: string): Doors | undefined {
+    return this.#state.doors?.get(nodeId);
+  }
+
+  /** Whether a majority of the control group is heard of, and what it has agreed on is gone by. */
+  get hasMajority(): boolean {
+    return this.#state.isFrozen !== true && !this.isProvisional;
+  }
+
+  /** Another number when the node has lost what it had, by the table that this one goes by. */
+  diskOf(nodeId: string): number {
+    return this.#state.disks?.get(nodeId) ?? 0;
+  }
+
+  /** Whether this node may have data that the table does not know of, and others may lack. */
+  get isUnlisted(): boolean {
+    return this.#state.unlisted?.includes(this.self) === true;
+  }
+
+  /** Whether the table is this side's own, made without a majority. */
+  get isProvisional(): boolean {
+    return this.#state.isProvisional === true;
+  }
+
+  /** Whether all that is here of a shard is with others, and nobody asks for it here. */
+  isReleased(shard: number): boolean {
+    return this.#released.has(shard) && !this.isUnlisted;
+  }
+
+  /** `before` says nothing of what others have when it was this side's own table. */
+  #noteReleased(before: ClusterState, after: ShardTable): void {
+    const { self, table, isProvisional } = before;
+    for (const [shard, entry] of after.shards.entries()) {
+      if (isListed(entry, self)) this.#released.delete(shard);
+      else if (isProvisional !== true && table.shards[shard]?.inSync.includes(self) === true)
+        this.#released.add(shard);
+    }
+  }
+
+  /** Throws CodedError `too_few_copies` where fewer nodes than that have all that was acknowledged of the shard. */
+  requireCopies(shard: number, copies: number): void {
+    const { inSync = [] } = this.table.shards[shard] ?? {};
+    if (inSync.length >= copies) return;
+    const text = `${inSync.length} nodes have shard ${shard}, ${copies} have to: see --cluster.min-insync`;
+    throw new CodedError(actorErrorCodes.tooFewCopies, text);
+  }
+
+  owns(shard: number): boolean {
+    return this.table.shards[shard]?.owner === this.self;
+  }
+
+  /** Under which the shard's owner stores samples now; 0 of a shard that there is not. */
+  sampleEpoch(shard: number): number {
+    const entry = this.table.shards[shard];
+    return entry === undefined ? 0 : sampleEpoch(entry);
+  }
+
+  /** Takes what is news; a table older than the known one is not. */
+  update(news: ClusterState): void {
+    const isOld = news.table.version < this.#state.table.version;
+    const { table, disks, isProvisional = false } = isOld ? this.#state : news;
+    const state = { ...news, table, isProvisional, ...(disks === undefined ? {} : { disks }) };
+    const nowMs = this.#clock.monotonicMs();
+    const before = this.#state.table;
+    this.#ownedSinceMs = state.table.shards.map((entry, shard) =>
+      isSameOwnership(before.shards[shard], entry) ? (this.#ownedSinceMs[shard] ?? nowMs) : nowMs,
+    );
+    if (!isOld) this.#noteReleased(this.#state, table);
+    this.#state = state;
+    this.#assign();
+    this.#past.set(state.table.version, state.table);
+    const oldest = this.#past.keys().next().value;
+    if (this.#past.size > pastTablesMax && oldest !== undefined) this.#past.delete(oldest);
+    for (const wake of [...this.#waiting]) wake();
+  }
+
+  /**
+   * Throws StaleTableError when any of `shards` changed hands after `version`, or this node has no copy in sync any more as it had
+   * then, or series are placed by other rules since. An asker who knows more is believed.
+   */
+  checkFresh(version: number, shards: readonly number[]): void {
+    if (version >= this.table.version) return;
+    if (version < this.placedSince) throw new StaleTableError(version, this.table.version);
+    const asked = this.#newestUpTo(version);
+    if (
+      asked === undefined ||
+      shardsMoved(asked, this.table, shards) ||
+      shards.some(
+        (shard) => asked.shards[shard]?.inSync.includes(this.self) === true && !this.#hasPart(shard),
+      )
+    ) {
+      throw new StaleTableError(version, this.table.version);
+    }
+  }
+
+  /** Whether what is here belongs to what there is of the shard. */
+  #hasPart(shard: number): boolean {
+    const { inSync = [], holders = [] } = this.table.shards[shard] ?? {};
+    return this.isUnlisted || inSync.includes(this.self) || holders.includes(this.self);
+  }
+
+  /** Tables that follow closely are told as one, so the asked version may be unknown: what has not moved since the one before it has not moved since. */
+  #newestUpTo(version: number): ShardTable | undefined {
+    let newest: ShardTable | undefined;
+    for (const table of this.#past.values()) if (table.version <= version) newest = table;
+    return newest;
+  }
+
+  /** Resolves at the next update, or after `delayMs`. Rejects with the signal's reason. */
+  changed(delayMs: number, signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const end = (): void => {
+        this.#waiting.delete(wake);
+        timer.cancel();
+        signal?.removeEventListener('abort', onAbort);
+      };
+      const wake = (): void => {
+        end();
+        resolve();
+      };
+      const onAbort = (): void => {
+        end();
+        reject(signal?.reason);
+      };
+      const timer = this.#clock.after(delayMs, wake);
+      this.#waiting.add(wake);
+      if (signal?.aborted) onAbort();
+      else signal?.addEventListener('abort', onAbort, { once: true });
+    });
+  }
+}

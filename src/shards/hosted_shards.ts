@@ -1,0 +1,428 @@
+/**
+ * The shards that one worker has: their stores, opened at start with every log replayed, and one actor each. Reads go
+ * to the stores directly, over any set of shards at once; writes go through the actors.
+ */
+import { join } from 'node:path';
+import { type Clock, CodedError, errorText, Gauge, type Logger, type Registry } from '../base/index.ts';
+import {
+  compareBytes,
+  type Labels,
+  type Matcher,
+  type PastChangeList,
+  PastChanges,
+  type SeriesColumns,
+} from '../model/index.ts';
+import type { SelectRequest } from '../promql/index.ts';
+import { type ExemplarSeries, joinRepeated, type LocalShards, type Unreadable } from '../query/index.ts';
+import type { ActorRef, ActorSystem } from '../runtime/index.ts';
+import {
+  type Cardinality,
+  copyStore,
+  type FsyncPolicy,
+  type OpenEngine,
+  openStoreDirectory,
+  type ShardStore,
+  type StoreDirectory,
+  type StoreSettings,
+} from '../tsdb/index.ts';
+import { registerHeadMetrics } from './head_metrics.ts';
+import { type ShardMessage, shardProps } from './shard_actor.ts';
+import { ShardGroups } from './shard_groups.ts';
+import { type StoreLayout, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
+
+export interface HostedShardsOptions {
+  readonly dataPath: string;
+  readonly layout: StoreLayout;
+  readonly workerIndex: number;
+  readonly storage: StoreSettings;
+  readonly fsync: FsyncPolicy;
+  readonly openEngine: OpenEngine;
+}
+
+interface Deps {
+  readonly system: ActorSystem;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+interface HostedShard {
+  readonly store: ShardStore;
+  readonly actor: ActorRef<ShardMessage>;
+}
+
+/** Of pages and indexes that were read lately. */
+const cacheBytesOfNode = 256 << 20;
+/** Shards that are opened at the same time. */
+const opensAtOnce = 4;
+const deleteDeadlineMs = 60_000;
+const barrierDeadlineMs = 10_000;
+
+export class HostedShards {
+  readonly #options: HostedShardsOptions;
+  readonly #deps: Deps;
+  readonly #directories = new Map<number, StoreDirectory>();
+  readonly #shards = new Map<number, HostedShard>();
+  readonly #opening = new Map<number, Promise<HostedShard>>();
+  /** Shards with data here that can't be read, and why. */
+  readonly #unopened = new Map<number, string>();
+  readonly #unopenedCount: Gauge;
+  /** Queries ask with the same lists as long as no table comes. */
+  readonly #ownOf = new WeakMap<readonly number[], readonly number[]>();
+  readonly #pastChanges = new PastChanges();
+  readonly #groups: ShardGroups;
+  /** Called when a shard was opened, before it takes anything. */
+  onOpened: (shard: number) => void = () => undefined;
+
+  private constructor(options: HostedShardsOptions, deps: Deps) {
+    this.#options = options;
+    this.#deps = deps;
+    this.#groups = new ShardGroups(deps.clock);
+    this.#unopenedCount = new Gauge({
+      name: 'torchring_shards_unopened',
+      help: 'Shards with data on this node that could not be opened.',
+      registers: [deps.registry],
+    });
+    registerHeadMetrics(deps.registry, () => this.#directories.values());
+  }
+
+  /**
+   * Opens this worker's stores and replays every shard that has data. One that can't be read is left out until it can
+   * be. Rejects with StoreError when a store can't be opened.
+   */
+  static async open(options: HostedShardsOptions, deps: Deps): Promise<HostedShards> {
+    const hosted = new HostedShards(options, deps);
+    const stores = storesOfWorker(options.workerIndex, options.layout);
+    const shards = await Promise.all(stores.map((store) => hosted.#openStore(store)));
+    await hosted.#openAll(shards.flat());
+    return hosted;
+  }
+
+  /** Resolves with the shards that have data in it. */
+  async #openStore(store: number): Promise<number[]> {
+    const { dataPath, storage, layout, fsync, openEngine } = this.#options;
+    const { clock, log, registry } = this.#deps;
+    const directory = await openStoreDirectory(join(dataPath, storeFolder(store)), {
+      ...shareOf(storage, layout),
+      pastChanges: this.#pastChanges,
+      cacheBytes: Math.ceil(cacheBytesOfNode / layout.stores),
+      ...{ fsync, openEngine, log, registry, clock },
+    });
+    this.#directories.set(store, directory);
+    return await directory.listShards();
+  }
+
+  /** A few at a time, so that reading and replaying overlap. */
+  async #openAll(shards: readonly number[]): Promise<void> {
+    const waiting = [...shards];
+    const open = async (): Promise<void> => {
+      for (let shard = waiting.shift(); shard !== undefined; shard = waiting.shift()) {
+        await this.host(shard).catch((error: unknown) => this.#noteUnopened(shard as number, error));
+      }
+    };
+    await Promise.all(Array.from({ length: opensAtOnce }, open));
+  }
+
+  #noteUnopened(shard: number, error: unknown): void {
+    this.#unopened.set(shard, errorText(error));
+    this.#unopenedCount.set(this.#unopened.size);
+    this.#deps.log.error(
+      { shard, err: errorText(error) },
+      'A shard can not be opened; the node goes on without it and tries again',
+    );
+  }
+
+  isMine(shard: number): boolean {
+    return workerOfShard(shard, this.#options.layout) === this.#options.workerIndex;
+  }
+
+  /** Shards with a store open here. */
+  get hosted(): number[] {
+    return [...this.#shards.keys()];
+  }
+
+  /** The shard's actor, opening the shard at its first use. */
+  async host(shard: number): Promise<HostedShard> {
+    const known = this.#shards.get(shard);
+    if (known !== undefined) return known;
+    const opening = this.#opening.get(shard) ?? this.#open(shard);
+    this.#opening.set(shard, opening);
+    try {
+      return await opening;
+    } finally {
+      this.#opening.delete(shard);
+    }
+  }
+
+  async #open(shard: number): Promise<HostedShard> {
+    const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
+    if (directory === undefined) throw new RangeError(`shard ${shard} belongs to another worker`);
+    const store = await directory.openShard(shard);
+    const actor = this.#deps.system.spawn(shardProps(store, this.#deps.clock), `shard-${shard}`);
+    const hosted = { store, actor };
+    this.#shards.set(shard, hosted);
+    this.#unopened.delete(shard);
+    this.#unopenedCount.set(this.#unopened.size);
+    this.onOpened(shard);
+    return hosted;
+  }
+
+  store(shard: number): ShardStore | undefined {
+    return this.#shards.get(shard)?.store;
+  }
+
+  /** Resolves when every append that the shard had taken before is in its store. */
+  async settled(shard: number): Promise<void> {
+    await this.#shards
+      .get(shard)
+      ?.actor.ask<void>((replyTo) => ({ type: 'barrier', replyTo }), barrierDeadlineMs);
+  }
+
+  /** Forgets a shard's data; it may be hosted again later. */
+  async deleteShard(shard: number): Promise<void> {
+    await this.#shards
+      .get(shard)
+      ?.actor.ask<void>((replyTo) => ({ type: 'deleteAll', replyTo }), deleteDeadlineMs);
+  }
+
+  configure(settings: StoreSettings): void {
+    const share = shareOf(settings, this.#options.layout);
+    for (const directory of this.#directories.values()) directory.configure(share);
+  }
+
+  /** Seals, compacts and deletes what is due, one shard after the other. */
+  async maintain(): Promise<void> {
+    for (const directory of this.#directories.values()) await directory.maintain();
+  }
+
+  /** Of what the wanted shards have in memory, one for each store. */
+  cardinality(isWanted: (shard: number) => boolean, topMax: number): Promise<Cardinality[]> {
+    const counted = [...this.#directories].map(([store, directory]) => {
+      const hosted = this.hosted.filter((shard) => storeOfShard(shard, this.#options.layout) === store);
+      const wanted = hosted.filter(isWanted);
+      return directory.cardinality(wanted.length === hosted.length ? undefined : wanted, topMax);
+    });
+    return Promise.all(counted);
+  }
+
+  /** Copies every store to a folder below `path` that has the name it has here. Rejects with StoreError. */
+  async copyTo(path: string): Promise<void> {
+    for (const store of this.#directories.keys()) {
+      const shards = this.hosted.filter((shard) => storeOfShard(shard, this.#options.layout) === store);
+      const stores = shards.flatMap((shard) => this.store(shard) ?? []);
+      await copyStore(join(path, storeFolder(store)), stores, this.#options.openEngine);
+    }
+  }
+
+  /** The shards in groups that are worth reading one after the other. */
+  groups(shards: readonly number[], matchers: readonly Matcher[]): readonly (readonly number[])[] {
+    return this.#grouped(shards, matchers).groups;
+  }
+
+  /** How many series in memory pass the matchers; may be a minute old. */
+  seriesCount(shards: readonly number[], matchers: readonly Matcher[]): number {
+    return this.#grouped(shards, matchers).series;
+  }
+
+  #grouped(shards: readonly number[], matchers: readonly Matcher[]): ReturnType<ShardGroups['of']> {
+    return this.#groups.of(shards, matchers, (shard) => this.store(shard)?.matchCount(matchers) ?? 0);
+  }
+
+  /** Of the given shards those whose stores this worker has. */
+  ownOf(shards: readonly number[]): readonly number[] {
+    let own = this.#ownOf.get(shards);
+    if (own === undefined) {
+      own = shards.filter((shard) => this.isMine(shard));
+      this.#ownOf.set(shards, own);
+    }
+    return own;
+  }
+
+  /** The given shards, as far as they are here, as one thing to read. */
+  view(shards: readonly number[]): ShardsView {
+    const stores: ShardStore[] = [];
+    const unopened = new Map<number, string>();
+    // For each small query once over all shards: as plain as can be.
+    for (const shard of shards) {
+      const hosted = this.#shards.get(shard);
+      if (hosted !== undefined) stores.push(hosted.store);
+      else if (this.#unopened.has(shard)) unopened.set(shard, this.#unopened.get(shard) as string);
+    }
+    return new ShardsView(stores, unopened, this.#pastChanges, this.#groups);
+  }
+
+  /** Tries again what could not be opened. */
+  async reopen(): Promise<void> {
+    await this.#openAll([...this.#unopened.keys()]);
+  }
+
+  async close(): Promise<void> {
+    for (const directory of this.#directories.values()) await directory.close();
+  }
+}
+
+const storeFolder = (store: number): string => `store-${store}`;
+
+/** Limits of the node as those of one store. */
+function shareOf(settings: StoreSettings, { stores }: StoreLayout): StoreSettings {
+  return {
+    ...settings,
+    retentionBytes: Math.ceil(settings.retentionBytes / stores),
+    exemplarsMax: Math.ceil(settings.exemplarsMax / stores),
+  };
+}
+
+/** Codes of a disk's errors: that shard has to be left out of an answer, the others have not. */
+const unreadableCodes: readonly string[] = [
+  'window_damaged',
+  'window_unreadable',
+  'store_failed',
+  'store_open',
+];
+
+const distinct = (found: string[]): string[] => [...new Set(found)].sort(compareBytes);
+
+/** A series lives in one shard only, unless placement rules have changed: joining shards is mostly sorting. */
+export class ShardsView implements LocalShards {
+  readonly #stores: readonly ShardStore[];
+  readonly #unread: Map<number, string>;
+  readonly #groups: ShardGroups;
+
+  readonly pastChanges: PastChangeList;
+
+  constructor(
+    stores: readonly ShardStore[],
+    unopened: Map<number, string>,
+    pastChanges: PastChangeList,
+    groups: ShardGroups,
+  ) {
+    this.#groups = groups;
+    this.#stores = stores;
+    this.#unread = unopened;
+    this.pastChanges = pastChanges;
+  }
+
+  /** What had to be left out of the answers until now. */
+  get unreadable(): Unreadable | undefined {
+    const [reason] = this.#unread.values();
+    return reason === undefined ? undefined : { shards: [...this.#unread.keys()], reason };
+  }
+
+  async select({
+    matchers,
+    fromMs,
+    toMs,
+    newestAt,
+    memory,
+    readShard,
+  }: SelectRequest): Promise<readonly SeriesColumns[]> {
+    const read = (store: ShardStore): SeriesColumns[] | Promise<SeriesColumns[]> =>
+      store.select(matchers, fromMs, toMs, newestAt, memory);
+    const series = await this.#all(
+      readShard === undefined ? read : (store) => readShard(store.shard, () => read(store)),
+    );
+    // One part of several needs no order, and is asked for only where every series lies in one shard.
+    if (memory !== undefined) return series;
+    let hasRepeats = false;
+    series.sort((a, b) => {
+      const order = a.labels.compare(b.labels);
+      if (order === 0) hasRepeats = true;
+      return order;
+    });
+    return hasRepeats ? joinRepeated(series) : series;
+  }
+
+  /** Each with series enough to be worth it. */
+  parts(matchers: readonly Matcher[]): ShardsView[] {
+    const stores = this.#stores;
+    const shards = stores.map(({ shard }) => shard);
+    const countOf = (shard: number): number => stores[shards.indexOf(shard)]?.matchCount(matchers) ?? 0;
+    const { groups } = this.#groups.of(shards, matchers, countOf);
+    // Groups are made of neighbours.
+    let end = 0;
+    return groups.map(({ length }) => {
+      end += length;
+      return new ShardsView(stores.slice(end - length, end), this.#unread, this.pastChanges, this.#groups);
+    });
+  }
+
+  series(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<Labels[]> {
+    return this.#first(
+      limit,
+      (store) => store.series(matchers, fromMs, toMs),
+      (found) =>
+        found
+          .sort((a, b) => a.compare(b))
+          .filter((labels, i) => i === 0 || !labels.equals(found[i - 1] as Labels)),
+    );
+  }
+
+  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<string[]> {
+    return this.#first(limit, (store) => store.labelNames(matchers, fromMs, toMs), distinct);
+  }
+
+  labelValues(
+    name: string,
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    limit: number,
+  ): Promise<string[]> {
+    return this.#first(limit, (store) => store.labelValues(name, matchers, fromMs, toMs), distinct);
+  }
+
+  exemplars(
+    anyOf: readonly (readonly Matcher[])[],
+    fromMs: number,
+    toMs: number,
+  ): Promise<readonly ExemplarSeries[]> {
+    return this.#all((store) => store.exemplars(anyOf, fromMs, toMs));
+  }
+
+  /** The first `limit` of all stores in order, 0: all. One store after the other, so that few are held at a time. */
+  async #first<T>(
+    limit: number,
+    read: (store: ShardStore) => Promise<T[]>,
+    inOrder: (found: T[]) => T[],
+  ): Promise<T[]> {
+    let found: T[] = [];
+    for (const store of this.#stores) {
+      const part = await this.#read(store, read);
+      if (part.length === 0) continue;
+      for (const one of part) found.push(one);
+      if (limit > 0 && found.length > limit) found = inOrder(found).slice(0, limit);
+    }
+    return inOrder(found);
+  }
+
+  /** Asked in one go, so that all answer from the same moment; in no order. */
+  async #all<T>(read: (store: ShardStore) => T[] | Promise<T[]>): Promise<T[]> {
+    const found: T[] = [];
+    const waiting: Promise<T[]>[] = [];
+    for (const store of this.#stores) {
+      const part = this.#read(store, read);
+      // Mostly nothing is to be waited for, and of most shards nothing comes.
+      if (!Array.isArray(part)) waiting.push(part);
+      else for (let i = 0; i < part.length; i++) found.push(part[i] as T);
+    }
+    if (waiting.length === 0) return found;
+    for (const part of await Promise.all(waiting)) for (const one of part) found.push(one);
+    return found;
+  }
+
+  #read<T>(store: ShardStore, read: (store: ShardStore) => T[] | Promise<T[]>): T[] | Promise<T[]> {
+    try {
+      const found = read(store);
+      return Array.isArray(found) ? found : found.catch((error: unknown) => this.#leaveOut(store, error));
+    } catch (error) {
+      return this.#leaveOut(store, error);
+    }
+  }
+
+  /** Throws what is no trouble of the disk. */
+  #leaveOut(store: ShardStore, error: unknown): never[] {
+    if (!(error instanceof CodedError) || !unreadableCodes.includes(error.code)) throw error;
+    this.#unread.set(store.shard, errorText(error));
+    return [];
+  }
+}

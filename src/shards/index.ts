@@ -1,0 +1,34 @@
+export { ClusterView } from './cluster_view.ts';
+export { actorErrorCodes, noTableError, notOwnerError } from './errors.ts';
+export { HostedShards } from './hosted_shards.ts';
+export { KeyPlacement } from './key_placement.ts';
+export {
+  decodeOutcome,
+  decodeShardBatch,
+  decodeShardsRequest,
+  encodeOutcome,
+  encodeShardBatch,
+  encodeShardsRequest,
+  lineKinds,
+  lineQueryMs,
+  type ShardBatch,
+  type ShardsRequest,
+} from './line_messages.ts';
+export type { ClusterState, ControlMessage, Doors, StoreAction } from './messages.ts';
+export { Neighbours } from './neighbours.ts';
+export { PresentTable } from './present_table.ts';
+export type {
+  FederateOutcome,
+  FederateSpec,
+  OtlpRequest,
+  RemoteMessage,
+  RemoteReadPart,
+  RemoteReadSpec,
+  RemoteReadStart,
+  RemoteWriteOutcome,
+  RemoteWriteRequest,
+} from './remote_messages.ts';
+export type { ShardMessage } from './shard_actor.ts';
+export { actOnStores } from './store_actions.ts';
+export { type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';
+export { isListed, shardsToHandOver, tableValidMs } from './table_view.ts';

@@ -1,0 +1,225 @@
+/**
+ * The workers of other nodes with which this one has a line, past both control threads. Of two nodes the one with the smaller
+ * id connects. Where there is no line, since there is a firewall between them or it is not there yet, the control threads know a way, and so they do
+ * without a majority of the control group, when more has to be thought of than who owns what.
+ */
+import type { Duplex } from 'node:stream';
+import { type Clock, errorText, Gauge, type Logger, type Registry, type Timer } from '../base/index.ts';
+import { type DoorOptions, Line, type OpenedDoor, openDoor, type Serve } from '../rpc/index.ts';
+import type { ActorRef } from '../runtime/index.ts';
+import type { ClusterView } from './cluster_view.ts';
+import type { ControlMessage } from './messages.ts';
+
+const tellDeadlineMs = 10_000;
+const retryFirstMs = 1_000;
+const retryLongestMs = 60_000;
+/** Of one worker; nodes beyond that are reached by the control threads. */
+const linesMax = 256;
+
+interface Deps {
+  readonly control: ActorRef<ControlMessage>;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+  /** Those that this worker has. */
+  readonly stores: readonly number[];
+  readonly serve: Serve;
+  /** In place of a listener and connections. */
+  readonly openDoor?: typeof openDoor | undefined;
+}
+
+/** What the worker at the other end of a line has of some shards. */
+export interface LineShare {
+  readonly line: Line;
+  readonly shards: readonly number[];
+}
+
+/** Shards by the ports of the workers that have them. */
+interface PartedShards {
+  readonly ports: readonly number[];
+  readonly byPort: readonly (readonly [port: number, shards: readonly number[]])[];
+}
+
+/** A door of another worker that this one connects to. */
+interface Dialled {
+  attempts: number;
+  isTrying: boolean;
+  notBeforeMs: number;
+}
+
+/** Of the worker that has the shard; 0: it takes no lines. */
+function portOf(ports: readonly number[], shard: number): number {
+  return ports[shard % ports.length] ?? 0;
+}
+
+export class Neighbours {
+  readonly #view: ClusterView;
+  /** Undefined: this worker has no lines. */
+  readonly #options: DoorOptions | undefined;
+  readonly #deps: Deps;
+  /** By node and port. */
+  readonly #lines = new Map<string, Map<number, Line>>();
+  readonly #dialled = new Map<string, Dialled>();
+  readonly #parted = new WeakMap<readonly number[], PartedShards>();
+  #door: OpenedDoor | undefined;
+  #isOpening = false;
+  #isStopped = false;
+  #retry: Timer | undefined;
+
+  constructor(view: ClusterView, options: DoorOptions | undefined, deps: Deps) {
+    this.#view = view;
+    this.#options = options;
+    this.#deps = deps;
+    const count = (): number => this.#count;
+    new Gauge({
+      name: 'torchring_worker_lines',
+      help: 'Lines of the workers to those of other nodes, by which samples and copies go without the control threads.',
+      registers: [deps.registry],
+      collect(): void {
+        this.set(count());
+      },
+    });
+  }
+
+  /** The line to the worker of that node which has the shard, if it is to be used now. */
+  lineTo(nodeId: string, shard: number): Line | undefined {
+    const lines = this.#lines.get(nodeId);
+    if (lines === undefined || !this.#view.hasMajority) return undefined;
+    const { ports = [] } = this.#view.doorsOf(nodeId) ?? {};
+    return lines.get(portOf(ports, shard));
+  }
+
+  /**
+   * The lines to the workers of that node which have the shards, each with its own. Undefined where one is missing. Queries ask with
+   * the same lists as long as no table comes: what of a list belongs to whom is found out once.
+   */
+  linesTo(nodeId: string, shards: readonly number[]): readonly LineShare[] | undefined {
+    const lines = this.#lines.get(nodeId);
+    const ports = this.#view.doorsOf(nodeId)?.ports;
+    if (lines === undefined || ports === undefined || !this.#view.hasMajority) return undefined;
+    let parted = this.#parted.get(shards);
+    if (parted?.ports !== ports) {
+      const byPort = Map.groupBy(shards, (shard) => portOf(ports, shard));
+      parted = { ports, byPort: [...byPort] };
+      this.#parted.set(shards, parted);
+    }
+    const shares: LineShare[] = [];
+    for (const [port, own] of parted.byPort) {
+      const line = lines.get(port);
+      if (line === undefined) return undefined;
+      shares.push({ line, shards: own });
+    }
+    return shares;
+  }
+
+  /** Follows the members; to be called when they have changed. */
+  reconcile(): void {
+    if (this.#options === undefined || this.#isStopped || !this.#view.hasOthers) return;
+    if (this.#door === undefined) {
+      if (!this.#isOpening) void this.#open(this.#options);
+      return;
+    }
+    for (const [nodeId, lines] of this.#lines) {
+      const ports = this.#view.doorsOf(nodeId)?.ports ?? [];
+      for (const [port, line] of lines) {
+        const isGone = !this.#view.isLive(nodeId) || (ports.length > 0 && !ports.includes(port));
+        if (isGone) line.end('the worker is there no more');
+      }
+    }
+    for (const key of this.#dialled.keys())
+      if (!this.#view.isLive(key.slice(0, key.lastIndexOf(' ')))) this.#dialled.delete(key);
+    for (const nodeId of this.#view.live) {
+      const doors = nodeId > this.#view.self ? this.#view.doorsOf(nodeId) : undefined;
+      for (const port of new Set(doors?.ports)) {
+        const isNew = port !== 0 && this.#lines.get(nodeId)?.has(port) !== true;
+        if (isNew) void this.#dial(this.#door, nodeId, doors?.host ?? '', port);
+      }
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#retry?.cancel();
+    for (const lines of this.#lines.values())
+      for (const line of lines.values()) line.end('this worker stops');
+    this.#door?.close();
+  }
+
+  async #open(options: DoorOptions): Promise<void> {
+    const { clock, log, control, stores, openDoor: open = openDoor } = this.#deps;
+    this.#isOpening = true;
+    let door: OpenedDoor | undefined;
+    try {
+      door = await open(options, {
+        ...{ clock, log },
+        onCaller: ({ nodeId, port }, stream) => this.#connected(nodeId, port, stream),
+      });
+      const { port } = door;
+      await control.ask<void>((replyTo) => ({ type: 'doorOpened', stores, port, replyTo }), tellDeadlineMs);
+      if (this.#isStopped) door.close();
+      else this.#door = door;
+      this.reconcile();
+    } catch (error) {
+      door?.close();
+      log.warn({ err: errorText(error) }, 'there are no lines to the workers of other nodes');
+      this.#retryLater(retryLongestMs);
+    } finally {
+      this.#isOpening = false;
+    }
+  }
+
+  async #dial(door: OpenedDoor, nodeId: string, host: string, port: number): Promise<void> {
+    const { clock, log } = this.#deps;
+    const key = `${nodeId} ${port}`;
+    const dialled = this.#dialled.get(key) ?? { attempts: 0, isTrying: false, notBeforeMs: 0 };
+    if (dialled.isTrying || clock.monotonicMs() < dialled.notBeforeMs || this.#count >= linesMax) return;
+    this.#dialled.set(key, dialled);
+    dialled.isTrying = true;
+    try {
+      this.#connected(nodeId, port, await door.dial({ host, port }));
+      this.#dialled.delete(key);
+    } catch (error) {
+      log.debug({ node: nodeId, err: errorText(error) }, 'no line to a worker of another node');
+      const pauseMs = Math.min(retryFirstMs * 2 ** dialled.attempts++, retryLongestMs);
+      dialled.notBeforeMs = clock.monotonicMs() + pauseMs;
+      dialled.isTrying = false;
+      this.#retryLater(pauseMs);
+    }
+  }
+
+  get #count(): number {
+    let count = 0;
+    for (const { size } of this.#lines.values()) count += size;
+    return count;
+  }
+
+  #retryLater(afterMs: number): void {
+    if (this.#isStopped) return;
+    this.#retry ??= this.#deps.clock.after(afterMs, () => {
+      this.#retry = undefined;
+      this.reconcile();
+    });
+  }
+
+  #connected(nodeId: string, port: number, stream: Duplex): void {
+    if (this.#isStopped || this.#count >= linesMax) {
+      stream.destroy();
+      return;
+    }
+    const { clock, serve } = this.#deps;
+    const lines = this.#lines.get(nodeId) ?? new Map<number, Line>();
+    this.#lines.set(nodeId, lines);
+    const line: Line = new Line(stream, {
+      ...{ peer: nodeId, clock, serve },
+      onEnd: () => {
+        if (lines.get(port) !== line) return;
+        lines.delete(port);
+        if (lines.size === 0 && this.#lines.get(nodeId) === lines) this.#lines.delete(nodeId);
+        this.#retryLater(retryFirstMs);
+      },
+    });
+    const before = lines.get(port);
+    lines.set(port, line);
+    before?.end('there is a new one');
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * Which shards a query reads at a time. To count the series of each shard takes a small query a tenth of its time, and they
+ * hardly change from one time that it is asked to the next.
+ */
+import type { Clock } from '../base/index.ts';
+import type { Matcher } from '../model/index.ts';
+
+type Groups = readonly (readonly number[])[];
+
+/** The shards in groups, and how many series they have together. */
+interface Grouped {
+  readonly groups: Groups;
+  readonly series: number;
+}
+
+interface Remembered extends Grouped {
+  readonly shards: readonly number[];
+  readonly untilMs: number;
+}
+
+/**
+ * Series that are read at a time, where a query need not hold all at once: their samples, over hours 1 MB, stay in the processor's
+ * cache.
+ */
+const seriesOfGroup = 256;
+const rememberedMax = 256;
+/** Most rules and dashboards ask again sooner. */
+const rememberedMs = 60_000;
+
+export class ShardGroups {
+  readonly #clock: Clock;
+  /** By the matchers' text, what was found last at the end. */
+  readonly #remembered = new Map<string, Remembered>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** `countOf` tells how many series of a shard pass the matchers. */
+  of(shards: readonly number[], matchers: readonly Matcher[], countOf: (shard: number) => number): Grouped {
+    const nowMs = this.#clock.monotonicMs();
+    const key = matchers.join();
+    const known = this.#remembered.get(key);
+    if (known !== undefined && known.untilMs > nowMs && isSame(known.shards, shards)) return known;
+    const found = { ...grouped(shards, countOf), shards, untilMs: nowMs + rememberedMs };
+    this.#remembered.delete(key);
+    this.#remembered.set(key, found);
+    const [oldest] = this.#remembered.keys();
+    if (this.#remembered.size > rememberedMax && oldest !== undefined) this.#remembered.delete(oldest);
+    return found;
+  }
+}
+
+function isSame(a: readonly number[], b: readonly number[]): boolean {
+  if (a === b) return true;
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+/** Neighbours together, as long as not too many series pass. */
+function grouped(shards: readonly number[], countOf: (shard: number) => number): Grouped {
+  const groups: number[][] = [];
+  let series = 0;
+  let room = 0;
+  for (const shard of shards) {
+    const count = countOf(shard);
+    if (groups.length === 0 || count > room) {
+      groups.push([]);
+      room = seriesOfGroup;
+    }
+    groups.at(-1)?.push(shard);
+    room -= count;
+    series += count;
+  }
+  return { groups, series };
+}

@@ -1,0 +1,1 @@
+export { openExporter } from './exporters.ts';

@@ -1,0 +1,78 @@
+/** The two ways to a collector that `tracing.client_type` names: OTLP over gRPC, and over HTTP with protobuf. */
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { Client, compressionAlgorithms, credentials, Metadata } from '@grpc/grpc-js';
+import { httpClient } from '../config/index.ts';
+import { BodyBeginning, openDispatcher, send, tlsOptions } from '../http/index.ts';
+import type { TracingConfig } from './config.ts';
+import { encodeSpans } from './encode_spans.ts';
+import type { SpanAttributes } from './tracer.ts';
+import type { SpanExporter } from './tracing.ts';
+
+const timeoutMsDefault = 10_000;
+const connections = { perOriginMax: 2, idleMs: 30_000, connectTimeoutMs: 10_000 };
+const answerBytesMax = 1_000;
+const grpcPath = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
+
+export interface Sender {
+  readonly resource: SpanAttributes;
+  readonly version: string;
+}
+
+export function openExporter(config: TracingConfig, sender: Sender): Promise<SpanExporter> {
+  return config.clientType === 'grpc' ? openGrpc(config, sender) : openHttp(config, sender);
+}
+
+async function openHttp(config: TracingConfig, { resource, version }: Sender): Promise<SpanExporter> {
+  const section = { ...httpClient().initial(), tlsConfig: config.tlsConfig };
+  const dispatcher = await openDispatcher(section, connections);
+  const url = `${config.insecure ? 'http' : 'https'}://${config.endpoint}/v1/traces`;
+  const isPacked = config.compression === 'gzip';
+  return {
+    async send(spans) {
+      const bytes = encodeSpans(spans, resource, version);
+      const answer = new BodyBeginning(answerBytesMax);
+      const request = {
+        method: 'POST',
+        url,
+        headers: {
+          ...config.headers,
+          'content-type': 'application/x-protobuf',
+          ...(isPacked ? { 'content-encoding': 'gzip' } : {}),
+        },
+        body: isPacked ? await promisify(gzip)(bytes) : bytes,
+        signal: AbortSignal.timeout(config.timeoutMs || timeoutMsDefault),
+        receive: () => answer.take,
+      } as const;
+      const { status } = await send(request, section, dispatcher);
+      if (status >= 300) throw new Error(`HTTP status ${status}: ${answer.bytes.toString()}`);
+    },
+    close: () => void dispatcher.destroy(),
+  };
+}
+
+async function openGrpc(config: TracingConfig, { resource, version }: Sender): Promise<SpanExporter> {
+  const { ca, key, cert, rejectUnauthorized, servername } = await tlsOptions(config.tlsConfig);
+  const bufferOf = (pem: string | undefined): Buffer | null => (pem === undefined ? null : Buffer.from(pem));
+  const secured = credentials.createSsl(bufferOf(ca), bufferOf(key), bufferOf(cert), { rejectUnauthorized });
+  const client = new Client(config.endpoint, config.insecure ? credentials.createInsecure() : secured, {
+    'grpc.default_compression_algorithm':
+      config.compression === 'gzip' ? compressionAlgorithms.gzip : compressionAlgorithms.identity,
+    ...(servername === undefined ? {} : { 'grpc.ssl_target_name_override': servername }),
+  });
+  const metadata = new Metadata();
+  for (const [name, value] of Object.entries(config.headers)) metadata.set(name, value);
+  const bytesOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
+  return {
+    send: (spans) =>
+      new Promise((resolve, reject) => {
+        const deadline = Date.now() + (config.timeoutMs || timeoutMsDefault);
+        const bytes = encodeSpans(spans, resource, version);
+        client.makeUnaryRequest(grpcPath, bytesOf, bytesOf, bytes, metadata, { deadline }, (error) => {
+          if (error === null) resolve();
+          else reject(error);
+        });
+      }),
+    close: () => client.close(),
+  };
+}

@@ -1,0 +1,3 @@
+export { type HttpListener, hostAndPort, listen, routePrefix } from './http_server.ts';
+export { loadWebConfig } from './web_config.ts';
+export { WebSettings } from './web_server.ts';

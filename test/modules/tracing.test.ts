@@ -1,0 +1,144 @@
+import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { gunzipSync } from 'node:zlib';
+import { fromBinary } from '@bufbuild/protobuf';
+import { Server, ServerCredentials } from '@grpc/grpc-js';
+import { Registry } from 'prom-client';
+import { type TraceExport, TraceExportSchema } from '../../proto/gen/torchring/v1/trace_pb.ts';
+import { seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
+import { decodeYaml } from '../../src/config/index.ts';
+import { tracingConfig } from '../../src/node/index.ts';
+import { openExporter } from '../../src/tracing/exporters.ts';
+import { parseTraceparent } from '../../src/tracing/span_texts.ts';
+import { type SpanExporter, Tracing } from '../../src/tracing/tracing.ts';
+
+const sender = { resource: { 'service.name': 'torchring' }, version: '1' };
+const caller = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
+
+const configOf = (lines: readonly string[]): Parameters<typeof openExporter>[0] =>
+  decodeYaml(lines.join('\n'), tracingConfig, { file: 'a.yml', directory: '.' }, tracingConfig.initial())
+    .value;
+
+function newTracing(open: (config: Parameters<typeof openExporter>[0]) => Promise<SpanExporter>): Tracing {
+  const parts = { clock: systemClock, random: seededRandom(1), log: silentLogger, registry: new Registry() };
+  return new Tracing({ ...parts, open });
+}
+
+async function traceOne(lines: readonly string[]): Promise<void> {
+  const tracing = newTracing((config) => openExporter(config, sender));
+  await tracing.configure(
+    configOf([...lines, 'sampling_fraction: 0', 'insecure: true', 'headers: {x-tenant: a}']),
+  );
+  assert.equal(tracing.beginRequest('not drawn', undefined, {}), undefined);
+  const query = tracing.beginRequest('promql query', caller, { query: 'up' });
+  const part = tracing.beginPart('ask b', 'client', query?.traceparent, { 'torchring.shards': 3 });
+  part?.end(new Error('away'));
+  query?.end();
+  await tracing.stop();
+}
+
+function assertOneTrace({ resourceSpans: [resource] }: TraceExport): void {
+  const [part, query] = resource?.scopeSpans[0]?.spans ?? [];
+  const hex = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString('hex');
+  assert.equal(hex(query?.traceId), parseTraceparent(caller)?.traceId);
+  assert.equal(hex(query?.parentSpanId), parseTraceparent(caller)?.spanId);
+  assert.equal(hex(part?.parentSpanId), hex(query?.spanId));
+  assert.deepEqual([part?.name, part?.status?.message, query?.name], ['ask b', 'away', 'promql query']);
+  assert.ok((query?.endTimeUnixNano ?? 0n) >= (query?.startTimeUnixNano ?? 0n));
+  assert.equal(resource?.resource?.attributes[0]?.value?.value.value, 'torchring');
+}
+
+test('a collector gets traces over HTTP', async () => {
+  const received = Promise.withResolvers<TraceExport>();
+  const server = createServer(async (request, response) => {
+    const chunks: Buffer[] = [];
+    for await (const chunk of request) chunks.push(chunk as Buffer);
+    const { url, headers } = request;
+    response.end();
+    const isRight =
+      url === '/v1/traces' && headers['x-tenant'] === 'a' && headers['content-encoding'] === 'gzip';
+    if (isRight) received.resolve(fromBinary(TraceExportSchema, gunzipSync(Buffer.concat(chunks))));
+    else received.reject(new Error(`${url} ${JSON.stringify(headers)}`));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { port } = server.address() as AddressInfo;
+  try {
+    await traceOne(['client_type: http', `endpoint: 127.0.0.1:${port}`, 'compression: gzip']);
+    assertOneTrace(await received.promise);
+  } finally {
+    server.close();
+  }
+});
+
+test('a collector gets traces over gRPC', async () => {
+  const received = Promise.withResolvers<TraceExport>();
+  const plain = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
+  const method = {
+    path: '/opentelemetry.proto.collector.trace.v1.TraceService/Export',
+    requestStream: false,
+    responseStream: false,
+    requestSerialize: plain,
+    requestDeserialize: plain,
+    responseSerialize: plain,
+    responseDeserialize: plain,
+  } as const;
+  const server = new Server();
+  server.addService(
+    { export: method },
+    {
+      export: (call: { request: Buffer }, answer: (error: null, bytes: Uint8Array) => void) => {
+        answer(null, new Uint8Array(0));
+        received.resolve(fromBinary(TraceExportSchema, call.request));
+      },
+    },
+  );
+  const port = await new Promise<number>((resolve, reject) =>
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
+      error === null ? resolve(bound) : reject(error),
+    ),
+  );
+  try {
+    await traceOne([`endpoint: 127.0.0.1:${port}`]);
+    assertOneTrace(await received.promise);
+  } finally {
+    server.forceShutdown();
+  }
+});
+
+test('without a configuration nothing is traced, and a collector that is away costs nothing but spans', async () => {
+  let sent = 0;
+  const tracing = newTracing(async () => ({
+    send: () => {
+      sent++;
+      return Promise.reject(new Error('away'));
+    },
+    close: () => undefined,
+  }));
+  assert.equal(tracing.beginRequest('q', caller, {}), undefined);
+  await tracing.configure(configOf(['endpoint: a:1', 'sampling_fraction: 1']));
+  tracing.beginRequest('q', undefined, {})?.end();
+  assert.equal(
+    tracing.beginRequest('q', caller.replace(/01$/, '00'), {}),
+    undefined,
+    'whoever asks has decided',
+  );
+  await tracing.flush();
+  assert.equal(sent, 1);
+  await tracing.configure(undefined);
+  assert.equal(tracing.beginPart('p', 'server', caller, {}), undefined);
+  await tracing.stop();
+});
+
+test('headers that are none are ignored', () => {
+  const wrong = [
+    '',
+    'x',
+    caller.replace(/^00/, 'ff'),
+    caller.replace(/0af7[^-]*/, '0'.repeat(32)),
+    caller.slice(3),
+  ];
+  for (const text of wrong) assert.equal(parseTraceparent(text), undefined, text);
+  assert.equal(parseTraceparent(`${caller.replace(/^00/, '01')}-more`)?.isSampled, true);
+});
