@@ -61,7 +61,7 @@ const builds = (): string[] => readdirSync(cache).filter((name) => name !== 'bun
 
 test('what is run is the bundle, and what it looks for lies beside the sources', () => {
   const output = run();
-  assert.match(output, /^one bundled file:.*\/src\/node\/main\.ts\nworker bundled\n$/);
+  assert.match(output, /^one bundled file:.*\/src\/cli\/main\.ts\nworker bundled\n$/);
   assert.equal(run(), output);
   assert.equal(builds().length, 1);
 });

@@ -67,7 +67,7 @@ export const dataMutations: readonly Mutation[] = [
   ),
   broken(
     'answers by an old table and does not say so',
-    inSource('control/query_service')('!(await this.#ready(left()))', 'false'),
+    inSource('actors/query/query_service')('!(await this.#ready(left()))', 'false'),
   ),
   broken(
     'a former owner goes on scraping',
