@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { loadConfig } from '../node/index.ts';
-import { runCheck } from './check.ts';
-import { type Commands, runCli } from './cli.ts';
+import { runCli } from './cli.ts';
 
 let directory = '';
 
@@ -30,16 +29,7 @@ async function check(...words: string[]): Promise<{ exitCode: number; out: strin
       error += text;
     },
   };
-  const unused = (): Promise<number> => Promise.reject(new Error('another command'));
-  const commands: Commands = {
-    node: unused,
-    local: unused,
-    check: (kind, files, options) => runCheck(kind, files, options, output),
-    explain: () => Promise.reject(new Error('another command')),
-    cluster: () => Promise.reject(new Error('another command')),
-    version: () => {},
-  };
-  const exitCode = await runCli(['check', ...words], commands, output);
+  const exitCode = await runCli(['check', ...words], output);
   return { exitCode, out, error };
 }
 

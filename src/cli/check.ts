@@ -19,7 +19,17 @@ import { parseRuleFile } from '../rules/index.ts';
 import { loadWebConfig } from '../web/index.ts';
 import { type FileProblem, missingFiles } from './check_files.ts';
 import { checkTargets } from './check_targets.ts';
-import type { CheckKind, CheckOptions, CliOutput } from './cli.ts';
+import type { CliOutput } from './command.ts';
+
+export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config';
+
+export interface CheckOptions {
+  readonly syntaxOnly: boolean;
+  /** Which Prometheus' fields are known. */
+  readonly compatibility: '3.5' | 'latest';
+  /** Names of --enable-feature, by which the rules are judged. */
+  readonly enabledFeatures: readonly string[];
+}
 
 const failedExitCode = 1;
 

@@ -1,16 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ParsedNodeFlags } from '../node/index.ts';
-import { FlagError, type GivenFlags, normalizeArguments, resolveNodeFlags } from '../node/index.ts';
+import { FlagError, type GivenFlags, resolveNodeFlags } from '../node/index.ts';
 import { routePrefix } from '../web/index.ts';
-import { type Commands, type LocalArguments, runCli } from './cli.ts';
+import { type Commands, runCli } from './cli.ts';
+import { register as registerCheck } from './commands/check.ts';
+import { register as registerLocal } from './commands/local.ts';
+import { register as registerNode } from './commands/node.ts';
+import type { LocalOptions } from './local/layout.ts';
 
 interface Run {
   readonly exitCode: number;
   readonly out: string;
   readonly error: string;
   readonly given: GivenFlags | undefined;
-  readonly local: LocalArguments | undefined;
+  readonly local: LocalOptions | undefined;
   readonly checked: string;
   readonly versions: number;
 }
@@ -19,27 +23,30 @@ async function run(...words: readonly string[]): Promise<Run> {
   let out = '';
   let error = '';
   let given: GivenFlags | undefined;
-  let local: LocalArguments | undefined;
+  let local: LocalOptions | undefined;
   let checked = '';
-  let versions = 0;
   const commands: Commands = {
-    node: (flags) => {
-      given = flags;
-      return Promise.resolve(0);
-    },
-    local: (options) => {
-      local = options;
-      return Promise.resolve(0);
-    },
-    explain: () => Promise.reject(new Error('another command')),
-    cluster: () => Promise.reject(new Error('another command')),
-    check: (kind, files, options) => {
-      checked = JSON.stringify([kind, files, options]);
-      return Promise.resolve(1);
-    },
-    version: () => {
-      versions++;
-    },
+    node: async () => ({
+      register: (program, cli) =>
+        registerNode(program, cli, async (flags) => {
+          given = flags;
+          return 0;
+        }),
+    }),
+    local: async () => ({
+      register: (program, cli) =>
+        registerLocal(program, cli, async (options) => {
+          local = options;
+          return 0;
+        }),
+    }),
+    check: async () => ({
+      register: (program, cli) =>
+        registerCheck(program, cli, async (kind, files, options) => {
+          checked = JSON.stringify([kind, files, options]);
+          return 1;
+        }),
+    }),
   };
   const output = {
     out: (text: string) => {
@@ -49,7 +56,8 @@ async function run(...words: readonly string[]): Promise<Run> {
       error += text;
     },
   };
-  const exitCode = await runCli(normalizeArguments(words), commands, output);
+  const exitCode = await runCli(words, { ...output, commands });
+  const versions = out.match(/^torchring \d/gm)?.length ?? 0;
   return { exitCode, out, error, given, local, checked, versions };
 }
 

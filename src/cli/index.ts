@@ -1,2 +1,1 @@
-export { runCheck } from './check.ts';
-export type { CheckKind } from './cli.ts';
+export { type CheckKind, runCheck } from './check.ts';

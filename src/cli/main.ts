@@ -4,10 +4,19 @@
  */
 import { EarlyWorkers } from '../node/index.ts';
 
-/** Runs the command of `words` (without program names) and resolves with the exit code. */
-export async function main(words: readonly string[]): Promise<number> {
+const programOptions = /^--?(h|help|version)$/;
+
+/** Runs the command of `given` (without program names) and resolves with the exit code. */
+export async function main(given: readonly string[]): Promise<number> {
+  const [first = ''] = given;
+  // Flags without a command start a node, so that a Prometheus command line works unchanged.
+  const words = first.startsWith('-') && !programOptions.test(first) ? ['node', ...given] : given;
   const workers = new EarlyWorkers();
   if (words[0] === 'node') workers.start(1);
-  const { runCommandLine } = await import('./command_line.ts');
-  return runCommandLine(words, workers);
+  const { runCli } = await import('./cli.ts');
+  return runCli(words, {
+    workers,
+    out: (text) => process.stdout.write(text),
+    error: (text) => process.stderr.write(text),
+  });
 }

@@ -4,7 +4,6 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { runCli } from './cli.ts';
-import { explainQuery } from './query_command.ts';
 
 /** A server that remembers what it was asked and gives one answer; `run` is the command line. */
 async function serve(context: TestContext, answer: object) {
@@ -27,13 +26,7 @@ async function serve(context: TestContext, answer: object) {
       said.error += text;
     },
   };
-  const none = (): Promise<number> => Promise.reject(new Error('another command'));
-  const commands = {
-    ...{ node: none, local: none, check: none, cluster: none, version: () => undefined },
-    explain: (options: Parameters<typeof explainQuery>[0]) => explainQuery(options, output),
-  };
-  const run = (...words: string[]): Promise<number> =>
-    runCli(['query', 'explain', ...words], commands, output);
+  const run = (...words: string[]): Promise<number> => runCli(['query', 'explain', ...words], output);
   return { url, asked, said, run };
 }
 

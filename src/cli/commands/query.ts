@@ -1,0 +1,27 @@
+/** The subcommands and options of `torchring query`. */
+import type { Command } from 'commander';
+import type { AskedNode } from '../api_client.ts';
+import type { Cli } from '../command.ts';
+import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from '../options.ts';
+import { type ExplainArguments, explainQuery } from '../query_command.ts';
+
+type ExplainValues = AskedNodeValues & Omit<ExplainArguments, 'expr' | keyof AskedNode>;
+
+export function register(program: Command, cli: Cli): void {
+  program
+    .command('query')
+    .description('Ask a running node')
+    .command('explain')
+    .description('Run a query and show what its operators did, and where')
+    .argument('<expr>', 'a PromQL expression')
+    .option(...urlOption)
+    .option(...httpConfigOption)
+    .option('--time <time>', 'Of an instant query; default: now.')
+    .option('--start <time>', 'Of a range query; with --end and --step.')
+    .option('--end <time>', 'Of a range query.')
+    .option('--step <duration>', 'Of a range query.')
+    .action(async (expr: string, values: ExplainValues) => {
+      const { time, start, end, step } = values;
+      cli.setExitCode(await explainQuery({ ...askedNode(values), expr, time, start, end, step }, cli));
+    });
+}

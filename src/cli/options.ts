@@ -1,0 +1,38 @@
+/** Options and argument parsers for use by any command. */
+import { InvalidArgumentError } from 'commander';
+import type { AskedNode } from './api_client.ts';
+
+export const basePortDefault = 9090;
+
+export const urlOption: readonly [string, string, string] = [
+  '--url <url>',
+  'HTTP address of any node.',
+  `http://localhost:${basePortDefault}`,
+] as const;
+
+/** Its name is promtool's. */
+export const httpConfigOption = [
+  '--http.config.file <path>',
+  'File with credentials and TLS for the node, as promtool takes it.',
+] as const;
+
+export interface AskedNodeValues {
+  readonly url: string;
+  readonly 'http.config.file'?: string;
+}
+
+export function askedNode({ url, 'http.config.file': httpConfigFile }: AskedNodeValues): AskedNode {
+  return { url, httpConfigFile };
+}
+
+export function wholeNumber(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = Number(text);
+    if (/^[0-9]+$/.test(text) && value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
+  };
+}
+
+export function addNames(text: string, before: readonly string[]): readonly string[] {
+  return [...before, ...text.split(',').filter((name) => name !== '')];
+}

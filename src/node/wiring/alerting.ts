@@ -1,0 +1,62 @@
+/** Wires rule evaluation, silences and notifications. */
+import { AlertService, type QueryService, RuleManager, RuleSources } from '../../actors/index.ts';
+import { SilenceStore } from '../../alerting/index.ts';
+import { createAlertmanagerMetrics } from '../../alertmanager/index.ts';
+import { type AlertSink, createRuleMetrics } from '../../rules/index.ts';
+import { AlertSender } from '../alertmanagers/alert_sender.ts';
+import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
+import type { ClusterContext } from './context.ts';
+
+export interface AlertingServices {
+  readonly rules: RuleManager;
+  readonly alerts: AlertService;
+  readonly silences: SilenceStore;
+}
+
+export function wireAlerting(
+  context: ClusterContext,
+  queries: QueryService,
+  endpoints: AlertmanagerEndpoints,
+): AlertingServices {
+  const { cluster, system, link, flags, externalUrl, clock, random, log, registry } = context;
+  const silences = new SilenceStore(cluster, clock);
+  const sender = new AlertSender(endpoints, { clock, log, registry });
+  const rules = wireRules(context, queries, (posted) => {
+    // Rule evaluation does not wait for external Alertmanagers.
+    void sender.send(posted);
+    return alerts.post(posted);
+  });
+  const alerts: AlertService = new AlertService({
+    system,
+    link,
+    cluster,
+    onQuorumLoss: flags.clusterOnQuorumLoss,
+    silences: () => silences.all(),
+    clock,
+    random,
+    log,
+    externalUrl,
+    metrics: createAlertmanagerMetrics(registry),
+    resendAlerts: () => rules.resendAlerts(),
+  });
+  return { rules, alerts, silences };
+}
+
+function wireRules(context: ClusterContext, queries: QueryService, sendAlerts: AlertSink): RuleManager {
+  const { system, link, workers, settings, clock, log, registry } = context;
+  const sources = new RuleSources(queries, workers, settings.limits, log);
+  return new RuleManager({
+    system,
+    link,
+    log,
+    groups: {
+      query: (expr, timeMs, signal, group) => sources.query(expr, timeMs, signal, group),
+      append: (batch) => sources.append(batch),
+      readSeries: (matchers, fromMs, toMs) => sources.read(matchers, fromMs, toMs),
+      sendAlerts,
+      clock,
+      log,
+      metrics: createRuleMetrics(registry),
+    },
+  });
+}

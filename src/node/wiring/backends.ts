@@ -1,0 +1,93 @@
+/** Wires the backends of the HTTP APIs. They exist before the services do, and respond "unavailable" until then. */
+import { formatDuration } from '../../model/index.ts';
+import { ruleGroupKey } from '../../rules/index.ts';
+import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
+import type { Notifications } from '../backends/notifications.ts';
+import { type ClusterParts, NodeBackend } from '../backends/prometheus_backend.ts';
+import { NodeRemoteBackend } from '../backends/remote_backend.ts';
+import type { LoadedConfig } from '../config/load_config.ts';
+import { featureList } from '../flags/feature_list.ts';
+import { countsSteps } from '../flags/features.ts';
+import { type ConfigStatus, ownMetrics } from '../own_metrics.ts';
+import type { NodeContext } from './context.ts';
+import type { NodeServices } from './services.ts';
+
+/** The node's state and lifecycle, as the APIs see them. */
+export interface NodeControl {
+  /** Undefined while the node starts. */
+  readonly services: () => NodeServices | undefined;
+  readonly config: () => LoadedConfig;
+  readonly configStatus: () => ConfigStatus;
+  readonly notifications: Notifications;
+  readonly isReady: () => boolean;
+  readonly reload: () => Promise<void>;
+  readonly quit: () => void;
+}
+
+export interface Backends {
+  readonly prometheus: NodeBackend;
+  readonly alertmanager: NodeAlertmanagerBackend;
+}
+
+export function createBackends(context: NodeContext, node: NodeControl): Backends {
+  const { flags, settings, workers, clock, log, registry } = context;
+  let parts: ReturnType<typeof backendParts>;
+  const common = {
+    parts: () => (parts ??= backendParts(node)),
+    clusterName: flags.clusterName,
+    clock,
+    startedAtMs: clock.nowMs(),
+    reload: node.reload,
+  };
+  const prometheus = new NodeBackend({
+    ...common,
+    workers,
+    limits: settings.limits,
+    flags: flags.flagTexts,
+    retentionText: formatDuration(flags.retentionTimeMs),
+    features: featureList(flags),
+    countsSteps: countsSteps(flags.enableFeatures),
+    partialResponse: flags.queryPartialResponse,
+    notifications: node.notifications,
+    configStatus: node.configStatus,
+    isReady: node.isReady,
+    metrics: () => ownMetrics(registry, workers, log),
+    quit: node.quit,
+    remote: remoteBackend(context, node),
+  });
+  return { prometheus, alertmanager: new NodeAlertmanagerBackend(common) };
+}
+
+function backendParts(node: NodeControl): (ClusterParts & AlertmanagerParts) | undefined {
+  const services = node.services();
+  if (services === undefined) return undefined;
+  return {
+    ...services,
+    config: () => node.config().alertmanager,
+    configText: () => node.config().prometheus.shownYaml,
+    ruleGroups: () => node.config().ruleGroups.map(({ file, name }) => ruleGroupKey(file, name)),
+    scrapePools: () => node.config().prometheus.scrapeConfigs.map(({ jobName }) => jobName),
+  };
+}
+
+function remoteBackend(
+  { flags, workers, clock, registry }: NodeContext,
+  node: NodeControl,
+): NodeRemoteBackend {
+  const { enableFeatures: features, queryLookbackDeltaMs: lookbackMs } = flags;
+  return new NodeRemoteBackend({
+    workers,
+    features,
+    partialResponse: flags.queryPartialResponse,
+    isTablePresent: async () => (await node.services()?.queries.isTablePresent()) === true,
+    limits: {
+      readSamplesMax: flags.remoteReadSampleLimit,
+      readsMax: flags.remoteReadConcurrentLimit,
+      frameBytesMax: flags.remoteReadMaxBytesInFrame,
+      lookbackMs,
+    },
+    config: () => node.services()?.applier.config?.prometheus,
+    clock,
+    registry,
+  });
+}

@@ -1,0 +1,46 @@
+/** Derives the options of cluster membership from the flags. */
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import type { ClusterOptions } from '../../cluster/index.ts';
+import { hostAndPort } from '../../web/index.ts';
+import { readSecret } from '../peers/cluster_secret.ts';
+import { version } from '../version.ts';
+import { tlsFiles } from '../worker/worker_settings.ts';
+import type { NodeContext } from './context.ts';
+
+interface StartState {
+  /** The address of the first HTTP listener. */
+  readonly httpAddress: string;
+  readonly configHash: string;
+  readonly hasLostPower: boolean;
+}
+
+export function clusterOptions({ flags, settings }: NodeContext, state: StartState): ClusterOptions {
+  return {
+    nodeId: settings.nodeId,
+    clusterName: flags.clusterName,
+    secret: readSecret(flags.clusterSecretFile),
+    listenAddress: flags.clusterListenAddress,
+    advertiseAddress: flags.clusterAdvertiseAddress === '' ? undefined : flags.clusterAdvertiseAddress,
+    httpAddress: reachableAddress(state.httpAddress),
+    alertmanagerAddress: reachableAddress(flags.alertmanagerListenAddress),
+    zone: flags.nodeZone,
+    role: flags.clusterRole,
+    copies: flags.clusterReplicationFactor,
+    version,
+    configHash: state.configHash,
+    join: flags.clusterJoin,
+    expect: flags.clusterExpect,
+    shards: settings.layout.shards,
+    dataPath: join(settings.dataPath, 'control'),
+    hasLostPower: state.hasLostPower,
+    tls: tlsFiles(flags),
+  };
+}
+
+/** The address to advertise for a listener: the host name replaces a wildcard. */
+export function reachableAddress(address: string): string {
+  const { host, port } = hostAndPort(address);
+  const isWildcard = host === '' || host === '0.0.0.0' || host === '::';
+  return `${isWildcard ? hostname() : host}:${port}`;
+}

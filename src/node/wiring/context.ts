@@ -1,0 +1,64 @@
+/** The dependencies that the wiring files share. The simulator supplies virtual ones. */
+import { LocalWorkers } from '../../actors/index.ts';
+import type { Clock, Logger, Random, Registry } from '../../base/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { QueryMetrics } from '../../reads/index.ts';
+import type { MoveBudget } from '../../replication/index.ts';
+import { ActorSystem, type NodeLink } from '../../runtime/index.ts';
+import { type SpanExporter, Tracing, type TracingConfig } from '../../tracing/index.ts';
+import type { WebSettings } from '../../web/index.ts';
+import type { ParsedNodeFlags } from '../flags/flags.ts';
+import { QueryLog } from '../query_log.ts';
+import { version } from '../version.ts';
+import type { WorkerSettings } from '../worker/start_worker.ts';
+
+interface Environment {
+  readonly flags: ParsedNodeFlags;
+  readonly settings: WorkerSettings;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+/** Available from the start of the process. */
+export interface NodeContext extends Environment {
+  readonly system: ActorSystem;
+  readonly workers: LocalWorkers;
+  readonly queryMetrics: QueryMetrics;
+  readonly queryLog: QueryLog;
+  readonly tracing: Tracing;
+}
+
+/** Available once the workers are ready and cluster membership has started. */
+export interface ClusterContext extends NodeContext {
+  readonly cluster: ClusterNode;
+  readonly link: NodeLink;
+  /** Without a trailing slash. */
+  readonly externalUrl: string;
+  readonly web: Pick<WebSettings, 'scheme'>;
+  /** Limits the rate of outbound shard transfers. */
+  readonly moves: Pick<MoveBudget, 'take'>;
+  /** Registers a shutdown step. Steps run in reverse order, before the node leaves the cluster. */
+  readonly onStop: (step: () => void | Promise<void>) => void;
+}
+
+export function createContext(environment: Environment): NodeContext {
+  const { flags, settings, clock, random, log, registry } = environment;
+  const deps = { clock, random, log, registry };
+  const queryMetrics = new QueryMetrics(registry, flags.queryMaxConcurrency);
+  return {
+    ...environment,
+    system: new ActorSystem({ ...deps, name: 'control' }),
+    workers: new LocalWorkers(settings.layout),
+    queryMetrics,
+    queryLog: new QueryLog({ ...deps, metrics: queryMetrics }),
+    tracing: new Tracing({ ...deps, open: (config) => loadExporter(config, settings.nodeId) }),
+  };
+}
+
+async function loadExporter(config: TracingConfig, nodeId: string): Promise<SpanExporter> {
+  const { openExporter } = await import('../../tracing/export.ts');
+  const resource = { 'service.name': 'torchring', 'service.version': version, 'service.instance.id': nodeId };
+  return openExporter(config, { resource, version });
+}

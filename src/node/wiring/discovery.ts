@@ -1,0 +1,33 @@
+/** Wires the discovery of scrape targets and of external Alertmanagers. */
+import { DiscoveryManager, SharedDiscoveries } from '../../actors/index.ts';
+import { createDiscoveryMetrics } from '../../discovery/index.ts';
+import { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
+import { version } from '../version.ts';
+import type { ClusterContext } from './context.ts';
+
+export interface DiscoveryServices {
+  readonly discovery: DiscoveryManager;
+  readonly endpoints: AlertmanagerEndpoints;
+}
+
+export function wireDiscovery(context: ClusterContext): DiscoveryServices {
+  const { cluster, system, link, workers, clock, random, log, registry } = context;
+  const deps = { clock, random, log, version, metrics: createDiscoveryMetrics(registry) };
+  const shared = new SharedDiscoveries(system, link, deps);
+  cluster.subscribe({ onTable: (table) => shared.setTable(table) });
+  return {
+    discovery: new DiscoveryManager(system, workers, deps, undefined, shared.create),
+    endpoints: new AlertmanagerEndpoints(() => ownAlertmanager(context), {
+      system,
+      registry,
+      discovery: deps,
+    }),
+  };
+}
+
+/** The URL at which the leader's built-in Alertmanager accepts alerts. */
+function ownAlertmanager({ cluster, web }: ClusterContext): string | undefined {
+  const leader = cluster.leader();
+  const address = leader === undefined ? undefined : cluster.member(leader)?.meta.alertmanagerAddress;
+  return address === undefined ? undefined : `${web.scheme}://${address}/api/v2/alerts`;
+}

@@ -1,0 +1,91 @@
+/** The node's HTTP listeners and the routes mounted on them. */
+import type { FastifyInstance } from 'fastify';
+import { alertmanagerApi, prometheusApi } from '../../api/index.ts';
+import { delay } from '../../base/index.ts';
+import { AnchoredRegex } from '../../model/index.ts';
+import { type HttpListener, listen, routePrefix, type WebSettings } from '../../web/index.ts';
+import type { Backends } from './backends.ts';
+import { reachableAddress } from './cluster_options.ts';
+import type { NodeContext } from './context.ts';
+
+/** How long a stopping node lets HTTP requests finish: well below what container runtimes wait before they kill. */
+const requestsDeadlineMs = 3_000;
+
+export class HttpServer {
+  readonly #context: NodeContext;
+  readonly #web: WebSettings;
+  readonly #backends: Backends;
+  readonly #listeners: HttpListener[] = [];
+
+  constructor(context: NodeContext, web: WebSettings, backends: Backends) {
+    this.#context = context;
+    this.#web = web;
+    this.#backends = backends;
+  }
+
+  /** The address of the first listener. */
+  get address(): string {
+    return this.#listeners[0]?.address ?? ':9090';
+  }
+
+  get externalUrl(): string {
+    const given = this.#context.flags.webExternalUrl.replace(/\/+$/, '');
+    if (given !== '' && !given.startsWith('/')) return given;
+    return `${this.#web.scheme}://${reachableAddress(this.address)}`;
+  }
+
+  async start(): Promise<void> {
+    const { flags, log } = this.#context;
+    for (const address of flags.webListenAddresses) {
+      await this.#listen(address, (app) => this.#mountPrometheus(app));
+      log.info({ address }, 'Torchring listens for HTTP');
+    }
+    await this.#listen(flags.alertmanagerListenAddress, (app) => this.#mountAlertmanager(app, ''));
+  }
+
+  async #listen(address: string, mount: (app: FastifyInstance) => Promise<void>): Promise<void> {
+    const { flags } = this.#context;
+    const limits = { readTimeoutMs: flags.webReadTimeoutMs, connectionsMax: flags.webMaxConnections };
+    this.#listeners.push(await listen(address, mount, { settings: this.#web, limits }));
+  }
+
+  async #mountPrometheus(app: FastifyInstance): Promise<void> {
+    const { flags, clock, registry } = this.#context;
+    const prefix = routePrefix(flags.webRoutePrefix, flags.webExternalUrl);
+    await app.register(prometheusApi, {
+      backend: this.#backends.prometheus,
+      clock,
+      registry,
+      remoteWrite: {
+        isEnabled: flags.webEnableRemoteWriteReceiver,
+        acceptedMessages: flags.webRemoteWriteMessages,
+      },
+      otlp: { isEnabled: flags.webEnableOtlpReceiver },
+      isLifecycleEnabled: flags.webEnableLifecycle,
+      isAdminEnabled: flags.webEnableAdminApi,
+      corsOrigin: AnchoredRegex.compile(flags.webCorsOrigin),
+      ...(prefix === '' ? {} : { prefix }),
+    });
+    await this.#mountAlertmanager(app, `${prefix}/alertmanager`);
+  }
+
+  async #mountAlertmanager(app: FastifyInstance, prefix: string): Promise<void> {
+    const options = {
+      backend: this.#backends.alertmanager,
+      metrics: () => this.#backends.prometheus.metrics(),
+    };
+    await app.register(alertmanagerApi, { ...options, ...(prefix === '' ? {} : { prefix }) });
+  }
+
+  /** No new requests; those under way may finish, but not keep the node from leaving the cluster. */
+  async close(): Promise<void> {
+    const closed = new AbortController();
+    const closing = Promise.all(this.#listeners.map((listener) => listener.close()));
+    const late = delay(this.#context.clock, requestsDeadlineMs, closed.signal).catch(() => undefined);
+    try {
+      await Promise.race([closing, late]);
+    } finally {
+      closed.abort();
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Starts every service that depends on the cluster. The whole-node simulator runs this too, so services take time
+ * and randomness from the context.
+ */
+import type { QueryService } from '../../actors/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { NodeLink } from '../../runtime/index.ts';
+import { Reports } from '../backends/reports.ts';
+import { ConfigApplier } from '../config/config_applier.ts';
+import { ClusterTransport } from '../peers/node_transport.ts';
+import { peerHandlers } from '../peers/peer_handlers.ts';
+import { type AlertingServices, wireAlerting } from './alerting.ts';
+import type { ClusterContext } from './context.ts';
+import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
+import { wireQueries } from './queries.ts';
+import { type StorageServices, wireStorage } from './storage.ts';
+
+export interface NodeServices extends DiscoveryServices, AlertingServices, StorageServices {
+  readonly cluster: ClusterNode;
+  readonly externalUrl: string;
+  readonly queries: QueryService;
+  readonly reports: Reports;
+  /** Nothing is scraped or evaluated until this has applied a configuration. */
+  readonly applier: ConfigApplier;
+  /** Stops the services. The caller leaves the cluster and stops the workers afterwards. */
+  readonly stop: () => Promise<void>;
+}
+
+export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): NodeServices {
+  const { cluster, system, workers, externalUrl, clock } = node;
+  const stopSteps: (() => void | Promise<void>)[] = [];
+  const context: ClusterContext = {
+    ...node,
+    link: new NodeLink(system, new ClusterTransport(cluster), cluster.nodeId),
+    onStop: (step) => stopSteps.unshift(step),
+  };
+  // Storage may report that it has caught up before the applier exists.
+  let tellWorkers = (): void => undefined;
+
+  const queries = wireQueries(context);
+  const discovery = wireDiscovery(context);
+  const alerting = wireAlerting(context, queries, discovery.endpoints);
+  const storage = wireStorage(context, () => tellWorkers());
+  const reports = new Reports(cluster, workers, alerting.rules, clock);
+  const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
+
+  cluster.handle(peerHandlers({ ...context, ...services, tracer: context.tracing }));
+  const applier = new ConfigApplier({ ...context, ...services }, context.flags);
+  tellWorkers = () => applier.tellWorkers();
+  context.onStop(() => applier.stop());
+
+  const stop = async (): Promise<void> => {
+    for (const step of stopSteps) await step();
+  };
+  return { ...services, applier, stop };
+}

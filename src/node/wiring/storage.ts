@@ -1,0 +1,32 @@
+/** Wires the control thread's part in storage: replication traffic, deletions and the admin operations. */
+import { controlName, controlProps } from '../../actors/index.ts';
+import { Deletions } from '../../replication/index.ts';
+import { Admin, actOnStores } from '../backends/admin.ts';
+import { keepDeclared } from '../peers/declaration.ts';
+import { ClusterPeers } from '../peers/peer_calls.ts';
+import type { ClusterContext } from './context.ts';
+
+export interface StorageServices {
+  readonly deletions: Deletions;
+  readonly admin: Admin;
+}
+
+/** Calls `onCaughtUp` once the node has applied the deletions that it missed while it was down. */
+export function wireStorage(context: ClusterContext, onCaughtUp: () => void): StorageServices {
+  const { cluster, system, workers, tracing, moves, clock, random, log } = context;
+  const { dataPath, layout, storage } = context.settings;
+  system.spawn(controlProps(workers, new ClusterPeers(cluster, layout, clock), tracing, moves), controlName);
+  const deletions = new Deletions({
+    cluster,
+    dataPath,
+    clock,
+    log,
+    perform: (deletion) => actOnStores(workers, { type: 'delete', ...deletion }),
+    onLevel: onCaughtUp,
+  });
+  deletions.start();
+  context.onStop(() => deletions.stop());
+  context.onStop(keepDeclared({ cluster, workers, clock, log }));
+  const admin = new Admin(cluster, workers, dataPath, { clock, random, deletions, ...storage });
+  return { deletions, admin };
+}
