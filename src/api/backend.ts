@@ -2,6 +2,7 @@
  * What the HTTP APIs ask of a node. `src/node` implements it over actors; the plugins here know nothing of threads,
  * shards or other nodes. Times are milliseconds since the epoch, label matchers travel as selector texts.
  */
+import type { Problem } from '../base/index.ts';
 import type { RemoteBackend } from './remote_backend.ts';
 
 /** The JSON text of a result, made by a worker; `warnings` name what the answer lacks. */
@@ -185,6 +186,8 @@ export interface ClusterView {
   readonly movements: readonly MovementView[];
   /** Jobs whose series are spread over shards by labels, or have been. */
   readonly placement: readonly JobPlacementView[];
+  /** What the nodes report about themselves, errors first. Absent from the responses of release 0.1.0. */
+  readonly problems?: readonly (Problem & { readonly node: string })[];
 }
 
 export interface PrometheusBackend {

@@ -16,4 +16,5 @@ export {
   Summary,
 } from './metrics.ts';
 export { Pace } from './pace.ts';
+export { type Problem, Problems } from './problems.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';

@@ -55,9 +55,12 @@ export function statusText(view: ClusterView, problems: readonly string[], nowMs
     there === members.length ? count(there, 'node') : `${there} of ${count(members.length, 'node')}`;
   const led = leader === null ? 'no leader' : `led by ${leader}`;
   const summary = `${nodes}, ${led} in term ${controlGroup?.term ?? 0}, ${count(shards.length, 'shard')} by table ${version}`;
+  const reported = view.problems ?? [];
+  const total = problems.length + reported.filter(({ severity }) => severity === 'error').length;
   return [
-    `${name}: ${problems.length === 0 ? 'all is well' : count(problems.length, 'problem')}`,
+    `${name}: ${total === 0 ? 'all is well' : count(total, 'problem')}`,
     ...problems.map((problem) => `  ! ${problem}`),
+    ...reportedLines(reported),
     '',
     summary,
     '',
@@ -65,6 +68,14 @@ export function statusText(view: ClusterView, problems: readonly string[], nowMs
     '',
     movementsText(view),
   ].join('\n');
+}
+
+/** One line per distinct problem, naming every node that reports it. */
+function reportedLines(reported: NonNullable<ClusterView['problems']>): string[] {
+  const groups = Map.groupBy(reported, ({ message, code }) => `${message} [${code}]`);
+  return [...groups].map(
+    ([text, same]) => `  ${same[0]?.severity} (${same.map(({ node }) => node).join(', ')}): ${text}`,
+  );
 }
 
 export function membersText({ members, leader, controlGroup }: ClusterView, nowMs: number): string {

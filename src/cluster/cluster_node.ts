@@ -2,8 +2,9 @@
  * A node's part in the cluster: membership, control group and transport put together behind what the other
  * rooms need: who is there, who leads, who owns what, calls to peers, and proposals to the group.
  */
-import type { Clock, Logger, Random, Registry } from '../base/index.ts';
+import { type Clock, type Logger, Problems, type Random, type Registry } from '../base/index.ts';
 import { advertisedAddress, type Calls, PeerClient } from '../rpc/index.ts';
+import { type Capability, MemberCapabilities } from './capabilities.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
@@ -28,13 +29,13 @@ import type { PlacementRule } from './ring/placement.ts';
 import { provisionalTable } from './ring/provisional.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import { type ClusterStorage, LevelStorage } from './storage/level_storage.ts';
+import { Subscribers } from './subscribers.ts';
 import { TakeOverTimer } from './take_over.ts';
 import { askToNote, UnlistedData } from './unlisted_data.ts';
+import { VoterChanges } from './voter_changes.ts';
 import { openGrpcTransport, type Transport } from './wire/transport.ts';
 
 const proposalDeadlineMs = 5_000;
-/** For giving up its vote a node that stops takes no longer. */
-const resignDeadlineMs = 2_000;
 
 export interface ClusterDeps {
   readonly clock: Clock;
@@ -68,10 +69,12 @@ export async function startCluster(options: ClusterOptions, deps: ClusterDeps): 
 
 export class ClusterNode {
   readonly nodeId: string;
+  /** The control thread's problems. */
+  readonly problems: Problems;
   readonly #options: ClusterOptions;
   readonly #deps: ClusterDeps;
   readonly #metrics: ClusterMetrics;
-  readonly #hooks = new Set<ClusterHooks>();
+  readonly #subscribers: Subscribers;
   readonly #placement: PlacementReporter;
   #upper: UpperHandlers = {};
   #parts: Parts | undefined;
@@ -88,12 +91,16 @@ export class ClusterNode {
   /** Made when first asked for after the members have changed. */
   #provisional: ShardTable | undefined;
   #stopped = false;
-  #onVoters: (voters: readonly string[]) => void = () => undefined;
+  readonly #voterChanges: VoterChanges;
+  readonly #capabilities = new MemberCapabilities();
 
   constructor(options: ClusterOptions, deps: ClusterDeps) {
     this.nodeId = options.nodeId;
     this.#options = options;
     this.#deps = deps;
+    this.#subscribers = new Subscribers(deps.log);
+    this.problems = Problems.of(deps.registry);
+    this.#voterChanges = new VoterChanges(this, deps);
     this.#placement = new PlacementReporter(this.nodeId, {
       ...deps,
       state: () => {
@@ -182,6 +189,10 @@ export class ClusterNode {
   get readyForService(): boolean {
     return this.table() !== undefined;
   }
+  /** Whether every member, including those that are down, is known to have it. Changes come with `onMembers` or `onTable`. */
+  supports(capability: Capability): boolean {
+    return this.#capabilities.common.has(capability);
+  }
   /** What the group remembers of one kind. */
   keyed(space: EntrySpace): KeyedEntries {
     const { state } = this.#started().group.node;
@@ -192,14 +203,14 @@ export class ClusterNode {
 
   /** Calls these from now on, and at once for what is known; returns the way to stop it. */
   subscribe(hooks: ClusterHooks): () => void {
-    this.#hooks.add(hooks);
+    const unsubscribe = this.#subscribers.add(hooks);
     const table = this.table();
     if (this.#parts !== undefined) hooks.onMembers?.(this.members());
     if (table !== undefined) hooks.onTable?.(table);
     if (this.leader() !== undefined) hooks.onLeader?.(this.leader());
     if (this.#leads) hooks.onLeading?.(true);
     if (this.isFrozen) hooks.onFrozen?.(true);
-    return () => this.#hooks.delete(hooks);
+    return unsubscribe;
   }
 
   /** Registers who answers the peers' calls; later registrations replace earlier ones of the same name. */
@@ -275,23 +286,7 @@ export class ClusterNode {
    * with the code `refused` its message is for the operator.
    */
   async transferLeadership(nodeId: string, deadlineMs: number = proposalDeadlineMs): Promise<void> {
-    const voters = this.group()?.voters ?? [];
-    if (!voters.includes(nodeId)) {
-      const why = `${nodeId} does not vote in the control group; ${voters.join(', ') || 'nobody'} can lead it`;
-      throw new ProposalError(proposalErrorCodes.refused, why);
-    }
-    if (this.leader() === nodeId) return;
-    await this.propose({ kind: 'transfer', nodeId }, deadlineMs);
-    const led = Promise.withResolvers<void>();
-    const unsubscribe = this.subscribe({ onLeader: (leader) => leader === nodeId && led.resolve() });
-    const late = new ProposalError(proposalErrorCodes.uncertain, `${nodeId} does not lead yet`);
-    const timer = this.#deps.clock.after(deadlineMs, () => led.reject(late));
-    try {
-      await led.promise;
-    } finally {
-      timer.cancel();
-      unsubscribe();
-    }
+    await this.#voterChanges.transferLeadership(nodeId, deadlineMs);
   }
 
   /**
@@ -344,29 +339,9 @@ export class ClusterNode {
 
   /** Leaves for good reasons: the others place its shards anew without suspecting a failure. Then stops. */
   async leave(): Promise<void> {
-    if (this.#isHalfOfTheVote()) await this.#resign();
+    if (this.#reachable().length > 1) await this.#voterChanges.resignIfNeededForQuorum();
     await this.#parts?.membership.leave();
     await this.stop();
-  }
-
-  /** Whether somebody is there who could decide nothing without this node's vote. */
-  #isHalfOfTheVote(): boolean {
-    const voters = this.group()?.voters ?? [];
-    const isHalf = voters.length <= 2 && voters.includes(this.nodeId);
-    return isHalf && !this.isFrozen && this.#reachable().length > 1;
-  }
-
-  /** Lets the other node decide alone. Should it not be able to, this one goes all the same. */
-  async #resign(): Promise<void> {
-    const { clock, log } = this.#deps;
-    const resigned = Promise.withResolvers<boolean>();
-    this.#onVoters = (voters) => !voters.includes(this.nodeId) && resigned.resolve(true);
-    const giveUp = (): void => resigned.resolve(false);
-    const timer = clock.after(resignDeadlineMs, giveUp);
-    this.propose({ kind: 'resign', nodeId: this.nodeId }, resignDeadlineMs).catch(giveUp);
-    if (!(await resigned.promise))
-      log.warn('this node leaves with its vote: the others may have no majority');
-    timer.cancel();
   }
 
   /** Stops at once, as if it had died. */
@@ -456,19 +431,19 @@ export class ClusterNode {
       onBorn: (groupId) => this.#parts?.membership.setMeta({ groupId }),
       onVoters: (voters) => {
         this.#parts?.membership.setMeta({ voter: this.#parts.group.node.isVoter });
-        this.#onVoters(voters);
+        this.#voterChanges.votersChanged(voters);
       },
       onLeader: (leader, term) => {
         const text = leader === undefined ? 'no leader' : 'the leader is known';
         this.#deps.log.info({ leader: leader ?? '', term }, text);
-        this.#each((hooks) => hooks.onLeader?.(leader));
+        this.#subscribers.notify((hooks) => hooks.onLeader?.(leader));
         this.#setLeads(this.isLeader());
       },
       onFrozen: (frozen) => {
         if (frozen)
           this.#deps.log.warn('no majority of the control group is heard of: the shard table is frozen');
         else this.#deps.log.info('the control group has a majority again');
-        this.#each((hooks) => hooks.onFrozen?.(frozen));
+        this.#subscribers.notify((hooks) => hooks.onFrozen?.(frozen));
         this.#planTakeOver();
         if (!frozen) this.#stateChanged(this.#withCommittedTable(new Set()));
       },
@@ -487,6 +462,7 @@ export class ClusterNode {
     if (membership === undefined || group === undefined) return;
     const members = membership.members();
     const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
+    this.#updateCapabilities();
     group.step({ kind: 'peers', peers: living.map(({ meta }) => meta) });
     // Who has just come back scrapes nothing until there is a majority, or it goes on without one, too.
     const works = (id: string): boolean =>
@@ -499,7 +475,11 @@ export class ClusterNode {
       this.#provisional = undefined;
       this.#tableChanged();
     }
-    this.#each((hooks) => hooks.onMembers?.(members));
+    this.#subscribers.notify((hooks) => hooks.onMembers?.(members));
+  }
+
+  #updateCapabilities(): void {
+    this.#capabilities.update(this.members(), this.#isCurrent ? this.controlMembers() : undefined);
   }
 
   /** Who may own shards, as far as this node sees. */
@@ -531,10 +511,11 @@ export class ClusterNode {
   }
 
   #stateChanged(changes: ReadonlySet<ControlChange>): void {
+    if (changes.has('table') || changes.has('members')) this.#updateCapabilities();
     for (const change of changes) {
       if (change === 'table') this.#tableChanged();
-      else if (change === 'members') this.#each((hooks) => hooks.onMembers?.(this.members()));
-      else this.#each((hooks) => hooks.onEntries?.(change));
+      else if (change === 'members') this.#subscribers.notify((hooks) => hooks.onMembers?.(this.members()));
+      else this.#subscribers.notify((hooks) => hooks.onEntries?.(change));
     }
   }
 
@@ -557,25 +538,14 @@ export class ClusterNode {
       const fields = { cluster: table.shards.length, option: this.#options.shards };
       this.#deps.log.debug(fields, 'the cluster keeps the number of shards that it was born with');
     }
-    this.#each((hooks) => hooks.onTable?.(table));
+    this.#subscribers.notify((hooks) => hooks.onTable?.(table));
     this.#placement.check();
   }
 
   #setLeads(leads: boolean): void {
     if (leads === this.#leads) return;
     this.#leads = leads;
-    this.#each((hooks) => hooks.onLeading?.(leads));
-  }
-
-  /** A hook that fails is somebody else's fault and must not stop the group. */
-  #each(call: (hooks: ClusterHooks) => void): void {
-    for (const hooks of this.#hooks) {
-      try {
-        call(hooks);
-      } catch (error) {
-        this.#deps.log.error({ err: error }, 'a reaction to a cluster change failed');
-      }
-    }
+    this.#subscribers.notify((hooks) => hooks.onLeading?.(leads));
   }
 
   #addressOf(id: string): string | undefined {

@@ -1,3 +1,4 @@
+export { type Capability, capabilities } from './capabilities.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
 export type { ControlCommand, EntrySpace, KeyedEntry } from './control/commands.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';

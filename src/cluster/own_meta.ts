@@ -1,4 +1,5 @@
 /** What a node tells the other members of itself when it starts. */
+import { capabilities } from './capabilities.ts';
 import type { ControlGroup } from './control_group.ts';
 import type { MemberMeta } from './gossip/types.ts';
 import type { ClusterOptions } from './options.ts';
@@ -24,6 +25,7 @@ export function ownMeta(
     role,
     protocolMin,
     protocolMax,
+    capabilities,
     // They open when there are other nodes.
     linePorts: [],
     ...rest,

@@ -3,7 +3,7 @@
  * copy turns out to be old.
  */
 import { type Clock, CodedError, type Timer } from '../base/index.ts';
-import { emptyTable, type ShardTable, sampleEpoch } from '../cluster/index.ts';
+import { type Capability, emptyTable, type ShardTable, sampleEpoch } from '../cluster/index.ts';
 import { type Assignment, type NodeSet, StaleTableError } from '../query/index.ts';
 import { actorErrorCodes } from './errors.ts';
 import type { ClusterState, Doors } from './messages.ts';
@@ -127,6 +127,11 @@ export class ClusterView {
 
   get live(): readonly string[] {
     return this.#state.live;
+  }
+
+  /** Whether every member, including those that are down, is known to have the capability. */
+  supports(capability: Capability): boolean {
+    return this.#state.capabilities?.includes(capability) === true;
   }
 
   /** Whether any other node is there. */

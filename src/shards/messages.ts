@@ -1,5 +1,5 @@
 /** What a worker is told about the cluster, and what it requests from the control thread. */
-import type { ShardTable } from '../cluster/index.ts';
+import type { Capability, ShardTable } from '../cluster/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 
@@ -20,6 +20,8 @@ export interface ClusterState {
   readonly disks?: ReadonlyMap<string, number>;
   /** Of other nodes, as far as they have any. */
   readonly doors?: ReadonlyMap<string, Doors>;
+  /** The capabilities that every member is known to have. */
+  readonly capabilities?: readonly Capability[];
   /** No majority of the control group is heard of. */
   readonly isFrozen?: boolean;
   /** The table is this side's own, made without a majority. */

@@ -209,6 +209,7 @@ export class SimNode {
       protocolMax: 1,
       hasUnlistedData: this.#hasUnlistedData,
       linePorts: [],
+      capabilities: [],
     };
   }
 

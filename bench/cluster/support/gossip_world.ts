@@ -71,6 +71,7 @@ const metaOf = (index: number, startedAtMs: number): MemberMeta => ({
   protocolMax: 1,
   hasUnlistedData: false,
   linePorts: [],
+  capabilities: [],
 });
 
 export class GossipWorld {

@@ -42,6 +42,7 @@ export type ReportKind =
   | 'metadata'
   | 'targetMetadata'
   | 'cardinality'
+  | 'problems'
   | 'moves';
 
 /** What of a report is wanted; every kind looks at the fields that mean something to it. */

@@ -1,4 +1,5 @@
 /** What a worker tells of its targets and its data, for the pages that show the whole cluster: JSON lists. */
+import { Problems, type Registry } from '../../base/index.ts';
 import { type Matcher, matchesAll } from '../../model/index.ts';
 import { parseSelector } from '../../promql/index.ts';
 import type { Moves } from '../../replication/index.ts';
@@ -7,6 +8,7 @@ import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
 
 interface Sources {
+  readonly registry: Registry;
   readonly scrapes: ScrapeManager;
   readonly hosted: HostedShards;
   readonly view: Pick<ClusterView, 'owns'>;
@@ -31,6 +33,8 @@ export async function reportOf(
       return metadata(sources, filter);
     case 'targetMetadata':
       return targetMetadata(sources, filter);
+    case 'problems':
+      return Problems.of(sources.registry).list();
     case 'moves':
       return sources.moves.report();
     case 'cardinality':

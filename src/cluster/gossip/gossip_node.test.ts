@@ -31,6 +31,7 @@ const meta = (id: string, startedAtMs = 100): MemberMeta => ({
   protocolMax: 1,
   hasUnlistedData: false,
   linePorts: [],
+  capabilities: [],
 });
 const update = (id: string, state: MemberState, incarnation: number, by = 'c'): MemberUpdate => ({
   meta: meta(id),

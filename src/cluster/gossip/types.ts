@@ -32,6 +32,8 @@ export interface MemberMeta {
   readonly hasUnlistedData: boolean;
   /** For each of its stores the port at which the worker that has it takes lines of other workers; empty: at none. */
   readonly linePorts: readonly number[];
+  /** Fixed for the life of the process. Empty for release 0.1.0, which also drops them from the claims that it relays. */
+  readonly capabilities: readonly string[];
 }
 
 /**

@@ -23,6 +23,7 @@ import { isRaftId, nodeOf } from '../raft/raft_id.ts';
 
 const textLengthMax = 512;
 const storesMax = 1_024;
+const capabilitiesMax = 256;
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
 const wholeMax: bigint = 2n ** 52n;
@@ -54,7 +55,13 @@ function bodyToWire(body: GossipBody): WireBody {
 
 function metaToWire(meta: MemberMeta): Init<WireMeta> {
   const role = nodeRoles.indexOf(meta.role);
-  return { ...meta, role, startedAtMs: BigInt(meta.startedAtMs), linePorts: [...meta.linePorts] };
+  return {
+    ...meta,
+    role,
+    startedAtMs: BigInt(meta.startedAtMs),
+    linePorts: [...meta.linePorts],
+    capabilities: [...meta.capabilities],
+  };
 }
 
 /** A packet as it travels. */
@@ -139,6 +146,10 @@ function metaFromWire(wire: WireMeta): MemberMeta {
   const { voter, expect, protocolMin, protocolMax, hasUnlistedData, linePorts } = wire;
   if (linePorts.length > storesMax || linePorts.some((port) => port > portMax))
     throw new ClusterFormatError(`lines to ${linePorts.length} stores`);
+  const { capabilities } = wire;
+  if (capabilities.length > capabilitiesMax)
+    throw new ClusterFormatError(`${capabilities.length} capabilities`);
+  for (const name of capabilities) checkText(name);
   const addresses = { advertiseAddress, httpAddress, alertmanagerAddress };
   const numbers = { startedAtMs: whole(wire.startedAtMs), expect };
   const protocol = { protocolMin, protocolMax };
@@ -156,6 +167,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...protocol,
     hasUnlistedData,
     linePorts,
+    capabilities,
   };
 }
 

@@ -4,7 +4,7 @@ import { Registry } from 'prom-client';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
 import { SilenceStore } from '../../alerting/index.ts';
 import { alertmanagerConfig } from '../../alertmanager/testing/config.ts';
-import { type Clock, CodedError } from '../../base/index.ts';
+import { type Clock, CodedError, Problems } from '../../base/index.ts';
 import type { KeyedEntry, Member } from '../../cluster/index.ts';
 import { TestInbox, VirtualClock } from '../../runtime/testing/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from './alertmanager_backend.ts';
@@ -141,7 +141,7 @@ test('a report over all nodes names the node that did not answer and the worker 
     throw new CodedError('transport_unavailable', 'refused');
   };
   const rules = { views: async () => [] };
-  const cluster = { nodeId: 'a', members: () => members, client };
+  const cluster = { nodeId: 'a', members: () => members, client, problems: Problems.of(new Registry()) };
   const reports = new Reports(cluster, workers, rules, new VirtualClock());
   const broken = await reports.everywhere('targets', signal);
   assert.equal(broken.warnings.length, 2);

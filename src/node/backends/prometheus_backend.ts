@@ -30,6 +30,7 @@ import { type ChangingCluster, changeCluster } from './cluster_changes.ts';
 import { clusterView, type KnownCluster } from './cluster_view.ts';
 import { globalUrl } from './global_url.ts';
 import { withProgress } from './movements.ts';
+import { collectProblems } from './node_problems.ts';
 import type { Reports } from './reports.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
 import { askedEntries, tsdbStatus, type WorkerCardinality } from './tsdb_status.ts';
@@ -337,9 +338,11 @@ export class NodeBackend implements PrometheusBackend {
     if (!cluster.isFrozen && cluster.leader() !== undefined) await cluster.catchUp(catchUpMs);
     const view = clusterView(this.#deps.clusterName, cluster, alerts.notifier, this.#deps.clock);
     const senders = new Set(view.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
-    if (senders.size === 0) return view;
-    const moves = (await reports.from([...senders], 'moves', movesDeadlineMs)) as readonly MoveReport[];
-    return { ...view, movements: withProgress(view.movements, moves) };
+    const [moves, problems] = await Promise.all([
+      reports.from([...senders], 'moves', movesDeadlineMs) as Promise<readonly MoveReport[]>,
+      collectProblems(cluster.members(), reports),
+    ]);
+    return { ...view, movements: withProgress(view.movements, moves), problems };
   }
 
   changeCluster(action: ClusterAction, nodeId: string): Promise<void> {

@@ -10,6 +10,7 @@ import { executeRequest } from '../peers/peer_calls.ts';
 
 export const reportPrefix = 'report.';
 const reportDeadlineMs = 5_000;
+const problemsDeadlineMs = 500;
 
 /** Reports of the workers, and those of the control thread. */
 export type NodeReport = ReportKind | 'rules';
@@ -23,13 +24,13 @@ const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
 export class Reports {
-  readonly #cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client'>;
+  readonly #cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client' | 'problems'>;
   readonly #workers: LocalWorkers;
   readonly #rules: Pick<RuleManager, 'views'>;
   readonly #clock: Clock;
 
   constructor(
-    cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client'>,
+    cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client' | 'problems'>,
     workers: LocalWorkers,
     rules: Pick<RuleManager, 'views'>,
     clock: Clock,
@@ -46,6 +47,8 @@ export class Reports {
     switch (kind) {
       case 'rules':
         return [encoder.encode(JSON.stringify(await this.#rules.views()))];
+      case 'problems':
+        return this.#problems();
       case 'targets':
       case 'metadata':
       case 'targetMetadata':
@@ -65,8 +68,25 @@ export class Reports {
     }
   }
 
-  #ask(worker: LocalWorkers['running'][number], kind: ReportKind, filter: ReportFilter): Promise<Uint8Array> {
-    return worker.ask<Uint8Array>((replyTo) => ({ type: 'report', kind, filter, replyTo }), reportDeadlineMs);
+  /** A worker that is busy or restarting must not hide the problems of the other threads. */
+  async #problems(): Promise<Uint8Array[]> {
+    const asked = this.#workers.running.map((worker) =>
+      this.#ask(worker, 'problems', {}, problemsDeadlineMs),
+    );
+    const answers = await Promise.allSettled(asked);
+    return [
+      encoder.encode(JSON.stringify(this.#cluster.problems.list())),
+      ...answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
+    ];
+  }
+
+  #ask(
+    worker: LocalWorkers['running'][number],
+    kind: ReportKind,
+    filter: ReportFilter,
+    deadlineMs = reportDeadlineMs,
+  ): Promise<Uint8Array> {
+    return worker.ask<Uint8Array>((replyTo) => ({ type: 'report', kind, filter, replyTo }), deadlineMs);
   }
 
   /** Of this node alone, as values. */

@@ -35,6 +35,7 @@ class World {
         nodeId: 'a',
         table: () => this.table,
         isFrozen: false,
+        supports: () => false,
         diskOf: () => 0,
         hasUnlistedData: () => false,
         isProvisional: false,

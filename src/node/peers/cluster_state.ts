@@ -1,11 +1,11 @@
 /** What the shard workers are told of the cluster. */
 
-import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts';
+import { type ClusterNode, capabilities, type MemberMeta, type ShardTable } from '../../cluster/index.ts';
 import type { ClusterState, Doors } from '../../shards/index.ts';
 
 export type KnownCluster = Pick<
   ClusterNode,
-  'nodeId' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional'
+  'nodeId' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional' | 'supports'
 >;
 
 /** Who is there and has what, with the `table` that the workers are to go by. */
@@ -18,6 +18,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     ...{ self, table, isFrozen, isProvisional },
     live: live.map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),
+    capabilities: capabilities.filter((name) => cluster.supports(name)),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
     doors: new Map(members.map(({ meta }) => [meta.id, doorsOf(meta)])),
   };

@@ -24,7 +24,7 @@ export const file_torchring_v1_node: GenFile = /*@__PURE__*/
  */
 export type LinePacket = Message<"torchring.v1.LinePacket"> & {
   /**
-   * Questions and answers: src/rpc/lines/line.ts.
+   * Questions and answers: src/cluster/lines/line.ts.
    *
    * @generated from field: bytes frames = 1;
    */

@@ -1,0 +1,71 @@
+/** Planned changes among the voters: transferring leadership, and giving up a vote before a clean shutdown. */
+import type { Clock, Logger } from '../base/index.ts';
+import type { ControlCommand } from './control/commands.ts';
+import { ProposalError, proposalErrorCodes } from './errors.ts';
+import type { ClusterHooks } from './hooks.ts';
+import type { Group } from './raft/birth_types.ts';
+
+/** How long a stopping node waits for its resignation to be committed. */
+const resignDeadlineMs = 2_000;
+
+interface Voter {
+  readonly nodeId: string;
+  readonly isFrozen: boolean;
+  group(): Group | undefined;
+  leader(): string | undefined;
+  propose(command: ControlCommand, deadlineMs: number): Promise<void>;
+  subscribe(hooks: ClusterHooks): () => void;
+}
+
+export class VoterChanges {
+  readonly #node: Voter;
+  readonly #clock: Clock;
+  readonly #log: Logger;
+  #onResigned: (() => void) | undefined;
+
+  constructor(node: Voter, { clock, log }: { readonly clock: Clock; readonly log: Logger }) {
+    this.#node = node;
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  votersChanged(voters: readonly string[]): void {
+    if (!voters.includes(this.#node.nodeId)) this.#onResigned?.();
+  }
+
+  /** Resolves when this node sees `nodeId` lead. Rejects with ProposalError. */
+  async transferLeadership(nodeId: string, deadlineMs: number): Promise<void> {
+    const voters = this.#node.group()?.voters ?? [];
+    if (!voters.includes(nodeId)) {
+      const why = `${nodeId} does not vote in the control group; ${voters.join(', ') || 'nobody'} can lead it`;
+      throw new ProposalError(proposalErrorCodes.refused, why);
+    }
+    if (this.#node.leader() === nodeId) return;
+    await this.#node.propose({ kind: 'transfer', nodeId }, deadlineMs);
+    const led = Promise.withResolvers<void>();
+    const unsubscribe = this.#node.subscribe({ onLeader: (leader) => leader === nodeId && led.resolve() });
+    const late = new ProposalError(proposalErrorCodes.uncertain, `${nodeId} does not lead yet`);
+    const timer = this.#clock.after(deadlineMs, () => led.reject(late));
+    try {
+      await led.promise;
+    } finally {
+      timer.cancel();
+      unsubscribe();
+    }
+  }
+
+  /** With two voters or fewer, the remaining nodes would lose quorum when this one stops. Never rejects. */
+  async resignIfNeededForQuorum(): Promise<void> {
+    const { nodeId, isFrozen } = this.#node;
+    const voters = this.#node.group()?.voters ?? [];
+    if (isFrozen || voters.length > 2 || !voters.includes(nodeId)) return;
+    const resigned = Promise.withResolvers<boolean>();
+    this.#onResigned = () => resigned.resolve(true);
+    const giveUp = (): void => resigned.resolve(false);
+    const timer = this.#clock.after(resignDeadlineMs, giveUp);
+    this.#node.propose({ kind: 'resign', nodeId }, resignDeadlineMs).catch(giveUp);
+    if (!(await resigned.promise))
+      this.#log.warn('Failed to resign as a voter before stopping; the remaining nodes may lose quorum');
+    timer.cancel();
+  }
+}
