@@ -56,7 +56,7 @@ test('docs/flags.md has every flag with its environment variable, and no other',
     const row = nodePage.split('\n').find((line) => line.startsWith(`| \`--${name}`));
     assert.match(row ?? '', new RegExp(`\`${environmentName(name)}\``), name);
   }
-  const ignored = all(section(page, "Taken for Prometheus' sake"), /`--([^`]+)`/g);
+  const ignored = all(section(page, 'Ignored Prometheus flags'), /`--([^`]+)`/g);
   assert.deepEqual(sorted(ignored), sorted(Object.keys(ignoredFlags)));
 });
 
