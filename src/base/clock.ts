@@ -9,6 +9,8 @@ export interface Timer {
 export interface Clock {
   /** Wall time, milliseconds since the Unix epoch. */
   nowMs(): number;
+  /** Wall time without forward jumps that are not confirmed yet. Where a clock has it, deletions go by it. */
+  confirmedMs?(): number;
   /** Monotonic time in milliseconds from an arbitrary start, with fractions. */
   monotonicMs(): number;
   /** Calls `run` once after `delayMs`. */

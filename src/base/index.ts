@@ -2,6 +2,7 @@ export { AssertionError, assert } from './assert.ts';
 export { ByteBudget } from './byte_budget.ts';
 export { ByteFormatError, ByteReader, ByteWriter } from './bytes.ts';
 export { type Clock, delay, systemClock, type Timer } from './clock.ts';
+export { ClockSteps, wallOriginMs } from './clock_steps.ts';
 export { CodedError, errorText } from './errors.ts';
 export { Gate } from './gate.ts';
 export { createLogger, type LogFormat, type Logger, type LogLevel, logLevels, silentLogger } from './log.ts';
@@ -15,6 +16,7 @@ export {
   Registry,
   Summary,
 } from './metrics.ts';
+export { clockToleranceMs, NodeClock } from './node_clock.ts';
 export { Pace } from './pace.ts';
 export { type Problem, Problems } from './problems.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';

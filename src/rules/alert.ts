@@ -30,3 +30,13 @@ export function needsSending(alert: Alert, timeMs: number, resendDelayMs: number
   if (alert.resolvedAtMs !== undefined && alert.resolvedAtMs > lastSentAtMs) return true;
   return lastSentAtMs + resendDelayMs < timeMs;
 }
+
+/** Moves an alert's timestamps with a step of the clock, so that `for` and `keep_firing_for` measure elapsed time. */
+export function shiftAlert(alert: Alert, stepMs: number): void {
+  alert.activeAtMs += stepMs;
+  if (alert.firedAtMs !== undefined) alert.firedAtMs += stepMs;
+  if (alert.resolvedAtMs !== undefined) alert.resolvedAtMs += stepMs;
+  if (alert.keepFiringSinceMs !== undefined) alert.keepFiringSinceMs += stepMs;
+  // The end time that the receiver knows belongs to the old clock.
+  alert.lastSentAtMs = undefined;
+}

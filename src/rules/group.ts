@@ -5,7 +5,7 @@
  */
 import { type Clock, errorText, type Logger } from '../base/index.ts';
 import { type Labels, setStaleNaN, WriteBatchBuilder } from '../model/index.ts';
-import type { Alert } from './alert.ts';
+import { type Alert, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import { PartialDataError } from './errors.ts';
@@ -113,11 +113,23 @@ export class RuleGroup {
     return nextSlot(this.schedule, this.#lastSlotMs, nowMs).slotMs;
   }
 
+  /** Carries the schedule and the alerts over a step of the wall clock, in whole intervals so that slots keep their phase. */
+  clockStepped(stepMs: number): void {
+    const { intervalMs } = this.schedule;
+    const shiftMs = Math.round(stepMs / intervalMs) * intervalMs;
+    if (shiftMs === 0) return;
+    if (this.#lastSlotMs !== undefined) this.#lastSlotMs += shiftMs;
+    for (const rule of this.alertingRules) for (const alert of rule.alerts) shiftAlert(alert, shiftMs);
+  }
+
   /**
    * Evaluates all rules for the slot `slotMs`. Rules fail one by one, into their health; only an aborted
    * signal makes it reject.
    */
   async evaluate(slotMs: number, signal: AbortSignal): Promise<void> {
+    // The state came from a node, or an earlier run, whose clock was ahead.
+    if (this.#lastSlotMs !== undefined && slotMs < this.#lastSlotMs)
+      this.clockStepped(slotMs - this.schedule.intervalMs - this.#lastSlotMs);
     this.#countSlot(slotMs);
     this.lastEvaluationMs = this.#deps.clock.nowMs();
     const startMs = this.#deps.clock.monotonicMs();

@@ -58,7 +58,9 @@ export function nextSlot(
   nowMs: number,
 ): { slotMs: number; missed: number } {
   const { intervalMs } = schedule;
-  if (lastSlotMs === undefined) return { slotMs: slotBefore(schedule, nowMs) + intervalMs, missed: 0 };
+  // A last slot in the future was evaluated under another clock.
+  if (lastSlotMs === undefined || lastSlotMs > nowMs + intervalMs)
+    return { slotMs: slotBefore(schedule, nowMs) + intervalMs, missed: 0 };
   const elapsed = Math.max(1, Math.floor((nowMs - lastSlotMs) / intervalMs));
   return { slotMs: lastSlotMs + elapsed * intervalMs, missed: elapsed - 1 };
 }

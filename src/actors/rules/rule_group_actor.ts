@@ -4,6 +4,7 @@
  * After a failure the group starts anew and restores its alerts from ALERTS_FOR_STATE.
  */
 
+import { ClockSteps } from '../../base/index.ts';
 import { type RuleGroup, type RuleGroupView, ruleGroupView } from '../../rules/index.ts';
 import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../runtime/index.ts';
 
@@ -27,6 +28,7 @@ export interface RuleGroupActorDeps {
 class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
   readonly #deps: RuleGroupActorDeps;
   #group: RuleGroup;
+  #steps: ClockSteps | undefined;
   #isEvaluating = false;
   /** A new configuration came while the old group was evaluating. */
   #isOutdated = false;
@@ -77,7 +79,16 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
     this.#group.restoreSnapshot(state);
   }
 
+  /** Returns whether the wall clock has stepped. Timers are monotonic, but slots and alerts carry wall time. */
+  #followClock(context: ActorContext<RuleGroupMessage>): boolean {
+    this.#steps ??= new ClockSteps(context.clock);
+    const stepMs = this.#steps.take();
+    this.#group.clockStepped(stepMs);
+    return stepMs !== 0;
+  }
+
   #schedule(context: ActorContext<RuleGroupMessage>): void {
+    this.#followClock(context);
     const nowMs = context.clock.nowMs();
     const slotMs = this.#group.nextSlotMs(nowMs);
     context.startTimer('slot', Math.max(0, slotMs - nowMs), { type: 'slot', slotMs });
@@ -85,6 +96,10 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
 
   #evaluate(slotMs: number, context: ActorContext<RuleGroupMessage>): void {
     if (this.#isEvaluating) return;
+    if (this.#followClock(context)) {
+      this.#schedule(context);
+      return;
+    }
     this.#isEvaluating = true;
     context.pipe(
       this.#group.evaluate(slotMs, context.signal),
