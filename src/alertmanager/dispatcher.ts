@@ -365,7 +365,7 @@ export class Dispatcher {
       if (begun === undefined) return [];
       // Once, however often it is offered.
       const fields = { receiver: begun.receiver, groupKey: begun.groupKey };
-      return [warning('what became of a notification is not committed yet', fields)];
+      return [warning('Failed to commit the outcome of a notification; retrying', fields)];
     }
     const { key, receiver } = record.intent;
     const flight = this.#inFlight.get(key);

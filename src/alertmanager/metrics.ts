@@ -26,7 +26,7 @@ export function createAlertmanagerMetrics(registry: Registry): AlertmanagerMetri
     }),
     notificationsFailed: new Counter({
       name: 'alertmanager_notifications_failed_total',
-      help: 'Notifications that were given up.',
+      help: 'Notifications that failed after all retries.',
       labelNames: ['integration', 'reason'],
       registers,
     }),
@@ -63,13 +63,13 @@ export function createAlertmanagerMetrics(registry: Registry): AlertmanagerMetri
     }),
     received: new Counter({
       name: 'alertmanager_alerts_received_total',
-      help: 'Reports of alerts.',
+      help: 'Alerts received.',
       labelNames: ['status'],
       registers,
     }),
     invalid: new Counter({
       name: 'alertmanager_alerts_invalid_total',
-      help: 'Invalid reports of alerts.',
+      help: 'Received alerts that were invalid.',
       registers,
     }),
     limited: new Counter({

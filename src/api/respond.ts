@@ -44,7 +44,7 @@ export function sendJson(reply: FastifyReply, body: string): FastifyReply {
 export function clientSignal(request: FastifyRequest, reply: FastifyReply): AbortSignal {
   const abort = new AbortController();
   reply.raw.on('close', () => {
-    if (!reply.raw.writableEnded) abort.abort(new Error(`the client of ${request.method} went away`));
+    if (!reply.raw.writableEnded) abort.abort(new Error(`the client of ${request.method} disconnected`));
   });
   return abort.signal;
 }

@@ -70,8 +70,8 @@ export class ApiClient {
       const text = body.bytes.toString('utf8');
       return { status, json: parsed(text), line: text.split('\n', 1)[0]?.slice(0, lineLengthMax) ?? '' };
     } catch (error) {
-      const why = request.signal.aborted ? `nothing within ${deadlineMs / 1000} s` : requestErrorText(error);
-      throw new Error(`${shownUrl(this.#url)} did not answer: ${why}`, { cause: error });
+      const why = request.signal.aborted ? `timed out after ${deadlineMs / 1000} s` : requestErrorText(error);
+      throw new Error(`no response from ${shownUrl(this.#url)}: ${why}`, { cause: error });
     }
   }
 

@@ -99,7 +99,7 @@ async function checkConfig(file: string, options: CheckOptions): Promise<Verdict
   if (ruleFiles.length > 0) lines.push(`SUCCESS: ${ruleFiles.length} rule files found`);
   lines.push(`SUCCESS: ${file} is valid prometheus config file syntax`);
   const ignored = ignoredMechanisms(config);
-  if (ignored.length > 0) lines.push(`NOTE: not served yet and ignored: ${ignored.join(', ')} discovery`);
+  if (ignored.length > 0) lines.push(`NOTE: unsupported and ignored: ${ignored.join(', ')} discovery`);
   return { lines, ruleFiles };
 }
 

@@ -93,15 +93,15 @@ test('what is wrong is told worst first', () => {
     movements: [{ shard: 1, from: 'b', to: 'a', handover: true, waiting: true, progress: null }],
   });
   assert.deepEqual(clusterProblems(broken, nowMs), [
-    'nobody leads, 1 of 2 voters are there (away: b): no shard is placed anew, and nobody is paged',
-    'b is dead since 1m, and what it holds of 1 shard is missing',
+    'No quorum, 1 of 2 voters are up (down: b): shard placement is frozen. Notifications are on hold',
+    'b went down 1m ago; its data for 1 shard is unavailable',
     'nodes have different configurations: a | c',
   ]);
   assert.match(
     clusterProblems({ ...broken, notifier: 'a' }, nowMs)[0] ?? '',
-    /and a pages, some perhaps twice$/,
+    /a sends notifications; duplicates are possible$/,
   );
-  assert.match(clusterProblems(view({ controlGroup: null }), nowMs)[0] ?? '', /not born/);
+  assert.match(clusterProblems(view({ controlGroup: null }), nowMs)[0] ?? '', /to bootstrap/);
 });
 
 interface Outcome {
@@ -171,8 +171,8 @@ test('a node is drained, and waited for', async (context) => {
   assert.deepEqual([drained.code, drained.error], [0, '']);
   assert.deepEqual(drained.requests.slice(0, 2), ['POST /api/v1/cluster/drain?id=b', 'GET /api/v1/cluster']);
   assert.deepEqual(drained.out.split('\n').slice(1), [
-    '2 shards left to give away',
-    '1 shard left to give away',
+    '2 shards left to transfer',
+    '1 shard left to transfer',
     'b is drained: it can be stopped',
     '',
   ]);
@@ -187,7 +187,7 @@ test('a node that is starting, is none of ours, or is not there: exit code 1 and
   const starting = await run(context, [{ status: 'error', error: 'this node is starting' }]);
   assert.deepEqual([starting.code, starting.out], [1, '']);
   assert.equal(starting.error, 'torchring: this node is starting\n');
-  assert.match((await run(context, [[]])).error, /is it a node of Torchring/);
+  assert.match((await run(context, [[]])).error, /is this a Torchring node/);
   const askAt = (url: string) => run(context, [], () => ({ action: 'status', json: false, url }));
   const away = await askAt('http://127.0.0.1:2');
   assert.match(away.error, /^torchring: http:\/\/127.0.0.1:2 did not answer: .*connection refused/);

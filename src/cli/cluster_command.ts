@@ -50,10 +50,10 @@ export async function runCluster(asked: ClusterArguments, output: ClusterOutput)
 }
 
 const outcomes: Readonly<Record<ClusterAction, (nodeId: string) => string>> = {
-  drain: (nodeId) => `${nodeId} gives its shards away; "torchring cluster status" shows how far that is`,
+  drain: (nodeId) => `Draining ${nodeId}; "torchring cluster status" shows the progress`,
   undrain: (nodeId) => `${nodeId} takes shards again`,
   transfer: (nodeId) => `${nodeId} leads`,
-  forget: (nodeId) => `${nodeId} is forgotten: nobody waits for its data`,
+  forget: (nodeId) => `${nodeId} is forgotten: queries no longer wait for its data`,
 };
 
 function show(
@@ -84,7 +84,7 @@ async function waitUntilDrained(client: ApiClient, nodeId: string, output: Clust
       throw new Error(`${nodeId} is ${member?.status ?? 'gone'}, not draining`);
     const needed = shards.filter((one) => named(one).includes(nodeId)).map(({ shard }) => shard);
     const time = timeLeft(movements.filter(({ shard }) => needed.includes(shard)));
-    const text = `${count(needed.length, 'shard')} left to give away`;
+    const text = `${count(needed.length, 'shard')} left to transfer`;
     if (text !== told) output.out(`${text}${time === '-' ? '' : `, ${time} to go`}\n`);
     told = text;
   }
@@ -114,8 +114,9 @@ async function change(client: ApiClient, action: ClusterAction, nodeId: string):
 /** In the node's words, where it has any. */
 function refusal({ status, json, line }: NodeAnswer): Error {
   const { error } = (json ?? {}) as { error?: string };
-  if (status === 401) return new Error('the node wants other credentials: see --http.config.file');
+  if (status === 401) return new Error('authentication failed: see --http.config.file');
   return new Error(
-    error ?? `the answer was ${httpStatusText(status)} ${JSON.stringify(line)}; is it a node of Torchring?`,
+    error ??
+      `unexpected response ${httpStatusText(status)} ${JSON.stringify(line)}; is this a Torchring node?`,
   );
 }

@@ -7,9 +7,9 @@ const isThere = ({ state }: ClusterMemberView): boolean => state === 'alive' || 
 /** What an operator should see to, worst first, a sentence each. */
 export function clusterProblems(view: ClusterView, nowMs: number): string[] {
   const problems: string[] = [];
-  if (view.controlGroup === null) problems.push('the cluster is not born yet: it waits for more nodes');
+  if (view.controlGroup === null) problems.push('the cluster is waiting for more nodes to bootstrap');
   else if (view.frozen) problems.push(frozenText(view, view.controlGroup.voters));
-  else if (view.leader === null) problems.push('nobody leads at this moment');
+  else if (view.leader === null) problems.push('the cluster has no leader');
   else if (view.version === 0) problems.push('there is no shard table yet');
   for (const member of view.members) {
     if (!isThere(member)) problems.push(...absence(view, member, nowMs));
@@ -20,10 +20,13 @@ export function clusterProblems(view: ClusterView, nowMs: number): string[] {
 function frozenText({ members, notifier }: ClusterView, voters: readonly string[]): string {
   const there = new Set(members.filter(isThere).map(({ id }) => id));
   const away = voters.filter((voter) => !there.has(voter));
-  const who = away.length === 0 ? '' : ` (away: ${away.join(', ')})`;
-  const count = `${voters.length - away.length} of ${voters.length} voters are there${who}`;
-  const paged = notifier === null ? 'nobody is paged' : `${notifier} pages, some perhaps twice`;
-  return `nobody leads, ${count}: no shard is placed anew, and ${paged}`;
+  const who = away.length === 0 ? '' : ` (down: ${away.join(', ')})`;
+  const count = `${voters.length - away.length} of ${voters.length} voters are up${who}`;
+  const paged =
+    notifier === null
+      ? 'Notifications are on hold'
+      : `${notifier} sends notifications; duplicates are possible`;
+  return `No quorum, ${count}: shard placement is frozen. ${paged}`;
 }
 
 /** A node that stopped in order and left nothing behind is no problem. */
@@ -34,8 +37,8 @@ function absence(
 ): string[] {
   const missing = movements.filter(({ from, handover }) => handover && from === id).length;
   if (state === 'left' && missing === 0) return [];
-  const what = missing === 0 ? '' : `, and what it holds of ${count(missing, 'shard')} is missing`;
-  return [`${id} ${state === 'left' ? 'has left' : 'is dead'} since ${ago(since, nowMs)}${what}`];
+  const what = missing === 0 ? '' : `; its data for ${count(missing, 'shard')} is unavailable`;
+  return [`${id} ${state === 'left' ? 'left' : 'went down'} ${ago(since, nowMs)} ago${what}`];
 }
 
 function configurations(members: readonly ClusterMemberView[]): string[] {
@@ -54,7 +57,7 @@ export function statusText(view: ClusterView, problems: readonly string[], nowMs
   const nodes =
     there === members.length ? count(there, 'node') : `${there} of ${count(members.length, 'node')}`;
   const led = leader === null ? 'no leader' : `led by ${leader}`;
-  const summary = `${nodes}, ${led} in term ${controlGroup?.term ?? 0}, ${count(shards.length, 'shard')} by table ${version}`;
+  const summary = `${nodes}, ${led} in term ${controlGroup?.term ?? 0}, ${count(shards.length, 'shard')}, table version ${version}`;
   const reported = view.problems ?? [];
   const total = problems.length + reported.filter(({ severity }) => severity === 'error').length;
   return [
@@ -99,7 +102,7 @@ export function shardsText({ shards }: ClusterView): string {
     String(epoch),
     holders.filter((holder) => holder !== owner).join(' ') || '-',
   ]);
-  return table(['SHARD', 'OWNER', 'EPOCH', 'DATA ALSO AT'], rows);
+  return table(['SHARD', 'OWNER', 'EPOCH', 'PENDING HANDOFF'], rows);
 }
 
 /** By pair of nodes: single shards are too many to read. */

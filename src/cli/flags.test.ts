@@ -144,8 +144,8 @@ test('a missing file is named', async () => {
 test('TLS between nodes needs all of its files', async () => {
   const files = ['cert', 'key', 'ca'].map((what) => `--cluster.tls-${what}-file=x`);
   for (const file of files) {
-    await assert.rejects(flags(files.filter((other) => other !== file)), /go together/);
-    await assert.rejects(flags([file]), /go together/);
+    await assert.rejects(flags(files.filter((other) => other !== file)), /must be set together/);
+    await assert.rejects(flags([file]), /must be set together/);
   }
   assert.equal((await flags(files)).clusterTlsKeyFile, 'x');
 });

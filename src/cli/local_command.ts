@@ -98,12 +98,12 @@ function printWelcome(running: readonly RunningNode[], seen: Readiness, options:
     );
   }
   print('');
-  print('Ask any node, the answer is the same:');
+  print('Query any node:');
   print(`  curl -s localhost:${first}/api/v1/query --data-urlencode 'query=${exampleQuery}'`);
   print('');
   print(`Data and logs   ${options.dataPath}`);
   print(`Configuration   ${options.configFile ?? join(options.dataPath, 'prometheus.yml')}`);
-  print('Stop            Ctrl-C (the data stays; start again to go on)');
+  print('Stop            Ctrl-C (the data is kept)');
   print('');
 }
 
@@ -187,7 +187,7 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   await Promise.race([stopped, allGone]);
   const onItsOwn = !stop.signal.aborted;
   stop.abort();
-  print(onItsOwn ? 'All nodes have ended.' : 'Stopping ...');
+  print(onItsOwn ? 'All nodes have exited.' : 'Stopping ...');
   await stopAll(running);
   return onItsOwn ? 1 : 0;
 }

@@ -33,7 +33,7 @@ export async function runNode(flags: ParsedNodeFlags, workers: EarlyWorkers): Pr
     const deps = { clock: systemClock, random: systemRandom(), log, workers };
     node = await TorchringNode.start(flags, deps);
   } catch (error) {
-    log.error({ err: errorText(error) }, 'the node could not start');
+    log.error({ err: errorText(error) }, 'Failed to start the node');
     process.stderr.write(`torchring: ${errorText(error)}\n`);
     return error instanceof ConfigError || error instanceof CodedError ? exitBadInput : 1;
   } finally {
@@ -47,7 +47,7 @@ export async function runNode(flags: ParsedNodeFlags, workers: EarlyWorkers): Pr
   forgetting.cancel();
   log.info({ reason }, 'stopping');
   await node.stop();
-  log.info({}, 'see you next time');
+  log.info({}, 'See you next time!');
   // A connection whose other end is gone without a word would keep the process.
   setTimeout(() => process.exit(0), lingerMs).unref();
   return 0;
@@ -65,7 +65,7 @@ function nextStopSignal(): Promise<string> {
 function giveUpStart(isStarted: AbortSignal, log: Logger): void {
   if (isStarted.aborted) return;
   const late = systemClock.after(startGraceMs, () => {
-    log.warn({}, 'stopped before the start was over');
+    log.warn({}, 'Stopped during startup');
     process.exit(0);
   });
   isStarted.addEventListener('abort', () => late.cancel());

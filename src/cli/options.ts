@@ -13,7 +13,7 @@ export const urlOption: readonly [string, string, string] = [
 /** Its name is promtool's. */
 export const httpConfigOption = [
   '--http.config.file <path>',
-  'File with credentials and TLS for the node, as promtool takes it.',
+  'HTTP client configuration file (credentials and TLS), as for promtool.',
 ] as const;
 
 export interface AskedNodeValues {

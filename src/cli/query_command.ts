@@ -49,10 +49,10 @@ export async function explainQuery(asked: ExplainArguments, output: QueryOutput)
 
 function show({ status, error, data, warnings = [], infos = [] }: ApiAnswer, output: QueryOutput): number {
   if (status !== 'success') {
-    output.error(`${error ?? 'the answer is no answer of the Prometheus API'}\n`);
+    output.error(`${error ?? 'the response is not from a Prometheus API'}\n`);
     return 1;
   }
-  output.out(`${data?.explain ?? 'the server explains no queries'}\n`);
+  output.out(`${data?.explain ?? 'the server does not support explain'}\n`);
   for (const text of [...warnings, ...infos]) output.error(`${text}\n`);
   return 0;
 }

@@ -330,7 +330,7 @@ test('of two nodes the survivor says that it has no majority, and keeps the tabl
   const b = await start({ nodeId: 'right', expect: 2, join: [a.advertiseAddress] });
   await Promise.all([a, b].map((node) => when(node, () => owners(node).length === 2)));
   assert.equal(a.isFrozen, false);
-  const warned = said(/no majority of the control group/);
+  const warned = said(/No quorum: shard placement is frozen/);
   await stop(b);
   await when(a, () => a.isFrozen);
   await warned;
@@ -579,7 +579,7 @@ test('a node is drained and forgotten from any node, and what would lose shards 
   const refused = { code: proposalErrorCodes.refused };
   await assert.rejects(a.setMember(b.nodeId, 'forgotten'), { ...refused, message: /drain-b is there/ });
   await b.setMember(b.nodeId, 'draining');
-  await assert.rejects(b.setMember(a.nodeId, 'draining'), { ...refused, message: /nobody could take/ });
+  await assert.rejects(b.setMember(a.nodeId, 'draining'), { ...refused, message: /no other node is active/ });
   await when(b, () => owners(b).join() === a.nodeId);
   const statusOf = (id: string): string | undefined =>
     a.controlMembers().find((one) => one.id === id)?.status;

@@ -273,7 +273,7 @@ export class ClusterNode {
     const state = this.member(nodeId)?.state;
     const isDrained = this.controlMembers().some((each) => each.id === nodeId && each.status === 'drained');
     if (status === 'forgotten' && !isDrained && (state === 'alive' || state === 'suspect')) {
-      throw new ProposalError(proposalErrorCodes.refused, `${nodeId} is there: drain it first`);
+      throw new ProposalError(proposalErrorCodes.refused, `${nodeId} is still running: drain it first`);
     }
     await this.propose({ kind: 'setMember', nodeId, status });
     const reason = refusalOf(group.node.state, nodeId, status);
@@ -406,7 +406,7 @@ export class ClusterNode {
       await storage?.close();
       throw error;
     }
-    log.info({ address: this.#advertiseAddress, join: this.#options.join }, 'the cluster listener is up');
+    log.info({ address: this.#advertiseAddress, join: this.#options.join }, 'Listening for cluster traffic');
     this.#parts.membership.start();
     this.#parts.group.start();
     this.#membersChanged();
@@ -434,15 +434,14 @@ export class ClusterNode {
         this.#voterChanges.votersChanged(voters);
       },
       onLeader: (leader, term) => {
-        const text = leader === undefined ? 'no leader' : 'the leader is known';
+        const text = leader === undefined ? 'no leader' : 'Raft leader elected';
         this.#deps.log.info({ leader: leader ?? '', term }, text);
         this.#subscribers.notify((hooks) => hooks.onLeader?.(leader));
         this.#setLeads(this.isLeader());
       },
       onFrozen: (frozen) => {
-        if (frozen)
-          this.#deps.log.warn('no majority of the control group is heard of: the shard table is frozen');
-        else this.#deps.log.info('the control group has a majority again');
+        if (frozen) this.#deps.log.warn('No quorum: shard placement is frozen');
+        else this.#deps.log.info('Quorum restored');
         this.#subscribers.notify((hooks) => hooks.onFrozen?.(frozen));
         this.#planTakeOver();
         if (!frozen) this.#stateChanged(this.#withCommittedTable(new Set()));
@@ -502,7 +501,7 @@ export class ClusterNode {
     if (this.#options.role !== 'witness')
       await Promise.all([unlisted.begin(), askToNote(others.map((id) => this.client(id)))]);
     if (this.#stopped || !this.isFrozen) return;
-    this.#deps.log.warn('this side scrapes and stores for those that it can not reach');
+    this.#deps.log.warn('No quorum: taking over the shards of unreachable nodes');
     this.#isTakingOver = true;
     this.#side = this.#reachable();
     this.#logged = disk.isFresh ? undefined : group.node.loggedTable();
@@ -536,7 +535,7 @@ export class ClusterNode {
     if (table === undefined) return;
     if (table.shards.length !== this.#options.shards) {
       const fields = { cluster: table.shards.length, option: this.#options.shards };
-      this.#deps.log.debug(fields, 'the cluster keeps the number of shards that it was born with');
+      this.#deps.log.debug(fields, 'Ignoring --cluster.shards: the number of shards was fixed at bootstrap');
     }
     this.#subscribers.notify((hooks) => hooks.onTable?.(table));
     this.#placement.check();

@@ -197,7 +197,7 @@ export class ControlGroup {
       // The disk or an invariant failed: a voter that goes on without its disk would break the group.
       this.#stopped = true;
       this.#timer?.cancel();
-      this.#deps.log.error({ err: error }, 'this node takes no part in the control group any more');
+      this.#deps.log.error({ err: error }, 'This node has stopped participating in the Raft group');
     });
   }
 
@@ -229,17 +229,17 @@ export class ControlGroup {
         outbox.sendBirth(effect.message);
         break;
       case 'born':
-        log.info({ group: effect.group.groupId }, 'this node belongs to a control group');
+        log.info({ group: effect.group.groupId }, 'Joined the Raft group');
         hooks.onBorn(effect.group.groupId);
         break;
       case 'conflict':
         log.error(
           { groups: effect.groupIds },
-          'nodes of different control groups see each other; they will not merge',
+          'Found a node of a different Raft group; the clusters will not merge',
         );
         break;
       case 'voters':
-        log.info({ voters: effect.voters }, 'who votes in the control group');
+        log.info({ voters: effect.voters }, 'Raft voters changed');
         hooks.onVoters(effect.voters);
         break;
       case 'leader':

@@ -45,7 +45,7 @@ export class DiskReporter {
     if ((await storage.loadBirth()) === undefined) await storage.setNote('freshDisk', true);
     if (hasLostPower === true) {
       log.warn(
-        'the machine went down under this node: what was not synced is copied from others, as far as they have it',
+        'The machine rebooted without a clean shutdown; recovering unsynced samples from other replicas',
       );
       await storage.setNote('lostPower', true);
     }
@@ -91,7 +91,7 @@ export class DiskReporter {
       if (table === undefined) this.#settle();
       else if (this.isFresh) {
         if (isNamed(table, nodeId))
-          log.warn('the disk of this node is new: what it had is copied from others, as far as they have it');
+          log.warn('The data directory is new; restoring its shards from other replicas');
         // Void when the table has changed meanwhile. Where it does not name this node, others may remember one that did.
         await propose({ kind: 'diskLost', nodeId, version: table.version });
       } else {
@@ -99,7 +99,7 @@ export class DiskReporter {
         this.#settle();
       }
     } catch (error) {
-      log.warn({ err: errorText(error) }, 'the control group has not heard yet of what this node has lost');
+      log.warn({ err: errorText(error) }, 'Failed to report lost data to the Raft group; retrying');
     }
   }
 
@@ -109,7 +109,10 @@ export class DiskReporter {
     if (loss === undefined) return;
     const { log, storage, onSettled } = this.#deps;
     storage.setNote(loss, false).catch((error: unknown) => {
-      log.warn({ loss, err: errorText(error) }, 'this node will tell of its loss at its next start, too');
+      log.warn(
+        { loss, err: errorText(error) },
+        'Failed to record that lost data was reported; it will be reported again at the next start',
+      );
     });
     if (this.isSettled) onSettled();
   }

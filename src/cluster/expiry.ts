@@ -29,7 +29,7 @@ export class Expiry {
       const nowMs = Math.floor(clock.nowMs());
       if (state === undefined || !hasExpired(state, nowMs)) return;
       propose({ kind: 'expire', nowMs }).catch((error: unknown) => {
-        log.warn({ err: error }, 'expired entries were not dropped');
+        log.warn({ err: error }, 'Failed to remove expired Raft entries');
       });
     });
   }

@@ -32,7 +32,7 @@ export function nodeHandlers(targets: HandlerTargets): NodeHandlers {
   };
   const upper = <N extends keyof UpperHandlers>(name: N): NonNullable<UpperHandlers[N]> => {
     const handler = targets.upper()[name];
-    if (handler === undefined) throw notServed(`nothing answers ${name} calls here yet`);
+    if (handler === undefined) throw notServed(`this node does not serve ${name} calls yet`);
     return handler;
   };
   return {

@@ -145,7 +145,7 @@ export class Membership {
           break;
         case 'resolveSeeds':
           this.#resolve().catch((error: unknown) => {
-            this.#deps.log.error({ err: error }, 'resolving the seeds failed');
+            this.#deps.log.error({ err: error }, 'Failed to resolve the --cluster.join addresses');
           });
           break;
         case 'changed':
@@ -158,7 +158,7 @@ export class Membership {
           break;
         case 'idConflict':
           if (this.#throttle.allows(`conflict ${effect.address}`)) {
-            this.#deps.log.error({ address: effect.address }, 'another node uses the id of this node');
+            this.#deps.log.error({ address: effect.address }, 'Another node uses the same node ID');
           }
           break;
       }
@@ -168,7 +168,7 @@ export class Membership {
 
   #startSend(address: string, packet: GossipPacket): void {
     const call = this.#send(address, packet)
-      .catch((error: unknown) => this.#deps.log.error({ address, err: error }, 'sending gossip failed'))
+      .catch((error: unknown) => this.#deps.log.error({ address, err: error }, 'Failed to send gossip'))
       .finally(() => this.#underWay.delete(call));
     this.#underWay.add(call);
   }
@@ -201,10 +201,10 @@ export class Membership {
 
   #failed(address: string, error: unknown): void {
     if (this.#stopped) return;
-    this.#deps.log.debug({ address, err: error }, 'a gossip packet was not delivered');
+    this.#deps.log.debug({ address, err: error }, 'Failed to deliver a gossip packet');
     if (!(error instanceof TransportError)) {
       if (this.#throttle.allows(address))
-        this.#deps.log.warn({ address, err: error }, 'a peer answered nonsense');
+        this.#deps.log.warn({ address, err: error }, 'Received an invalid gossip response');
     } else if (error.code === transportErrorCodes.unavailable) {
       this.#warnIfLonely(address, error);
       this.#step({ kind: 'unreachable', address });
@@ -215,7 +215,7 @@ export class Membership {
   #warnIfLonely(address: string, error: TransportError): void {
     const aloneMs = this.#deps.clock.monotonicMs() - this.#startedMs;
     if (aloneMs < lonelyAfterMs || this.#node.members().length > 1 || !this.#throttle.allows(address)) return;
-    this.#deps.log.warn({ address, err: error }, 'this node is alone: a seed can not be reached');
+    this.#deps.log.warn({ address, err: error }, 'Cannot reach a --cluster.join address; retrying');
   }
 
   async #resolve(): Promise<void> {
@@ -241,8 +241,10 @@ export class Membership {
       state,
       previous: previous ?? 'unknown',
     };
-    if (state === 'suspect' || previous === 'suspect') this.#deps.log.debug(fields, 'a member changed');
-    if (state === 'dead') this.#deps.log.warn(fields, 'a member is dead');
-    else if (state !== 'suspect' && previous !== 'suspect') this.#deps.log.info(fields, 'a member changed');
+    if (state === 'suspect' || previous === 'suspect')
+      this.#deps.log.debug(fields, 'Cluster member changed state');
+    if (state === 'dead') this.#deps.log.warn(fields, 'Cluster member is down');
+    else if (state !== 'suspect' && previous !== 'suspect')
+      this.#deps.log.info(fields, 'Cluster member changed state');
   }
 }

@@ -41,22 +41,20 @@ export function clusterMetrics(registry: Registry, read: ClusterReadings): Clust
       for (const [state, count] of Object.entries(read.memberCounts())) this.set({ state }, count ?? 0);
     },
   });
-  gauge('torchring_raft_term', "The control group's current term.", read.term);
-  gauge('torchring_raft_is_leader', 'Whether this node leads the control group.', () =>
-    Number(read.isLeader()),
-  );
-  gauge('torchring_raft_has_leader', 'Whether this node hears from a leader.', () =>
+  gauge('torchring_raft_term', 'Current Raft term.', read.term);
+  gauge('torchring_raft_is_leader', 'Whether this node is the Raft leader.', () => Number(read.isLeader()));
+  gauge('torchring_raft_has_leader', 'Whether this node is in contact with a Raft leader.', () =>
     Number(read.hasLeader()),
   );
   gauge(
     'torchring_cluster_frozen',
-    'Whether no majority of the control group is heard of, so that the shard table can not change.',
+    '1 while this node has no Raft quorum and shard placement is frozen.',
     () => Number(read.isFrozen()),
   );
-  gauge('torchring_raft_commit_index', 'The last entry known to be committed.', read.commitIndex);
+  gauge('torchring_raft_commit_index', 'Index of the last committed Raft entry.', read.commitIndex);
   gauge(
     'torchring_shard_table_version',
-    'Version of the shard table that is in force here.',
+    'Version of the shard table that this node uses.',
     read.tableVersion,
   );
   gauge('torchring_shards_owned', 'Shards that this node owns.', read.ownedShards);
@@ -68,19 +66,19 @@ export function clusterMetrics(registry: Registry, read: ClusterReadings): Clust
     }),
     gossipCalls: new Counter({
       name: 'torchring_gossip_calls_total',
-      help: 'Gossip packets sent, by what became of them.',
+      help: 'Gossip packets sent, by outcome.',
       labelNames: ['outcome'],
       registers,
     }),
     raftCalls: new Counter({
       name: 'torchring_raft_calls_total',
-      help: 'Batches of control group messages sent, by what became of them.',
+      help: 'Batches of Raft messages sent, by outcome.',
       labelNames: ['outcome'],
       registers,
     }),
     proposals: new Counter({
       name: 'torchring_raft_proposals_total',
-      help: 'Commands proposed by this node, by what became of them.',
+      help: 'Raft commands proposed by this node, by outcome.',
       labelNames: ['outcome'],
       registers,
     }),

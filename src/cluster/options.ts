@@ -65,6 +65,6 @@ export function checkClusterOptions(options: ClusterOptions, log: Logger): void 
     throw new ClusterOptionError(`cluster copies ${copies}: an integer from 1 to ${copiesMax}`);
   }
   if (expect > 1 && join.length === 0) {
-    log.warn({ expect }, 'this node knows no seeds and waits for others to find it');
+    log.warn({ expect }, 'No --cluster.join address is set; waiting for other nodes to join this one');
   }
 }

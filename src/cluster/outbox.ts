@@ -70,7 +70,7 @@ export class PeerOutbox {
       if (this.#busy.has(id) || id === this.#answering) continue;
       this.#busy.add(id);
       this.#sendTo(id, groupId, receive).catch((error: unknown) => {
-        this.#log.error({ peer: id, err: error }, 'sending control group messages failed');
+        this.#log.error({ peer: id, err: error }, 'Failed to send Raft messages');
       });
     }
   }
@@ -97,7 +97,7 @@ export class PeerOutbox {
       return raftFromWire(answer);
     } catch (error) {
       this.#metrics.raftCalls.inc({ outcome: 'failed' });
-      this.#log.debug({ peer: id, err: error }, 'control group messages were not delivered');
+      this.#log.debug({ peer: id, err: error }, 'Failed to deliver Raft messages');
       this.#waiting.delete(id);
       return [];
     }
@@ -116,7 +116,7 @@ export class PeerOutbox {
     this.#pool
       .call(address, 'birth', birthToWire(message), { deadlineMs: birthDeadlineMs })
       .catch((error: unknown) => {
-        this.#log.debug({ peer: message.to, err: error }, 'a birth message was not delivered');
+        this.#log.debug({ peer: message.to, err: error }, 'Failed to deliver a bootstrap message');
       });
   }
 }

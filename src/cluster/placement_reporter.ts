@@ -46,7 +46,7 @@ export class PlacementReporter {
     const command = this.#news();
     if (command === undefined) return;
     this.#tell(command).catch((error: unknown) =>
-      this.#deps.log.error({ err: errorText(error) }, 'telling the control group of placement rules failed'),
+      this.#deps.log.error({ err: errorText(error) }, 'Failed to report placement rules'),
     );
   }
 
@@ -56,7 +56,10 @@ export class PlacementReporter {
     try {
       await this.#deps.propose(command);
     } catch (error) {
-      this.#deps.log.debug({ err: errorText(error) }, 'the control group was not told of placement rules');
+      this.#deps.log.debug(
+        { err: errorText(error) },
+        'The Raft group did not accept the placement rules report',
+      );
     }
     this.#isTelling = false;
     // What was told may have changed the rules in force, which is news again.
@@ -83,7 +86,7 @@ export class PlacementReporter {
     if (placement === undefined || placement.since === this.#logged) return;
     this.#logged = placement.since;
     const jobs = placement.jobs.filter(({ labels }) => labels.length > 0).map(({ job }) => job);
-    this.#deps.log.info({ jobs }, 'the jobs whose series are spread by placement_labels');
+    this.#deps.log.info({ jobs }, 'Placement rules changed');
   }
 
   #news(): ControlCommand | undefined {

@@ -21,7 +21,7 @@ export class Subscribers {
       try {
         call(hooks);
       } catch (error) {
-        this.#log.error({ err: error }, 'a reaction to a cluster change failed');
+        this.#log.error({ err: error }, 'Failed to apply a cluster change');
       }
     }
   }

@@ -82,7 +82,7 @@ export class UnlistedData {
     try {
       await this.#write(true);
     } catch (error) {
-      const text = 'a restart would forget that data was stored here without a majority';
+      const text = 'Failed to persist the marker for samples stored without a quorum';
       this.#deps.log.error({ err: errorText(error) }, text);
     }
   }

@@ -37,14 +37,14 @@ export class VoterChanges {
   async transferLeadership(nodeId: string, deadlineMs: number): Promise<void> {
     const voters = this.#node.group()?.voters ?? [];
     if (!voters.includes(nodeId)) {
-      const why = `${nodeId} does not vote in the control group; ${voters.join(', ') || 'nobody'} can lead it`;
+      const why = `${nodeId} is not a Raft voter; the voters are ${voters.join(', ') || 'not known yet'}`;
       throw new ProposalError(proposalErrorCodes.refused, why);
     }
     if (this.#node.leader() === nodeId) return;
     await this.#node.propose({ kind: 'transfer', nodeId }, deadlineMs);
     const led = Promise.withResolvers<void>();
     const unsubscribe = this.#node.subscribe({ onLeader: (leader) => leader === nodeId && led.resolve() });
-    const late = new ProposalError(proposalErrorCodes.uncertain, `${nodeId} does not lead yet`);
+    const late = new ProposalError(proposalErrorCodes.uncertain, `${nodeId} is not the leader yet`);
     const timer = this.#clock.after(deadlineMs, () => led.reject(late));
     try {
       await led.promise;

@@ -128,7 +128,7 @@ class HttpDiscovery {
 
 const gunzipAsync = promisify(gunzip);
 const tooLarge = (): HttpDiscoveryError =>
-  new HttpDiscoveryError(`the answer is larger than ${bodyBytesMax} bytes`);
+  new HttpDiscoveryError(`the response is larger than ${bodyBytesMax} bytes`);
 
 async function unpacked(raw: Buffer, { headers }: Answer): Promise<Buffer> {
   if (headers['content-encoding'] !== 'gzip') return raw;

@@ -102,7 +102,7 @@ function createManagerMetrics(registers: Registry[]): ManagerMetrics {
   return {
     failedConfigs: new Gauge({
       name: 'prometheus_sd_failed_configs',
-      help: 'Current number of service discovery configurations that failed to load.',
+      help: 'Number of service discovery configurations that failed to load.',
       labelNames,
       registers,
     }),

@@ -59,7 +59,7 @@ async function refreshOnce(
   } catch (error) {
     if (signal.aborted) return;
     metrics.refreshFailures.inc({ mechanism });
-    log.error({ mechanism, err: errorText(error) }, 'discovery failed, the last good targets stay');
+    log.error({ mechanism, err: errorText(error) }, 'Service discovery failed; keeping the previous targets');
   } finally {
     const seconds = (clock.monotonicMs() - startedAtMs) / 1000;
     metrics.refreshDuration.observe({ mechanism }, seconds);

@@ -38,7 +38,7 @@ export class ReceivedWrites {
     if (placedSince > view.placedSince) {
       throw new CodedError(
         actorErrorCodes.unavailable,
-        `${view.self} has not heard of the placement rules yet`,
+        `${view.self} has not received the placement rules yet`,
       );
     }
     const { batch, isRepeated } = this.#received.read(shard, one.batch);
@@ -70,7 +70,7 @@ export class ReceivedWrites {
     if (!this.#view.isProvisional) return;
     throw new CodedError(
       actorErrorCodes.unavailable,
-      `${this.#view.self} stores without a majority: who has one has another owner`,
+      `${this.#view.self} has no quorum and may no longer own the shard`,
     );
   }
 }

@@ -117,10 +117,13 @@ export class TorchringNode {
   async #start(config: LoadedConfig, early: EarlyWorkers): Promise<void> {
     const { flags, settings, clock, random, log, registry } = this.#context;
     for (const feature of featuresWithoutEffect(flags.enableFeatures)) {
-      log.warn({ feature }, 'this feature has no effect yet');
+      log.warn({ feature }, 'This feature flag has no effect');
     }
     if (hasPrometheusData(flags.storagePath)) {
-      log.warn({ path: flags.storagePath }, 'the data that a Prometheus left here is kept, and not read');
+      log.warn(
+        { path: flags.storagePath },
+        'The data directory contains Prometheus data, which is neither read nor changed',
+      );
     }
     const threadsStarted = this.#startThreads(early);
     // Heard of below, unless a listener fails first.
@@ -144,7 +147,7 @@ export class TorchringNode {
     await this.#reloader.start(config);
     if (autoReloads(flags.enableFeatures)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
     this.#notifications.remove(notificationTexts.starting);
-    log.info({ node: settings.nodeId, version }, 'the node is up');
+    log.info({ node: settings.nodeId, version }, 'Node started');
   }
 
   async #startThreads(early: EarlyWorkers): Promise<void> {
@@ -160,7 +163,7 @@ export class TorchringNode {
     const startedMs = clock.monotonicMs();
     await this.#threads.start();
     const replayMs = Math.round(clock.monotonicMs() - startedMs);
-    log.info({ workers: settings.layout.workers, replayMs }, 'the shard workers are ready');
+    log.info({ workers: settings.layout.workers, replayMs }, 'WAL replay completed');
   }
 
   async #apply(config: LoadedConfig): Promise<void> {

@@ -45,7 +45,7 @@ export class QueryLog {
     const stream = file?.createWriteStream();
     stream?.on('error', (error: Error) => {
       this.#deps.metrics.logFailures.inc();
-      this.#deps.log.error({ err: errorText(error) }, 'the query log can not be written');
+      this.#deps.log.error({ err: errorText(error) }, 'Failed to write the query log');
       if (this.#stream === stream) this.#stream = undefined;
     });
     this.#stream = stream;

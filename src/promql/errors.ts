@@ -64,7 +64,7 @@ export class MemoryLimitError extends QueryError {
 export class SeriesApartError extends QueryError {
   override readonly name = 'SeriesApartError';
   constructor() {
-    super('internal', 'a label function may bring series together that lie apart');
+    super('internal', 'a label function may merge series from different shards');
   }
 }
 

@@ -294,7 +294,7 @@ test('a node that has to leave shards out says which, and the rest is answered',
       const answer = await coordinate(cluster, expr, { range: at });
       assert.equal(answer.isUnsettled, true);
       assert.deepEqual(answer.warnings, [
-        'incomplete answer: node b can not read its disk (page 7 is damaged), what it holds of shard 3 is missing',
+        'incomplete answer: node b cannot read its disk (page 7 is damaged); its data for shard 3 is missing',
       ]);
     }
   }
@@ -318,7 +318,7 @@ test('what is away is named; whether it matters to the present depends on the pr
     cluster.away.set('c', { isSettled });
     const answer = await coordinate(cluster, 'sum(m)', { range: at });
     assert.equal(total(answer), 2);
-    assert.match(answer.warnings[0] as string, /node c is away, what it holds of shard 2 is missing/);
+    assert.match(answer.warnings[0] as string, /node c is down; its data for shard 2 is missing/);
     assert.equal(answer.isUnsettled, !isSettled);
   }
 });

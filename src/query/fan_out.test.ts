@@ -57,7 +57,7 @@ test('only what nobody else has is missing, and a silent node is asked once', as
   const { shards, warnings } = await ask(copies);
   assert.deepEqual(shards, [0, 2]);
   assert.deepEqual(warnings, [
-    'incomplete answer: node a did not answer (unavailable), what it holds of shard 1 is missing',
+    'incomplete answer: node a did not answer (unavailable); its data for shard 1 is missing',
   ]);
   assert.deepEqual(
     copies.asked.filter((text) => text.startsWith('a')),
@@ -74,8 +74,8 @@ test('a node that hears of no majority says that others may have stored more', a
   const { shards, warnings } = await ask(new Frozen([['a'], ['b']], ['b']));
   assert.deepEqual(shards, [0]);
   assert.deepEqual(warnings, [
-    'incomplete answer: this node hears of no majority of the cluster, what others store meanwhile may be missing',
-    'incomplete answer: node b did not answer (unavailable), what it holds of shard 1 is missing',
+    'incomplete answer: this node has no quorum; samples stored by other nodes may be missing',
+    'incomplete answer: node b did not answer (unavailable); its data for shard 1 is missing',
   ]);
   const near = {
     shardsOf: ({ shards }: ShardsAt) => shards,

@@ -84,7 +84,7 @@ export class FanOut {
           mayBeNear = false;
           continue;
         }
-        for (const away of assignment.missing) gaps.add(away, 'is away', away.isSettled);
+        for (const away of assignment.missing) gaps.add(away, 'is down', away.isSettled);
         if (assignment.isFrozen) gaps.addFrozen();
         this.gaps.join(gaps);
         return done;
@@ -246,7 +246,7 @@ export class Attempt {
   }
 
   #addUnreadable({ nodeId }: ShardsAt, { shards, reason }: Unreadable): void {
-    this.#gaps.add({ nodeId, shards }, `can not read its disk (${reason})`, false);
+    this.#gaps.add({ nodeId, shards }, `cannot read its disk (${reason})`, false);
   }
 }
 

@@ -15,7 +15,7 @@ export function formatShards(shards: Iterable<number>): string {
 }
 
 const frozenWarning =
-  'incomplete answer: this node hears of no majority of the cluster, what others store meanwhile may be missing';
+  'incomplete answer: this node has no quorum; samples stored by other nodes may be missing';
 
 /** Collects gaps while a query runs; a node that fails several fragments is named once. */
 export class Gaps {
@@ -58,7 +58,7 @@ export class Gaps {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([nodeId, { reason, shards }]) => {
         const noun = shards.size === 1 ? 'shard' : 'shards';
-        return `incomplete answer: node ${nodeId} ${reason}, what it holds of ${noun} ${formatShards(shards)} is missing`;
+        return `incomplete answer: node ${nodeId} ${reason}; its data for ${noun} ${formatShards(shards)} is missing`;
       });
     return this.#isFrozen ? [frozenWarning, ...ofNodes] : ofNodes;
   }

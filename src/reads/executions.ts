@@ -44,7 +44,7 @@ export class Executions {
   }
 
   cancel(id: number): void {
-    this.#running.get(id)?.abort(new CodedError('canceled', 'nobody waits for it any more'));
+    this.#running.get(id)?.abort(new CodedError('canceled', 'the request was cancelled'));
   }
 
   /** For the worker at the other end of a line. Rejects when the answer is not for a line: too large, or too late. */
@@ -53,7 +53,7 @@ export class Executions {
     const answer = await this.#run(request, lineQueryMs, abort);
     abort.signal.throwIfAborted();
     if (answer.length <= lineBytesMax) return answer;
-    throw new CodedError('too_large', `${answer.length} bytes are more than a line takes`);
+    throw new CodedError('too_large', `a result of ${answer.length} bytes is too large for a worker stream`);
   }
 
   /** What goes wrong is in the answer. */

@@ -9,7 +9,7 @@ export function createQueryCache(
 ): RangeCache {
   const steps = new Counter({
     name: 'torchring_query_cache_steps_total',
-    help: 'Steps of range queries that could be remembered, by whether they were.',
+    help: 'Cacheable range query steps, by source: remembered (a cache hit) or computed.',
     labelNames: ['source'],
     registers: [registry],
   });
@@ -22,7 +22,7 @@ export function createQueryCache(
   });
   new Gauge({
     name: 'torchring_query_cache_bytes',
-    help: 'What the remembered steps of range queries take, about.',
+    help: 'Approximate size of the query result cache.',
     registers: [registry],
     collect() {
       this.set(cache.bytes);

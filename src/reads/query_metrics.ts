@@ -43,7 +43,7 @@ export class QueryMetrics {
     });
     this.#durations = new Summary({
       name: 'prometheus_engine_query_duration_seconds',
-      help: 'Query timings: queue_time, prepare_time until all data is there, inner_eval, result_sort.',
+      help: 'Query timings, by slice: queue_time, prepare_time, inner_eval, result_sort.',
       labelNames: ['slice'],
       percentiles,
       registers,

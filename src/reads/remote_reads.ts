@@ -47,7 +47,7 @@ export class RemoteReads {
   /** Never rejects for what the request says. */
   async start(id: number, spec: RemoteReadSpec): Promise<RemoteReadStart> {
     if (this.#sessions.size >= sessionsMax) {
-      return { type: 'refused', status: 503, message: 'too many remote reads are under way' };
+      return { type: 'refused', status: 503, message: 'too many concurrent remote reads' };
     }
     const session: Session = { abort: new AbortController(), frames: undefined };
     this.#sessions.set(id, session);
@@ -68,7 +68,7 @@ export class RemoteReads {
   /** The next part of a streamed answer. */
   async next(id: number): Promise<RemoteReadPart> {
     const stream = this.#sessions.get(id)?.frames;
-    if (stream === undefined) throw new CodedError('read_ended', 'this answer of remote read has ended');
+    if (stream === undefined) throw new CodedError('read_ended', 'the remote read stream has ended');
     const parts: Uint8Array[] = [];
     let bytes = 0;
     let isLast = false;
@@ -94,7 +94,7 @@ export class RemoteReads {
   /** Forgets an answer. */
   end(id: number): void {
     const session = this.#sessions.get(id);
-    session?.abort.abort(new CodedError('canceled', 'nobody waits for the answer'));
+    session?.abort.abort(new CodedError('canceled', 'the request was cancelled'));
     this.#sessions.delete(id);
   }
 
@@ -126,7 +126,7 @@ export class RemoteReads {
     const limits = { timeoutMs: selectDeadlineMs, memoryMax };
     const replicas = replicasFor(selectDeadlineMs);
     const { series, isIncomplete } = await selectSeries(replicas, request, limits, late);
-    if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is away');
+    if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
     return series.filter(({ timestamps }) => timestamps.length > 0);
   }
 }

@@ -20,13 +20,13 @@ export function createRemoteWriteMetrics(registry: Registry): RemoteWriteMetrics
     }),
     samples: new Counter({
       name: 'torchring_remote_write_samples_total',
-      help: 'Samples and histograms that were taken from senders, those that were there already included.',
+      help: 'Received samples that were accepted, including duplicates, by protocol.',
       labelNames: ['protocol'],
       registers,
     }),
     refused: new Counter({
       name: 'torchring_remote_write_refused_samples_total',
-      help: 'Samples and histograms of senders that were refused for good.',
+      help: 'Received samples that were permanently rejected, by protocol (1, 2, otlp).',
       labelNames: ['protocol'],
       registers,
     }),

@@ -74,12 +74,12 @@ export class Comparisons {
     const registers = [deps.registry];
     this.#spans = new Counter({
       name: 'torchring_replication_compared_spans_total',
-      help: 'Spans of a quarter of an hour of owned shards that were compared with another replica.',
+      help: 'Time ranges compared with another replica by anti-entropy.',
       registers,
     });
     this.#differences = new Counter({
       name: 'torchring_replication_differences_total',
-      help: 'Compared spans in which another replica had other samples; it is copied anew then.',
+      help: 'Time ranges in which anti-entropy found a replica to differ.',
       registers,
     });
   }
@@ -88,7 +88,7 @@ export class Comparisons {
     this.#timer = this.#deps.clock.after(stepMs, () => {
       this.#step()
         .catch((error: unknown) =>
-          this.#deps.log.debug({ err: errorText(error) }, 'replicas could not be compared now'),
+          this.#deps.log.debug({ err: errorText(error) }, 'Anti-entropy check failed'),
         )
         .finally(() => {
           if (!this.#stopped.signal.aborted) this.start();
@@ -97,7 +97,7 @@ export class Comparisons {
   }
 
   stop(): void {
-    this.#stopped.abort(new CodedError('canceled', 'the worker stops'));
+    this.#stopped.abort(new CodedError('canceled', 'the worker is stopping'));
     this.#timer?.cancel();
   }
 
@@ -161,7 +161,7 @@ export class Comparisons {
     for (const node of different) {
       this.#differences.inc();
       const span = new Date(fromMs).toISOString();
-      this.#deps.log.error({ shard, node, span }, 'a replica has other samples than its owner');
+      this.#deps.log.error({ shard, node, span }, 'Anti-entropy found a replica that differs from its owner');
       this.#deps.mend(shard, node);
     }
   }

@@ -103,10 +103,7 @@ export class Deletions {
       Promise.all(made).then(
         () => this.#setLevel(),
         (error: unknown) => {
-          this.#parts.log.warn(
-            { err: errorText(error) },
-            'series are not deleted yet that were while this node was away',
-          );
+          this.#parts.log.warn({ err: errorText(error) }, 'Failed to apply missed deletions; retrying');
           this.#retry = this.#parts.clock.after(retryMs, () => this.#check());
         },
       );

@@ -169,7 +169,7 @@ export class FollowedShards {
   }
 
   #warn(shard: number, error: unknown): void {
-    this.#deps.log.warn({ shard, err: errorText(error) }, 'a replica could not store what its owner sent');
+    this.#deps.log.warn({ shard, err: errorText(error) }, 'Failed to store replicated samples');
   }
 
   /** The owner begins anew with the series that there are when it hears that its stream is not known. */

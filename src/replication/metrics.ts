@@ -35,19 +35,15 @@ export function registerReplicationMetrics(registry: Registry, readings: Replica
   };
   counter(
     'torchring_replication_records_total',
-    'Records of owned shards sent to other replicas, each counted for each of them.',
+    'WAL records sent to other replicas, counted once per replica.',
     readings.records,
   );
   counter(
     'torchring_replication_copied_shards_total',
-    'Shards of which another replica was sent what it lacked.',
+    'Shard catch-ups sent to other replicas.',
     readings.copiedShards,
   );
-  gauge(
-    'torchring_replication_waiting_bytes',
-    'Bytes that wait to be taken by other replicas.',
-    readings.waitingBytes,
-  );
+  gauge('torchring_replication_waiting_bytes', 'Bytes queued for replication.', readings.waitingBytes);
   gauge(
     'torchring_replication_late_replicas',
     'Replicas of owned shards that are not in sync.',

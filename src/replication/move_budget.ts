@@ -35,13 +35,13 @@ export class MoveBudget {
     this.#options = options;
     this.#granted = new Counter({
       name: 'torchring_moves_bytes_total',
-      help: 'Bytes of shards sent to nodes that are to have them.',
+      help: 'Bytes sent in shard transfers.',
       registers: [options.registry],
     });
     const waiting = this.#waiting;
     new Gauge({
       name: 'torchring_moves_waiting',
-      help: 'Pieces of shards that wait because more was sent than --cluster.max-move-rate allows.',
+      help: 'Pieces of shard transfers delayed by --cluster.max-move-rate.',
       registers: [options.registry],
       collect() {
         this.set(waiting.length);

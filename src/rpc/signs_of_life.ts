@@ -56,7 +56,7 @@ export class SilenceWatch {
   heard(): void {
     this.#timer?.cancel();
     const reason = (): CodedError =>
-      new CodedError('peer_silent', `the node has said nothing for ${silenceMsMax} ms`);
+      new CodedError('peer_silent', `no heartbeat from the node for ${silenceMsMax} ms`);
     this.#timer = this.#clock.after(silenceMsMax, () => this.#abort.abort(reason()));
   }
 

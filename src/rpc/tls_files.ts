@@ -82,11 +82,11 @@ export class TlsFileWatch implements experimental.CertificateProvider {
       this.#pems = pems;
       for (const listener of this.#caListeners) listener(this.#caUpdate);
       for (const listener of this.#identityListeners) listener(this.#identityUpdate);
-      log.info('new connections to nodes go by the new TLS files');
+      log.info('Reloaded the cluster TLS files');
     } catch (error) {
       const failure = errorText(error);
       if (failure !== this.#failure)
-        log.warn({ err: failure }, 'the new TLS files can not be used, the old ones go on');
+        log.warn({ err: failure }, 'Failed to reload the cluster TLS files; keeping the previous ones');
       this.#failure = failure;
     }
   }

@@ -190,12 +190,12 @@ test('an incomplete answer holds the state: nothing resolves, nothing is written
   const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]));
   world.answers.set('up == 0', down);
   await world.at(group, minute);
-  world.answers.set('up == 0', { vector: [], incomplete: true, warnings: ['node b is away'] });
+  world.answers.set('up == 0', { vector: [], incomplete: true, warnings: ['node b is down'] });
   assert.deepEqual(await world.at(group, 3 * minute), []);
   assert.equal(world.sent[0]?.endsAt, '1970-01-01T00:07:00.000Z', 'its end has moved on');
   assert.equal(group.alertingRules[0]?.state, 'firing');
   assert.equal(group.rules[0]?.status.health, 'err');
-  assert.match(group.rules[0]?.status.lastError ?? '', /incomplete.*node b is away/);
+  assert.match(group.rules[0]?.status.lastError ?? '', /incomplete.*node b is down/);
   world.answers.set('up == 0', []);
   await world.at(group, 4 * minute);
   assert.equal(group.alertingRules[0]?.state, 'inactive', 'a complete answer resolves it');

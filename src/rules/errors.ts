@@ -32,7 +32,7 @@ export class PartialDataError extends CodedError {
   override readonly name = 'PartialDataError';
   constructor(warnings: readonly string[]) {
     const why = warnings.length > 0 ? `: ${warnings.join('; ')}` : '';
-    super('partial_data', `query answer is incomplete, the rule holds its state${why}`);
+    super('partial_data', `query result is incomplete; the rule holds its state${why}`);
   }
 }
 

@@ -180,7 +180,7 @@ export class RuleGroup {
       if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
       await this.#write(index, samples, slotMs);
       written = samples.length;
-      if (wasFailing) log.info({ group: this.config.name, rule: rule.name }, 'rule evaluates again');
+      if (wasFailing) log.info({ group: this.config.name, rule: rule.name }, 'Rule evaluation recovered');
     } catch (error) {
       signal.throwIfAborted();
       rule.status.fail(errorText(error));
@@ -194,7 +194,7 @@ export class RuleGroup {
       if (!wasFailing) {
         log.warn(
           { group: this.config.name, file: this.config.file, rule: rule.name, err: error },
-          'evaluating rule failed',
+          'Evaluating rule failed',
         );
       }
     }

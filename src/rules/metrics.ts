@@ -38,11 +38,11 @@ export function createRuleMetrics(registry: Registry): RuleMetrics {
     groupDuration: summary('prometheus_rule_group_duration_seconds', 'Duration of one rule group.'),
     iterations: counter(
       'prometheus_rule_group_iterations_total',
-      'Scheduled group evaluations, missed ones too.',
+      'Scheduled rule group evaluations, including missed ones.',
     ),
     iterationsMissed: counter(
       'prometheus_rule_group_iterations_missed_total',
-      'Group evaluations left out because the one before took too long.',
+      'Rule group evaluations missed because of a slow evaluation.',
     ),
     interval: gauge('prometheus_rule_group_interval_seconds', 'Interval of a rule group.'),
     lastEvaluation: gauge(
@@ -58,10 +58,13 @@ export function createRuleMetrics(registry: Registry): RuleMetrics {
       'prometheus_rule_group_last_evaluation_samples',
       'Samples of the last group evaluation.',
     ),
-    held: counter('torchring_rule_evaluations_held_total', 'Rules that kept their state for lack of data.'),
+    held: counter(
+      'torchring_rule_evaluations_held_total',
+      'Rule evaluations that held their state because data was incomplete.',
+    ),
     alertSendFailures: counter(
       'torchring_rule_alert_send_failures_total',
-      'Alert deliveries that nobody took.',
+      'Failed deliveries of alerts to the alert leader.',
     ),
     expansions: new Counter({
       name: 'prometheus_template_text_expansions_total',

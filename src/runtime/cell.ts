@@ -346,7 +346,10 @@ export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured 
     try {
       return this.#restarts.decide(error, this.clock.monotonicMs(), this.random);
     } catch (thrown) {
-      this.log.error({ actor: this.path, err: errorText(thrown) }, 'supervision of actor threw, it stops');
+      this.log.error(
+        { actor: this.path, err: errorText(thrown) },
+        'Actor supervision failed; stopping the actor',
+      );
       return { action: 'stop' };
     }
   }
@@ -456,7 +459,7 @@ export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured 
     const deadlineMs = this.#props.stopDeadlineMs ?? stopDeadlineMsDefault;
     this.#stopTimer ??= this.clock.after(deadlineMs, () => {
       this.#stopTimer = undefined;
-      this.log.error({ actor: this.path, deadlineMs }, 'actor did not stop in time, it is given up');
+      this.log.error({ actor: this.path, deadlineMs }, 'Actor did not stop in time; abandoning it');
       this.#giveUpWaiting();
     });
   }

@@ -72,10 +72,14 @@ const counters: readonly [string, string, Read][] = [
   ['torchring_actor_messages_total', 'Messages handled.', (s) => s.messages],
   [
     'torchring_actor_processing_seconds_total',
-    'Time spent on messages; for asynchronous ones until they settled.',
+    'Time spent handling messages, including asynchronous waits.',
     (s) => s.processingMs / 1000,
   ],
-  ['torchring_actor_failures_total', 'Messages and starts that threw.', (s) => s.failures],
+  [
+    'torchring_actor_failures_total',
+    'Exceptions while starting an actor or handling a message.',
+    (s) => s.failures,
+  ],
   ['torchring_actor_restarts_total', 'Restarts after a failure.', (s) => s.restarts],
 ];
 
@@ -106,7 +110,7 @@ export function registerRuntimeMetrics(stats: RuntimeStats, registry: Registry):
   }
   new Counter({
     name: 'torchring_actor_dead_letters_total',
-    help: 'Messages that reached no behavior.',
+    help: 'Messages that could not be delivered to an actor.',
     labelNames: ['kind', 'reason'],
     registers: [registry],
     collect() {

@@ -29,7 +29,7 @@ export class BodyRoom {
   readonly unpacking: Gate = new Gate({
     max: 1,
     waitingMax: Number.POSITIVE_INFINITY,
-    whenFull: () => new ScrapeError('body_room', 'too many targets wait'),
+    whenFull: () => new ScrapeError('body_room', 'too many scrapes are queued'),
   });
 
   /** For the many that are small and plain. */
@@ -123,8 +123,7 @@ export class ReceivedBody {
   readonly take: TakeChunk = (chunk) => {
     if (this.length + chunk.length >= this.limit) throw bodySizeError();
     if (!this.#budget.take(chunk.length)) {
-      const message =
-        'the targets scraped at this moment send too much together; body_size_limit bounds them';
+      const message = 'concurrent scrape bodies exceed the memory limit of the worker; set body_size_limit';
       throw new ScrapeError('body_room', message);
     }
     const end = this.length + chunk.length;

@@ -22,7 +22,7 @@ export class FailureLog {
     this.#stream = file.createWriteStream();
     this.#stream.on('error', (error: Error) => {
       this.#isBroken = true;
-      log.error({ err: errorText(error) }, 'the log of failed scrapes can not be written');
+      log.error({ err: errorText(error) }, 'Failed to write the scrape failure log');
     });
   }
 

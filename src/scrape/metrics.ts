@@ -166,7 +166,7 @@ export function createScrapeMetrics(registry: Registry): ScrapeMetrics {
     bodyBytes: counter('torchring_scrape_body_bytes_total', 'Uncompressed bytes of expositions read.'),
     duration: new Histogram({
       name: 'torchring_scrape_duration_seconds',
-      help: 'From the request to the parsed batch.',
+      help: 'Duration of a scrape, including parsing.',
       buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
       registers,
     }),

@@ -183,7 +183,7 @@ export class ClusterView {
   requireCopies(shard: number, copies: number): void {
     const { inSync = [] } = this.table.shards[shard] ?? {};
     if (inSync.length >= copies) return;
-    const text = `${inSync.length} nodes have shard ${shard}, ${copies} have to: see --cluster.min-insync`;
+    const text = `shard ${shard} has ${inSync.length} in-sync replicas, but --cluster.min-insync requires ${copies}`;
     throw new CodedError(actorErrorCodes.tooFewCopies, text);
   }
 

@@ -22,5 +22,5 @@ export function notOwnerError(shard: number, nodeId: string): CodedError {
 }
 
 export function noTableError(): CodedError {
-  return new CodedError(actorErrorCodes.unavailable, 'this node does not know yet who holds what');
+  return new CodedError(actorErrorCodes.unavailable, 'this node has not received the shard table yet');
 }

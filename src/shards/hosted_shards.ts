@@ -128,7 +128,7 @@ export class HostedShards {
     this.#unopenedCount.set(this.#unopened.size);
     this.#deps.log.error(
       { shard, err: errorText(error) },
-      'A shard can not be opened; the node goes on without it and tries again',
+      'Failed to open a shard; continuing without it and retrying',
     );
   }
 

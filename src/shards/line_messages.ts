@@ -123,6 +123,6 @@ function decoded<T>(payload: Uint8Array, read: (reader: ByteReader) => T): T {
     return read(new ByteReader(payload));
   } catch (cause) {
     if (!(cause instanceof ByteFormatError)) throw cause;
-    throw new CodedError('bad_batch', 'what another worker sent can not be read', { cause });
+    throw new CodedError('bad_batch', 'invalid message from another worker', { cause });
   }
 }

@@ -73,7 +73,7 @@ export class Neighbours {
     const count = (): number => this.#count;
     new Gauge({
       name: 'torchring_worker_lines',
-      help: 'Lines of the workers to those of other nodes, by which samples and copies go without the control threads.',
+      help: 'Open worker streams to other nodes.',
       registers: [deps.registry],
       collect(): void {
         this.set(count());
@@ -123,7 +123,7 @@ export class Neighbours {
       const ports = this.#view.doorsOf(nodeId)?.ports ?? [];
       for (const [port, line] of lines) {
         const isGone = !this.#view.isLive(nodeId) || (ports.length > 0 && !ports.includes(port));
-        if (isGone) line.end('the worker is there no more');
+        if (isGone) line.end('the worker is gone');
       }
     }
     for (const key of this.#dialled.keys())
@@ -141,7 +141,7 @@ export class Neighbours {
     this.#isStopped = true;
     this.#retry?.cancel();
     for (const lines of this.#lines.values())
-      for (const line of lines.values()) line.end('this worker stops');
+      for (const line of lines.values()) line.end('this worker is stopping');
     this.#door?.close();
   }
 
@@ -161,7 +161,10 @@ export class Neighbours {
       this.reconcile();
     } catch (error) {
       door?.close();
-      log.warn({ err: errorText(error) }, 'there are no lines to the workers of other nodes');
+      log.warn(
+        { err: errorText(error) },
+        'Failed to listen for worker streams; using the cluster port instead',
+      );
       this.#retryLater(retryLongestMs);
     } finally {
       this.#isOpening = false;
@@ -179,7 +182,10 @@ export class Neighbours {
       this.#connected(nodeId, port, await door.dial({ host, port }));
       this.#dialled.delete(key);
     } catch (error) {
-      log.debug({ node: nodeId, err: errorText(error) }, 'no line to a worker of another node');
+      log.debug(
+        { node: nodeId, err: errorText(error) },
+        'Failed to open a worker stream; using the cluster port instead',
+      );
       const pauseMs = Math.min(retryFirstMs * 2 ** dialled.attempts++, retryLongestMs);
       dialled.notBeforeMs = clock.monotonicMs() + pauseMs;
       dialled.isTrying = false;
@@ -220,6 +226,6 @@ export class Neighbours {
     });
     const before = lines.get(port);
     lines.set(port, line);
-    before?.end('there is a new one');
+    before?.end('replaced by a new stream');
   }
 }

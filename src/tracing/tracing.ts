@@ -50,7 +50,7 @@ export class Tracing implements Tracer {
     this.#deps = deps;
     this.#spans = new Counter({
       name: 'torchring_trace_spans_total',
-      help: 'Spans of traced queries, by whether the collector took them.',
+      help: 'Trace spans, by result: sent or lost.',
       labelNames: ['result'],
       registers: [deps.registry],
     });

@@ -82,7 +82,7 @@ for (const { name, skip, withFolder } of testedEngines.filter((one) => one.name 
         await assert.rejects(appendNoise(shard, t + 1), { code: 'store_failed' });
 
         rmSync(ballast);
-        await advanceUntil(clock, spy, /The disk takes data again/);
+        await advanceUntil(clock, spy, /Disk writes recovered/);
         for (let i = 0; i < 50; i++) await appendNoise(shard, ++t);
         await directory.close();
         const again = await openStoreDirectory(path, storeOptions({ openEngine, log: spy.logger }));

@@ -139,7 +139,7 @@ export class GroupCommit {
     this.#trouble?.timer?.cancel();
     this.#deps.log.error(
       { err: cause, store: this.#deps.path },
-      'A record cannot be logged; the store accepts nothing until it is opened again',
+      'Failed to encode a WAL record; the store rejects writes until it is reopened',
     );
     for (const { reject } of this.#queue.splice(0)) reject(error);
     return error;
@@ -301,7 +301,7 @@ export class GroupCommit {
     metrics.failingStores.inc();
     log.error(
       { err: cause, store: path },
-      'Writing to the disk failed; samples are refused until it takes data again',
+      'Failed to write to disk; rejecting samples until writes succeed again',
     );
     this.#armRetry(this.#trouble);
   }
@@ -333,7 +333,7 @@ export class GroupCommit {
         seconds: (this.#deps.clock.monotonicMs() - trouble.sinceMs) / 1000,
         attempts: trouble.attempts,
       },
-      'The disk takes data again; samples are accepted',
+      'Disk writes recovered; accepting samples',
     );
   }
 
@@ -360,7 +360,7 @@ export class GroupCommit {
     } catch (cause) {
       this.#deps.log.warn(
         { err: cause, store: this.#deps.path, writes: this.#queue.length },
-        'Closing while the disk takes no data; what it refused is given up',
+        'Closing the store while disk writes fail; unwritten samples are dropped',
       );
     }
     this.#endTrouble(trouble);
@@ -368,7 +368,7 @@ export class GroupCommit {
 }
 
 function failure(cause: unknown): StoreError {
-  const message = `writing the log failed: ${errorText(cause)}`;
+  const message = `failed to write the WAL: ${errorText(cause)}`;
   return new StoreError(storeErrorCodes.failed, message, { cause });
 }
 

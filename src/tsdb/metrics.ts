@@ -25,15 +25,12 @@ export interface TsdbMetrics {
 export function tsdbMetrics(registry: Registry): TsdbMetrics {
   const { gauge, counter, typed, histogram } = reusedMetrics(registry);
   return {
-    headSeries: gauge('prometheus_tsdb_head_series', 'Series in memory.'),
-    headChunks: gauge('prometheus_tsdb_head_chunks', 'Columns in memory, one for each series.'),
-    seriesCreated: counter('prometheus_tsdb_head_series_created_total', 'Series that came into memory.'),
-    seriesRemoved: counter('prometheus_tsdb_head_series_removed_total', 'Series that left memory.'),
+    headSeries: gauge('prometheus_tsdb_head_series', 'Series in the head.'),
+    headChunks: gauge('prometheus_tsdb_head_chunks', 'Open chunks in the head; one per series.'),
+    seriesCreated: counter('prometheus_tsdb_head_series_created_total', 'Series created in the head.'),
+    seriesRemoved: counter('prometheus_tsdb_head_series_removed_total', 'Series removed from the head.'),
     samplesAppended: typed('prometheus_tsdb_head_samples_appended_total', 'Samples accepted.'),
-    outOfOrder: typed(
-      'prometheus_tsdb_out_of_order_samples_total',
-      "Samples refused because their series' newest sample is newer.",
-    ),
+    outOfOrder: typed('prometheus_tsdb_out_of_order_samples_total', 'Samples rejected as out of order.'),
     outOfBounds: typed(
       'prometheus_tsdb_out_of_bound_samples_total',
       'Samples refused because they lie too far in the future.',
@@ -46,29 +43,23 @@ export function tsdbMetrics(registry: Registry): TsdbMetrics {
       'torchring_tsdb_limited_samples_total',
       'Samples refused because the shard has too many series.',
     ),
-    logBytes: gauge('torchring_tsdb_log_bytes', 'Bytes of keys and records in the logs, before compression.'),
-    logRecords: counter('torchring_tsdb_log_records_total', 'Records appended to the logs.'),
-    logCorruptions: counter(
-      'prometheus_tsdb_wal_corruptions_total',
-      'Logs that were cut at a damaged record.',
-    ),
-    failedWrites: counter(
-      'torchring_tsdb_failed_writes_total',
-      'Writes that the disk refused, attempts to repeat them included.',
-    ),
+    logBytes: gauge('torchring_tsdb_log_bytes', 'Size of the WAL before compression, in bytes.'),
+    logRecords: counter('torchring_tsdb_log_records_total', 'Records appended to the WAL.'),
+    logCorruptions: counter('prometheus_tsdb_wal_corruptions_total', 'WAL corruptions detected.'),
+    failedWrites: counter('torchring_tsdb_failed_writes_total', 'Failed disk writes, including retries.'),
     failingStores: gauge(
       'torchring_tsdb_failing_stores',
-      'Stores that take no samples because their disk refuses writes.',
+      'Stores that reject samples because they cannot write to disk.',
     ),
-    replaySeconds: counter('torchring_tsdb_replay_seconds_total', 'Time spent replaying logs.'),
+    replaySeconds: counter('torchring_tsdb_replay_seconds_total', 'Time spent replaying the WAL.'),
     commitSeconds: histogram(
       'torchring_tsdb_log_commit_seconds',
-      'Time of one group commit.',
+      'Duration of a WAL group commit.',
       [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
     ),
     imageSeconds: histogram(
       'torchring_tsdb_head_image_seconds',
-      'Time it took to write down what a shard has in memory, for the next start.',
+      'Duration of writing a head snapshot.',
       [0.001, 0.005, 0.02, 0.1, 0.5, 2, 10],
     ),
   };

@@ -123,7 +123,7 @@ const webConfig = decode.object<WebConfig>(
   ({ users }, report) => {
     for (const [name, hash] of Object.entries(users)) {
       if (!bcryptHash.test(hash))
-        report(`the password of ${quoteGo(name)} is no bcrypt hash`, 'basic_auth_users');
+        report(`the password of ${quoteGo(name)} is not a bcrypt hash`, 'basic_auth_users');
     }
   },
 );

@@ -193,7 +193,7 @@ test('a bad file is refused with what is wrong', (context) => {
     ],
     ['http_server_config: {headers: {X-Other: a}}', /HTTP header "X-Other" can not be configured/],
     ['http_server_config: {headers: {X-Frame-Options: a}}', /invalid value for X-Frame-Options/],
-    ['basic_auth_users: {ann: plain}', /the password of "ann" is no bcrypt hash/],
+    ['basic_auth_users: {ann: plain}', /the password of "ann" is not a bcrypt hash/],
   ] as const) {
     writeFileSync(file, text);
     assert.throws(() => new WebSettings(file, log), expected, text);

@@ -56,7 +56,7 @@ export class WebSettings {
         this.#failure = undefined;
       } catch (error) {
         this.#failure = error;
-        this.#log.error({ err: errorText(error) }, 'the web configuration can not be read');
+        this.#log.error({ err: errorText(error) }, 'Failed to load the web configuration');
       }
     }
     if (this.#failure !== undefined) throw this.#failure;

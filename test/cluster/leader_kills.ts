@@ -39,7 +39,7 @@ export async function killLeaders(
 /** By the node's log: while nobody leads, its API takes a second to say so. */
 function heardOfLeaderMs(node: LoopbackNode, killed: string, sinceMs: number): number {
   const times = node.logLines().flatMap((line) => {
-    const [, time = '', heard] = /^time=(\S+) .*msg="the leader is known" leader=(\S+)/.exec(line) ?? [];
+    const [, time = '', heard] = /^time=(\S+) .*msg="Raft leader elected" leader=(\S+)/.exec(line) ?? [];
     return heard !== killed && Date.parse(time) > sinceMs ? [Date.parse(time)] : [];
   });
   return Math.min(...times);

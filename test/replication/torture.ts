@@ -153,7 +153,7 @@ class Torture {
     this.#apart = undefined;
     await this.#allComplete();
     for (const one of this.#cluster.nodes) {
-      const crash = one.logLines().find((line) => line.includes('a shard worker crashed'));
+      const crash = one.logLines().find((line) => line.includes('Shard worker crashed'));
       if (crash !== undefined) throw new Error(`${one.id}: ${crash}`);
     }
     const gap = await this.#scrapeGap(startedMs);

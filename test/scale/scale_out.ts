@@ -27,7 +27,7 @@ const checkPauseMs = 300;
 const changeMs = 240_000;
 const samplesPerWrite = 2_000;
 const samplesPerSeries = 100;
-const sentText = 'a node was sent what it lacked';
+const sentText = 'Replica caught up';
 /** Slow enough to be interrupted. */
 const slowly = ['--cluster.max-move-rate=400KB'];
 const faultsShown = 8;

@@ -10,8 +10,8 @@ const changeMs = 60_000;
 /** Who was not in sync itself this long ago can't know what others missed. */
 const memoryMs = 32_000;
 /** Since then a node may have been in sync. */
-const beginTexts = ['the node is up', 'a node is late'];
-const sentText = 'a node was sent what it lacked';
+const beginTexts = ['Node started', 'a node is late'];
+const sentText = 'Replica caught up';
 
 let cluster: ProcessCluster;
 

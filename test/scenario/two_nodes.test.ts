@@ -1,5 +1,5 @@
 /**
- * Two nodes, of which one dies: there is no majority any more, and the other scrapes, stores and answers for both until it is
+ * Two nodes, of which one dies: the cluster has no quorum any more, and the other scrapes, stores and answers for both until it is
  * back. Then everything is where it belongs, and complete at both.
  */
 import assert from 'node:assert/strict';
@@ -60,7 +60,7 @@ async function allOrNothing(url: string): Promise<void> {
   }
 }
 
-/** An alert that begins while there is no majority is paged all the same. */
+/** An alert that begins while the cluster has no quorum is paged all the same. */
 async function pagedAlone(url: string): Promise<void> {
   const [exporter] = cluster.exporters;
   await exporter?.stop();

@@ -128,7 +128,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         this.#step({ kind: 'committed', record: message.record }, context);
         break;
       case 'commitFailed':
-        context.log.debug({ err: errorText(message.error) }, 'a notification record was not committed');
+        context.log.debug({ err: errorText(message.error) }, 'Failed to commit a notification log entry');
         this.#step({ kind: 'commitFailed', record: message.record }, context);
         break;
       case 'notified':

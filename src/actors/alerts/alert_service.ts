@@ -109,7 +109,7 @@ export class AlertService {
       this.#tellNotifier((replyTo) => ({ type: 'told', outcome, replyTo }));
     this.#uncommitted.bring(tell).catch((error: unknown) => {
       const fields = { err: errorText(error) };
-      this.#deps.log.warn(fields, 'the leader does not know what was sent without a majority');
+      this.#deps.log.warn(fields, 'Failed to tell the leader about notifications sent without a quorum');
     });
   }
 
@@ -123,7 +123,7 @@ export class AlertService {
         : { config, notifiers: new Notifiers(config, { clock, random, log, externalUrl, metrics }) };
     before?.notifiers
       .close()
-      .catch((error: unknown) => log.warn({ err: errorText(error) }, 'closing notifiers failed'));
+      .catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to close notifiers'));
     if (config !== undefined && this.#actor !== undefined) this.#actor.tell({ type: 'config', config });
     else this.#reconcile();
   }
@@ -139,15 +139,17 @@ export class AlertService {
     if (isWanted && this.#actor === undefined) {
       this.#actor = this.#start();
       if (this.#actor === undefined) return;
-      if (isStandIn) log.warn({}, 'this node sends notifications without a majority: some may be sent twice');
-      else log.info({}, 'this node leads the alerting');
+      if (isStandIn) log.warn({}, 'No quorum: this node sends notifications; duplicates are possible');
+      else log.info({}, 'This node is now the alert leader');
       this.#deps.resendAlerts();
     } else if (!isWanted && this.#actor !== undefined) {
       const actor = this.#actor;
       this.#actor = undefined;
       system
         .kill(actor)
-        .catch((error: unknown) => log.error({ err: errorText(error) }, 'the alert dispatcher did not stop'))
+        .catch((error: unknown) =>
+          log.error({ err: errorText(error) }, 'Failed to stop the alert dispatcher'),
+        )
         .finally(() => this.#reconcile());
     }
   }
@@ -177,7 +179,7 @@ export class AlertService {
     if (this.#deps.cluster.isFrozen) {
       if (record.kind === 'outcome') this.#uncommitted.add(record);
       // Not after the time that a proposal may take: somebody waits for the page.
-      throw new CodedError('no_leader', 'there is no majority');
+      throw new CodedError('no_leader', 'the cluster has no quorum');
     }
     const entry = entryFor(record, log);
     if (entry !== undefined)
@@ -225,9 +227,9 @@ export class AlertService {
   #leaderRef(): ActorRef<AlertLeaderMessage> {
     const { cluster, link } = this.#deps;
     const { notifier } = this;
-    if (notifier === undefined) throw new CodedError('no_leader', 'nobody leads the cluster at present');
+    if (notifier === undefined) throw new CodedError('no_leader', 'the cluster has no leader');
     if (notifier !== cluster.nodeId) return link.remoteRef(notifier, `/${leaderName}`, alertLeaderKind);
-    if (this.#actor === undefined) throw new CodedError('no_leader', 'this node does not lead yet');
+    if (this.#actor === undefined) throw new CodedError('no_leader', 'this node is not the alert leader yet');
     return this.#actor;
   }
 }

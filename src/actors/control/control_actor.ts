@@ -70,7 +70,7 @@ class ControlBehavior implements Behavior<ControlMessage> {
         settle(this.#fetch(message), message.replyTo, largeBuffers);
         break;
       case 'cancelFetch':
-        this.#fetches.get(message.id)?.abort(new CodedError('canceled', 'nobody waits for it any more'));
+        this.#fetches.get(message.id)?.abort(new CodedError('canceled', 'the request was cancelled'));
         break;
       case 'foundData':
         settle(this.#peers.foundData(message.shards, message.nodeId), message.replyTo);

@@ -84,7 +84,7 @@ export class LocalWorkers {
     if (this.#refs.length === 0) {
       throw new CodedError(
         actorErrorCodes.unavailable,
-        'this node is a witness, without data: ask another one',
+        'this node is a witness and stores no data; query another node',
       );
     }
     for (let i = 0; i < this.#refs.length; i++) {

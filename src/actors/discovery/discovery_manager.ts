@@ -152,7 +152,7 @@ export class DiscoveryManager {
       this.#system
         .kill(actor)
         .catch((error: unknown) =>
-          this.#deps.log.error({ err: errorText(error) }, 'a discovery did not stop'),
+          this.#deps.log.error({ err: errorText(error) }, 'Failed to stop service discovery'),
         );
     }
   }
@@ -185,7 +185,7 @@ export class DiscoveryManager {
   #tell(worker: ActorRef<WorkerMessage>, job: string, groups: readonly GroupMessage[]): void {
     worker.tellWhenRoom({ type: 'groups', job, groups }).catch((error: unknown) => {
       this.#deps.metrics.manager.delayedUpdates.inc({ name: this.#listener.name });
-      this.#deps.log.error({ job, err: errorText(error) }, 'a worker did not take its targets');
+      this.#deps.log.error({ job, err: errorText(error) }, 'Failed to send targets to a worker');
     });
   }
 }

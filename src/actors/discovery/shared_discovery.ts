@@ -71,7 +71,9 @@ export class SharedDiscoveries {
     this.#placement.setTable(table);
     this.#virtual
       .placementChanged()
-      .catch((error: unknown) => this.#deps.log.error({ err: errorText(error) }, 'moving discovery failed'));
+      .catch((error: unknown) =>
+        this.#deps.log.error({ err: errorText(error) }, 'Failed to move service discovery to another node'),
+      );
   }
 
   /** As createDiscovery. */
@@ -108,7 +110,10 @@ export class SharedDiscoveries {
         publish(answer.groups.map(targetGroup));
       } catch (error) {
         if (signal.aborted) break;
-        this.#deps.log.debug({ err: errorText(error) }, 'the node that discovers for all does not answer');
+        this.#deps.log.debug(
+          { err: errorText(error) },
+          'The node that runs service discovery is not responding',
+        );
         await delay(this.#deps.clock, retryMs, signal).catch(() => undefined);
       }
     }
@@ -168,9 +173,9 @@ class StandIn {
     this.#timer = undefined;
     const running = new AbortController();
     this.#running = running;
-    this.#deps.log.warn('no node answers that discovers for all: this one asks for itself meanwhile');
+    this.#deps.log.warn('No node is running this service discovery; running it locally');
     this.#discovery
       .start(this.#publish, AbortSignal.any([running.signal, this.#signal]))
-      .catch((error: unknown) => this.#deps.log.error({ err: errorText(error) }, 'a discovery failed'));
+      .catch((error: unknown) => this.#deps.log.error({ err: errorText(error) }, 'Service discovery failed'));
   }
 }

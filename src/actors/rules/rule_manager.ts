@@ -78,7 +78,7 @@ export class RuleManager {
 
   #settle(moves: Promise<void>): void {
     moves.catch((error: unknown) =>
-      this.#deps.log.error({ err: errorText(error) }, 'moving rule groups failed'),
+      this.#deps.log.error({ err: errorText(error) }, 'Failed to move rule groups'),
     );
   }
 

@@ -66,7 +66,7 @@ export class RuleSources {
       .next()
       .ask<IngestOutcome>((replyTo) => ({ type: 'ingest', batch: bytes, replyTo }), appendDeadlineMs);
     if (firstError !== undefined)
-      this.#log.warn({ reason: firstError }, 'some results of rules were refused');
+      this.#log.warn({ reason: firstError }, 'Some rule results were rejected by storage');
     if (unavailable > 0) {
       throw new CodedError(
         'unavailable',

@@ -145,7 +145,7 @@ export class ScrapeManager {
     } catch (error) {
       (isReload ? poolReloadsFailed : poolsFailed).inc();
       if (this.#isConfigured) throw error;
-      log.error({ job: config.jobName, err: errorText(error) }, 'the targets of a job cannot be scraped yet');
+      log.error({ job: config.jobName, err: errorText(error) }, 'Cannot scrape the targets of this job yet');
       return new ScrapePool(config, createLateClient(createClient, ...client));
     }
   }
@@ -178,7 +178,7 @@ export class ScrapeManager {
       log
         .close()
         .catch((error: unknown) =>
-          this.#deps.log.warn({ path, err: errorText(error) }, 'closing a log of failed scrapes failed'),
+          this.#deps.log.warn({ path, err: errorText(error) }, 'Failed to close the scrape failure log'),
         );
     }
   }
@@ -215,7 +215,7 @@ export class ScrapeManager {
     const { others } = pool.discovered();
     const invalid = others.flatMap((other) => (other.kind === 'invalid' ? [other.error.message] : []));
     if (invalid.length > 0)
-      log.warn({ job, count: invalid.length, first: invalid[0] }, 'some targets are invalid');
+      log.warn({ job, count: invalid.length, first: invalid[0] }, 'Skipping invalid targets');
     this.reconcile();
     poolSyncs.inc({ scrape_job: job });
     targetsFailed.inc({ scrape_job: job }, invalid.length);
@@ -326,7 +326,7 @@ export class ScrapeManager {
     this.#deps.system
       .kill(actor)
       .catch((error: unknown) =>
-        this.#deps.log.error({ target: target.url, err: errorText(error) }, 'a target did not stop'),
+        this.#deps.log.error({ target: target.url, err: errorText(error) }, 'Failed to stop a scrape loop'),
       );
   }
 
@@ -336,7 +336,7 @@ export class ScrapeManager {
       .catch((error: unknown) =>
         this.#deps.log.warn(
           { job: pool.config.jobName, err: errorText(error) },
-          'closing a scrape client failed',
+          'Failed to close a scrape client',
         ),
       );
   }

@@ -145,13 +145,13 @@ class TargetBehavior implements Behavior<TargetMessage> {
         if (outcome.isHeld !== true) loop.release(batch);
         if (outcome.unavailable > 0) {
           const { unavailable: samples, unavailableReason: reason } = outcome;
-          context.log.warn({ target, samples, reason }, 'scraped samples could not be stored');
+          context.log.warn({ target, samples, reason }, 'Failed to store some scraped samples');
         }
         if (result !== undefined) this.#noteRefused(result, outcome, context);
       },
       (error: unknown) => {
         this.#unstoredSamples -= batch.refs.length;
-        context.log.error({ target, err: errorText(error) }, 'storing a scrape failed');
+        context.log.error({ target, err: errorText(error) }, 'Failed to store a scrape');
       },
     );
   }
@@ -165,14 +165,14 @@ class TargetBehavior implements Behavior<TargetMessage> {
     const warn = (samples: number, text: string): void => {
       if (samples > 0) context.log.warn({ target, samples }, text);
     };
-    warn(refused.outOfOrder, 'out-of-order samples were dropped');
+    warn(refused.outOfOrder, 'Error on ingesting out-of-order samples');
     warn(
       refused.duplicates + result.counts.duplicates,
-      'samples with a different value but the same timestamp were dropped',
+      'Error on ingesting samples with different value but same timestamp',
     );
     warn(
       refused.outOfBounds + result.counts.outOfBounds,
-      'samples that are too old or too far in the future were dropped',
+      'Error on ingesting samples that are too old or are too far into the future',
     );
   }
 }

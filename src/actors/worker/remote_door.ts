@@ -79,7 +79,7 @@ export class RemoteDoor {
     }
     const { batch, refused, firstError } = translated;
     if (firstError !== undefined)
-      this.#deps.log.warn({ refused, err: firstError }, 'OTLP metrics were left out');
+      this.#deps.log.warn({ refused, err: firstError }, 'Dropped OTLP metrics that cannot be translated');
     const outcome = remoteWriteOutcome(
       { batch, rejected: 0 },
       await this.#deps.router.ingest(batch, { isPromised: true }),

@@ -180,7 +180,7 @@ class WorkerBehavior implements Behavior<Message> {
 
   async #declare({ version, timesShared }: Extract<WorkerMessage, { type: 'declare' }>): Promise<void> {
     if (!this.#parts.replication.isTruthful) {
-      throw new CodedError(actorErrorCodes.unavailable, 'the table has replicas in sync that are not');
+      throw new CodedError(actorErrorCodes.unavailable, 'the in-sync replica set is out of date');
     }
     await this.#parts.handOver.declareAll(version, timesShared);
   }
@@ -229,7 +229,7 @@ class WorkerBehavior implements Behavior<Message> {
     hosted
       .reopen()
       .then(() => hosted.maintain())
-      .catch((error: unknown) => log.error({ err: errorText(error) }, 'maintaining the stores failed'))
+      .catch((error: unknown) => log.error({ err: errorText(error) }, 'Storage maintenance failed'))
       .finally(() => {
         this.#isMaintaining = false;
       });

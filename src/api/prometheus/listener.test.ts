@@ -33,7 +33,7 @@ test('a query ends when its client goes away, and only then', { timeout: 5000 },
   socket.write('GET /api/v1/query?query=1 HTTP/1.1\r\nHost: x\r\n\r\n');
   assert.equal((await asked).aborted, false);
   socket.destroy();
-  assert.match(String(await aborted), /went away/);
+  assert.match(String(await aborted), /disconnected/);
   let late: AbortSignal | undefined;
   server.script.answer = async (method, signal) => {
     late = signal;

@@ -20,23 +20,20 @@ interface CheckValues {
 export function register(program: Command, cli: Cli, run: typeof runCheck = runCheck): void {
   const check = program
     .command('check')
-    .description('Check configuration files; exit code 1 when one is bad');
+    .description('Validate configuration files; exits with 1 if one is invalid');
   for (const kind of Object.keys(checkDescriptions) as CheckKind[]) {
     check
       .command(kind)
       .description(checkDescriptions[kind])
       .argument('<files...>', 'files to check')
-      .option('--syntax-only', 'Do not look at files that the configuration names.')
+      .option('--syntax-only', 'Do not check files that the configuration refers to.')
       .addOption(
-        new Option(
-          '--compat <version>',
-          "Fields of which Prometheus are known: its 3.5 line's, or all of 3.x.",
-        )
+        new Option('--compat <version>', 'Accept the fields of Prometheus 3.5, or of the latest 3.x.')
           .choices(['3.5', 'latest'])
           .default('3.5'),
       )
       .addOption(
-        new Option('--enable-feature <names>', 'Features of Prometheus that rules may use, comma separated.')
+        new Option('--enable-feature <names>', 'Comma-separated feature flags that rules may use.')
           .argParser(addNames)
           .default([], 'none'),
       )

@@ -5,29 +5,29 @@ import type { Cli } from '../command.ts';
 import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from '../options.ts';
 
 const clusterViews = {
-  status: 'Show what is wrong, the nodes, and what moves; exit code 3 when something is wrong',
+  status: 'Show problems, nodes and shard transfers; exits with 3 if there is a problem',
   members: 'List the nodes',
   shards: 'List the shards with their owners',
 } as const;
 
 const clusterChanges = {
-  drain: 'Have a node give its shards and their data to the others, before it is taken away',
+  drain: 'Move all shards off a node so that it can be removed',
   undrain: 'Let a drained node take shards again',
-  transfer: 'Have a node lead that votes in the control group',
-  forget: 'Wait no longer for a node that is gone, nor for its data',
+  transfer: 'Transfer the Raft leadership to another voter',
+  forget: 'Permanently remove a node that is down, and stop waiting for its data',
 } as const;
 
 export function register(program: Command, cli: Cli): void {
   const cluster = program
     .command('cluster')
-    .description('Look after a running cluster, by way of any of its nodes');
+    .description('Inspect and manage a running cluster through any node');
   for (const [action, description] of Object.entries(clusterViews)) {
     cluster
       .command(action)
       .description(description)
       .option(...urlOption)
       .option(...httpConfigOption)
-      .option('--json', 'Print JSON, as the API has it.')
+      .option('--json', 'Print the API response as JSON.')
       .action(async (values: AskedNodeValues & { json?: boolean }) => {
         const { json = false } = values;
         cli.setExitCode(
@@ -50,7 +50,7 @@ export function register(program: Command, cli: Cli): void {
       .argument('<id>', "the node's id")
       .option(...urlOption)
       .option(...httpConfigOption);
-    if (action === 'drain') command.option('--wait', 'Wait until it has nothing left.');
+    if (action === 'drain') command.option('--wait', 'Wait until the node is drained.');
     command.action(async (nodeId: string, values: AskedNodeValues & { wait?: boolean }) => {
       cli.setExitCode(
         await runCluster({ ...askedNode(values), action, nodeId, wait: values.wait === true }, cli),

@@ -20,7 +20,7 @@ import { addVersionOption } from './version.ts';
 export function register(program: Command, cli: Cli, run: typeof start = start): void {
   const node = program
     .command('node')
-    .description('Run a node of a cluster; with no other node, a cluster of one')
+    .description('Run a node, alone or as part of a cluster')
     .addHelpText('after', nodeNotes);
   for (const [key, spec] of Object.entries(flagTable) as [keyof NodeFlags, FlagSpec<unknown>][]) {
     const initial = spec.value === undefined ? '' : flagText(key, spec.initial as NodeFlags[typeof key]);
@@ -54,10 +54,8 @@ function isReadable(path: string): boolean {
   }
 }
 
-const nodeNotes = `
-Every flag can be given by an environment variable too: TORCHRING_CLUSTER_JOIN for --cluster.join, with commas
-between several values. The command line wins. Other flags of Prometheus are taken and have no effect.
-`;
+const nodeNotes =
+  '\nEvery flag has an environment variable, such as TORCHRING_CLUSTER_JOIN for --cluster.join; separate values with\ncommas. The command line takes precedence. Other Prometheus flags are accepted and have no effect.\n';
 
 function addFlag(
   command: Command,

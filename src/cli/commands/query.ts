@@ -10,16 +10,16 @@ type ExplainValues = AskedNodeValues & Omit<ExplainArguments, 'expr' | keyof Ask
 export function register(program: Command, cli: Cli): void {
   program
     .command('query')
-    .description('Ask a running node')
+    .description('Query a running node')
     .command('explain')
-    .description('Run a query and show what its operators did, and where')
+    .description('Run a query and show its plan, with statistics per operator and node')
     .argument('<expr>', 'a PromQL expression')
     .option(...urlOption)
     .option(...httpConfigOption)
-    .option('--time <time>', 'Of an instant query; default: now.')
-    .option('--start <time>', 'Of a range query; with --end and --step.')
-    .option('--end <time>', 'Of a range query.')
-    .option('--step <duration>', 'Of a range query.')
+    .option('--time <time>', 'Evaluation time of an instant query; default: now.')
+    .option('--start <time>', 'Start of a range query; requires --end and --step.')
+    .option('--end <time>', 'End of a range query.')
+    .option('--step <duration>', 'Step of a range query.')
     .action(async (expr: string, values: ExplainValues) => {
       const { time, start, end, step } = values;
       cli.setExitCode(await explainQuery({ ...askedNode(values), expr, time, start, end, step }, cli));

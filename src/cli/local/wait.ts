@@ -67,7 +67,7 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
       hasExample: (example.data?.result?.length ?? 0) > 0,
     };
   } catch (error) {
-    process.stderr.write(`torchring: ${base} does not answer yet: ${errorText(error)}\n`);
+    process.stderr.write(`torchring: ${base} is not responding yet: ${errorText(error)}\n`);
     return nothing;
   }
 }

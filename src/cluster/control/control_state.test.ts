@@ -259,7 +259,7 @@ test('the last active node is not drained, and nobody is forgotten who owns shar
   assert.deepEqual(group.set('b', 'forgotten'), []);
   assert.deepEqual(group.set('x', 'forgotten'), []);
   assert.equal(group.statuses, 'a draining, b active');
-  assert.match(refusalOf(group.state, 'b', 'draining') ?? '', /nobody could take the shards of b/);
+  assert.match(refusalOf(group.state, 'b', 'draining') ?? '', /cannot drain b/);
   assert.match(refusalOf(group.state, 'b', 'forgotten') ?? '', /b owns \d shards: drain it first/);
   assert.match(refusalOf(group.state, 'x', 'forgotten') ?? '', /no member x/);
 });

@@ -38,8 +38,7 @@ export function refusalOf(
     if (member.status === 'forgotten') return `${nodeId} is forgotten: it has no shards`;
     const takesShards = ({ id, role, status: other }: ControlMember): boolean =>
       id !== nodeId && role === 'node' && other === 'active';
-    if (!members.some(takesShards))
-      return `nobody could take the shards of ${nodeId}: no other node is active`;
+    if (!members.some(takesShards)) return `cannot drain ${nodeId}: no other node is active`;
   }
   if (status === 'forgotten') {
     const owned = table?.shards.filter(({ owner }) => owner === nodeId).length ?? 0;

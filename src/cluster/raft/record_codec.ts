@@ -35,7 +35,7 @@ function unseal<T>(what: string, bytes: Uint8Array, read: (reader: ByteReader, v
     return value;
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new ClusterFormatError(`the control log's ${what} is damaged: ${why}`, { cause });
+    throw new ClusterFormatError(`the Raft log's ${what} is damaged: ${why}`, { cause });
   }
 }
 

@@ -124,6 +124,6 @@ test('an entry that was cut short is dropped; one that was there and is not any 
   await raw.del('entry/00000000000003');
   await raw.close();
   const lost = await LevelStorage.open(path);
-  await assert.rejects(lost.load(), /ends at entry 2 and once had 3/);
+  await assert.rejects(lost.load(), /ends at entry 2, but should reach 3/);
   await lost.close();
 });

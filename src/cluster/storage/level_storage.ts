@@ -91,14 +91,14 @@ export class LevelStorage implements ClusterStorage {
       const expected = first + entries.length;
       if (entry.index !== expected) {
         throw new ClusterFormatError(
-          `the control log misses entry ${expected}: found ${entry.index} in its place`,
+          `the Raft log is missing entry ${expected}: found ${entry.index} in its place`,
         );
       }
       entries.push(entry);
     }
     const end = first + entries.length - 1;
     if (last !== undefined && end < last) {
-      throw new ClusterFormatError(`the control log ends at entry ${end} and once had ${last}`);
+      throw new ClusterFormatError(`the Raft log ends at entry ${end}, but should reach ${last}`);
     }
     return entries;
   }

@@ -145,7 +145,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
   if (role === undefined) throw new ClusterFormatError(`a node of role ${wire.role}`);
   const { voter, expect, protocolMin, protocolMax, hasUnlistedData, linePorts } = wire;
   if (linePorts.length > storesMax || linePorts.some((port) => port > portMax))
-    throw new ClusterFormatError(`lines to ${linePorts.length} stores`);
+    throw new ClusterFormatError(`worker stream ports for ${linePorts.length} stores`);
   const { capabilities } = wire;
   if (capabilities.length > capabilitiesMax)
     throw new ClusterFormatError(`${capabilities.length} capabilities`);

@@ -203,11 +203,11 @@ export function birthFromWire({ from, to, body }: WireBirth): BirthMessage {
         body: { kind: 'outcome', birthId: body.value.birthId, committed: body.value.committed },
       };
     case undefined:
-      throw new ClusterFormatError('a birth message of a kind that this version does not know');
+      throw new ClusterFormatError('unknown type of bootstrap message');
   }
 }
 
 function checkId(id: string): void {
   if (!isRaftId(id))
-    throw new ClusterFormatError(`not a node of the control group: ${JSON.stringify(id.slice(0, 80))}`);
+    throw new ClusterFormatError(`invalid Raft member ID: ${JSON.stringify(id.slice(0, 80))}`);
 }

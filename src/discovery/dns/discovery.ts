@@ -87,7 +87,7 @@ class DnsLookups {
     } catch (error) {
       if (signal.aborted) return;
       metrics.dnsLookupFailures.inc();
-      log.error({ name, err: errorText(error) }, 'a name was not looked up, its last good targets stay');
+      log.error({ name, err: errorText(error) }, 'DNS lookup failed; keeping the previous targets');
     }
   }
 
@@ -103,7 +103,7 @@ class DnsLookups {
     const targets = records.flatMap((record) => {
       const found = foundIn(record, this.#config.port);
       if (record.type === 'other') {
-        this.#deps.log.warn({ name, code: record.code }, 'a DNS record of another type is passed over');
+        this.#deps.log.warn({ name, code: record.code }, 'Ignoring a DNS record of an unexpected type');
       }
       return found === undefined ? [] : [Labels.fromRecord({ ...found, [nameLabel]: name })];
     });

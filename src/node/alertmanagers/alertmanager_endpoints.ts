@@ -95,7 +95,7 @@ export class AlertmanagerEndpoints {
     client
       .close()
       .catch((error: unknown) =>
-        this.#deps.log.warn({ err: errorText(error) }, 'closing the client of an Alertmanager failed'),
+        this.#deps.log.warn({ err: errorText(error) }, 'Failed to close an Alertmanager client'),
       );
   }
 

@@ -72,7 +72,7 @@ export class Admin {
     try {
       await deletions.record(key, missed, nowMs + (retentionMs > 0 ? retentionMs : longestMs));
     } catch (error) {
-      throwFailed([...away.map(({ id }) => `node ${id} is away`), errorText(error)]);
+      throwFailed([...away.map(({ id }) => `node ${id} is down`), errorText(error)]);
     }
   }
 
@@ -114,7 +114,7 @@ export class Admin {
   }
 
   #newSnapshot(name: string): string {
-    if (!/^[\w-]+$/.test(name)) throw new CodedError('bad_data', 'a snapshot has a plain name');
+    if (!/^[\w-]+$/.test(name)) throw new CodedError('bad_data', 'invalid snapshot name');
     const path = join(this.#dataPath, snapshotsFolder, name);
     try {
       mkdirSync(path, { recursive: true });
@@ -128,7 +128,7 @@ export class Admin {
   async #everywhere(action: AdminAction): Promise<void> {
     const present = this.#present();
     const holders = new Set(this.#cluster.table()?.shards.flatMap(dataNodes));
-    const away = [...holders].filter((id) => !present.includes(id)).map((id) => `node ${id} is away`);
+    const away = [...holders].filter((id) => !present.includes(id)).map((id) => `node ${id} is down`);
     throwFailed([...away, ...(await this.#attempt(action))]);
   }
 
@@ -177,5 +177,5 @@ export async function actOnStores(workers: LocalWorkers, action: StoreAction): P
 }
 
 function throwFailed(failed: readonly string[]): void {
-  if (failed.length > 0) throw new CodedError('unavailable', `not done everywhere: ${failed.join('; ')}`);
+  if (failed.length > 0) throw new CodedError('unavailable', `failed on some nodes: ${failed.join('; ')}`);
 }

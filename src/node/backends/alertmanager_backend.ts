@@ -64,7 +64,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 
   async receivers(matchers: readonly string[]): Promise<unknown> {
-    if (matchers.length > 0) throw new CodedError('not_supported', 'receivers have no labels here to match');
+    if (matchers.length > 0) throw new CodedError('not_supported', 'receiver_matchers is not supported');
     return receiversView(this.#config);
   }
 
@@ -110,7 +110,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 /** Throws CodedError `not_supported`, and `bad_matcher` on a filter that is no matcher. */
 function viewQuery({ receiver, receiverMatchers, filter, ...states }: AlertsQuery): AlertsViewQuery {
   if (receiverMatchers.length > 0)
-    throw new CodedError('not_supported', 'receivers have no labels here to match');
+    throw new CodedError('not_supported', 'receiver_matchers is not supported');
   return { ...states, receiver: receiver ?? '', filter: filter.flatMap(parseFilter) };
 }
 

@@ -113,7 +113,7 @@ test('a rule group that no node tells of is named', async () => {
   const group = (name: string): object => ({ file: 'f.yml', name, rules: [] });
   const all = { ruleNames: [], ruleGroups: [], files: [], excludeAlerts: false, match: [] };
   const half = prometheus({ everywhere: async () => ({ items: [group('g')], warnings: [] }) });
-  const warning = 'incomplete answer: nobody runs rule group f.yml;h at present';
+  const warning = 'incomplete answer: no node is running rule group f.yml;h';
   assert.deepEqual((await half.rules(all, signal)).warnings, [warning]);
   assert.deepEqual((await half.alerts(signal)).warnings, [warning]);
   const whole = prometheus({ everywhere: async () => ({ items: [group('g'), group('h')], warnings: [] }) });

@@ -5,7 +5,7 @@ import { Counter, Gauge, type Registry } from '../../base/index.ts';
 
 export const notificationTexts = {
   reloadFailed: 'Configuration reload has failed.',
-  starting: 'Torchring is starting and replaying the logs of its shards.',
+  starting: 'Torchring is starting and replaying the write-ahead log (WAL).',
   stopping: 'Torchring is shutting down and gracefully stopping all operations.',
 } as const;
 

@@ -173,7 +173,7 @@ export class NodeRemoteBackend implements RemoteBackend {
 }
 
 const incomplete = (): CodedError =>
-  new CodedError('incomplete', 'nodes that may hold some of the data are not heard of');
+  new CodedError('incomplete', 'nodes that may hold some of the data are unreachable');
 
 /** The parts of a streamed answer, as the worker makes them. */
 async function* pieces(

@@ -28,7 +28,7 @@ export function missingGroups(configured: readonly string[], groups: readonly Ru
   if (missing.length === 0) return [];
   const named = missing.slice(0, namedMax).join(', ');
   const others = missing.length > namedMax ? ` and ${missing.length - namedMax} more` : '';
-  return [`incomplete answer: nobody runs rule group ${named}${others} at present`];
+  return [`incomplete answer: no node is running rule group ${named}${others}`];
 }
 
 const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);

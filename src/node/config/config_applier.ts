@@ -107,7 +107,9 @@ export class ConfigApplier {
     }
     await this.#parts.tracing
       .configure(config.prometheus.tracing)
-      .catch((error: unknown) => this.#parts.log.error({ err: errorText(error) }, 'traces can not be sent'));
+      .catch((error: unknown) =>
+        this.#parts.log.error({ err: errorText(error) }, 'Failed to configure the trace exporter'),
+      );
     this.#config = config;
     queryLog.use(opened);
     discovery.configure(config.prometheus.scrapeConfigs);
@@ -144,7 +146,7 @@ export class ConfigApplier {
     this.#configure(worker, config)
       .then(() => this.#parts.discovery.replayTo(worker))
       .catch((error: unknown) => {
-        this.#parts.log.error({ err: errorText(error) }, 'a worker did not take its configuration');
+        this.#parts.log.error({ err: errorText(error) }, 'Failed to send the configuration to a worker');
         this.#tellAgainLater(worker);
       });
   }
@@ -226,7 +228,7 @@ export class ConfigApplier {
     worker
       .tellWhenRoom({ type: 'cluster', state })
       .catch((error: unknown) =>
-        log.error({ err: errorText(error) }, 'a worker did not take the shard table'),
+        log.error({ err: errorText(error) }, 'Failed to send the shard table to a worker'),
       );
   }
 }

@@ -59,7 +59,7 @@ export class ConfigReloader {
     const { source, log, onReload } = this.#deps;
     const file = source.paths.prometheus;
     if (this.#isStopped) throw new CodedError('unavailable', 'the node is stopping');
-    log.info({ file }, 'loading the configuration');
+    log.info({ file }, 'Loading configuration file');
     try {
       await this.#apply(await this.#load());
       log.info({ file }, 'configuration loaded');
@@ -67,7 +67,10 @@ export class ConfigReloader {
     } catch (error) {
       this.#isLastReloadGood = false;
       onReload?.(false);
-      log.error({ file, err: errorText(error) }, 'the configuration was not loaded, the old one goes on');
+      log.error(
+        { file, err: errorText(error) },
+        'Failed to reload the configuration; keeping the previous one',
+      );
       throw error;
     }
   }
@@ -110,7 +113,7 @@ export class ConfigReloader {
         .catch((error: unknown) =>
           this.#deps.log.error(
             { err: errorText(error) },
-            'the files of the configuration could not be looked at',
+            'Failed to check the configuration files for changes',
           ),
         )
         .finally(() => this.watch(intervalMs));

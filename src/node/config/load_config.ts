@@ -57,7 +57,7 @@ export async function loadConfig(
     alertmanager,
     hash,
     notYetEffective: [
-      ...ruleFiles.missing.map((path) => `rule file ${path} is not there`),
+      ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
       ...notYetEffective(prometheus, alertmanager),
     ],
   };

@@ -13,7 +13,7 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
   rulesForOutageToleranceMs: {
     name: 'rules.alert.for-outage-tolerance',
     group: 'Rules and alerting',
-    help: 'Longest outage over which the "for" state of alerts is restored.',
+    help: 'Maximum outage after which the "for" state of alerts is restored.',
     value: 'duration',
     initial: 60 * minuteMs,
     parse: parseDuration,
@@ -21,7 +21,7 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
   rulesForGracePeriodMs: {
     name: 'rules.alert.for-grace-period',
     group: 'Rules and alerting',
-    help: 'Shortest time between an alert and its restored "for" state.',
+    help: 'Minimum time between restoring the "for" state of an alert and firing it.',
     value: 'duration',
     initial: 10 * minuteMs,
     parse: parseDuration,
@@ -29,7 +29,7 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
   rulesResendDelayMs: {
     name: 'rules.alert.resend-delay',
     group: 'Rules and alerting',
-    help: 'Shortest time before an alert is sent again.',
+    help: 'Minimum time before an alert is resent to Alertmanager.',
     value: 'duration',
     initial: minuteMs,
     parse: parseDuration,

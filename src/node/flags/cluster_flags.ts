@@ -45,7 +45,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   nodeId: {
     name: 'node.id',
     group: 'Cluster',
-    help: "This node's name; default: chosen at the first start and kept with the data.",
+    help: 'Unique name of this node, stored in the data directory. Generated if not set.',
     value: 'name',
     initial: '',
     parse: identifier,
@@ -53,7 +53,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   nodeZone: {
     name: 'node.zone',
     group: 'Cluster',
-    help: 'Where this node stands; copies are spread over zones.',
+    help: 'Availability zone of this node. Replicas of a shard are spread over zones.',
     value: 'name',
     initial: '',
     parse: identifier,
@@ -61,7 +61,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   workers: {
     name: 'workers',
     group: 'Cluster',
-    help: "Threads for data; 0: as the machine's cores allow.",
+    help: 'Number of shard worker threads. 0 means the number of cores minus one, from 1 to 8.',
     value: 'n',
     initial: 0,
     parse: wholeNumber(0, workersMax),
@@ -69,7 +69,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterName: {
     name: 'cluster.name',
     group: 'Cluster',
-    help: 'Name of the cluster; nodes of another name are refused.',
+    help: 'Name of the cluster; fixed when the data directory is created.',
     value: 'name',
     initial: 'torchring',
     parse: (text) => {
@@ -80,7 +80,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterListenAddress: {
     name: 'cluster.listen-address',
     group: 'Cluster',
-    help: 'Address for other nodes.',
+    help: 'Address for gRPC between nodes.',
     value: 'host:port',
     initial: '0.0.0.0:7946',
     parse: parseAddress,
@@ -88,7 +88,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterAdvertiseAddress: {
     name: 'cluster.advertise-address',
     group: 'Cluster',
-    help: 'Address that other nodes are told; default: found out.',
+    help: 'Address at which other nodes reach this one. Detected if not set.',
     value: 'host:port',
     initial: '',
     parse: optionalAddress,
@@ -96,7 +96,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterJoin: {
     name: 'cluster.join',
     group: 'Cluster',
-    help: 'A node to join: host:port, or a DNS name that may have several addresses. Can be repeated.',
+    help: 'Address of a node to join; a DNS name may resolve to several. Repeatable.',
     value: 'host:port',
     initial: [],
     parse: peers,
@@ -105,7 +105,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterExpect: {
     name: 'cluster.expect',
     group: 'Cluster',
-    help: 'Nodes that a new cluster waits for before its first election.',
+    help: 'Number of nodes that a new cluster waits for before it bootstraps.',
     value: 'n',
     initial: 1,
     parse: wholeNumber(1, nodesMax),
@@ -113,7 +113,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterRole: {
     name: 'cluster.role',
     group: 'Cluster',
-    help: 'What this node is there for; a witness votes and has no data.',
+    help: 'Role of this node. A witness votes in the Raft group, but stores and scrapes nothing.',
     value: 'node|witness',
     initial: 'node',
     parse: oneOf(['node', 'witness']),
@@ -121,7 +121,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterShards: {
     name: 'cluster.shards',
     group: 'Cluster',
-    help: 'Parts that the data is divided into; fixed when the cluster is born.',
+    help: 'Number of shards; fixed at bootstrap and equal on all nodes.',
     value: 'n',
     initial: 128,
     parse: wholeNumber(1, shardsMax),
@@ -129,7 +129,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterReplicationFactor: {
     name: 'cluster.replication-factor',
     group: 'Cluster',
-    help: 'Nodes that hold each part.',
+    help: 'Number of replicas of each shard. Use the same value on all nodes.',
     value: 'n',
     initial: 2,
     parse: wholeNumber(1, nodesMax),
@@ -137,7 +137,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterMinInSync: {
     name: 'cluster.min-insync',
     group: 'Cluster',
-    help: 'Nodes that have to have what a sender is told to be stored; with fewer it gets 503.',
+    help: 'Minimum number of replicas that must store a remote write or OTLP request.',
     value: 'n',
     initial: 1,
     parse: wholeNumber(1, nodesMax),
@@ -145,7 +145,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterMaxMoveRate: {
     name: 'cluster.max-move-rate',
     group: 'Cluster',
-    help: 'Bytes a second that this node sends of shards to nodes that are to have them, with a unit (B, KB, MB, GB); 0: no limit.',
+    help: 'Maximum outbound shard transfer rate per second, such as 32MB. 0 means no limit.',
     value: 'size',
     initial: 32 * 1024 ** 2,
     parse: parseByteSize,
@@ -153,7 +153,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterOnQuorumLoss: {
     name: 'cluster.on-quorum-loss',
     group: 'Cluster',
-    help: 'Without a majority, send notifications all the same, which may be twice, or hold them.',
+    help: 'Whether to send notifications without a quorum, risking duplicates, or to hold them.',
     value: 'notify|hold',
     initial: 'notify',
     parse: oneOf(['notify', 'hold']),
@@ -161,7 +161,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterSecretFile: {
     name: 'cluster.secret-file',
     group: 'Cluster',
-    help: 'File with a secret that all nodes share; nodes without it are refused.',
+    help: 'File with the secret that nodes use to authenticate each other.',
     value: 'path',
     initial: '',
     parse: identity,
@@ -170,7 +170,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterTlsCertFile: {
     name: 'cluster.tls-cert-file',
     group: 'Cluster',
-    help: 'Certificate of this node for other nodes.',
+    help: 'Certificate for mutual TLS between nodes.',
     value: 'path',
     initial: '',
     parse: identity,
@@ -179,7 +179,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterTlsKeyFile: {
     name: 'cluster.tls-key-file',
     group: 'Cluster',
-    help: 'Key of that certificate.',
+    help: 'Private key for mutual TLS between nodes.',
     value: 'path',
     initial: '',
     parse: identity,
@@ -188,7 +188,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterTlsCaFile: {
     name: 'cluster.tls-ca-file',
     group: 'Cluster',
-    help: "Authority that signs the nodes' certificates.",
+    help: 'CA certificate for mutual TLS between nodes.',
     value: 'path',
     initial: '',
     parse: identity,

@@ -23,7 +23,7 @@ export const configurationFlags: FlagsOf<ConfigurationFlags> = {
   configAutoReloadIntervalMs: {
     name: 'config.auto-reload-interval',
     group: 'Configuration',
-    help: 'How often to look whether a configuration file has changed, with --enable-feature=auto-reload-config.',
+    help: 'Interval between checks for changed configuration files, with --enable-feature=auto-reload-config.',
     value: 'duration',
     initial: 30_000,
     parse: parseDuration,
@@ -31,7 +31,7 @@ export const configurationFlags: FlagsOf<ConfigurationFlags> = {
   alertmanagerConfigFile: {
     name: 'alertmanager.config.file',
     group: 'Configuration',
-    help: 'Alertmanager configuration file; without it the cluster sends no notifications itself.',
+    help: 'Alertmanager configuration file. Set it on every node, since any node can become the leader.',
     value: 'path',
     initial: '',
     parse: identity,

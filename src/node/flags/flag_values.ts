@@ -44,7 +44,8 @@ export function resolveNodeFlags(
   const [firstMissing] = missing;
   if (firstMissing !== undefined) throw new FlagError(firstMissing);
   for (const name of Object.keys(ignoredFlags)) {
-    if (given.has(name)) notYetEffective.push(`--${name}: taken for Prometheus' sake, it has no effect here`);
+    if (given.has(name))
+      notYetEffective.push(`--${name}: accepted for compatibility with Prometheus, but has no effect`);
   }
   // Every key of the table was visited, and each spec's parse gives its key's type.
   const flags = values as unknown as NodeFlags;
@@ -59,7 +60,7 @@ function checkTlsFiles({ clusterTlsCertFile, clusterTlsKeyFile, clusterTlsCaFile
   ).length;
   if (count % 3 === 0) return;
   throw new FlagError(
-    '--cluster.tls-cert-file, --cluster.tls-key-file and --cluster.tls-ca-file go together',
+    '--cluster.tls-cert-file, --cluster.tls-key-file and --cluster.tls-ca-file must be set together',
   );
 }
 

@@ -14,7 +14,7 @@ export const generalFlags: FlagsOf<GeneralFlags> = {
   logLevel: {
     name: 'log.level',
     group: 'Logging and features',
-    help: 'Least severe messages that are logged.',
+    help: 'Minimum severity of logged messages.',
     value: logLevels.join('|'),
     initial: 'info',
     parse: oneOf(logLevels),
@@ -22,7 +22,7 @@ export const generalFlags: FlagsOf<GeneralFlags> = {
   logFormat: {
     name: 'log.format',
     group: 'Logging and features',
-    help: 'Form of log lines.',
+    help: 'Format of log lines.',
     value: 'logfmt|json',
     initial: 'logfmt',
     parse: oneOf(['logfmt', 'json']),
@@ -30,7 +30,7 @@ export const generalFlags: FlagsOf<GeneralFlags> = {
   enableFeatures: {
     name: 'enable-feature',
     group: 'Logging and features',
-    help: "Features to enable, between commas, by Prometheus' names. Can be repeated.",
+    help: 'Comma-separated Prometheus feature flags. Repeatable.',
     value: 'names',
     initial: [],
     parse: (text) =>

@@ -19,7 +19,7 @@ export const queryFlags: FlagsOf<QueryFlags> = {
   queryTimeoutMs: {
     name: 'query.timeout',
     group: 'Queries',
-    help: 'Longest time that a query may take.',
+    help: 'Maximum duration of a query.',
     value: 'duration',
     initial: 2 * minuteMs,
     parse: parseDuration,
@@ -27,7 +27,7 @@ export const queryFlags: FlagsOf<QueryFlags> = {
   queryMaxSamples: {
     name: 'query.max-samples',
     group: 'Queries',
-    help: 'Most samples that a query may hold in memory.',
+    help: 'Maximum number of samples that a query may hold in memory, summed over all nodes.',
     value: 'n',
     initial: 50_000_000,
     parse: wholeNumber(1, Number.MAX_SAFE_INTEGER),
@@ -35,7 +35,7 @@ export const queryFlags: FlagsOf<QueryFlags> = {
   queryMemoryMaxBytes: {
     name: 'query.max-memory',
     group: 'Queries',
-    help: 'Most memory that the data of a query, or its answer, may take in one worker, with a unit (B, KB, MB, GB); 0: no limit.',
+    help: 'Maximum memory per worker for the data or result of a query, such as 512MB. 0 means no limit.',
     value: 'size',
     initial: 1024 ** 3,
     parse: parseByteSize,
@@ -43,7 +43,7 @@ export const queryFlags: FlagsOf<QueryFlags> = {
   queryCacheBytes: {
     name: 'query.cache-size',
     group: 'Queries',
-    help: 'Memory for steps of range queries that were computed before, with a unit (B, KB, MB, GB); 0: each is computed anew.',
+    help: 'Size of the range query result cache, such as 64MB. 0 disables it.',
     value: 'size',
     initial: 64 * 1024 ** 2,
     parse: parseByteSize,
@@ -51,14 +51,14 @@ export const queryFlags: FlagsOf<QueryFlags> = {
   queryPartialResponse: {
     name: 'query.partial-response',
     group: 'Queries',
-    help: 'Answer with what there is and a warning when data is away, not with an error; for requests without partial_response.',
+    help: 'Return incomplete results with a warning. With --no-query.partial-response they fail with 503.',
     initial: true,
     parse: parseSwitch,
   },
   queryMaxConcurrency: {
     name: 'query.max-concurrency',
     group: 'Queries',
-    help: 'Most queries that run at the same time.',
+    help: 'Maximum number of concurrent queries on this node.',
     value: 'n',
     initial: 20,
     parse: wholeNumber(1, 10_000),
@@ -66,7 +66,7 @@ export const queryFlags: FlagsOf<QueryFlags> = {
   queryLookbackDeltaMs: {
     name: 'query.lookback-delta',
     group: 'Queries',
-    help: 'How far back the latest sample of a series is looked for.',
+    help: 'Maximum lookback duration for the latest sample of a series.',
     value: 'duration',
     initial: 5 * minuteMs,
     parse: parseDuration,

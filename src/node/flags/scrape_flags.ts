@@ -12,14 +12,14 @@ export const scrapeFlags: FlagsOf<ScrapeFlags> = {
   scrapeAdjustTimestamps: {
     name: 'scrape.adjust-timestamps',
     group: 'Scraping',
-    help: 'Give scrapes the timestamp of their schedule.',
+    help: 'Align scrape timestamps to the schedule, within the tolerance, to improve compression.',
     initial: true,
     parse: parseSwitch,
   },
   scrapeTimestampToleranceMs: {
     name: 'scrape.timestamp-tolerance',
     group: 'Scraping',
-    help: 'How late a scrape may be for it; at most 1 % of the interval.',
+    help: 'Maximum adjustment of a scrape timestamp; at most 1 % of the interval.',
     value: 'duration',
     initial: 2,
     parse: parseDuration,

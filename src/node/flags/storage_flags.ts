@@ -26,7 +26,7 @@ export const storageFlags: FlagsOf<StorageFlags> = {
   storagePath: {
     name: 'storage.tsdb.path',
     group: 'Storage',
-    help: 'Directory for data.',
+    help: 'Data directory.',
     value: 'path',
     initial: 'data/',
     parse: identity,
@@ -50,7 +50,7 @@ export const storageFlags: FlagsOf<StorageFlags> = {
   storageFsync: {
     name: 'storage.fsync',
     group: 'Storage',
-    help: 'When writes are forced to the disk: always, at an interval, or as the system likes.',
+    help: 'When to sync writes to disk: before acknowledging them, every second, or as the OS decides.',
     value: 'always|interval|os',
     initial: 'interval',
     parse: oneOf(['always', 'interval', 'os']),
@@ -58,7 +58,7 @@ export const storageFlags: FlagsOf<StorageFlags> = {
   storageEngine: {
     name: 'storage.engine',
     group: 'Storage',
-    help: 'The engine of a new data directory; one that exists refuses another. RocksDB is an optional package.',
+    help: 'Key-value engine; fixed when the data directory is created.',
     value: 'level|rocksdb',
     initial: 'level',
     parse: oneOf(['level', 'rocksdb']),
@@ -66,7 +66,7 @@ export const storageFlags: FlagsOf<StorageFlags> = {
   remoteReadSampleLimit: {
     name: 'storage.remote.read-sample-limit',
     group: 'Storage',
-    help: 'Most samples of one query of remote read that is not streamed; 0: no limit.',
+    help: 'Maximum number of samples per remote read query, unless streamed. 0 means no limit.',
     value: 'n',
     initial: 50_000_000,
     parse: wholeNumber(0, Number.MAX_SAFE_INTEGER),
@@ -74,7 +74,7 @@ export const storageFlags: FlagsOf<StorageFlags> = {
   remoteReadConcurrentLimit: {
     name: 'storage.remote.read-concurrent-limit',
     group: 'Storage',
-    help: 'Most remote read requests that are answered at the same time; 0: no limit.',
+    help: 'Maximum number of concurrent remote read requests. 0 means no limit.',
     value: 'n',
     initial: 10,
     parse: wholeNumber(0, 10_000),
@@ -82,7 +82,7 @@ export const storageFlags: FlagsOf<StorageFlags> = {
   remoteReadMaxBytesInFrame: {
     name: 'storage.remote.read-max-bytes-in-frame',
     group: 'Storage',
-    help: 'About how many bytes a frame of streamed remote read has at most.',
+    help: 'Approximate maximum size of a streamed remote read frame, in bytes.',
     value: 'n',
     initial: 1_048_576,
     parse: wholeNumber(1, 2 ** 30),

@@ -40,7 +40,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webListenAddresses: {
     name: 'web.listen-address',
     group: 'Web',
-    help: 'Address of the HTTP API. Can be repeated.',
+    help: 'Address of the UI and the HTTP API. Repeatable.',
     value: 'host:port',
     initial: ['0.0.0.0:9090'],
     parse: addresses,
@@ -49,7 +49,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webConfigFile: {
     name: 'web.config.file',
     group: 'Web',
-    help: 'File that can enable TLS or authentication.',
+    help: 'Web configuration file for TLS and basic authentication.',
     value: 'path',
     initial: '',
     parse: identity,
@@ -58,7 +58,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webReadTimeoutMs: {
     name: 'web.read-timeout',
     group: 'Web',
-    help: 'Longest time that a request may take to arrive, and that a connection may be idle.',
+    help: 'Timeout for reading a request and for idle connections.',
     value: 'duration',
     initial: 300_000,
     parse: parseDuration,
@@ -66,7 +66,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webMaxConnections: {
     name: 'web.max-connections',
     group: 'Web',
-    help: 'Most connections at a time to each address of the HTTP API; further ones are closed.',
+    help: 'Maximum number of simultaneous connections per address.',
     value: 'n',
     initial: 512,
     parse: wholeNumber(1, 1_000_000),
@@ -74,7 +74,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webMaxNotificationsSubscribers: {
     name: 'web.max-notifications-subscribers',
     group: 'Web',
-    help: 'Most listeners of live notifications at a time.',
+    help: 'Maximum number of subscribers to live notifications.',
     value: 'n',
     initial: 16,
     parse: wholeNumber(0, 10_000),
@@ -82,28 +82,28 @@ export const webFlags: FlagsOf<WebFlags> = {
   webEnableLifecycle: {
     name: 'web.enable-lifecycle',
     group: 'Web',
-    help: 'Allow reload and shutdown by HTTP request.',
+    help: 'Enable /-/reload and /-/quit.',
     initial: false,
     parse: parseSwitch,
   },
   webEnableAdminApi: {
     name: 'web.enable-admin-api',
     group: 'Web',
-    help: 'Allow the API endpoints for administration.',
+    help: 'Enable the admin endpoints, such as series deletion and snapshots.',
     initial: false,
     parse: parseSwitch,
   },
   webEnableRemoteWriteReceiver: {
     name: 'web.enable-remote-write-receiver',
     group: 'Web',
-    help: 'Accept samples by remote write.',
+    help: 'Accept remote write 1.0 and 2.0 at /api/v1/write.',
     initial: false,
     parse: parseSwitch,
   },
   webRemoteWriteMessages: {
     name: 'web.remote-write-receiver.accepted-protobuf-messages',
     group: 'Web',
-    help: 'Protobuf messages that the remote write receiver takes. Can be repeated.',
+    help: 'Remote write message types to accept. Repeatable.',
     value: 'name',
     initial: writeMessages,
     parse: (text) => [oneOf(writeMessages)(text)],
@@ -112,14 +112,14 @@ export const webFlags: FlagsOf<WebFlags> = {
   webEnableOtlpReceiver: {
     name: 'web.enable-otlp-receiver',
     group: 'Web',
-    help: 'Accept metrics by OTLP.',
+    help: 'Accept OTLP metrics at /api/v1/otlp/v1/metrics.',
     initial: false,
     parse: parseSwitch,
   },
   webExternalUrl: {
     name: 'web.external-url',
     group: 'Web',
-    help: 'URL under which users reach this node; used in links of alerts.',
+    help: 'URL or path under which users reach this node; used for links in alerts and notifications.',
     value: 'url',
     initial: '',
     parse: externalUrl,
@@ -127,7 +127,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webRoutePrefix: {
     name: 'web.route-prefix',
     group: 'Web',
-    help: 'Path prefix of all routes; default: the path of --web.external-url.',
+    help: 'Path prefix of all routes. Defaults to the path of the external URL.',
     value: 'path',
     initial: '',
     parse: identity,
@@ -135,7 +135,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webCorsOrigin: {
     name: 'web.cors.origin',
     group: 'Web',
-    help: 'Pattern (RE2, anchored) for the origins of web pages that may read the HTTP API.',
+    help: 'Fully anchored regular expression for allowed CORS origins.',
     value: 'regex',
     initial: '.*',
     parse: pattern,

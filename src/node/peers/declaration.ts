@@ -34,7 +34,10 @@ export function keepDeclared(parts: Parts): () => void {
         await delay(clock, pauseMs, stopped.signal);
         await cluster.declaredAll();
       } catch (error) {
-        log.debug({ err: errorText(error) }, 'there is data that the shard table does not know of yet');
+        log.debug(
+          { err: errorText(error) },
+          'Failed to report local data that the shard table does not list; retrying',
+        );
         await delay(clock, retryMs, stopped.signal).catch(() => undefined);
       }
     }
@@ -56,7 +59,8 @@ export function keepDeclared(parts: Parts): () => void {
 
 async function declareOnce({ cluster, workers }: Parts): Promise<void> {
   // What this node owned before the others went on without it may be another's by now.
-  if (!(await cluster.catchUp(catchUpMs))) throw new CodedError('unavailable', 'the table may be an old one');
+  if (!(await cluster.catchUp(catchUpMs)))
+    throw new CodedError('unavailable', 'the shard table may be out of date');
   const version = cluster.table()?.version ?? 0;
   const { timesShared } = cluster;
   if (!workers.isComplete) throw new CodedError('unavailable', 'a worker of this node is starting');

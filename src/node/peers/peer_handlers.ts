@@ -73,7 +73,7 @@ async function appendOne(request: WriteRequest, { cluster, workers }: Parts): Pr
   };
   const assertOwner = (): void => {
     if (!hasMajority || !cluster.isProvisional) return;
-    throw new CodedError('unavailable', 'the node stores without a majority: who has one has another owner');
+    throw new CodedError('unavailable', 'the node has no quorum and may no longer own the shard');
   };
   try {
     assertOwner();

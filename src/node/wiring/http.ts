@@ -38,7 +38,7 @@ export class HttpServer {
     const { flags, log } = this.#context;
     for (const address of flags.webListenAddresses) {
       await this.#listen(address, (app) => this.#mountPrometheus(app));
-      log.info({ address }, 'Torchring listens for HTTP');
+      log.info({ address }, 'Listening for HTTP requests');
     }
     await this.#listen(flags.alertmanagerListenAddress, (app) => this.#mountAlertmanager(app, ''));
   }

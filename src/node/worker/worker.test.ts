@@ -387,7 +387,7 @@ test('a cancelled query ends at once, also where another node works on it', { ti
   });
 });
 
-test('what is done for another place ends when nobody waits for it any more, and begins when there is a table', async () => {
+test('what is done for another place ends when the request was cancelled, and begins when there is a table', async () => {
   await withNode(async (node, restart) => {
     node.own((shard) => (shard === 0 ? 'b' : 'a'), ['a', 'b']);
     const asked = new Promise<ShardExecution>((resolve) => {

@@ -40,12 +40,12 @@ export function workerThreads(
     onStarted: (index, link, restarts) => {
       const ref = connectThread(system, link, `worker-${index}`).remoteRef<WorkerMessage>(`/${workerName}`);
       workers.set(index, ref);
-      if (restarts > 0) log.warn({ worker: index, restarts }, 'a shard worker was started again');
+      if (restarts > 0) log.warn({ worker: index, restarts }, 'Shard worker restarted');
       onStarted(ref);
     },
     onCrashed: (index, error, delayMs) => {
       workers.set(index, undefined);
-      log.error({ worker: index, err: error.message, delayMs }, 'a shard worker crashed');
+      log.error({ worker: index, err: error.message, delayMs }, 'Shard worker crashed');
     },
   });
 }

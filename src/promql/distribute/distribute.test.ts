@@ -56,17 +56,20 @@ test('aggregations over single series are pushed', () => {
 test('what is not pushed stays, with the reason', () => {
   for (const [text, reason] of [
     ['topk(scalar(y), x)', 'topk(scalar(y), x): the parameter of topk is not the same everywhere'],
-    ['sum(a + on (x) b)', 'sum(a + on (x) b): + matches series that may lie apart'],
-    ['sum(a and ignoring (x) b)', 'sum(a and ignoring (x) b): and matches series that may lie apart'],
+    ['sum(a + on (x) b)', 'sum(a + on (x) b): + matches series that may be in different shards'],
+    [
+      'sum(a and ignoring (x) b)',
+      'sum(a and ignoring (x) b): and matches series that may be in different shards',
+    ],
     ['sum(a * ignoring (x) group_left () b)', undefined],
-    ['sum(a / {x="1"})', 'sum(a / {x="1"}): / may find several series of the same labels but the name'],
-    ['sum(a + (b or c))', 'sum(a + (b or c)): + may find several series of the same labels but the name'],
+    ['sum(a / {x="1"})', 'sum(a / {x="1"}): / may match several series that differ only in name'],
+    ['sum(a + (b or c))', 'sum(a + (b or c)): + may match several series that differ only in name'],
     ['sum(a + scalar(b))', 'sum(a + scalar(b)): + has no side that is constant'],
-    ['sum(absent(x))', 'sum(absent(x)): absent() does not keep to single series'],
+    ['sum(absent(x))', 'sum(absent(x)): absent() combines several series'],
     ['sum(label_replace(x, "job", "b", "c", "d"))', undefined],
     [
       'sum(label_join(x, "a", "", "c") / y)',
-      'sum(label_join(x, "a", "", "c") / y): label_join() may bring series together that lie apart',
+      'sum(label_join(x, "a", "", "c") / y): label_join() may merge series from different shards',
     ],
     [
       'sum(clamp_max(x, scalar(y)))',
@@ -82,7 +85,7 @@ test('what is not pushed stays, with the reason', () => {
     ],
     ['topk(NaN, x)', 'topk(NaN, x): topk takes no such parameter'],
     ['count_values("", x)', 'count_values("", x): count_values takes no such parameter'],
-    ['sum(vector(1))', 'sum(vector(1)): vector() does not keep to single series'],
+    ['sum(vector(1))', 'sum(vector(1)): vector() combines several series'],
   ] as const) {
     const { expr, notPushed } = plan(text);
     assert.equal(expr, printExpr(parseExpr(text, features)));

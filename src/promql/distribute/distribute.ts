@@ -136,7 +136,7 @@ class Planner {
     if (range !== this.#range && namesQueryRange(expr))
       return 'it is inside a subquery, and names the range of the query';
     const isPlaced = this.#options.canPush?.(selectorsOf(expr)) !== false;
-    return isPlaced ? undefined : 'its series are not where fragments can be sent';
+    return isPlaced ? undefined : 'its series cannot be evaluated per shard';
   }
 
   /** Undefined where there are none, or they can't be told. */

@@ -79,10 +79,10 @@ const matchRefusal = remembered(({ op, lhs, rhs, matching }: BinaryExpr): string
       matching.labels.length === 0 &&
       matching.include.length === 0 &&
       (matching.cardinality === 'one-to-one' || isSetOperator(op)));
-  if (!isByAll) return `${op} matches series that may lie apart`;
+  if (!isByAll) return `${op} matches series that may be in different shards`;
   // An error about two series that match one is not for a place to tell: it depends on what the other side has elsewhere.
   if (!isSetOperator(op) && !(hasOneOfEach(lhs) && hasOneOfEach(rhs))) {
-    return `${op} may find several series of the same labels but the name`;
+    return `${op} may match several series that differ only in name`;
   }
   // A series that has got another label matches one that lies elsewhere.
   return perSeriesRefusal(rhs, setsNone) ?? perSeriesRefusal(lhs, setsNone);
@@ -114,8 +114,8 @@ function callRefusal(expr: CallExpr, maySet: MaySet): string | undefined {
   if (setsLabel === true) {
     const label = unwrapParens(expr.args[1] ?? expr);
     if (label.kind !== 'string' || !maySet(label.value))
-      return `${expr.func}() may bring series together that lie apart`;
-  } else if (!perSeries) return `${expr.func}() does not keep to single series`;
+      return `${expr.func}() may merge series from different shards`;
+  } else if (!perSeries) return `${expr.func}() combines several series`;
   const series = expr.args.filter((arg) => typeOf(arg) === 'vector' || typeOf(arg) === 'matrix');
   const [only] = series;
   if (only === undefined || series.length > 1) return `${expr.func}() is not of one series`;

@@ -41,13 +41,13 @@ export function readOtlpJson(bytes: Uint8Array): OtlpResource[] {
 
 function fieldsOf(value: unknown, what: string): Fields {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields;
-  throw malformed(`${what} is no object`);
+  throw malformed(`${what} is not an object`);
 }
 
 function text(fields: Fields, name: string): string {
   const value = fields[name] ?? '';
   if (typeof value === 'string') return value;
-  throw malformed(`${name} is no text`);
+  throw malformed(`${name} is not a string`);
 }
 
 /** A number, a text of one, or what doubles have beside numbers. */
@@ -58,7 +58,7 @@ function numberOf(value: unknown, name: string): number {
     const number = Number(value);
     if (!Number.isNaN(number)) return number;
   }
-  throw malformed(`${name} is no number`);
+  throw malformed(`${name} is not a number`);
 }
 
 function number(fields: Fields, name: string): number {
@@ -73,7 +73,7 @@ function integerOf(value: unknown, name: string): bigint {
   } catch {
     // Falls through to the complaint.
   }
-  throw malformed(`${name} is no integer`);
+  throw malformed(`${name} is not an integer`);
 }
 
 function timeMs(fields: Fields, name: string): number {
@@ -104,7 +104,7 @@ class JsonReader {
   /** The elements of a list that may be absent. */
   #list<T>(fields: Fields, name: string, read: (item: unknown) => T): T[] {
     const value = fields[name] ?? [];
-    if (!Array.isArray(value)) throw malformed(`${name} is no list`);
+    if (!Array.isArray(value)) throw malformed(`${name} is not a list`);
     return value.map((item: unknown) => {
       this.#parts.add();
       return read(item);

@@ -123,7 +123,7 @@ function clamped(timestampMs: number): number {
 }
 
 function malformed(reason: string): RemoteRequestError {
-  return new RemoteRequestError(remoteErrorCodes.message, `the request can not be answered: ${reason}`);
+  return new RemoteRequestError(remoteErrorCodes.message, `invalid remote read request: ${reason}`);
 }
 
 function tooMany(max: number, what: string): RemoteRequestError {

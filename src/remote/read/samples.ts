@@ -59,7 +59,7 @@ export class SampledAnswer {
       writeSamples(writer, one);
       writer.close(start);
       if (writer.length > answerBytesMax) {
-        const message = `the answer exceeds ${answerBytesMax} bytes, ask for it in chunks`;
+        const message = `the response exceeds ${answerBytesMax} bytes; use streamed remote read`;
         throw new RemoteRequestError(remoteErrorCodes.sampleLimit, message);
       }
     }

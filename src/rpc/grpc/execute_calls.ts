@@ -102,7 +102,7 @@ export class ExecuteCalls {
     this.#call = call;
     call.on('data', (message: Message) => this.#received(message as ExecuteChunk));
     call.on('error', (error: unknown) => this.#over(call, error));
-    call.on('end', () => this.#over(call, new Error('the node ended it')));
+    call.on('end', () => this.#over(call, new Error('the peer closed the stream')));
     return call;
   }
 

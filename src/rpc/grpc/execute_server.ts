@@ -24,7 +24,7 @@ export function serveExecutions(call: Call, { from, signal }: CallContext, handl
     const request = message as ExecuteRequest;
     const { id } = request;
     if (request.isOver) {
-      running.get(id)?.abort(new Error('the caller wants no more of it'));
+      running.get(id)?.abort(new Error('the caller closed the stream'));
       return;
     }
     const abort = new AbortController();

@@ -70,7 +70,7 @@ export class StoreCalls {
     this.#call = call;
     call.on('data', (message: Message) => this.#answered(message as StoreAnswer));
     call.on('error', (error: unknown) => this.#over(call, error));
-    call.on('end', () => this.#over(call, new Error('the node ended it')));
+    call.on('end', () => this.#over(call, new Error('the peer closed the stream')));
     return call;
   }
 

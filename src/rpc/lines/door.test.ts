@@ -85,6 +85,6 @@ test('a connection that comes about when it was given up, as after a split, harm
   const b = await openDoor(context, { nodeId: 'b' });
   const late = a.dial(b.door.port);
   deadlines.pop()?.();
-  await assert.rejects(late, /no connection in time/);
+  await assert.rejects(late, /connection timed out/);
   (await a.dial(b.door.port)).end('done');
 });

@@ -149,7 +149,7 @@ export class Door {
     if (reason !== undefined) {
       const peer = stream.session?.socket.remoteAddress ?? '';
       if (this.#throttle.allows(`${peer} ${reason}`))
-        this.#deps.log.warn({ peer, reason }, 'refused a line from a worker of another cluster');
+        this.#deps.log.warn({ peer, reason }, 'Refused a worker stream from another cluster');
       refuse(unauthenticated, reason);
     } else if (headers[':path'] === linePath) {
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' });
@@ -183,9 +183,11 @@ export class Door {
       const fail = (reason: string): void => {
         timer.cancel();
         session.destroy();
-        reject(new TransportError(transportErrorCodes.unavailable, `line to ${name}:${port}: ${reason}`));
+        reject(
+          new TransportError(transportErrorCodes.unavailable, `worker stream to ${name}:${port}: ${reason}`),
+        );
       };
-      const timer = this.#deps.clock.after(connectMs, () => fail('no connection in time'));
+      const timer = this.#deps.clock.after(connectMs, () => fail('connection timed out'));
       session.on('error', (error) => fail(errorText(error)));
       session.on('close', () => fail('the connection was closed'));
       stream.on('error', (error) => fail(errorText(error)));

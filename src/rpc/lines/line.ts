@@ -70,7 +70,7 @@ export class Line {
    */
   ask(kind: number, payload: Uint8Array): Promise<Uint8Array> {
     if (this.#isOver || this.#openBytes > openBytesMax) {
-      const reason = this.#isOver ? 'it is over' : 'too much waits for an answer';
+      const reason = this.#isOver ? 'the stream is closed' : 'too many pending requests';
       return Promise.reject(this.#failure(transportErrorCodes.unavailable, reason));
     }
     const id = ++this.#lastId;
@@ -100,7 +100,7 @@ export class Line {
   }
 
   #failure(code: string, reason: string): TransportError {
-    return new TransportError(code, `line to ${this.#deps.peer}: ${reason}`);
+    return new TransportError(code, `worker stream to ${this.#deps.peer}: ${reason}`);
   }
 
   /** Who has said nothing since the oldest question was asked is not there. */
@@ -141,7 +141,7 @@ export class Line {
     try {
       for (const frames of this.#in.take(piece)) this.#read(new ByteReader(frames));
     } catch (error) {
-      this.end(`what came can't be read: ${errorText(error)}`);
+      this.end(`invalid message: ${errorText(error)}`);
     }
   }
 

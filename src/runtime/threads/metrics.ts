@@ -14,7 +14,7 @@ export function threadMetrics(registry: Registry): ThreadMetrics {
   return {
     restarts: new Counter({
       name: 'torchring_thread_restarts_total',
-      help: 'Worker threads started again after they ended by themselves.',
+      help: 'Worker threads restarted after a crash.',
       labelNames,
       registers,
     }),

@@ -198,12 +198,13 @@ class Thread<D> {
       send: (id) => this.#send({ type: 'ping', id }),
       onMissed: (missed) => {
         this.#metrics?.missed.inc({ thread });
-        if (missed === 1) log.warn({ thread }, 'worker thread does not answer');
+        if (missed === 1) log.warn({ thread }, 'Worker thread is not responding');
         onProbeMissed?.(thread, missed);
       },
       onAnswered: (elapsedMs, missed) => {
         this.#metrics?.delay.set({ thread }, elapsedMs / 1000);
-        if (missed > 0) log.info({ thread, elapsedMs: Math.round(elapsedMs) }, 'worker thread answers again');
+        if (missed > 0)
+          log.info({ thread, elapsedMs: Math.round(elapsedMs) }, 'Worker thread is responding again');
       },
     });
     this.#probe.start();

@@ -167,7 +167,7 @@ export class LogReplay {
     if ((payload[0] ?? 0) >= imageKindMin) this.#deps.sink.image(payload, this.#sealedBeforeMs(sequence));
     else this.#deliver(this.#reader.read(payload), sequence);
     // The records may define what nothing else does any more.
-    if (this.#lost.count > 0) throw new ByteFormatError('it has samples whose series can not be told');
+    if (this.#lost.count > 0) throw new ByteFormatError('it has samples of unknown series');
   }
 
   async #readState(): Promise<void> {
@@ -377,15 +377,12 @@ export class LogReplay {
       metrics.damagedEntries.inc(this.#damaged);
       log.error(
         { shard, entries: this.#damaged, first: this.#damageText },
-        'What a log names series and its sealed state by is damaged in parts; those parts are left as they are',
+        'Skipping damaged series definitions or flush state in the WAL',
       );
     }
     if (this.#lost.count > 0) {
       metrics.skippedSamples.inc(this.#lost.count);
-      log.error(
-        { shard, samples: this.#lost.count },
-        'A log has samples whose series can not be told any more; they are left out',
-      );
+      log.error({ shard, samples: this.#lost.count }, 'Skipping WAL samples of unknown series');
     }
   }
 }

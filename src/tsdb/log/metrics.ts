@@ -16,11 +16,11 @@ export function logMetrics(registry: Registry, shared: TsdbMetrics): LogMetrics 
     logCorruptions: shared.logCorruptions,
     damagedEntries: counter(
       'torchring_tsdb_log_damaged_entries_total',
-      'Definitions of series, sealed states and metadata beside the logs that could not be read.',
+      'Unreadable series definitions, flush states and metadata in the WAL.',
     ),
     skippedSamples: counter(
       'torchring_tsdb_log_skipped_samples_total',
-      'Samples in the logs whose series could not be told.',
+      'WAL samples skipped because their series is unknown.',
     ),
   };
 }

@@ -258,7 +258,7 @@ rule('a damaged record cuts the log there, once, and nothing else is touched', a
   disk.damage = undefined;
   assert.deepEqual(sink.times, [10, 20]);
   assert.deepEqual(stage.scene.spy.lines, [
-    'warn: Cutting the log at a damaged record; the records before it are kept',
+    'warn: Truncating the WAL at a damaged record; earlier records are kept',
   ]);
   assert.equal(await stage.scene.metric('prometheus_tsdb_wal_corruptions_total'), 1);
   assert.deepEqual(await sequencesOf(stage.scene), [2, 3]);

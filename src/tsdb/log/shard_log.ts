@@ -164,7 +164,7 @@ export class ShardLog {
     this.#metrics.damagedEntries.inc();
     this.#log.warn(
       { shard: this.#shard, reason: message },
-      'An image of the newest samples is damaged; they are read from the log',
+      'A head snapshot is damaged; replaying the WAL instead',
     );
   }
 
@@ -390,7 +390,7 @@ export class ShardLog {
     this.#metrics.logCorruptions.inc();
     this.#log.warn(
       { shard: this.#shard, ...position, records: this.records, reason },
-      'Cutting the log at a damaged record; the records before it are kept',
+      'Truncating the WAL at a damaged record; earlier records are kept',
     );
     await unlessInTrouble(
       this.#commit.clear({ from: key, to: kindRange(this.#shard, LogKeyKind.Record).to }),

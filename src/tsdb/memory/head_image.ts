@@ -148,7 +148,7 @@ export class HeadImages {
         const epoch = reader.varint();
         const steps = readSteps(reader);
         const ref = target.refOf(id);
-        if (ref < 0) throw new ByteFormatError(`series ${id} is not to be had`);
+        if (ref < 0) throw new ByteFormatError(`series ${id} is unknown`);
         const slot = this.#index.series.slotOf(ref);
         const page = this.#index.series.page(slot);
         const i = slot & pageMask;

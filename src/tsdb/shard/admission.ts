@@ -361,7 +361,7 @@ function reasonOf(verdict: SampleVerdict, rules: AdmitRules): string {
     case SampleVerdict.conflict:
       return 'duplicate sample for timestamp';
     case SampleVerdict.limited:
-      return 'too many series or late samples in the shard';
+      return 'too many series or out-of-order samples in the shard';
     default:
       return 'out of bounds';
   }

@@ -49,10 +49,7 @@ export class Maintenance {
     } catch (error) {
       // A disk in trouble has been logged where the trouble began.
       if (isDiskTrouble(error)) return;
-      this.#log.error(
-        { shard: shard.shard, err: errorText(error) },
-        'Maintaining a shard failed; it is tried again',
-      );
+      this.#log.error({ shard: shard.shard, err: errorText(error) }, 'Shard maintenance failed; retrying');
     }
   }
 }

@@ -257,7 +257,7 @@ class EngineStoreDirectory implements StoreDirectory {
       }
     } catch (error) {
       if (!isDiskTrouble(error) && this.#closed === undefined)
-        this.#options.log.error({ err: errorText(error) }, 'Compacting logs failed');
+        this.#options.log.error({ err: errorText(error) }, 'Failed to compact the WAL');
     }
   }
 

@@ -90,7 +90,7 @@ export function troubleSuite(tested: TestedEngine): void {
       clock.advance(1000);
       await untilRefused(disk, 2);
       disk.refusal = undefined;
-      await advanceUntil(clock, spy, /The disk takes data again/);
+      await advanceUntil(clock, spy, /Disk writes recovered/);
       assert.equal((await shard.append(batchOf([up, 3000, 1]), now)).appended, 1);
       // The sender repeats what was refused: it is there, and on disk, because a duplicate says so.
       assert.equal((await shard.append(batchOf([up, 3000, 1]), now)).duplicates, 1);
@@ -110,7 +110,7 @@ export function troubleSuite(tested: TestedEngine): void {
     disk.tearAfter = 1;
     const appends = [shard, second].map((one) => one.append(batchOf([up, 1000, 1]), now));
     for (const append of appends) await assert.rejects(append, refused);
-    await advanceUntil(clock, spy, /The disk takes data again/);
+    await advanceUntil(clock, spy, /Disk writes recovered/);
     await directory.close();
     assert.deepEqual(await times(second), []);
     assert.deepEqual(await scene.reopened(), [1000]);
@@ -122,7 +122,7 @@ export function troubleSuite(tested: TestedEngine): void {
     disk.refusal = diskError('ENOSPC');
     await assert.rejects(shard.append(batchOf([up, 2000, 1]), now), refused);
     await directory.close();
-    assert.match(spy.lines.at(-1) ?? '', /Closing while the disk takes no data/);
+    assert.match(spy.lines.at(-1) ?? '', /Closing the store while disk writes fail/);
     disk.refusal = undefined;
     assert.deepEqual(await scene.reopened(), [1000]);
   });
@@ -133,7 +133,7 @@ export function troubleSuite(tested: TestedEngine): void {
     disk.refusal = diskError('EIO');
     await assert.rejects(shard.deleteAll(), refused);
     disk.refusal = undefined;
-    await advanceUntil(clock, spy, /The disk takes data again/);
+    await advanceUntil(clock, spy, /Disk writes recovered/);
     await shard.append(batchOf([up, 500, 1]), now);
     assert.deepEqual(await scene.reopened(), [500]);
   });

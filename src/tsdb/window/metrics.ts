@@ -33,40 +33,40 @@ export function windowMetrics(registry: Registry): WindowMetrics {
   const { gauge, counter, histogram } = reusedMetrics(registry);
   const seconds = (name: string, help: string): Histogram => histogram(name, help, buckets);
   return {
-    windows: gauge('torchring_tsdb_sealed_windows', 'Sealed windows that are served.'),
-    blocksLoaded: gauge('prometheus_tsdb_blocks_loaded', 'Sealed windows that are served.'),
-    series: gauge('torchring_tsdb_sealed_series', 'Series of all sealed windows, counted once for each.'),
-    samples: gauge('torchring_tsdb_sealed_samples', 'Samples in sealed windows.'),
-    bytes: gauge('torchring_tsdb_sealed_bytes', 'Bytes of the pages and indexes of sealed windows.'),
-    blocksBytes: gauge(
-      'prometheus_tsdb_storage_blocks_bytes',
-      'Bytes of the pages and indexes of sealed windows.',
-    ),
+    windows: gauge('torchring_tsdb_sealed_windows', 'Number of loaded blocks.'),
+    blocksLoaded: gauge('prometheus_tsdb_blocks_loaded', 'Number of loaded blocks.'),
+    series: gauge('torchring_tsdb_sealed_series', 'Series in blocks, counted once per block.'),
+    samples: gauge('torchring_tsdb_sealed_samples', 'Samples in blocks.'),
+    bytes: gauge('torchring_tsdb_sealed_bytes', 'Size of all blocks, in bytes.'),
+    blocksBytes: gauge('prometheus_tsdb_storage_blocks_bytes', 'Size of all blocks, in bytes.'),
     tombstones: gauge('torchring_tsdb_tombstones', 'Deletions that wait for compaction.'),
-    damagedWindows: gauge('torchring_tsdb_damaged_windows', 'Sealed windows that can not be read at all.'),
+    damagedWindows: gauge('torchring_tsdb_damaged_windows', 'Blocks that cannot be read.'),
     damagedReads: counter(
       'torchring_tsdb_damaged_reads_total',
       'Queries and compactions that failed because a page or a part of an index could not be read.',
     ),
-    sealSeconds: seconds('torchring_tsdb_seal_seconds', 'Time it took to seal a window.'),
+    sealSeconds: seconds('torchring_tsdb_seal_seconds', 'Duration of flushing the head to a block.'),
     compactionSeconds: seconds('prometheus_tsdb_compaction_duration_seconds', 'Time of one compaction.'),
-    retentionSeconds: seconds('torchring_tsdb_retention_seconds', 'Time it took to drop windows.'),
+    retentionSeconds: seconds('torchring_tsdb_retention_seconds', 'Duration of deleting expired blocks.'),
     tombstoneCleanupSeconds: seconds(
       'prometheus_tsdb_tombstone_cleanup_seconds',
-      'Time of compactions that removed what was deleted.',
+      'Duration of compactions that applied tombstones.',
     ),
-    compactions: counter('prometheus_tsdb_compactions_total', 'Windows sealed or made of others.'),
+    compactions: counter(
+      'prometheus_tsdb_compactions_total',
+      'Blocks written by head flushes and compactions.',
+    ),
     compactionsFailed: counter(
       'prometheus_tsdb_compactions_failed_total',
-      'Sealings and compactions that failed.',
+      'Head flushes and compactions that failed.',
     ),
     timeRetentions: counter(
       'prometheus_tsdb_time_retentions_total',
-      'Times that windows were dropped because they were too old.',
+      'Times that blocks were deleted by time retention.',
     ),
     sizeRetentions: counter(
       'prometheus_tsdb_size_retentions_total',
-      'Times that windows were dropped because all together were too large.',
+      'Times that blocks were deleted by size retention.',
     ),
     cacheBytes: gauge('torchring_tsdb_page_cache_bytes', 'Memory of cached pages and index chunks.'),
     cacheHits: counter('torchring_tsdb_page_cache_hits_total', 'Pages and index chunks found in the cache.'),

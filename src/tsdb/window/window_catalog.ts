@@ -64,10 +64,7 @@ export async function openCatalog(shard: number, engine: StoreEngine, log: Logge
       headers.push(decodeHeader(id.startMs, id.generation, openChunk(key, Section.Header, value)));
     } catch (error) {
       damagedIds.push(id);
-      log.error(
-        { shard, ...id, reason: errorText(error) },
-        'A sealed window can not be read and is left out',
-      );
+      log.error({ shard, ...id, reason: errorText(error) }, 'Skipping an unreadable block');
     }
   }
   for await (const id of windowIds(shard, KeyKind.Page, engine)) {

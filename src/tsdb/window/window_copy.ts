@@ -66,7 +66,7 @@ export function readHead(head: Uint8Array): WindowHeader {
     return decodeHeader(startMs, 0, reader.raw(reader.remaining));
   } catch (cause) {
     if (!(cause instanceof ByteFormatError)) throw cause;
-    throw damaged('the head of a copied window', 'it can not be read', cause);
+    throw damaged('the header of a copied block', 'it can not be read', cause);
   }
 }
 
@@ -171,7 +171,7 @@ export class WindowIntake {
   async end(): Promise<void> {
     const { header } = this;
     const isWhole = this.#pageBytes === header.pageBytes && this.#indexBytes === header.indexBytes;
-    if (!isWhole) throw damaged(`a copied window at ${header.startMs} ms`, 'some of it is missing');
+    if (!isWhole) throw damaged(`a copied block at ${header.startMs} ms`, 'some of it is missing');
     const key = windowKey(this.#shard, KeyKind.Index, header, 0);
     await this.#add({ type: 'put', key, value: frameChunk(key, Section.Header, encodeHeader(header)) });
   }
@@ -183,7 +183,7 @@ export class WindowIntake {
   }
 
   *#read(piece: Uint8Array): Generator<PieceItem> {
-    const what = `a piece of a copied window at ${this.header.startMs} ms`;
+    const what = `a piece of a copied block at ${this.header.startMs} ms`;
     try {
       const content = piece.subarray(0, piece.length - 4);
       if (new ByteReader(piece.subarray(content.length)).u32() !== crc32(content))

@@ -82,7 +82,7 @@ export function decodeHeader(startMs: number, generation: number, payload: Uint8
   try {
     return readHeader(startMs, generation, new ByteReader(payload));
   } catch (cause) {
-    throw damaged(`header of the window at ${startMs} ms`, 'it can not be read', cause);
+    throw damaged(`header of the block at ${startMs} ms`, 'it can not be read', cause);
   }
 }
 

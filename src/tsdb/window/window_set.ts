@@ -183,7 +183,7 @@ export class WindowSet {
       await this.#exclusively(async () => {
         // Everything was deleted meanwhile, or what had come of it swept away, or another one has come.
         if (this.#arriving !== intake)
-          throw new WindowError(windowErrorCodes.unreadable, 'a copied window has to come again');
+          throw new WindowError(windowErrorCodes.unreadable, 'a copied block must be sent again');
         this.#arriving = undefined;
         try {
           await this.#deps.engine.write([put], true);
@@ -521,7 +521,7 @@ export class WindowSet {
         .catch((error: unknown) => {
           this.#isUncertain = true;
           const fields = { shard: this.shard, startMs: header.startMs, reason: errorText(error) };
-          this.#deps.log.warn(fields, 'A dropped window is still on the disk; trying again later');
+          this.#deps.log.warn(fields, 'Failed to delete an obsolete block; retrying');
         })
         .finally(() => this.#retiring.delete(retiring));
       this.#retiring.add(retiring);

@@ -156,7 +156,7 @@ export class WindowSource {
 
   /** For errors. */
   name(what: string): string {
-    return `${what} of shard ${this.shard}'s window at ${this.header.startMs} ms`;
+    return `${what} of shard ${this.shard}'s block at ${this.header.startMs} ms`;
   }
 }
 
