@@ -5,7 +5,7 @@ import { placementShard, sampleEpoch, singleEntry } from '../cluster/index.ts';
 import { Labels, type WriteBatch, WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
 import type { ControlMessage, HostedShards, ShardMessage } from '../shards/index.ts';
-import { ClusterView } from '../shards/index.ts';
+import { ClusterView, PeerChannel } from '../shards/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import { noVerdict } from './batch_split.ts';
 import { emptyOutcome } from './ingest_outcome.ts';
@@ -35,7 +35,7 @@ class World {
         return { actor: this.shard };
       },
     } as unknown as HostedShards,
-    this.control,
+    new PeerChannel(this.control, this.scheduler.clock),
     this.scheduler.clock,
     2,
   );

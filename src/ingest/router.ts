@@ -1,6 +1,6 @@
 /**
- * Takes samples to the owners of their series: to a shard of this worker directly, to any other by way of the control
- * thread. A shard that moves meanwhile is followed until the deadline, so the caller's answer is final: stored, refused
+ * Takes samples to the owners of their series: to a shard of this worker directly, to any other over the peer
+ * channel. A shard that moves meanwhile is followed until the deadline, so the caller's answer is final: stored, refused
  * for good, or not reachable now. Sending twice is harmless, since a sample is a (series, time, value) in a set; the owner is
  * told of it, or it would take what it has already for out of order.
  */
@@ -8,15 +8,8 @@ import { randomInt } from 'node:crypto';
 import { type Clock, CodedError, errorText } from '../base/index.ts';
 import { placementShard } from '../cluster/index.ts';
 import type { Labels, WriteBatch } from '../model/index.ts';
-import type { ActorRef } from '../runtime/index.ts';
-import type { ClusterView, ControlMessage, HostedShards, Neighbours } from '../shards/index.ts';
-import {
-  actorErrorCodes,
-  decodeOutcome,
-  encodeShardBatch,
-  lineKinds,
-  notOwnerError,
-} from '../shards/index.ts';
+import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
+import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter } from './batch_split.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
@@ -61,10 +54,9 @@ export interface RouteOptions {
 export class Router {
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
-  readonly #control: ActorRef<ControlMessage>;
+  readonly #peers: PeerChannel;
   readonly #clock: Clock;
   readonly #minInSync: number;
-  readonly #neighbours: Pick<Neighbours, 'lineTo'> | undefined;
   readonly #splitter = new BatchSplitter();
   readonly #cutter = new BatchCutter();
   readonly #sent: SentBatches;
@@ -76,19 +68,11 @@ export class Router {
   #isStopped = false;
 
   /** `minInSync` nodes have to have what is promised. */
-  constructor(
-    view: ClusterView,
-    hosted: HostedShards,
-    control: ActorRef<ControlMessage>,
-    clock: Clock,
-    minInSync = 1,
-    neighbours?: Pick<Neighbours, 'lineTo'>,
-  ) {
-    this.#neighbours = neighbours;
+  constructor(view: ClusterView, hosted: HostedShards, peers: PeerChannel, clock: Clock, minInSync = 1) {
     this.#minInSync = minInSync;
     this.#view = view;
     this.#hosted = hosted;
-    this.#control = control;
+    this.#peers = peers;
     this.#clock = clock;
     this.#sent = new SentBatches(randomInt(2 ** 32), clock);
   }
@@ -259,25 +243,16 @@ export class Router {
   ): Promise<AppendOutcome> {
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
     const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored);
-    const head = {
+    const write = {
       shard,
+      batch: bytes,
       epoch: handOverEpoch ?? 0,
       bypassOutOfOrder: handOverEpoch !== undefined,
       placedSince: this.#view.placedSince,
       isPromised,
     };
     try {
-      const line = this.#neighbours?.lineTo(owner, shard);
-      if (line !== undefined) {
-        const payload = encodeShardBatch({ ...head, batch: bytes });
-        return decodeOutcome(await line.ask(lineKinds.append, payload));
-      }
-      const own = bytes.slice();
-      return await this.#control.ask<AppendOutcome>(
-        (replyTo) => ({ type: 'route', ...head, batch: own, deadlineMs: attemptDeadlineMs, replyTo }),
-        attemptDeadlineMs * 2,
-        [own.buffer],
-      );
+      return await this.#peers.append(owner, write);
     } catch (error) {
       this.#sent.end(shard, stream);
       throw error;

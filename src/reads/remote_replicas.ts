@@ -1,8 +1,4 @@
-/**
- * A worker's way to the shards of the whole cluster: to its own at once, to others by way of the control thread, and for small
- * queries by the lines to their workers.
- */
-import { randomUUID } from 'node:crypto';
+/** A query's access to the shards of the whole cluster: directly for this worker's own, over the peer channel for the rest. */
 import type { Clock } from '../base/index.ts';
 import { placementShard } from '../cluster/index.ts';
 import { Labels, type Matcher } from '../model/index.ts';
@@ -16,15 +12,12 @@ import {
   type SeriesPlacement,
   type ShardsAt,
 } from '../query/index.ts';
-import type { ActorRef } from '../runtime/index.ts';
-import type { ClusterView, ControlMessage, HostedShards, Neighbours } from '../shards/index.ts';
-import { encodeShardsRequest, lineKinds, lineQueryMs, noTableError } from '../shards/index.ts';
+import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
+import { noTableError } from '../shards/index.ts';
 import type { QuerySpec } from './messages.ts';
 
 /** How long a query waits for a newer table before it tries again with what there is. */
 const newerTableMs = 1_000;
-/** What the control thread may take beyond the node's own deadline. */
-const marginMs = 500;
 
 const noNodes: NodeSet = new Set<string>();
 
@@ -70,9 +63,8 @@ const recentMs = 3_600_000;
 interface Deps {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
-  readonly control: ActorRef<ControlMessage>;
   readonly clock: Clock;
-  readonly neighbours: Pick<Neighbours, 'linesTo'>;
+  readonly peers: PeerChannel;
 }
 
 export class RemoteReplicas implements Replicas {
@@ -151,65 +143,23 @@ export class RemoteReplicas implements Replicas {
     payload: Uint8Array,
     signal: AbortSignal,
   ): Promise<readonly Uint8Array[]> {
-    signal.throwIfAborted();
-    const { clock } = this.#deps;
+    const { clock, peers } = this.#deps;
+    const { nodeId, shards } = at;
     const startMs = clock.monotonicMs();
-    const quick = this.#isNear ? await this.#askLines(at, payload) : undefined;
-    const answers = quick ?? (await this.#askControl(at, kind, payload, signal));
+    const execution = {
+      nodeId,
+      shards,
+      kind,
+      payload,
+      deadlineMs: this.#deadlineMs,
+      isReplaceable: this.#view.hasCopies(nodeId, shards, noNodes),
+      traceparent: this.#query.traceparent,
+    };
+    const answers = await peers.execute(execution, { isSmall: this.#isNear, signal });
     const isLittle = this.#isNear || kind === ExecuteKind.PastChanges;
     if (isLittle && at.nodeId !== this.#view.self)
       this.#view.notePace(at.nodeId, clock.monotonicMs() - startMs);
     return answers;
-  }
-
-  /** Undefined where there is no line, or no answer soon. */
-  async #askLines({ nodeId, shards }: ShardsAt, payload: Uint8Array): Promise<Uint8Array[] | undefined> {
-    const { neighbours, clock } = this.#deps;
-    // Control threads tell whoever traces.
-    if (nodeId === this.#view.self || this.#query.traceparent !== undefined) return undefined;
-    const shares = neighbours.linesTo(nodeId, shards);
-    if (shares === undefined) return undefined;
-    const answers = shares.map(({ line, shards: own }) =>
-      line.ask(lineKinds.execute, encodeShardsRequest({ shards: own, payload })),
-    );
-    const { promise: late, resolve } = Promise.withResolvers<undefined>();
-    const timer = clock.after(lineQueryMs, () => resolve(undefined));
-    try {
-      return await Promise.race([Promise.all(answers), late]);
-    } catch {
-      return undefined;
-    } finally {
-      timer.cancel();
-    }
-  }
-
-  async #askControl(
-    { nodeId, shards }: ShardsAt,
-    kind: string,
-    payload: Uint8Array,
-    signal: AbortSignal,
-  ): Promise<readonly Uint8Array[]> {
-    signal.throwIfAborted();
-    const { control } = this.#deps;
-    const id = randomUUID();
-    const deadlineMs = this.#deadlineMs;
-    const isReplaceable = this.#view.hasCopies(nodeId, shards, noNodes);
-    const answers = control.ask<readonly Uint8Array[]>(
-      (replyTo) => ({
-        type: 'fetch',
-        id,
-        nodeId,
-        kind,
-        shards,
-        payload,
-        deadlineMs,
-        isReplaceable,
-        traceparent: this.#query.traceparent,
-        replyTo,
-      }),
-      deadlineMs + marginMs,
-    );
-    return untilAborted(answers, signal, () => control.tell({ type: 'cancelFetch', id }));
   }
 
   avoid({ nodeId, shards }: ShardsAt, silent: NodeSet): boolean {
@@ -219,16 +169,4 @@ export class RemoteReplicas implements Replicas {
   newerTable(version: number, signal: AbortSignal): Promise<void> {
     return this.#view.table.version > version ? Promise.resolve() : this.#view.changed(newerTableMs, signal);
   }
-}
-
-/** Nobody waits for an answer that nobody wants; whoever works on it is told by `cancel`. */
-function untilAborted<T>(answer: Promise<T>, signal: AbortSignal, cancel: () => void): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => {
-      cancel();
-      reject(signal.reason);
-    };
-    signal.addEventListener('abort', onAbort, { once: true });
-    answer.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }

@@ -6,7 +6,7 @@ import { singleEntry } from '../cluster/index.ts';
 import { Labels, WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
 import type { ControlMessage } from '../shards/index.ts';
-import { ClusterView } from '../shards/index.ts';
+import { ClusterView, PeerChannel } from '../shards/index.ts';
 import type { ExportedBatch, ShardStore, WindowCopy } from '../tsdb/index.ts';
 import { decodeFrames, encodeStatuses, type FrameStatus } from './frames.ts';
 import { HandOver } from './hand_over.ts';
@@ -69,6 +69,7 @@ class World {
       log: silentLogger,
       registry: new Registry(),
       control: this.control,
+      peers: new PeerChannel(this.control, this.scheduler.clock),
       moves: { begin: () => undefined, leave: () => Promise.resolve() },
       queryTimeoutMs,
     },

@@ -16,11 +16,11 @@ import {
 import { dataNodes, type ShardEntry } from '../cluster/index.ts';
 import type { Router } from '../ingest/index.ts';
 import type { ActorRef, ReplyTo } from '../runtime/index.ts';
-import type { ClusterView, ControlMessage, HostedShards, Neighbours } from '../shards/index.ts';
+import type { ClusterView, ControlMessage, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, isListed, shardsToHandOver } from '../shards/index.ts';
 import type { ExportedBatch, WindowCopy } from '../tsdb/index.ts';
-import { bringFrames } from './frame_calls.ts';
 import type { ReplicaFrame } from './frames.ts';
+import { encodeFrames } from './frames.ts';
 import type { Moves } from './moves.ts';
 import { bringWindow } from './sent_windows.ts';
 
@@ -39,7 +39,7 @@ interface Deps {
   readonly log: Logger;
   readonly registry: Registry;
   readonly control: ActorRef<ControlMessage>;
-  readonly neighbours?: Pick<Neighbours, 'lineTo'>;
+  readonly peers: PeerChannel;
   readonly moves: Pick<Moves, 'begin' | 'leave'>;
   /** How long a query may run, and so read what was handed over. */
   readonly queryTimeoutMs: number;
@@ -281,7 +281,7 @@ export class HandOver {
       bytes: new Uint8Array(),
     };
     const delivery = await bringWindow(copy, frame, {
-      call: (frames) => bringFrames(this.#deps, owner, [from, ...frames]),
+      call: (frames) => this.#deps.peers.replicate(owner, [from, ...frames], encodeFrames),
       clock,
       isOver: () => this.#isStopped || this.#epochOf(shard) !== epoch,
       leave: (bytes) => moves.leave(shard, owner, 0, bytes),

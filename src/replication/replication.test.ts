@@ -6,7 +6,7 @@ import type { ShardEntry } from '../cluster/index.ts';
 import { WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
 import type { ControlMessage } from '../shards/index.ts';
-import { ClusterView } from '../shards/index.ts';
+import { ClusterView, PeerChannel } from '../shards/index.ts';
 import type { ExportedBatch, ShardStore } from '../tsdb/index.ts';
 import { decodeFrames, encodeStatuses, type FrameStatus } from './frames.ts';
 import { Replication } from './replication.ts';
@@ -51,6 +51,7 @@ class World {
     },
     {
       control: this.control,
+      peers: new PeerChannel(this.control, this.scheduler.clock),
       clock: this.scheduler.clock,
       log: silentLogger,
       registry: this.registry,

@@ -7,13 +7,13 @@ import { randomInt } from 'node:crypto';
 import { type Clock, CodedError, errorText, type Logger, type Registry, type Timer } from '../base/index.ts';
 import type { ShardEntry, ShardTable } from '../cluster/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
-import type { ClusterView, ControlMessage, HostedShards, Neighbours } from '../shards/index.ts';
+import type { ClusterView, ControlMessage, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, notOwnerError, tableValidMs } from '../shards/index.ts';
 import type { ShardStore, WindowCopy } from '../tsdb/index.ts';
 import { Absences } from './absences.ts';
 import { FollowerStream } from './follower_stream.ts';
-import { bringFrames } from './frame_calls.ts';
 import type { ReplicaFrame } from './frames.ts';
+import { encodeFrames } from './frames.ts';
 import { registerReplicationMetrics } from './metrics.ts';
 import { type Copied, nothingCopied } from './missed_records.ts';
 import type { Moves } from './moves.ts';
@@ -69,7 +69,7 @@ interface Deps {
   readonly log: Logger;
   readonly registry: Registry;
   readonly moves: Pick<Moves, 'begin' | 'leave'>;
-  readonly neighbours?: Pick<Neighbours, 'lineTo'>;
+  readonly peers: PeerChannel;
 }
 
 export class Replication {
@@ -307,7 +307,7 @@ export class Replication {
       const isAwaited = (): boolean => this.#isAwaited(shard, owned, node);
       const frame = { shard, epoch: owned.epoch, stream: this.#nextStream(), dataEpoch: 0 };
       const call = (frames: readonly ReplicaFrame[]): Promise<readonly Uint8Array[]> =>
-        bringFrames(this.#deps, node, frames);
+        this.#deps.peers.replicate(node, frames, encodeFrames);
       const leave = (bytes: number): Promise<void> => moves.leave(shard, node, 0, bytes);
       const options = { call, clock, leave, isOver: () => !isAwaited() };
       const delivery = isAwaited() ? await bringWindow(copy, frame, options) : 'lost';
@@ -351,7 +351,7 @@ export class Replication {
     const { clock, log } = this.#deps;
     const link = new PeerLink({
       clock,
-      call: (frames) => bringFrames(this.#deps, node, frames),
+      call: (frames) => this.#deps.peers.replicate(node, frames, encodeFrames),
       onFailure: (reason) =>
         log.debug({ node, err: reason }, 'a node did not take what it is to have a copy of'),
     });

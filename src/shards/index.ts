@@ -3,12 +3,9 @@ export { actorErrorCodes, noTableError, notOwnerError } from './errors.ts';
 export { HostedShards } from './hosted_shards.ts';
 export { KeyPlacement } from './key_placement.ts';
 export {
-  decodeOutcome,
   decodeShardBatch,
   decodeShardsRequest,
   encodeOutcome,
-  encodeShardBatch,
-  encodeShardsRequest,
   lineKinds,
   lineQueryMs,
   type ShardBatch,
@@ -16,6 +13,7 @@ export {
 } from './line_messages.ts';
 export type { ClusterState, ControlMessage, Doors, StoreAction } from './messages.ts';
 export { Neighbours } from './neighbours.ts';
+export { PeerChannel } from './peer_channel.ts';
 export { PresentTable } from './present_table.ts';
 export type {
   FederateOutcome,

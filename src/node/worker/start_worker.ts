@@ -26,6 +26,7 @@ import {
   HostedShards,
   lineKinds,
   Neighbours,
+  PeerChannel,
   type StoreLayout,
   storesOfWorker,
 } from '../../shards/index.ts';
@@ -97,17 +98,18 @@ export async function startWorker(
     stores: storesOfWorker(index, layout),
     serve: (kind, payload) => answerLine(kind, payload, parts),
   });
-  const router = new Router(view, hosted, control, clock, settings.minInSync, neighbours);
+  const peers = new PeerChannel(control, clock, neighbours);
+  const router = new Router(view, hosted, peers, clock, settings.minInSync);
   const engine = new Engine({ limits, features, clock });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
-  const handOver = new HandOver(view, hosted, router, { ...shared, neighbours, moves, queryTimeoutMs });
-  const replication = new Replication(view, hosted, { ...shared, moves, neighbours });
+  const handOver = new HandOver(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs });
+  const replication = new Replication(view, hosted, { ...shared, moves, peers });
   hosted.onOpened = () => replication.reconcile();
   const comparisons = new Comparisons(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
   comparisons.start();
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
-    new RemoteReplicas({ view, hosted, control, clock, neighbours }, deadlineMs, query);
+    new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const parts = {
     neighbours,
     received: new ReceivedWrites(view, hosted, router, clock),
