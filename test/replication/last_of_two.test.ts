@@ -83,12 +83,12 @@ test('who was away while the last one acknowledged says so until that one is bac
     const backMs = performance.now();
     await until('an answer that says what it may lack', changeMs, async () => {
       const said = await read(second);
-      if (!said.includes('node-1 is away')) throw new Error(said);
+      if (!said.includes('node-1 is down')) throw new Error(said);
       return true;
     });
     context.diagnostic(`answers again after ${Math.round(performance.now() - backMs)} ms`);
     await writeTo(second);
-    assert.match(await read(second), /node-1 is away/);
+    assert.match(await read(second), /node-1 is down/);
 
     await first.start();
     await everythingAtBoth();

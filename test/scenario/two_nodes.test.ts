@@ -85,7 +85,7 @@ test('the survivor of two takes over everything, and gives it back', async (cont
     // It has a copy of everything, and yet the other may be alive and store without it.
     const takenOverSeconds = await until('a warning of what it may lack', takeOverMs, async () => {
       const { warnings } = await query(first.url, 'count(up)');
-      return /node-2 is away/.test(String(warnings)) ? Date.now() / 1000 : undefined;
+      return /node-2 is down/.test(String(warnings)) ? Date.now() / 1000 : undefined;
     });
     await until('the survivor scrapes everything', takeOverMs, async () => {
       const { leader } = await clusterView(first.url);
