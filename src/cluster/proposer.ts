@@ -3,6 +3,7 @@
  * command is idempotent (a table has its version, a keyed entry its key), so what is uncertain is repeated
  * until the deadline.
  */
+
 import { create } from '@bufbuild/protobuf';
 import {
   ProposeRequestSchema,
@@ -16,6 +17,7 @@ import { encodeCommand } from './control/commands.ts';
 import type { ControlGroup } from './control_group.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import type { ClusterMetrics } from './metrics.ts';
+import { probeQuorum, type QuorumVerdict } from './quorum_probe.ts';
 import { commandBytesMax } from './raft/options.ts';
 
 const retryMs = 50;
@@ -23,6 +25,17 @@ const retryMs = 50;
 const attemptMs = 2_000;
 
 type Attempt = 'done' | 'notLeader' | 'uncertain';
+
+function encodeWithinLimit(command: ControlCommand): Uint8Array {
+  const bytes = encodeCommand(command);
+  if (bytes.length > commandBytesMax) {
+    throw new ProposalError(
+      proposalErrorCodes.tooLarge,
+      `a ${command.kind} command of ${bytes.length} bytes; at most ${commandBytesMax} fit`,
+    );
+  }
+  return bytes;
+}
 
 export class Proposer {
   readonly #selfId: string;
@@ -46,13 +59,7 @@ export class Proposer {
 
   /** Resolves when the command is committed and applied here. Rejects with ProposalError. */
   async propose(command: ControlCommand, deadlineMs: number): Promise<void> {
-    const bytes = encodeCommand(command);
-    if (bytes.length > commandBytesMax) {
-      throw new ProposalError(
-        proposalErrorCodes.tooLarge,
-        `a ${command.kind} command of ${bytes.length} bytes; at most ${commandBytesMax} fit`,
-      );
-    }
+    const bytes = encodeWithinLimit(command);
     const outcome = await this.#bring(bytes, deadlineMs);
     this.#deps.metrics.proposals.inc({ outcome: outcome === 'done' ? 'committed' : outcome });
     if (outcome === 'uncertain') {
@@ -64,6 +71,28 @@ export class Proposer {
     if (outcome === 'no_leader') {
       throw new ProposalError(proposalErrorCodes.noLeader, `no leader took a ${command.kind} command`);
     }
+  }
+
+  /**
+   * Proposes once and never forwards, so that a deposed leader's decision cannot overwrite its successor's. Resolves
+   * when the command is committed and applied. Rejects with ProposalError.
+   */
+  async proposeAsLeader(command: ControlCommand): Promise<void> {
+    const here = this.#group.proposeHere(encodeWithinLimit(command));
+    const late = Promise.withResolvers<{ outcome: 'uncertain' }>();
+    const timer = this.#deps.clock.after(attemptMs, () => late.resolve({ outcome: 'uncertain' }));
+    const outcome = here === undefined ? 'no_leader' : (await Promise.race([here, late.promise])).outcome;
+    timer.cancel();
+    this.#deps.metrics.proposals.inc({ outcome });
+    if (outcome === 'committed') return;
+    const code = outcome === 'no_leader' ? proposalErrorCodes.noLeader : proposalErrorCodes.uncertain;
+    throw new ProposalError(code, `this node could not commit a ${command.kind} command as the leader`);
+  }
+
+  probeQuorum(): Promise<QuorumVerdict> {
+    const voters = this.#group.node.group?.voters ?? [];
+    const addresses = voters.filter((id) => id !== this.#selfId).map((id) => this.#addressOf(id));
+    return probeQuorum(this.#pool, addresses, voters.length);
   }
 
   /** Whether this node has applied, within the deadline, all that had been committed when it was asked. */

@@ -17,8 +17,16 @@ import {
 } from './members.ts';
 import { type PlacementReport, readReport, writeReport } from './placement_rules.ts';
 
-/** What keyed entries are for. */
-export const entrySpaces = ['notification', 'silence', 'deletion'] as const;
+/** What keyed entries are for. The position is the space's number in the log: append only, behind a capability. */
+export const entrySpaces = [
+  'notification',
+  'silence',
+  'deletion',
+  'feature',
+  'alert',
+  'rule',
+  'history',
+] as const;
 export type EntrySpace = (typeof entrySpaces)[number];
 
 /** A value that the group remembers under a key until it expires. */
@@ -28,7 +36,19 @@ export interface KeyedEntry {
   readonly expiresAtMs: number;
 }
 
+export type EntryUpdate =
+  | { readonly space: EntrySpace; readonly put: KeyedEntry }
+  | { readonly space: EntrySpace; readonly remove: string };
+
+/** One ownership of a shard. It fences off writes from an actor that has since moved to another node. */
+export interface ShardFence {
+  readonly shard: number;
+  readonly epoch: number;
+}
+
 export type ControlCommand =
+  /** Applies all updates atomically, or none if the fence's shard has another epoch. Release 0.1.0 cannot read it. */
+  | { readonly kind: 'updateEntries'; readonly updates: readonly EntryUpdate[]; readonly fence?: ShardFence }
   /** Taken only when it follows the current version. The members are those that it was made for. */
   | { readonly kind: 'setTable'; readonly table: ShardTable; readonly members: readonly MemberFacts[] }
   /** The node handed all it had of the shard to whoever owns it in this epoch; void in any other. */
@@ -89,6 +109,7 @@ const kinds = [
   'diskLost',
   'recordDeletion',
   'powerLost',
+  'updateEntries',
 ] as const;
 const shardsMax = 65_536;
 
@@ -138,6 +159,9 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
       break;
     case 'reportPlacement':
       writeReport(writer, command.report);
+      break;
+    case 'updateEntries':
+      writeUpdates(writer, command.updates, command.fence);
       break;
     case 'expire':
       writer.varint(command.nowMs);
@@ -195,9 +219,34 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
       return { kind, nodeId: reader.text() };
     case 'reportPlacement':
       return { kind, report: readReport(reader) };
+    case 'updateEntries':
+      return { kind, ...readUpdates(reader) };
     case 'expire':
       return { kind, nowMs: reader.varint() };
   }
+}
+
+function writeUpdates(writer: ByteWriter, updates: readonly EntryUpdate[], fence?: ShardFence): void {
+  writeList(writer, updates, (_, update) => {
+    writer.u8(entrySpaces.indexOf(update.space));
+    writer.u8('put' in update ? 1 : 0);
+    if ('put' in update) writeKeyed(writer, update.put);
+    else writer.text(update.remove);
+  });
+  writer.u8(fence === undefined ? 0 : 1);
+  if (fence === undefined) return;
+  writer.varint(fence.shard);
+  writer.varint(fence.epoch);
+}
+
+function readUpdates(reader: ByteReader): { updates: EntryUpdate[]; fence?: ShardFence } {
+  const readFlag = (): boolean => readChoice(reader, [false, true]);
+  const readUpdate = (): EntryUpdate => {
+    const space = readChoice(reader, entrySpaces);
+    return readFlag() ? { space, put: readKeyed(reader) } : { space, remove: reader.text() };
+  };
+  const updates = readList(reader, readUpdate, reader.remaining);
+  return readFlag() ? { updates, fence: { shard: reader.varint(), epoch: reader.varint() } } : { updates };
 }
 
 const writeNumber = (writer: ByteWriter, number: number): void => writer.varint(number);
@@ -278,5 +327,5 @@ export function writeKeyed(writer: ByteWriter, { key, payload, expiresAtMs }: Ke
 /** What writeKeyed wrote; throws as ByteReader does when it is cut short. */
 export function readKeyed(reader: ByteReader): KeyedEntry {
   // A copy: the bytes belong to a network or log buffer that would otherwise be kept whole.
-  return { key: reader.text(), payload: reader.block().slice(), expiresAtMs: reader.varint() };
+  return { key: reader.text(), payload: new Uint8Array(reader.block()), expiresAtMs: reader.varint() };
 }

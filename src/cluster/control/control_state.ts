@@ -3,10 +3,12 @@
  * shard table, members, notification log and silences. Pure and total: a command that does not fit changes
  * nothing, the same way everywhere.
  */
+
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { ClusterFormatError } from '../../rpc/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
+import { BoundedSpace, spaceLimits } from './bounded_space.ts';
 import {
   type ControlCommand,
   type EntrySpace,
@@ -41,11 +43,12 @@ const placementVersion = 3;
 /** With each shard's last leave after that; written only where a replica has ever left. */
 const leaveVersion = 4;
 /** With deletions after that; written only where there are any. */
-const snapshotVersion = 5;
+const deletionVersion = 5;
+/** With a list of the later spaces after that; written only where one of them has entries. */
+const snapshotVersion = 6;
 /** Of every version. */
 const firstSpaces = ['notification', 'silence'] as const;
-/** Per space; the entry that expires first makes room. */
-const keyedEntriesMax = 50_000;
+const laterSpaces = entrySpaces.slice(entrySpaces.indexOf('deletion') + 1);
 
 export type ControlChange = 'table' | 'members' | EntrySpace;
 
@@ -56,11 +59,9 @@ export class ControlState {
   members: readonly ControlMember[] = [];
   /** What the members say about placement. */
   readonly placement: PlacementAgreement = new PlacementAgreement();
-  readonly #spaces: Record<EntrySpace, Map<string, KeyedEntry>> = {
-    notification: new Map(),
-    silence: new Map(),
-    deletion: new Map(),
-  };
+  readonly #spaces = Object.fromEntries(
+    entrySpaces.map((space) => [space, new BoundedSpace(space)]),
+  ) as Record<EntrySpace, BoundedSpace>;
 
   get(space: EntrySpace, key: string): KeyedEntry | undefined {
     return this.#spaces[space].get(key);
@@ -115,6 +116,8 @@ export class ControlState {
         return this.#put('silence', command.entry);
       case 'recordDeletion':
         return this.#put('deletion', command.entry);
+      case 'updateEntries':
+        return this.#updateEntries(command);
       case 'transfer':
       case 'resign':
         return [];
@@ -195,18 +198,20 @@ export class ControlState {
   }
 
   #put(space: EntrySpace, entry: KeyedEntry): readonly ControlChange[] {
-    const entries = this.#spaces[space];
-    if (!entries.has(entry.key) && entries.size >= keyedEntriesMax) {
-      let first: KeyedEntry | undefined;
-      for (const each of entries.values()) {
-        if (first === undefined || each.expiresAtMs < first.expiresAtMs) first = each;
-      }
-      if (first !== undefined) entries.delete(first.key);
-    }
-    // Insertion order is part of the state: replicas that restored a snapshot must evict alike.
-    entries.delete(entry.key);
-    entries.set(entry.key, entry);
+    this.#spaces[space].put(entry);
     return [space];
+  }
+
+  #updateEntries({
+    updates,
+    fence,
+  }: Extract<ControlCommand, { kind: 'updateEntries' }>): readonly ControlChange[] {
+    if (fence !== undefined && this.table?.shards[fence.shard]?.epoch !== fence.epoch) return [];
+    for (const update of updates) {
+      if ('put' in update) this.#spaces[update.space].put(update.put);
+      else this.#spaces[update.space].delete(update.remove);
+    }
+    return updates.map(({ space }) => space);
   }
 
   #expire(nowMs: number): readonly ControlChange[] {
@@ -239,7 +244,13 @@ export class ControlState {
     if (version >= leaveVersion) {
       for (const { lastLeave } of this.table?.shards ?? []) writer.varint(lastLeave ?? 0);
     }
-    if (version === snapshotVersion) this.#writeSpace(writer, 'deletion');
+    if (version >= deletionVersion) this.#writeSpace(writer, 'deletion');
+    if (version >= snapshotVersion) {
+      writeList(writer, this.#laterSpacesInUse(), (_, space) => {
+        writer.u8(entrySpaces.indexOf(space));
+        this.#writeSpace(writer, space);
+      });
+    }
     return writer.finish();
   }
 
@@ -252,15 +263,23 @@ export class ControlState {
   #readSpace(reader: ByteReader, space: EntrySpace): void {
     const entries = this.#spaces[space];
     const count = reader.varint();
-    if (count > keyedEntriesMax) throw new Error(`${count} entries`);
-    for (let i = 0; i < count; i++) {
-      const entry = readKeyed(reader);
-      entries.set(entry.key, entry);
-    }
+    if (count > spaceLimits[space].entries) throw new Error(`${count} entries`);
+    for (let i = 0; i < count; i++) entries.put(readKeyed(reader));
+  }
+
+  #readLaterSpaces(reader: ByteReader, version: number): void {
+    if (version >= deletionVersion) this.#readSpace(reader, 'deletion');
+    if (version >= snapshotVersion)
+      readList(reader, () => this.#readSpace(reader, readChoice(reader, entrySpaces)));
+  }
+
+  #laterSpacesInUse(): EntrySpace[] {
+    return laterSpaces.filter((space) => this.#spaces[space].size > 0);
   }
 
   #snapshotVersion(): number {
-    if (this.#spaces.deletion.size > 0) return snapshotVersion;
+    if (this.#laterSpacesInUse().length > 0) return snapshotVersion;
+    if (this.#spaces.deletion.size > 0) return deletionVersion;
     if (this.table?.shards.some(({ lastLeave }) => lastLeave !== undefined)) return leaveVersion;
     return this.placement.isEmpty && this.table?.placement === undefined ? plainVersion : placementVersion;
   }
@@ -285,7 +304,7 @@ export class ControlState {
         });
         this.table = { ...this.table, shards };
       }
-      if (version === snapshotVersion) this.#readSpace(reader, 'deletion');
+      this.#readLaterSpaces(reader, version);
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new ClusterFormatError(`a control snapshot can't be read: ${why}`, { cause });

@@ -12,7 +12,7 @@ import { RaftCore, type Role } from '../raft/raft_core.ts';
 import { newRaftId, nodeOf } from '../raft/raft_id.ts';
 import type { Config, Entry, RaftEffect, RaftMessage, ReadPoint, StoredRaft } from '../raft/types.ts';
 import type { ShardTable } from '../ring/shard_table.ts';
-import { decodeCommand, encodeCommand } from './commands.ts';
+import { decodeCommand, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
 import { TableKeeper } from './table_keeper.ts';
 import { VoterKeeper } from './voter_keeper.ts';
@@ -71,6 +71,8 @@ export interface LogPosition {
   readonly term: number;
 }
 
+/** The log is kept in memory, so it is also compacted once the commands since the snapshot are this large. */
+const logBytesMax = 16 * 1024 * 1024;
 const votersEveryTicks = 10;
 /** A node that is about to stop has stopped by then, or changed its mind. */
 const resignTicks = 50;
@@ -99,6 +101,7 @@ export class GroupNode {
   #ticks = 0;
   #birthEffects: BirthEffect[] = [];
   #applied: LogPosition = { index: 0, term: 0 };
+  #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
   #hasToldOfDisk = false;
   /** Of nodes that told of a new disk or lost power, where in the log; a restored state says nothing of what came before it. */
@@ -275,16 +278,17 @@ export class GroupNode {
       this.#applied = { index: snapshot.lastIndex, term: snapshot.lastTerm };
       this.#disksKnownFrom = snapshot.lastIndex;
       // What is to be deleted first: the table has others read here.
-      for (const change of ['deletion', 'table', 'members', 'notification', 'silence'] as const)
-        changes.add(change);
+      for (const change of ['deletion', 'table', 'members', ...entrySpaces] as const) changes.add(change);
       return changes;
     }
     for (const entry of effect.entries) this.#applyEntry(entry, changes);
     const { index } = this.#applied;
     if (
       this.#raft !== undefined &&
-      index - this.#raft.log.snapshotIndex > this.#settings.raft.logEntriesMax
+      (index - this.#raft.log.snapshotIndex > this.#settings.raft.logEntriesMax ||
+        (this.#bytesSinceSnapshot > logBytesMax && index > this.#raft.log.snapshotIndex))
     ) {
+      this.#bytesSinceSnapshot = 0;
       this.#raft.step({ kind: 'compact', index, state: this.state.snapshot() });
     }
     return changes;
@@ -293,6 +297,7 @@ export class GroupNode {
   #applyEntry({ index, term, command }: Entry, changes: Set<ControlChange>): void {
     assert(index === this.#applied.index + 1, `entry ${index} is applied after ${this.#applied.index}`);
     this.#applied = { index, term };
+    this.#bytesSinceSnapshot += command.length;
     if (command.length === 0) return;
     const decoded = (this.#settings.decode ?? decodeCommand)(command);
     if (decoded.kind === 'diskLost' && decoded.version === this.state.table?.version)
