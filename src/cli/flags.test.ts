@@ -75,10 +75,10 @@ test("defaults are Prometheus' own", async () => {
   const parsed = await flags([]);
   assert.equal(parsed.configFile, 'prometheus.yml');
   assert.deepEqual(parsed.webListenAddresses, ['0.0.0.0:9090']);
-  assert.equal(parsed.retentionTimeMs, 15 * 24 * 3_600_000);
+  assert.equal(parsed.retentionTimeMs, 0);
   assert.equal(parsed.queryLookbackDeltaMs, 300_000);
   assert.equal(parsed.clusterShards, 128);
-  assert.equal(parsed.flagTexts['storage.tsdb.retention.time'], '15d');
+  assert.equal(parsed.flagTexts['storage.tsdb.retention.time'], '0s');
 });
 
 test('flags are taken as Go programs take them', async () => {

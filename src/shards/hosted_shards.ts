@@ -37,6 +37,10 @@ export interface HostedShardsOptions {
   readonly storage: StoreSettings;
   readonly fsync: FsyncPolicy;
   readonly openEngine: OpenEngine;
+  /** The node's cache of block pages and indexes. */
+  readonly blockCacheBytes?: number | undefined;
+  /** While this returns true, new series are refused. */
+  readonly isMemoryLow?: () => boolean;
 }
 
 interface Deps {
@@ -95,6 +99,7 @@ export class HostedShards {
     const stores = storesOfWorker(options.workerIndex, options.layout);
     const shards = await Promise.all(stores.map((store) => hosted.#openStore(store)));
     await hosted.#openAll(shards.flat());
+    for (const directory of hosted.directories) await directory.confirmTime();
     return hosted;
   }
 
@@ -104,8 +109,10 @@ export class HostedShards {
     const { clock, log, registry } = this.#deps;
     const directory = await openStoreDirectory(join(dataPath, storeFolder(store)), {
       ...shareOf(storage, layout),
+      distrustsClock: true,
+      isMemoryLow: this.#options.isMemoryLow ?? (() => false),
       pastChanges: this.#pastChanges,
-      cacheBytes: Math.ceil(cacheBytesOfNode / layout.stores),
+      cacheBytes: Math.ceil((this.#options.blockCacheBytes ?? cacheBytesOfNode) / layout.stores),
       ...{ fsync, openEngine, log, registry, clock },
     });
     this.#directories.set(store, directory);
@@ -130,6 +137,10 @@ export class HostedShards {
       { shard, err: errorText(error) },
       'Failed to open a shard; continuing without it and retrying',
     );
+  }
+
+  get directories(): StoreDirectory[] {
+    return [...this.#directories.values()];
   }
 
   isMine(shard: number): boolean {

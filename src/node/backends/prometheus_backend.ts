@@ -69,7 +69,7 @@ export interface BackendDeps {
   /** For requests that don't say. */
   readonly partialResponse: boolean;
   readonly flags: Readonly<Record<string, string>>;
-  readonly retentionText: string;
+  readonly retentionText: () => string;
   readonly startedAtMs: number;
   readonly features: FeatureList;
   readonly notifications: LiveNotifications;
@@ -322,7 +322,7 @@ export class NodeBackend implements PrometheusBackend {
       GOMEMLIMIT: 0,
       GOGC: '',
       GODEBUG: '',
-      storageRetention: retentionText,
+      storageRetention: retentionText(),
     });
   }
 

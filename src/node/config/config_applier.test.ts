@@ -73,6 +73,7 @@ class World {
       enableFeatures: [],
       rulesResendDelayMs: 1,
       rulesForOutageToleranceMs: 1,
+      storagePath: '.',
       retentionTimeMs: 86_400_000,
       retentionSizeBytes: 0,
       scrapeAdjustTimestamps: true,

@@ -56,6 +56,7 @@ type Flags = Pick<
   | 'rulesResendDelayMs'
   | 'rulesForOutageToleranceMs'
   | 'rulesForGracePeriodMs'
+  | 'storagePath'
   | 'retentionTimeMs'
   | 'scrapeAdjustTimestamps'
   | 'scrapeTimestampToleranceMs'

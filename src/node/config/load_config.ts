@@ -78,7 +78,10 @@ function notYetEffective(
   const isSigned = prometheus.alerting.alertmanagers.some(({ sigv4 }) => sigv4 !== undefined);
   section(isSigned, 'alerting.alertmanagers.sigv4');
   const { retention, staleSeriesCompactionThreshold, floatChunkEncoding } = prometheus.storage;
-  section(retention.percentage > 0, 'storage.tsdb.retention.percentage');
+  if (retention.percentage > 0 && retention.sizeBytes > 0)
+    sentences.push(
+      'storage.tsdb.retention.size is ignored, because storage.tsdb.retention.percentage is set',
+    );
   section(staleSeriesCompactionThreshold > 0, 'storage.tsdb.stale_series_compaction_threshold');
   section(floatChunkEncoding !== '', 'storage.tsdb.chunk_encoding');
   if (alertmanager !== undefined) {

@@ -4,7 +4,7 @@ import type { FlagsOf } from './flag_spec.ts';
 
 export interface ConfigurationFlags {
   readonly configFile: string;
-  /** Pause between two looks at the configuration's files, where they are looked at. 0: never. */
+  /** Pause between two looks at the configuration's files, where they are looked at. */
   readonly configAutoReloadIntervalMs: number;
   /** Empty: no built-in Alertmanager. */
   readonly alertmanagerConfigFile: string;
@@ -26,7 +26,8 @@ export const configurationFlags: FlagsOf<ConfigurationFlags> = {
     help: 'Interval between checks for changed configuration files, with --enable-feature=auto-reload-config.',
     value: 'duration',
     initial: 30_000,
-    parse: parseDuration,
+    // Prometheus raises anything shorter, 0 included, to one second.
+    parse: (text) => Math.max(1000, parseDuration(text)),
   },
   alertmanagerConfigFile: {
     name: 'alertmanager.config.file',

@@ -5,6 +5,11 @@ import { AnchoredRegex } from '../../model/index.ts';
 
 export const identity = (text: string): string => text;
 
+export function nonEmpty(text: string): string {
+  if (text === '') throw new Error('must not be empty');
+  return text;
+}
+
 export function oneOf<T extends string>(values: readonly T[]): (text: string) => T {
   return (text) => {
     const found = values.find((value) => value === text);

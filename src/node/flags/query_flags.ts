@@ -4,6 +4,7 @@ import { parseSwitch, wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
 const minuteMs = 60_000;
+const lookbackDefaultMs = 5 * minuteMs;
 
 export interface QueryFlags {
   readonly queryTimeoutMs: number;
@@ -68,7 +69,7 @@ export const queryFlags: FlagsOf<QueryFlags> = {
     group: 'Queries',
     help: 'Maximum lookback duration for the latest sample of a series.',
     value: 'duration',
-    initial: 5 * minuteMs,
-    parse: parseDuration,
+    initial: lookbackDefaultMs,
+    parse: (text) => parseDuration(text) || lookbackDefaultMs,
   },
 };

@@ -1,15 +1,14 @@
 import { parseByteSize } from '../../config/index.ts';
 import { parseDuration } from '../../model/index.ts';
 import type { EngineName } from '../../tsdb/index.ts';
-import { identity, oneOf, wholeNumber } from './flag_parsers.ts';
+import { nonEmpty, oneOf, wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
-
-const dayMs = 86_400_000;
 
 export type FsyncPolicy = 'always' | 'interval' | 'os';
 
 export interface StorageFlags {
   readonly storagePath: string;
+  /** 0: unset. */
   readonly retentionTimeMs: number;
   /** 0: no limit. */
   readonly retentionSizeBytes: number;
@@ -29,14 +28,14 @@ export const storageFlags: FlagsOf<StorageFlags> = {
     help: 'Data directory.',
     value: 'path',
     initial: 'data/',
-    parse: identity,
+    parse: nonEmpty,
   },
   retentionTimeMs: {
     name: 'storage.tsdb.retention.time',
     group: 'Storage',
-    help: 'How long samples are kept.',
+    help: 'How long to retain samples. If neither a retention time nor a size is set, 15d applies.',
     value: 'duration',
-    initial: 15 * dayMs,
+    initial: 0,
     parse: parseDuration,
   },
   retentionSizeBytes: {
@@ -85,6 +84,6 @@ export const storageFlags: FlagsOf<StorageFlags> = {
     help: 'Approximate maximum size of a streamed remote read frame, in bytes.',
     value: 'n',
     initial: 1_048_576,
-    parse: wholeNumber(1, 2 ** 30),
+    parse: wholeNumber(0, 2 ** 30),
   },
 };

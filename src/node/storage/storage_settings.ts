@@ -1,17 +1,59 @@
 /** What the configuration file says of storage, over what the flags say: the file may change while the node runs. */
+import { statfsSync } from 'node:fs';
+import { formatDuration } from '../../model/index.ts';
 import type { StoreSettings } from '../../tsdb/index.ts';
 import type { StorageConfig } from '../config/config_types.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 
+type Retention = StorageConfig['retention'];
+type RetentionFlags = Pick<ParsedNodeFlags, 'retentionTimeMs' | 'retentionSizeBytes'>;
+
+const defaultRetention: Retention = { timeMs: 15 * 86_400_000, sizeBytes: 0, percentage: 0 };
+
+/** As in Prometheus: 0 is unset, a percentage replaces the size, and the default applies only when nothing is set. */
+function effectiveRetention({ retention }: StorageConfig, flags: RetentionFlags): Retention {
+  const { percentage } = retention;
+  const timeMs = retention.timeMs || flags.retentionTimeMs;
+  const sizeBytes = retention.sizeBytes || flags.retentionSizeBytes;
+  if (timeMs === 0 && sizeBytes === 0 && percentage === 0) return defaultRetention;
+  return { timeMs, sizeBytes: percentage > 0 ? 0 : Math.max(0, sizeBytes), percentage };
+}
+
+/** The data directory must exist. */
 export function storageSettings(
   storage: StorageConfig,
-  flags: Pick<ParsedNodeFlags, 'retentionTimeMs' | 'retentionSizeBytes'>,
+  flags: RetentionFlags & Pick<ParsedNodeFlags, 'storagePath'>,
 ): StoreSettings {
-  const { timeMs, sizeBytes } = storage.retention;
+  const { timeMs, sizeBytes, percentage } = effectiveRetention(storage, flags);
   return {
-    retentionMs: timeMs > 0 ? timeMs : flags.retentionTimeMs,
-    retentionBytes: sizeBytes > 0 ? sizeBytes : flags.retentionSizeBytes,
+    retentionMs: timeMs,
+    retentionBytes:
+      percentage > 0 ? Math.ceil((fileSystemBytes(flags.storagePath) * percentage) / 100) : sizeBytes,
     outOfOrderWindowMs: storage.outOfOrderTimeWindowMs,
-    exemplarsMax: storage.maxExemplars,
+    exemplarsMax: Math.max(0, storage.maxExemplars),
   };
+}
+
+function fileSystemBytes(path: string): number {
+  const { blocks, bsize } = statfsSync(path);
+  return blocks * bsize;
+}
+
+/** The `storageRetention` field of the runtime information, such as `30d or 100GiB`. */
+export function retentionText(storage: StorageConfig, flags: RetentionFlags): string {
+  const { timeMs, sizeBytes, percentage } = effectiveRetention(storage, flags);
+  const limits: string[] = [];
+  if (timeMs > 0) limits.push(formatDuration(timeMs));
+  if (sizeBytes > 0) limits.push(formatByteSize(sizeBytes));
+  if (percentage > 0) limits.push(`${percentage}%`);
+  return limits.join(' or ');
+}
+
+/** A size as Prometheus prints it, such as `1GiB512MiB`. */
+function formatByteSize(bytes: number): string {
+  const parts = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'].map((unit, power) => {
+    const count = Math.floor(bytes / 1024 ** power) % 1024;
+    return count > 0 ? `${count}${unit}` : '';
+  });
+  return parts.reverse().join('') || '0B';
 }

@@ -1,5 +1,5 @@
 /** Wires the backends of the HTTP APIs. They exist before the services do, and respond "unavailable" until then. */
-import { formatDuration } from '../../model/index.ts';
+
 import { ruleGroupKey } from '../../rules/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
 import type { Notifications } from '../backends/notifications.ts';
@@ -9,6 +9,7 @@ import type { LoadedConfig } from '../config/load_config.ts';
 import { featureList } from '../flags/feature_list.ts';
 import { countsSteps } from '../flags/features.ts';
 import { type ConfigStatus, ownMetrics } from '../own_metrics.ts';
+import { retentionText } from '../storage/storage_settings.ts';
 import type { NodeContext } from './context.ts';
 import type { NodeServices } from './services.ts';
 
@@ -44,7 +45,7 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
     workers,
     limits: settings.limits,
     flags: flags.flagTexts,
-    retentionText: formatDuration(flags.retentionTimeMs),
+    retentionText: () => retentionText(node.config().prometheus.storage, flags),
     features: featureList(flags),
     countsSteps: countsSteps(flags.enableFeatures),
     partialResponse: flags.queryPartialResponse,

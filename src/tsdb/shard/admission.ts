@@ -23,6 +23,10 @@ export interface AdmitRules {
   readonly floorMs: number;
   /** Samples newer than this are refused. */
   readonly ceilingMs: number;
+  /** Ages are counted from no later than this, even if the shard has newer samples. */
+  readonly presentMs: number;
+  /** The node is close to its memory limit. */
+  readonly refusesNewSeries: boolean;
   /** How much older than the shard's newest a sample may be that comes after newer ones of its series; 0: none may. */
   readonly outOfOrderWindowMs: number;
   /** Accepted before, by another node: merged in at any age, never out of order. */
@@ -45,6 +49,9 @@ export interface Admitted {
   /** Time of the newest sample in `parts`. */
   readonly newestMs: number;
 }
+
+/** Alerting depends on these, so their series are created even when memory is low. */
+const essentialMetrics: ReadonlySet<string | undefined> = new Set(['up', 'ALERTS', 'ALERTS_FOR_STATE']);
 
 const verdictOf: readonly SampleVerdict[] = (() => {
   const table: SampleVerdict[] = [];
@@ -133,11 +140,14 @@ export class Admission {
     return this.#refs;
   }
 
-  /** Ages are counted from the newest sample that the shard had when the batch came, or from the batch's first. */
+  /** Ages are counted from the newest sample that the shard had when the batch came, or from the batch's first valid one. */
   #boundsOf(shard: number, batch: WriteBatch, rules: AdmitRules): { minValidMs: number; lateMs: number } {
     if (rules.merge) return { minValidMs: Number.NEGATIVE_INFINITY, lateMs: Number.NEGATIVE_INFINITY };
     const known = this.#head.maxTimeMs(shard);
-    const newestMs = known === Number.NEGATIVE_INFINITY ? (batch.timestamps[0] ?? known) : known;
+    const newestMs = Math.min(
+      known === Number.NEGATIVE_INFINITY ? firstValidMs(batch, rules) : known,
+      rules.presentMs,
+    );
     return {
       minValidMs: Math.max(this.#head.floorMs(shard), newestMs - lagMaxMs),
       lateMs: newestMs - rules.outOfOrderWindowMs,
@@ -182,7 +192,7 @@ export class Admission {
     const isCurrent = timeMs >= bounds.minValidMs;
     const mayBeLate = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
     if (!isCurrent && !mayBeLate) return SampleVerdict.tooOld;
-    const ref = this.#resolve(place.shard, batch, refs, batch.refs[i] as number);
+    const ref = this.#resolve(place.shard, batch, refs, batch.refs[i] as number, rules.refusesNewSeries);
     if (ref < 0) return SampleVerdict.limited;
     const histogram = batch.histograms?.[i] ?? null;
     if (isCurrent) {
@@ -218,10 +228,12 @@ export class Admission {
   }
 
   /** The head's reference of a series of the batch, which is created if need be; -1 when there is no room for it. */
-  #resolve(shard: number, batch: WriteBatch, refs: Int32Array, series: number): number {
+  #resolve(shard: number, batch: WriteBatch, refs: Int32Array, series: number, refusesNew = false): number {
     const known = refs[series] as number;
     if (known >= 0 && this.#head.isOf(known, shard)) return known;
-    const ref = this.#head.ref(shard, batch.series.at(series) as Labels);
+    const labels = batch.series.at(series) as Labels;
+    const mayCreate = !refusesNew || essentialMetrics.has(labels.get('__name__'));
+    const ref = mayCreate ? this.#head.ref(shard, labels) : this.#head.find(shard, labels);
     refs[series] = ref;
     return ref;
   }
@@ -320,6 +332,10 @@ export class Admission {
   }
 }
 
+function firstValidMs({ timestamps }: WriteBatch, { ceilingMs }: AdmitRules): number {
+  return timestamps.find((timeMs) => timeMs <= ceilingMs) ?? Number.NEGATIVE_INFINITY;
+}
+
 /** Whether the batch is what a target exposes: floats, mostly of one time. */
 function isOfOneTime({ timestamps, histograms, startTimes }: WriteBatch): boolean {
   return histograms === undefined && startTimes === undefined && timestamps[0] === timestamps.at(-1);
@@ -361,6 +377,7 @@ function reasonOf(verdict: SampleVerdict, rules: AdmitRules): string {
     case SampleVerdict.conflict:
       return 'duplicate sample for timestamp';
     case SampleVerdict.limited:
+      if (rules.refusesNewSeries) return 'new series refused because the node is close to its memory limit';
       return 'too many series or out-of-order samples in the shard';
     default:
       return 'out of bounds';

@@ -30,6 +30,7 @@ import { ExemplarRing } from '../memory/exemplar_ring.ts';
 import { HeadStore } from '../memory/head_store.ts';
 import { type TsdbMetrics, tsdbMetrics } from '../metrics.ts';
 import { ReopenableEngine } from '../reopenable_engine.ts';
+import { StoreTime } from '../retention/store_time.ts';
 import { ByteCache } from '../window/byte_cache.ts';
 import { windowMetrics } from '../window/metrics.ts';
 import { Pace } from '../window/pace.ts';
@@ -40,7 +41,8 @@ import { HeadImaging, ImagePace } from './imaging.ts';
 import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
 import type { ShardStore } from './shard_store.ts';
-import { type ShardRules, TsdbShard } from './tsdb_shard.ts';
+import type { ShardRules } from './shard_time.ts';
+import { TsdbShard } from './tsdb_shard.ts';
 
 /** The layout of keys in a store; see docs/formats/log-frame.md. */
 const storeFormatVersion = 2;
@@ -58,8 +60,9 @@ const symbolLimits = { symbolsMax: 2 ** 26, bytesMax: 2 ** 31 } as const;
 
 /** What may change while the store is open. */
 export interface StoreSettings {
+  /** 0: no limit. */
   readonly retentionMs: number;
-  /** Sealed windows above so many bytes go, the oldest first; 0: no limit. */
+  /** While blocks and WAL together exceed this, the oldest blocks are deleted; 0: no limit. */
   readonly retentionBytes: number;
   /** How late a sample may come behind newer ones of its series; 0: never. */
   readonly outOfOrderWindowMs: number;
@@ -80,11 +83,30 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly cacheBytes?: number;
   /** A shard with fewer samples than these that are in its log alone needs no new image of its head. */
   readonly imageSamplesMin?: number;
+  /** Whether jumps of the clock need confirmation before data is deleted or flushed. Requires `confirmTime`. */
+  readonly distrustsClock?: boolean;
+  /** While this returns true, new series are refused. */
+  readonly isMemoryLow?: () => boolean;
   /** Told what is written late, or deleted. */
   readonly pastChanges?: PastChanges;
 }
 
+export interface RetentionStatus {
+  /** Blocks and WAL. */
+  readonly bytes: number;
+  readonly confirmedMs: number;
+  /** Retention has deleted no sample at or after this time. */
+  readonly expiredBeforeMs: number;
+  /** The oldest timestamp of each open shard; Infinity for an empty one. */
+  readonly oldestMs: ReadonlyMap<number, number>;
+}
+
 export interface StoreDirectory {
+  /** Starts the confirmed time and applies the retention time. To be called once the existing shards are open. */
+  confirmTime(): Promise<void>;
+  retentionStatus(): Promise<RetentionStatus>;
+  /** Scales this store's size limit, so that stores of unequal size can share the node's limit. Initially 1. */
+  sizeWeight: number;
   /** Replays the shard's log; the same store every time until it is closed. */
   openShard(shard: number): Promise<ShardStore>;
   /** Shards that have something on disk, ascending. */
@@ -143,7 +165,9 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly #payload = new ByteWriter(16 * 1024);
   readonly #windowDeps: WindowSetDeps;
   readonly #rules: ShardRules;
+  readonly #time: StoreTime | undefined;
   #retentionBytes: number;
+  sizeWeight = 1;
   readonly #maintenance: Maintenance;
   readonly #imagePace: ImagePace;
   readonly #shards = new Map<number, Promise<TsdbShard>>();
@@ -186,6 +210,7 @@ class EngineStoreDirectory implements StoreDirectory {
       retentionMs: options.retentionMs,
       outOfOrderWindowMs: options.outOfOrderWindowMs ?? 0,
     };
+    this.#time = options.distrustsClock === true ? new StoreTime(clock, this.#rules) : undefined;
     this.#retentionBytes = options.retentionBytes ?? 0;
     this.#windowDeps = {
       engine,
@@ -231,12 +256,47 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#exemplars.resize(settings.exemplarsMax);
   }
 
+  async confirmTime(): Promise<void> {
+    const shards = await this.#openShards();
+    await this.#time?.load(this.#engine);
+    this.#time?.start(Math.max(...shards.map((shard) => shard.stats().maxTimeMs)));
+    for (const shard of shards) await this.#enforceRetention(shard);
+    await this.#saveTime();
+  }
+
+  /** A record that is lost only delays deletions. */
+  async #saveTime(): Promise<void> {
+    if (this.#time === undefined || this.#commit.isInTrouble) return;
+    try {
+      await this.#commit.write(this.#time.record());
+    } catch (error) {
+      this.#options.log.debug({ err: errorText(error) }, 'Failed to store the confirmed time');
+    }
+  }
+
+  async #openShards(): Promise<TsdbShard[]> {
+    const opened = await Promise.allSettled(this.#shards.values());
+    return opened.flatMap((shard) => (shard.status === 'fulfilled' ? [shard.value] : []));
+  }
+
+  async retentionStatus(): Promise<RetentionStatus> {
+    const stats = (await this.#openShards()).map((store) => ({ shard: store.shard, ...store.stats() }));
+    return {
+      bytes: stats.reduce((sum, { logBytes, windowBytes }) => sum + logBytes + windowBytes, 0),
+      confirmedMs: this.#time?.confirmedMs ?? this.#clock.nowMs(),
+      expiredBeforeMs: this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY,
+      oldestMs: new Map(stats.map(({ shard, minTimeMs }) => [shard, minTimeMs])),
+    };
+  }
+
   async maintain(): Promise<void> {
     for (const opening of [...this.#shards.values()]) {
       const shard = await opening.catch(() => undefined);
       if (shard !== undefined) await this.#maintenance.request(shard);
     }
-    if (this.#retentionBytes > 0 && this.#windows.size > 0) await this.#enforceSize(this.#retentionBytes);
+    if (this.#retentionBytes > 0 && this.#windows.size > 0)
+      await this.#enforceSize(this.#retentionBytes * this.sizeWeight);
+    await this.#saveTime();
     await this.#compactLogs();
   }
 
@@ -263,7 +323,11 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async #enforceSize(bytesMax: number): Promise<void> {
     try {
-      await enforceSize([...this.#windows.values()], bytesMax);
+      const walBytes = (await this.#openShards()).reduce((sum, shard) => sum + shard.stats().logBytes, 0);
+      await enforceSize([...this.#windows.values()], Math.max(0, bytesMax - walBytes), (endMs) => {
+        this.#time?.noteExpired(endMs);
+        this.#pastChanges.note(0, this.#clock.nowMs());
+      });
     } catch (error) {
       this.#options.log.error({ err: errorText(error) }, 'Enforcing the retention size failed');
     }
@@ -294,11 +358,11 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async #close(): Promise<void> {
     const stopped = this.#maintenance.stop();
-    const opened = await Promise.allSettled(this.#shards.values());
-    const shards = opened.flatMap((shard) => (shard.status === 'fulfilled' ? [shard.value] : []));
+    const shards = await this.#openShards();
     // A round of maintenance may wait for them.
     for (const shard of shards) shard.endReading();
     await stopped;
+    await this.#saveTime();
     try {
       await this.#commit.close();
     } finally {
@@ -333,6 +397,8 @@ class EngineStoreDirectory implements StoreDirectory {
       metrics: this.#metrics,
       pastChanges: this.#pastChanges,
       rules: this.#rules,
+      time: this.#time,
+      isMemoryLow: this.#options.isMemoryLow ?? (() => false),
       clock: this.#clock,
       breathe: this.#windowDeps.breathe,
       imaging: new HeadImaging(this.#imagePace, this.#options.imageSamplesMin),

@@ -4,6 +4,7 @@
  * record is in the log; a batch that brings nothing new waits for what is being logged too, since the samples that it
  * repeats may not be there yet. Answers are taken from the head and from the list of windows in one synchronous step.
  */
+
 import { assert, type ByteWriter, type Clock } from '../../base/index.ts';
 import type {
   BatchMetadata,
@@ -26,7 +27,6 @@ import type { RecordPage } from '../log/record_pages.ts';
 import type { RecordOptions, ShardLog } from '../log/shard_log.ts';
 import type { Sealed } from '../log/state.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
-import type { HeadStore } from '../memory/head_store.ts';
 import type { TsdbMetrics } from '../metrics.ts';
 import { windowMs } from '../window/limits.ts';
 import { Pace } from '../window/pace.ts';
@@ -35,14 +35,14 @@ import { assertDeletion } from '../window/tombstone.ts';
 import type { WindowCopy, WindowIntake } from '../window/window_copy.ts';
 import type { WindowHeader } from '../window/window_header.ts';
 import type { WindowSet } from '../window/window_set.ts';
-import { type Admission, type AdmitRules, assertEpoch, futureToleranceMs, oldestOf } from './admission.ts';
+import { type Admission, assertEpoch, oldestOf } from './admission.ts';
 import { Changes } from './changes.ts';
 import { type ExportedBatch, exportShard } from './export.ts';
 import type { HeadImaging } from './imaging.ts';
 import { HeadReplay } from './replay.ts';
 import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
-import { dropped, dueFloorMs, lateSealCount, sealCut } from './sealing.ts';
+import { dropped, sealCut } from './sealing.ts';
 import { ShardCounts } from './shard_counts.ts';
 import type {
   AppendOptions,
@@ -52,18 +52,12 @@ import type {
   ShardStats,
   ShardStore,
 } from './shard_store.ts';
+import { ShardTime, type ShardTimeDeps } from './shard_time.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
-/** What the configuration may change while the store is open; shared by the shards of a store. */
-export interface ShardRules {
-  retentionMs: number;
-  outOfOrderWindowMs: number;
-}
-
-export interface ShardDeps {
+export interface ShardDeps extends ShardTimeDeps {
   readonly engine: StoreEngine;
   readonly commit: GroupCommit;
-  readonly head: HeadStore;
   readonly exemplars: ExemplarRing;
   readonly admission: Admission;
   readonly log: ShardLog;
@@ -72,7 +66,6 @@ export interface ShardDeps {
   readonly windows: WindowSet;
   readonly metrics: TsdbMetrics;
   readonly pastChanges: PastChanges;
-  readonly rules: ShardRules;
   readonly clock: Clock;
   readonly breathe: () => Promise<void>;
   /** The shard's own. */
@@ -83,8 +76,6 @@ export interface ShardDeps {
   readonly onTruncated: (shard: number) => void;
 }
 
-/** With so many windows in memory, appends wait for the sealing. */
-const openWindowsMax = 4;
 /** Compactions of one shard in one round of maintenance. */
 const compactionsMax = 4;
 
@@ -94,7 +85,7 @@ export class TsdbShard implements ShardStore {
   readonly #metadata = new Map<string, BatchMetadata>();
   readonly #counts: ShardCounts;
   #replicate: Replicate | undefined;
-  #lastAppendMs: number;
+  readonly #time: ShardTime;
   /** Log ids of series that are gone and whose definitions may still be on the disk. */
   #gone: number[] = [];
   /** Counts the times that everything was deleted. */
@@ -113,7 +104,7 @@ export class TsdbShard implements ShardStore {
     this.shard = shard;
     this.#deps = deps;
     this.#counts = new ShardCounts(deps.metrics);
-    this.#lastAppendMs = deps.clock.nowMs();
+    this.#time = new ShardTime(shard, deps, deps.clock.nowMs());
   }
 
   /** Rebuilds the head; to be called once, before anything else. Rejects with what the engine throws. */
@@ -139,34 +130,25 @@ export class TsdbShard implements ShardStore {
   }
 
   async append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
-    const { admission, commit, log, rules } = this.#deps;
+    const { admission, commit, log } = this.#deps;
     assertEpoch(options.epoch);
     commit.assertReady();
     if (this.#isEraseDue) {
       await this.#erase();
       commit.assertReady();
     }
-    if (this.#isOverfull()) {
+    if (this.#time.isOverfull()) {
       await this.#deps.requestMaintenance(this);
       commit.assertReady();
     }
     const isReplica = options.isReplica === true;
-    const merge = isReplica || options.bypassOutOfOrder === true;
-    const admitRules: AdmitRules = {
-      epoch: options.epoch,
-      merge,
-      floorMs: options.nowMs - rules.retentionMs,
-      ceilingMs: merge ? Number.POSITIVE_INFINITY : options.nowMs + futureToleranceMs,
-      outOfOrderWindowMs: rules.outOfOrderWindowMs,
-      // What is merged is never out of order, and may have a higher epoch to bring.
-      isRepeated: !merge && options.isRepeated === true,
-    };
+    const admitRules = this.#time.admitRules(options);
     const place = { shard: this.shard, nextId: () => log.nextId(), metadata: this.#metadata };
     const { outcome, parts, newestMs } = admission.admit(place, batch, admitRules);
     this.#counts.appended(outcome, batch);
     this.#deps.imaging.note(outcome.appended);
     if (outcome.appended > 0) {
-      this.#lastAppendMs = options.nowMs;
+      this.#time.noteAppend(options.nowMs);
       this.#deps.pastChanges.note(oldestOf(batch.timestamps), options.nowMs);
     }
     if (parts === undefined) {
@@ -345,6 +327,8 @@ export class TsdbShard implements ShardStore {
     return windows.receive(head, {
       before: async ({ startMs, lengthMs }, copy) => {
         await passOn?.(copy);
+        // A block from a replica whose clock is ahead must not raise the floor above the present.
+        if (this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs()) return;
         // What is in memory in order counts as the newest of all, also where a window has another value for an instant.
         await this.#changes.make(() => this.#raiseFloor(startMs + lengthMs));
       },
@@ -417,11 +401,11 @@ export class TsdbShard implements ShardStore {
     const { commit, windows } = this.#deps;
     return this.#changes.make(async () => {
       if (this.#isEraseDue) await this.#erase();
-      if (this.#isSealDue(nowMs)) await this.#seal(this.#dueMs(nowMs));
+      if (this.#isSealDue(nowMs)) await this.#seal(this.#time.dueMs(nowMs));
       // A deletion that the disk has refused must not reach it in part, by a window that is rewritten without what it deleted.
       for (let round = 0; round < compactionsMax && !commit.isInTrouble; round++)
-        if (!(await windows.compact(nowMs))) break;
-      await this.#dropBefore(nowMs - this.#deps.rules.retentionMs);
+        if (!(await windows.compact(Math.min(nowMs, this.#time.horizonMs)))) break;
+      await this.#dropBefore(this.#time.expiryMs(nowMs));
       if (this.#isImageDue() && !this.#isCutOpen && !commit.isInTrouble) await this.#makeImage();
     });
   }
@@ -446,7 +430,7 @@ export class TsdbShard implements ShardStore {
 
   /** Deletes what is older than the retention time: in memory to the sample, on the disk by whole windows. */
   enforceRetention(nowMs: number): Promise<void> {
-    return this.#changes.make(() => this.#dropBefore(nowMs - this.#deps.rules.retentionMs));
+    return this.#changes.make(() => this.#dropBefore(this.#time.expiryMs(nowMs)));
   }
 
   sealNow(): Promise<void> {
@@ -528,6 +512,8 @@ export class TsdbShard implements ShardStore {
 
   /** In memory first: a disk that takes no deletions is no reason to show what is too old. */
   async #dropBefore(floorMs: number): Promise<void> {
+    if (floorMs === Number.NEGATIVE_INFINITY) return;
+    this.#deps.time?.noteExpired(floorMs);
     const { head, log, windows } = this.#deps;
     const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.lateCount(this.shard) > 0;
     const incarnation = this.#incarnation;
@@ -540,28 +526,9 @@ export class TsdbShard implements ShardStore {
     if (isAnythingOld && incarnation === this.#incarnation) await this.#truncate(log.lastSequence, floorMs);
   }
 
-  #dueMs(nowMs: number): number {
-    const { head } = this.#deps;
-    return dueFloorMs({ newestMs: head.maxTimeMs(this.shard), nowMs, lastAppendMs: this.#lastAppendMs });
-  }
-
-  /** Late samples alone are worth a round only when they are many: it makes windows that have to be joined again. */
   #isSealDue(nowMs: number): boolean {
     // While a round is under way there is nothing to decide, and finding the oldest sample takes long.
-    if (this.#isSealing) return false;
-    const { head } = this.#deps;
-    if (this.#isCutOpen || head.lateCount(this.shard) > lateSealCount) return true;
-    const dueMs = this.#dueMs(nowMs);
-    return dueMs > head.floorMs(this.shard) && head.minTimeMs(this.shard) < dueMs;
-  }
-
-  /** Sealing has fallen behind. */
-  #isOverfull(): boolean {
-    const { head } = this.#deps;
-    const floorMs = head.floorMs(this.shard);
-    const sinceMs = floorMs === Number.NEGATIVE_INFINITY ? head.minTimeMs(this.shard) : floorMs;
-    const spanMs = head.maxTimeMs(this.shard) - sinceMs;
-    return spanMs > openWindowsMax * windowMs || head.lateCount(this.shard) > lateSealCount * 4;
+    return !this.#isSealing && (this.#isCutOpen || this.#time.isSealDue(nowMs));
   }
 
   #pace(): Pace {

@@ -121,7 +121,7 @@ export class NaiveShard {
     verdicts: readonly number[],
     options: NaiveAppend,
   ): string | undefined {
-    const newest = this.#newestOfAll(samples);
+    const newest = this.#newestOfAll(samples, options);
     for (const [i, sample] of samples.entries()) {
       const verdict = verdicts[i] as number;
       const allowed = this.#judge(sample, options, newest);
@@ -137,7 +137,7 @@ export class NaiveShard {
 
   /** A batch of which nobody knows whether it was taken, and if so, that it was as a whole. */
   appendUnheard(samples: readonly NaiveSample[], options: NaiveAppend): void {
-    const newest = this.#newestOfAll(samples);
+    const newest = this.#newestOfAll(samples, options);
     for (const sample of samples) {
       const allowed = this.#judge(sample, options, newest);
       if (!allowed.has(SampleVerdict.ok)) {
@@ -378,14 +378,17 @@ export class NaiveShard {
   }
 
   /**
-   * The newest sample that the shard has in memory when a batch comes; where there is none, the batch's first counts.
+   * The newest sample that the shard has in memory when a batch comes; where there is none, the first valid one counts.
    * What is deleted may be remembered or not.
    */
-  #newestOfAll(samples: readonly NaiveSample[]): Between {
+  #newestOfAll(samples: readonly NaiveSample[], { nowMs }: NaiveAppend): Between {
     const low = this.#newestInMemory();
     if (low > Number.NEGATIVE_INFINITY) return { low, high: this.#newestEver };
     // Nothing is in memory for certain: the newest may be any that there is, or none.
-    const possible = [samples[0]?.t ?? Number.NEGATIVE_INFINITY, this.#newestEver];
+    const possible = [
+      samples.find(({ t }) => t <= nowMs + futureToleranceMs)?.t ?? Number.NEGATIVE_INFINITY,
+      this.#newestEver,
+    ];
     let sure = Number.NEGATIVE_INFINITY;
     this.#forEachPlace((_, t, { optional }) => {
       if (optional) possible.push(t);

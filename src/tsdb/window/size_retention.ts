@@ -2,13 +2,19 @@
 import type { WindowSet } from './window_set.ts';
 
 /** Drops oldest windows until what is left takes at most `bytesMax`; gives the bytes dropped. */
-export async function enforceSize(sets: readonly WindowSet[], bytesMax: number): Promise<number> {
+export async function enforceSize(
+  sets: readonly WindowSet[],
+  bytesMax: number,
+  onDrop?: (endMs: number) => void,
+): Promise<number> {
   let dropped = 0;
   let held = sets.reduce((sum, { bytes }) => sum + bytes, 0);
   while (held > bytesMax) {
     const oldest = sets.reduce((a, b) => (b.oldestEndMs < a.oldestEndMs ? b : a));
+    const endMs = oldest.oldestEndMs;
     const freed = await oldest.dropOldest();
     if (freed === 0) break;
+    onDrop?.(endMs);
     dropped += freed;
     held = sets.reduce((sum, { bytes }) => sum + bytes, 0);
   }

@@ -1,0 +1,131 @@
+/**
+ * A shard's decisions that depend on the time: which samples it accepts, when its head is flushed, and what has
+ * expired. With a StoreTime they hold up against a wrong clock, the node's own or another replica's.
+ */
+import type { HeadStore } from '../memory/head_store.ts';
+import type { StoreTime } from '../retention/store_time.ts';
+import { windowMs } from '../window/limits.ts';
+import { type AdmitRules, futureToleranceMs, lagMaxMs } from './admission.ts';
+import { dueFloorMs, lateSealCount } from './sealing.ts';
+import type { AppendOptions } from './shard_store.ts';
+
+/** What the configuration may change while the store is open; shared by the shards of a store. */
+export interface ShardRules {
+  /** 0: no limit. */
+  retentionMs: number;
+  outOfOrderWindowMs: number;
+}
+
+export interface ShardTimeDeps {
+  readonly head: HeadStore;
+  readonly rules: ShardRules;
+  /** Undefined: the clock is trusted. */
+  readonly time: StoreTime | undefined;
+  readonly isMemoryLow: () => boolean;
+}
+
+/** With so many windows in memory, appends wait for the sealing. */
+const openWindowsMax = 4;
+/** Timestamps this little ahead of the clock are ordinary skew. */
+const skewMs = 1_000;
+/** A head with more samples per series is flushed whatever the clock says, so that its memory stays bounded. */
+const heldPerSeriesMax = 20_000;
+/** While the floor is in the future every sample is out of order, in all shards at once, and they share one limit. */
+const lateSealCountAhead = 20_000;
+
+export class ShardTime {
+  readonly #shard: number;
+  readonly #deps: ShardTimeDeps;
+  #lastAppendMs: number;
+  /** The newest samples were accepted under another clock: by another node, or before a restart. */
+  #isInherited = true;
+  /** The newest timestamp that a clock running ahead left in the shard. */
+  #aheadUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(shard: number, deps: ShardTimeDeps, nowMs: number) {
+    this.#shard = shard;
+    this.#deps = deps;
+    this.#lastAppendMs = nowMs;
+  }
+
+  admitRules(options: AppendOptions): AdmitRules {
+    const { rules, time, isMemoryLow } = this.#deps;
+    const { epoch, nowMs } = options;
+    const merge = options.isReplica === true || options.bypassOutOfOrder === true;
+    const isAhead = !merge && this.#isAheadOf(nowMs);
+    this.#isInherited = merge;
+    return {
+      epoch,
+      merge,
+      floorMs: merge ? this.expiryMs(nowMs) : this.#retainedFrom(time?.confirmedMs ?? nowMs),
+      ceilingMs: merge ? Number.POSITIVE_INFINITY : nowMs + futureToleranceMs,
+      presentMs: isAhead ? nowMs : Number.POSITIVE_INFINITY,
+      outOfOrderWindowMs: Math.max(rules.outOfOrderWindowMs, isAhead ? lagMaxMs : 0),
+      // What is merged is never out of order, and may have a higher epoch to bring.
+      isRepeated: !merge && options.isRepeated === true,
+      refusesNewSeries: !merge && isMemoryLow(),
+    };
+  }
+
+  /** Whether a wrong clock left future samples here, behind which the present ones are accepted out of order. */
+  #isAheadOf(nowMs: number): boolean {
+    const { head, time } = this.#deps;
+    if (time === undefined) return false;
+    if (this.#isInherited || nowMs < this.#lastAppendMs - skewMs) {
+      const newestMs = Math.max(head.maxTimeMs(this.#shard), head.floorMs(this.#shard));
+      if (newestMs > nowMs + skewMs) this.#aheadUntilMs = newestMs;
+    }
+    return nowMs <= this.#aheadUntilMs + skewMs;
+  }
+
+  noteAppend(nowMs: number): void {
+    this.#lastAppendMs = nowMs;
+  }
+
+  /** Samples older than this are deleted. */
+  expiryMs(nowMs: number): number {
+    return this.#retainedFrom(this.#deps.time?.deletionMs ?? nowMs);
+  }
+
+  #retainedFrom(presentMs: number): number {
+    const { retentionMs } = this.#deps.rules;
+    return retentionMs > 0 ? presentMs - retentionMs : Number.NEGATIVE_INFINITY;
+  }
+
+  /** Neither samples nor the clock count as later than this when the floor is raised. */
+  get horizonMs(): number {
+    const { head, time } = this.#deps;
+    if (time === undefined) return Number.POSITIVE_INFINITY;
+    const { samples, series } = head.stats(this.#shard);
+    return samples > series * heldPerSeriesMax ? Number.POSITIVE_INFINITY : time.flushMs + futureToleranceMs;
+  }
+
+  /** Samples older than this are due to be flushed. */
+  dueMs(nowMs: number): number {
+    const { horizonMs } = this;
+    return dueFloorMs({
+      newestMs: Math.min(this.#deps.head.maxTimeMs(this.#shard), horizonMs),
+      nowMs: Math.min(nowMs, horizonMs),
+      lastAppendMs: this.#lastAppendMs,
+    });
+  }
+
+  /** Late samples alone are worth a round only when they are many: it makes windows that have to be joined again. */
+  isSealDue(nowMs: number): boolean {
+    const { head } = this.#deps;
+    const floorMs = head.floorMs(this.#shard);
+    if (head.lateCount(this.#shard) > (floorMs > nowMs ? lateSealCountAhead : lateSealCount)) return true;
+    const dueMs = this.dueMs(nowMs);
+    return dueMs > floorMs && head.minTimeMs(this.#shard) < dueMs;
+  }
+
+  /** Sealing has fallen behind. */
+  isOverfull(): boolean {
+    const { head } = this.#deps;
+    if (head.lateCount(this.#shard) > lateSealCount * 4) return true;
+    const floorMs = head.floorMs(this.#shard);
+    const sinceMs = floorMs === Number.NEGATIVE_INFINITY ? head.minTimeMs(this.#shard) : floorMs;
+    const fullAtMs = sinceMs + openWindowsMax * windowMs;
+    return head.maxTimeMs(this.#shard) > fullAtMs && this.horizonMs > fullAtMs;
+  }
+}
