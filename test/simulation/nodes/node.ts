@@ -1,16 +1,8 @@
 /**
- * A node of the virtual cluster: the product's gossip, Raft, shard workers, scrape loops and queries, put together as in
- * src/node/node.ts. Time, chance, threads, sockets and the disk are the simulator's.
+ * A node of the virtual cluster. It runs the product's wiring (src/node/wiring); the simulator supplies time, randomness,
+ * threads, sockets and the disk.
  */
-
-import {
-  controlName,
-  controlProps,
-  LocalWorkers,
-  QueryService,
-  type WorkerMessage,
-  workerName,
-} from '../../../src/actors/index.ts';
+import { type LocalWorkers, type WorkerMessage, workerName } from '../../../src/actors/index.ts';
 import {
   CodedError,
   delay,
@@ -25,19 +17,16 @@ import type { IngestOutcome } from '../../../src/ingest/ingest_outcome.ts';
 import { encodeWriteBatch, type SeriesColumns, type WriteBatch } from '../../../src/model/index.ts';
 import type { WorkerSettings } from '../../../src/node/index.ts';
 import { clusterState } from '../../../src/node/peers/cluster_state.ts';
-import { keepDeclared } from '../../../src/node/peers/declaration.ts';
-import { ClusterPeers } from '../../../src/node/peers/peer_calls.ts';
-import { peerHandlers } from '../../../src/node/peers/peer_handlers.ts';
+import { createContext } from '../../../src/node/wiring/context.ts';
+import { type NodeServices, startServices } from '../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../src/node/worker/start_worker.ts';
 import { decodeSeries, type EvaluationRange } from '../../../src/promql/index.ts';
 import { openAnswer } from '../../../src/query/answer.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/payload.ts';
-import { QueryMetrics } from '../../../src/reads/index.ts';
-import { ActorSystem, connectThread } from '../../../src/runtime/index.ts';
-import { PresentTable } from '../../../src/shards/index.ts';
-import { noTracer } from '../../../src/tracing/tracer.ts';
+import { type ActorSystem, connectThread } from '../../../src/runtime/index.ts';
 import type { ApiAnswer } from '../../peers/compare.ts';
 import type { Series } from '../../replication/client.ts';
+import { loadVirtualConfig, type VirtualConfig, virtualFlags } from './config.ts';
 import { VirtualDisk } from './disk.ts';
 import type { VirtualLines } from './lines.ts';
 import type { VirtualTargets } from './targets.ts';
@@ -49,11 +38,11 @@ interface Life {
   readonly process: VirtualProcess;
   readonly cluster: ClusterNode;
   readonly workers: LocalWorkers;
-  readonly queries: QueryService;
+  readonly services: NodeServices;
   readonly stop: () => Promise<void>;
 }
 
-export interface NodeShape {
+export interface NodeShape extends VirtualConfig {
   /** Default 1. */
   readonly workers?: number;
   readonly engine?: Pick<WorkerSettings, 'limits' | 'features'>;
@@ -86,16 +75,18 @@ export class VirtualNode {
   readonly id: string;
   readonly #options: ClusterOptions;
   readonly #settings: WorkerSettings;
+  readonly #config: VirtualConfig;
   readonly #parts: NodeParts;
   disk: VirtualDisk;
   #life: Life | undefined;
   /** When it last had a majority again, on the monotonic clock. */
   #thawedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: ClusterOptions, { workers = 1, engine }: NodeShape, parts: NodeParts) {
+  constructor(options: ClusterOptions, { workers = 1, engine, ...config }: NodeShape, parts: NodeParts) {
     this.id = options.nodeId;
     this.#options = options;
     this.#settings = { ...settingsOf(options, this.isWitness ? 0 : workers), ...engine };
+    this.#config = config;
     this.#parts = parts;
     this.disk = new VirtualDisk(parts.world);
   }
@@ -113,6 +104,11 @@ export class VirtualNode {
     return this.#life?.cluster;
   }
 
+  /** Undefined while the node is down. */
+  get services(): NodeServices | undefined {
+    return this.#life?.services;
+  }
+
   /** Whether it has been without a majority at any time since then, on the monotonic clock. */
   wasFrozenSince(sinceMs: number): boolean {
     return this.cluster?.isFrozen === true || this.#thawedMs >= sinceMs;
@@ -125,11 +121,12 @@ export class VirtualNode {
     const clock = new VirtualProcess(world);
     const deps = { clock, random: seededRandom(world.random.below(2 ** 31)), log: this.#logger() };
     const { layout } = this.#settings;
-    const system = new ActorSystem({ ...deps, name: 'control' });
-    const workers = new LocalWorkers(layout);
+    const registry = new Registry();
+    const flags = virtualFlags(this.#options, this.#config);
+    const context = createContext({ ...deps, registry, flags, settings: this.#settings });
+    const { system, workers } = context;
     const stops: (() => Promise<void>)[] = [];
     for (let i = 0; i < layout.workers; i++) stops.push(await this.#startWorker(i, system, workers, deps));
-    const registry = new Registry();
     const options = { ...this.#options, hasLostPower: this.disk.hasLostPower };
     this.disk.hasLostPower = false;
     const cluster = await startCluster(options, {
@@ -138,29 +135,22 @@ export class VirtualNode {
         transports.open({ id: this.id, process: clock }, listenAddress, handlers),
     });
     const moves = { take: () => delay(clock, world.between(0, world.pace.copyMs)) };
-    system.spawn(
-      controlProps(workers, new ClusterPeers(cluster, layout, clock), noTracer, moves),
-      controlName,
-    );
-    const unserved = { local: () => Promise.reject(new Error('not simulated')) };
-    cluster.handle(
-      peerHandlers({ cluster, workers, clock, reports: unserved, admin: unserved, tracer: noTracer }),
-    );
-    const stopDeclaring = keepDeclared({ ...deps, cluster, workers });
-    for (const worker of workers.running) await targets.configure(worker, this.#settings.storage);
-    const stopFollowing = this.#follow(cluster, workers);
-    const table = new PresentTable(cluster, clock);
-    const queries = new QueryService({
-      ...{ workers, clock, concurrencyMax: 20, metrics: new QueryMetrics(registry, 20) },
-      ready: (withinMs) => table.ready(withinMs),
+    const services = startServices({
+      ...context,
+      cluster,
+      moves,
+      externalUrl: `http://${this.id}:9090`,
+      web: { scheme: 'http' },
     });
+    const stopObserving = this.#observe(cluster);
+    await services.applier.apply(await loadVirtualConfig(targets, this.#config));
     const stop = async (): Promise<void> => {
-      stopFollowing();
-      stopDeclaring();
+      stopObserving();
+      await services.stop();
       await cluster.leave();
       await Promise.all(stops.map((stopWorker) => stopWorker()));
     };
-    this.#life = { process: clock, cluster, workers, queries, stop };
+    this.#life = { process: clock, cluster, workers, services, stop };
   }
 
   async #startWorker(
@@ -184,11 +174,10 @@ export class VirtualNode {
     });
   }
 
-  #follow(cluster: ClusterNode, workers: LocalWorkers): () => void {
+  #observe(cluster: ClusterNode): () => void {
     const tell = (): void => {
       const state = clusterState(cluster, cluster.table() ?? emptyTable(this.#options.shards));
       if (!state.isProvisional) this.#parts.onTable(state.table);
-      for (const worker of workers.running) worker.tell({ type: 'cluster', state });
     };
     const onFrozen = (isFrozen: boolean): void => {
       if (!isFrozen) this.#thawedMs = this.#parts.world.clock.monotonicMs();
@@ -259,7 +248,7 @@ export class VirtualNode {
 
   /** Rejects with the query's error, too. */
   answer(expr: string, range: EvaluationRange): Promise<ApiAnswer> {
-    return this.#serve(async ({ queries }) => {
+    return this.#serve(async ({ services: { queries } }) => {
       const spec = { expr, ...range, limits: this.#settings.limits, partialResponse: true, seriesMax: 0 };
       const { data, warnings, infos } = await queries.query(spec, new AbortController().signal, {});
       return { status: 'success', data: JSON.parse(new TextDecoder().decode(data)), warnings, infos };

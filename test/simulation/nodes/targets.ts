@@ -1,12 +1,9 @@
 /** The targets of a virtual cluster, which see who scrapes them when. */
-import type { WorkerMessage } from '../../../src/actors/index.ts';
 import { delay } from '../../../src/base/index.ts';
 import { placementShard } from '../../../src/cluster/index.ts';
 import { isStaleNaN, type SeriesColumns } from '../../../src/model/index.ts';
-import type { ActorRef } from '../../../src/runtime/index.ts';
 import type { HttpClient } from '../../../src/scrape/index.ts';
 import { scrapeConfig, targetAt } from '../../../src/scrape/testing/fixtures.ts';
-import type { StoreSettings } from '../../../src/tsdb/index.ts';
 import type { Host } from './network.ts';
 
 export const scrapeIntervalMs = 5_000;
@@ -48,16 +45,14 @@ export class VirtualTargets {
     );
   }
 
-  async configure(worker: ActorRef<WorkerMessage>, storage: StoreSettings): Promise<void> {
-    const settings = {
-      configs: [config],
-      settleMs: 2 * scrapeIntervalMs,
-      evaluationIntervalMs: 60_000,
-      storage,
+  /** The sections of prometheus.yml that scrape these targets. */
+  get configSections(): object {
+    if (this.count === 0) return {};
+    const interval = `${scrapeIntervalMs}ms`;
+    return {
+      global: { scrape_interval: interval, evaluation_interval: interval },
+      scrape_configs: [{ job_name: config.jobName, static_configs: [{ targets: this.#addresses }] }],
     };
-    await worker.ask<void>((replyTo) => ({ type: 'scrape', settings, replyTo }), 10_000);
-    const targets = this.#addresses.map((address) => ['__address__', address]);
-    worker.tell({ type: 'groups', job: config.jobName, groups: [{ source: '0', targets, labels: [] }] });
   }
 
   clientOf({ id, process }: Host): HttpClient {

@@ -1,0 +1,42 @@
+/** The flags and configuration files of a simulated node, read by the product's own parsers. */
+import type { ClusterOptions } from '../../../src/cluster/index.ts';
+import { type LoadedConfig, loadConfig } from '../../../src/node/config/load_config.ts';
+import { type ParsedNodeFlags, resolveNodeFlags } from '../../../src/node/index.ts';
+import type { VirtualTargets } from './targets.ts';
+
+export interface VirtualConfig {
+  /** Values by flag name, without the dashes. */
+  readonly flags?: Readonly<Record<string, string>>;
+  /** The text of a rule file. */
+  readonly rules?: string;
+  /** The text of alertmanager.yml. */
+  readonly alertmanager?: string;
+}
+
+export function virtualFlags({ shards }: ClusterOptions, { flags }: VirtualConfig): ParsedNodeFlags {
+  const texts = { 'cluster.shards': String(shards), 'storage.tsdb.retention.time': '100y', ...flags };
+  const given = new Map(Object.entries(texts).map(([name, text]) => [name, [text]]));
+  return resolveNodeFlags(given, {}, () => true);
+}
+
+export function loadVirtualConfig(
+  targets: VirtualTargets,
+  { rules, alertmanager }: VirtualConfig,
+): Promise<LoadedConfig> {
+  const files: Record<string, string | undefined> = {
+    '/prometheus.yml': JSON.stringify({
+      ...targets.configSections,
+      rule_files: rules === undefined ? [] : ['/rules.yml'],
+      storage: { exemplars: { max_exemplars: 10 } },
+    }),
+    '/rules.yml': rules,
+    '/alertmanager.yml': alertmanager,
+  };
+  return loadConfig(
+    { prometheus: '/prometheus.yml', alertmanager: alertmanager === undefined ? '' : '/alertmanager.yml' },
+    {
+      readText: async (path) => files[path] ?? Promise.reject(new Error(`no such file: ${path}`)),
+      glob: async (path) => (files[path] === undefined ? [] : [path]),
+    },
+  );
+}
