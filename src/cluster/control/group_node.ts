@@ -76,6 +76,8 @@ const logBytesMax = 16 * 1024 * 1024;
 const votersEveryTicks = 10;
 /** A node that is about to stop has stopped by then, or changed its mind. */
 const resignTicks = 50;
+/** Two gossip reconnect rounds, in which a third node finds a restarted pair that does not know of it. */
+const thirdNodeWaitTicks = 130;
 
 /** Records of the first version did not name the disk: who voted then is known by its node's id. */
 function raftIdOf(nodeId: string, birth: BirthRecord | undefined): string | undefined {
@@ -361,7 +363,7 @@ export class GroupNode {
     const isThird = ({ id }: { id: string }): boolean => id !== nodeOf(other) && id !== nodeId;
     const votes = voters.includes(this.selfId);
     // Who had the only vote may have let a third in of whom this log says nothing: gossip is given time to show it.
-    if (!votes && (!this.isFrozen || alive.some(isThird))) {
+    if (!votes && (this.#leaderlessTicks < thirdNodeWaitTicks || alive.some(isThird))) {
       raft.inherit(other, undefined);
       return;
     }
