@@ -9,6 +9,8 @@ import type { Member } from './gossip/types.ts';
 export const capabilities = [
   // Responds to the `problems` report.
   'problems',
+  // Responds to the `clock` and `retention` reports.
+  'clocks',
 ] as const;
 
 export type Capability = (typeof capabilities)[number];

@@ -26,7 +26,7 @@ export class Expiry {
     this.#timer = clock.after(intervalMs, () => {
       this.start();
       const state = ledState();
-      const nowMs = Math.floor(clock.nowMs());
+      const nowMs = Math.floor(clock.confirmedMs?.() ?? clock.nowMs());
       if (state === undefined || !hasExpired(state, nowMs)) return;
       propose({ kind: 'expire', nowMs }).catch((error: unknown) => {
         log.warn({ err: error }, 'Failed to remove expired Raft entries');

@@ -23,3 +23,5 @@ export type {
   ShardsAt,
 } from './replicas.ts';
 export { type ShardRead, ShardReads } from './shard_reads.ts';
+export { retentionWarnings, type UnevenRetention } from './uneven_retention.ts';
+export { plannedReads } from './whole_selections.ts';

@@ -6,6 +6,7 @@
 import type { Matcher, PastChangeList } from '../model/index.ts';
 import type { Storage } from '../promql/index.ts';
 import type { Unreadable } from './answer.ts';
+import type { UnevenRetention } from './uneven_retention.ts';
 
 export interface ShardsAt {
   readonly nodeId: string;
@@ -70,6 +71,7 @@ export interface NodeSet {
 }
 
 export interface Replicas {
+  readonly unevenRetention?: readonly UnevenRetention[];
   /** Where the asking thread has shards. */
   readonly near?: NearReplicas | undefined;
   /**

@@ -4,7 +4,7 @@
  */
 
 import type { Matcher } from '../model/index.ts';
-import type { Engine, Expr, QueryRange, Storage } from '../promql/index.ts';
+import type { Engine, Expr, QueryRange, SelectRequest, Storage } from '../promql/index.ts';
 import type { SeriesPlacement } from './replicas.ts';
 
 type Mixed = SeriesPlacement['mixed'];
@@ -25,11 +25,24 @@ export async function wholeSelections(
 ): Promise<LiesWhole> {
   if (mixed.length === 0) return () => true;
   const mixedReads = new Set<string>();
+  for (const { matchers, fromMs } of await plannedReads(engine, expr, range, options)) {
+    if (mixed.some((job) => fromMs <= job.mixedUntilMs && maySelect(matchers, job.job)))
+      mixedReads.add(textOf(matchers));
+  }
+  return (matchers) => !mixedReads.has(textOf(matchers));
+}
+
+/** What a query would read. Never rejects. */
+export async function plannedReads(
+  engine: Engine,
+  expr: Expr,
+  range: QueryRange & { readonly instant: boolean },
+  options: Parameters<Engine['evaluate']>[4],
+): Promise<SelectRequest[]> {
+  const reads: SelectRequest[] = [];
   const storage: Storage = {
-    select: ({ matchers, fromMs }) => {
-      if (mixed.some((job) => fromMs <= job.mixedUntilMs && maySelect(matchers, job.job))) {
-        mixedReads.add(textOf(matchers));
-      }
+    select: (request) => {
+      reads.push(request);
       return Promise.reject(new SeenError());
     },
   };
@@ -37,7 +50,7 @@ export async function wholeSelections(
   await engine
     .evaluate(expr, range, { storage }, new AbortController().signal, options)
     .catch(() => undefined);
-  return (matchers) => !mixedReads.has(textOf(matchers));
+  return reads;
 }
 
 const textOf = (matchers: readonly Matcher[]): string => matchers.map((one) => one.toString()).join();

@@ -11,6 +11,7 @@ import {
   findStrings,
   IncompleteAnswerError,
   type Replicas,
+  retentionWarnings,
 } from '../query/index.ts';
 import type { AnswerMessage, LookupSpec } from './messages.ts';
 import type { AskingQuery } from './remote_replicas.ts';
@@ -81,10 +82,11 @@ export class Lookups {
     const anyOf = spec.selectors.map((text) => parseSelector(text));
     const request = { anyOf, fromMs, toMs, limit };
     const replicas = this.#replicasFor(deadlineMs, spec);
+    const uneven = retentionWarnings(replicas.unevenRetention ?? [], [request]);
     if (spec.what === 'series') {
       const found = await findSeries(replicas, request, signal);
       const data = await this.#listOf(found.values, labelsJson, signal);
-      return { data, warnings: warningsOf(found, spec), infos: [] };
+      return { data, warnings: [...warningsOf(found, spec), ...uneven], infos: [] };
     }
     const found = await findStrings(
       replicas,
@@ -93,7 +95,7 @@ export class Lookups {
       signal,
     );
     const data = await this.#listOf(found.values, JSON.stringify, signal);
-    return { data, warnings: warningsOf(found, spec), infos: [] };
+    return { data, warnings: [...warningsOf(found, spec), ...uneven], infos: [] };
   }
 
   /** A JSON list. Rejects with the signal's reason. */

@@ -8,8 +8,10 @@ import {
   type CoordinatedResult,
   Coordinator,
   isCacheable,
+  plannedReads,
   type RangeCache,
   type Replicas,
+  retentionWarnings,
   selectSeries,
 } from '../query/index.ts';
 import { answerJson } from './answer_json.ts';
@@ -67,10 +69,19 @@ export class Queries {
     return { samples: vectorOf(value), warnings, isUnsettled, stats };
   }
 
-  #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
+  async #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
+    const replicas = this.#replicasFor(spec.limits.timeoutMs, spec);
+    const result = await this.#evaluate(spec, replicas, signal);
+    const { unevenRetention = [] } = replicas;
+    if (unevenRetention.length === 0) return result;
+    const options = { limits: spec.limits, subqueryStepMs: this.#subqueryStepMs };
+    const reads = await plannedReads(this.#engine, this.#engine.parse(spec.expr), spec, options);
+    return { ...result, warnings: [...result.warnings, ...retentionWarnings(unevenRetention, reads)] };
+  }
+
+  #evaluate(spec: QuerySpec, replicas: Replicas, signal: AbortSignal): Promise<CoordinatedResult> {
     const { expr, startMs, endMs, stepMs, instant, limits, partialResponse, explains = false } = spec;
     const { timeoutMs, lookbackMs } = limits;
-    const replicas = this.#replicasFor(timeoutMs, spec);
     const coordinator = new Coordinator(this.#engine, replicas, this.#clock);
     const tellsNodes = spec.stats !== undefined;
     const countsSteps = spec.stats === 'steps';

@@ -1,7 +1,9 @@
 /** A query's access to the shards of the whole cluster: directly for this worker's own, over the peer channel for the rest. */
+
 import type { Clock } from '../base/index.ts';
 import { placementShard } from '../cluster/index.ts';
 import { Labels, type Matcher } from '../model/index.ts';
+import type { UnevenRetention } from '../query/index.ts';
 import {
   type Assignment,
   ExecuteKind,
@@ -69,6 +71,7 @@ interface Deps {
 
 export class RemoteReplicas implements Replicas {
   readonly near: NearReplicas;
+  readonly unevenRetention: readonly UnevenRetention[];
   readonly #view: ClusterView;
   readonly #deps: Deps;
   readonly #deadlineMs: number;
@@ -78,6 +81,7 @@ export class RemoteReplicas implements Replicas {
 
   constructor(deps: Deps, deadlineMs: number, query: AskingQuery = {}) {
     this.#query = query;
+    this.unevenRetention = deps.hosted.unevenRetention;
     this.near = new OwnShards(deps.view, deps.hosted);
     this.#view = deps.view;
     this.#deps = deps;

@@ -13,7 +13,13 @@ import {
   type SeriesColumns,
 } from '../model/index.ts';
 import type { SelectRequest } from '../promql/index.ts';
-import { type ExemplarSeries, joinRepeated, type LocalShards, type Unreadable } from '../query/index.ts';
+import {
+  type ExemplarSeries,
+  joinRepeated,
+  type LocalShards,
+  type UnevenRetention,
+  type Unreadable,
+} from '../query/index.ts';
 import type { ActorRef, ActorSystem } from '../runtime/index.ts';
 import {
   type Cardinality,
@@ -75,6 +81,8 @@ export class HostedShards {
   readonly #ownOf = new WeakMap<readonly number[], readonly number[]>();
   readonly #pastChanges = new PastChanges();
   readonly #groups: ShardGroups;
+  /** Of the whole cluster, as the control thread last reported it. */
+  unevenRetention: readonly UnevenRetention[] = [];
   /** Called when a shard was opened, before it takes anything. */
   onOpened: (shard: number) => void = () => undefined;
 
@@ -199,6 +207,14 @@ export class HostedShards {
   configure(settings: StoreSettings): void {
     const share = shareOf(settings, this.#options.layout);
     for (const directory of this.#directories.values()) directory.configure(share);
+  }
+
+  /** Divides the node's retention size among its stores in proportion to what they hold. */
+  async shareSizeLimit(nodeBytes: number): Promise<void> {
+    for (const directory of this.directories) {
+      const { bytes } = await directory.retentionStatus();
+      directory.sizeWeight = this.#options.layout.stores * (bytes > 0 ? Math.min(1, bytes / nodeBytes) : 1);
+    }
   }
 
   /** Seals, compacts and deletes what is due, one shard after the other. */

@@ -26,6 +26,7 @@ export type {
   RemoteWriteOutcome,
   RemoteWriteRequest,
 } from './remote_messages.ts';
+export { type RetentionReport, retentionReport, unevenRetention } from './retention_reports.ts';
 export type { ShardMessage } from './shard_actor.ts';
 export { actOnStores } from './store_actions.ts';
 export { type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';

@@ -5,6 +5,7 @@
 
 import type { IngestOutcome } from '../../ingest/index.ts';
 import type { LabelsFlat } from '../../model/index.ts';
+import type { UnevenRetention } from '../../query/index.ts';
 import type {
   AnswerMessage,
   LookupSpec,
@@ -43,6 +44,7 @@ export type ReportKind =
   | 'targetMetadata'
   | 'cardinality'
   | 'problems'
+  | 'retention'
   | 'moves';
 
 /** What of a report is wanted; every kind looks at the fields that mean something to it. */
@@ -128,5 +130,9 @@ export type WorkerMessage =
       readonly filter: ReportFilter;
       readonly replyTo: ReplyTo<Uint8Array>;
     }
+  /** See NodeClock. */
+  | { readonly type: 'clock'; readonly clusterOriginMs: number | undefined; readonly confirmedUpToMs: number }
+  /** `nodeBytes` is the size of all stores of the node. */
+  | { readonly type: 'retention'; readonly uneven: readonly UnevenRetention[]; readonly nodeBytes: number }
   | { readonly type: 'storeAction'; readonly action: StoreAction; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'metrics'; readonly replyTo: ReplyTo<readonly object[]> };

@@ -3,7 +3,7 @@ import { Problems, type Registry } from '../../base/index.ts';
 import { type Matcher, matchesAll } from '../../model/index.ts';
 import { parseSelector } from '../../promql/index.ts';
 import type { Moves } from '../../replication/index.ts';
-import type { ClusterView, HostedShards } from '../../shards/index.ts';
+import { type ClusterView, type HostedShards, retentionReport } from '../../shards/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
 
@@ -35,6 +35,8 @@ export async function reportOf(
       return targetMetadata(sources, filter);
     case 'problems':
       return Problems.of(sources.registry).list();
+    case 'retention':
+      return Promise.all(sources.hosted.directories.map(retentionReport));
     case 'moves':
       return sources.moves.report();
     case 'cardinality':

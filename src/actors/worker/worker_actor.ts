@@ -3,7 +3,7 @@
  * long is awaited, so a heavy query holds up neither appends nor scrapes any longer than its slices run. Mailbox: 4096
  * messages; when it is full, senders are told so and try again or answer 503.
  */
-import { type Clock, CodedError, errorText, type Logger, Pace, type Registry } from '../../base/index.ts';
+import { CodedError, errorText, type Logger, type NodeClock, Pace, type Registry } from '../../base/index.ts';
 import type { IngestOutcome, ReceivedWrites, Router } from '../../ingest/index.ts';
 import { decodeWriteBatch } from '../../model/index.ts';
 import { combineAnswers } from '../../query/index.ts';
@@ -47,7 +47,7 @@ export interface WorkerParts {
   readonly lookups: Lookups;
   readonly executions: Executions;
   readonly registry: Registry;
-  readonly clock: Clock;
+  readonly clock: NodeClock;
   readonly log: Logger;
 }
 
@@ -121,6 +121,14 @@ class WorkerBehavior implements Behavior<Message> {
       case 'groups':
         this.#parts.scrapes.setGroups(message.job, message.groups);
         break;
+      default:
+        this.#manage(message);
+    }
+  }
+
+  /** Reports and upkeep. */
+  #manage(message: Message): void {
+    switch (message.type) {
       case 'report':
         settle(this.#report(message.kind, message.filter), message.replyTo);
         break;
@@ -129,6 +137,10 @@ class WorkerBehavior implements Behavior<Message> {
         break;
       case 'metrics':
         settle(this.#parts.registry.getMetricsAsJSON(), message.replyTo);
+        break;
+      case 'clock':
+      case 'retention':
+        this.#followMonitors(message);
         break;
       case 'maintain':
         this.#maintain();
@@ -143,6 +155,17 @@ class WorkerBehavior implements Behavior<Message> {
     replication.reconcile();
     scrapes.reconcile();
     handOver.check();
+  }
+
+  #followMonitors(message: Extract<WorkerMessage, { type: 'clock' | 'retention' }>): void {
+    const { clock, hosted } = this.#parts;
+    if (message.type === 'clock') {
+      clock.clusterOriginMs = message.clusterOriginMs;
+      clock.confirmedUpToMs = message.confirmedUpToMs;
+      return;
+    }
+    hosted.unevenRetention = message.uneven;
+    void hosted.shareSizeLimit(message.nodeBytes);
   }
 
   #configure(settings: ScrapeSettings): Promise<void> {

@@ -13,7 +13,7 @@ const reportDeadlineMs = 5_000;
 const problemsDeadlineMs = 500;
 
 /** Reports of the workers, and those of the control thread. */
-export type NodeReport = ReportKind | 'rules';
+export type NodeReport = ReportKind | 'clock' | 'rules';
 
 export interface JoinedReport {
   readonly items: readonly unknown[];
@@ -28,6 +28,8 @@ export class Reports {
   readonly #workers: LocalWorkers;
   readonly #rules: Pick<RuleManager, 'views'>;
   readonly #clock: Clock;
+  /** Supplies the `clock` report. */
+  clockReading: (() => object) | undefined;
 
   constructor(
     cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client' | 'problems'>,
@@ -49,6 +51,9 @@ export class Reports {
         return [encoder.encode(JSON.stringify(await this.#rules.views()))];
       case 'problems':
         return this.#problems();
+      case 'clock':
+        return this.clockReading === undefined ? [] : [encoder.encode(JSON.stringify([this.clockReading()]))];
+      case 'retention':
       case 'targets':
       case 'metadata':
       case 'targetMetadata':
@@ -121,6 +126,13 @@ export class Reports {
     );
     const answers = await Promise.allSettled(parts);
     return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+  }
+
+  /** Rejects if the node does not respond. */
+  ofNode(nodeId: string, kind: NodeReport): Promise<readonly unknown[]> {
+    return nodeId === this.#cluster.nodeId
+      ? this.here(kind)
+      : this.#of(nodeId, kind, {}, new AbortController().signal);
   }
 
   async #of(nodeId: string, kind: NodeReport, filter: ReportFilter, signal: AbortSignal): Promise<unknown[]> {

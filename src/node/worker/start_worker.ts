@@ -1,7 +1,7 @@
 /** Puts a shard worker together: its stores replayed, its actors up, its door open at `/worker`. */
 
 import { controlName, RemoteDoor, ScrapeManager, workerName, workerProps } from '../../actors/index.ts';
-import { type Clock, CodedError, type Logger, type Random, Registry } from '../../base/index.ts';
+import { type Clock, CodedError, type Logger, NodeClock, type Random, Registry } from '../../base/index.ts';
 import { ReceivedWrites, Router } from '../../ingest/index.ts';
 import { Engine, type EngineFeatures } from '../../promql/index.ts';
 import type { QueryLimits } from '../../reads/index.ts';
@@ -80,12 +80,12 @@ export async function startWorker(
   link: LinkPort,
   deps: WorkerDeps,
 ): Promise<() => Promise<void>> {
-  const { clock, random, log, openDoor, openEngine = engineNamed(settings.engine ?? 'level') } = deps;
+  const clock = new NodeClock(deps.clock);
+  const { random, log, openDoor, openEngine = engineNamed(settings.engine ?? 'level') } = deps;
   const registry = new Registry();
   const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}` });
   const control = connectThread(system, link, 'control').remoteRef<ControlMessage>(`/${controlName}`);
   const { dataPath, layout, storage, fsync, nodeId, clusterName, version, limits, features } = settings;
-  const { queryCacheBytes = 0 } = settings;
   const hosted = await HostedShards.open(
     { dataPath, layout, workerIndex: index, storage, fsync, openEngine },
     { system, clock, log, registry },
@@ -121,17 +121,15 @@ export async function startWorker(
     hosted,
     router,
     handOver,
-    scrapes: new ScrapeManager(view, hosted, router, { ...deps, registry, system, version, clusterName }),
+    scrapes: new ScrapeManager(view, hosted, router, { ...deps, ...shared, system, version, clusterName }),
     queries: new Queries(engine, replicasFor, {
       clock,
-      cache: createQueryCache(queryCacheBytes / layout.workers, { clock, registry }),
+      cache: createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry }),
     }),
     lookups: new Lookups(replicasFor, clock),
     executions: new Executions({ engine, hosted, view, clock, log }),
     remote: new RemoteDoor({ router, replicasFor, memoryMax, registry, clock, log }),
-    registry,
-    clock,
-    log,
+    ...shared,
   };
   system.spawn(workerProps(parts), workerName);
   return async () => {
