@@ -2,31 +2,52 @@
  * How many bytes of large bodies a server takes in at a time, over all requests: without it as many senders as like could
  * each fill memory up to the bound of one body. What doesn't fit is answered 503, for senders keep what they could not send.
  */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { Transform } from 'node:stream';
+import type { FastifyInstance } from 'fastify';
 import type { ByteBudget } from '../base/index.ts';
 import { plainError } from './refusals.ts';
 
 export const retryAfterSeconds = 2;
 
-/** Holds the routes that are added to `app` from now on to the budget; a body of unknown length counts as the longest. */
+/**
+ * Holds the routes that are added to `app` from now on to the budget. A body with a Content-Length is charged before it is
+ * read; a chunked one is charged as it arrives.
+ */
 export function limitBodies(app: FastifyInstance, budget: ByteBudget, bodyBytesMax: number): void {
-  const taken = new WeakMap<FastifyRequest, number>();
-  const giveBack = (request: FastifyRequest): void => {
-    budget.giveBack(taken.get(request) ?? 0);
-    taken.delete(request);
-  };
-  app.addHook('onRequest', (request: FastifyRequest, reply: FastifyReply, done) => {
-    const announced = Number(request.headers['content-length'] ?? bodyBytesMax);
-    // One beyond the bound is refused before it is read.
-    const bytes = announced <= bodyBytesMax ? announced : 0;
-    if (!budget.take(bytes)) {
+  app.addHook('preParsing', (request, reply, body, done) => {
+    // The client may have disconnected during authentication.
+    if (request.raw.destroyed) return done(new Error('the client closed the connection'));
+    let charged = 0;
+    let isOver = false;
+    // Also when the client goes away, after which there is no response.
+    reply.raw.once('close', () => {
+      isOver = true;
+      budget.giveBack(charged);
+    });
+    const charge = (bytes: number): boolean => {
+      if (isOver) return false;
+      if (budget.take(bytes)) {
+        charged += bytes;
+        return true;
+      }
+      isOver = true;
       reply.header('retry-after', String(retryAfterSeconds));
       plainError(reply, 503, 'too many bytes are being received, try again later');
-      return;
+      // Discards the rest of the body, so that the handler never sees a part of it.
+      body.unpipe().resume();
+      return false;
+    };
+    const announced = request.headers['content-length'];
+    if (announced === undefined) {
+      const metered = new Transform({
+        transform: (chunk: Buffer, _encoding, next) => {
+          if (charge(chunk.length)) next(null, chunk);
+        },
+      });
+      done(null, body.pipe(metered));
+    } else if (Number(announced) > bodyBytesMax || charge(Number(announced))) {
+      // A body over the limit is refused with 413 before it is read.
+      done(null, body);
     }
-    taken.set(request, bytes);
-    // Also when the client goes away, after which there is no response.
-    reply.raw.once('close', () => giveBack(request));
-    done();
   });
 }

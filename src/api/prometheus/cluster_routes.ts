@@ -1,12 +1,16 @@
 /** /api/v1/cluster: what one node knows of the cluster, and what an operator can ask of it, at any node. */
 import type { FastifyInstance } from 'fastify';
 import { clusterActions, type PrometheusBackend } from '../backend.ts';
+import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
 import { sendData } from '../respond.ts';
 
 /** Changes answer 204 once the control group has agreed, 400 when it refused. */
 export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
+  app.addHook('onRequest', async (request) => {
+    if (request.routeOptions.url?.startsWith(`${app.prefix}/cluster/`) === true) assertSameOrigin(request);
+  });
   app.get('/cluster', async (_request, reply) => sendData(reply, await backend.cluster()));
   for (const action of clusterActions) {
     app.route({
