@@ -16,6 +16,7 @@ import {
   nodeArguments,
   selfScrapeConfig,
 } from './local/layout.ts';
+import { ensureSecretFile } from './local/secret.ts';
 import { exampleQuery, lookAtCluster, type Readiness } from './local/wait.ts';
 
 const startDeadlineMs = 60_000;
@@ -147,6 +148,7 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   // Absolute, so that what is printed works in any folder.
   const options = { ...given, dataPath: resolve(given.dataPath) };
   mkdirSync(options.dataPath, { recursive: true });
+  ensureSecretFile(options.dataPath);
   const nodes = localNodes(options);
   if (options.configFile === undefined) {
     writeFileSync(join(options.dataPath, 'prometheus.yml'), selfScrapeConfig(nodes));

@@ -262,6 +262,7 @@ async function callsPass(a: ClusterNode, b: ClusterNode): Promise<void> {
   const pool = new ClientPool(
     {
       identity: { clusterName: 'test', secret: 'sesame', nodeId: 'x', protocolMin, protocolMax },
+      clusterId: () => a.group()?.groupId ?? '',
       credentials: ChannelCredentials.createInsecure(),
       serverName: undefined,
     },
@@ -577,7 +578,7 @@ test('a node is drained and forgotten from any node, and what would lose shards 
   const b = await start({ nodeId: 'drain-b', expect: 2, join: [a.advertiseAddress] });
   await Promise.all([a, b].map((node) => when(node, () => owners(node).length === 2)));
   const refused = { code: proposalErrorCodes.refused };
-  await assert.rejects(a.setMember(b.nodeId, 'forgotten'), { ...refused, message: /drain-b is there/ });
+  await assert.rejects(a.setMember(b.nodeId, 'forgotten'), { ...refused, message: /drain-b is still running/ });
   await b.setMember(b.nodeId, 'draining');
   await assert.rejects(b.setMember(a.nodeId, 'draining'), { ...refused, message: /no other node is active/ });
   await when(b, () => owners(b).join() === a.nodeId);

@@ -3,7 +3,7 @@
  * rooms need: who is there, who leads, who owns what, calls to peers, and proposals to the group.
  */
 import { type Clock, type Logger, Problems, type Random, type Registry } from '../base/index.ts';
-import { advertisedAddress, type Calls, PeerClient } from '../rpc/index.ts';
+import { type Calls, PeerClient } from '../rpc/index.ts';
 import { type Capability, MemberCapabilities } from './capabilities.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
@@ -16,11 +16,13 @@ import { defaultGossipOptions } from './gossip/options.ts';
 import type { Member } from './gossip/types.ts';
 import { nodeHandlers, type UpperHandlers } from './handlers.ts';
 import type { ClusterHooks, KeyedEntries } from './hooks.ts';
+import { startListener } from './listener.ts';
 import { Membership } from './membership.ts';
 import { type ClusterMetrics, clusterMetrics } from './metrics.ts';
 import { type ClusterOptions, checkClusterOptions } from './options.ts';
 import { PeerOutbox } from './outbox.ts';
 import { ownMeta } from './own_meta.ts';
+import { PeerAdmission } from './peer_admission.ts';
 import { PlacementReporter } from './placement_reporter.ts';
 import { Proposer } from './proposer.ts';
 import type { Group } from './raft/birth_types.ts';
@@ -364,10 +366,15 @@ export class ClusterNode {
   }
 
   async start(): Promise<void> {
-    const { clock, random, log } = this.#deps;
-    const { openTransport = openGrpcTransport } = this.#deps;
+    const { clock, log, openTransport = openGrpcTransport } = this.#deps;
     const handlers = nodeHandlers({ parts: () => this.#parts, upper: () => this.#upper });
-    const { pool, server } = await openTransport(this.#options, handlers, this.#deps);
+    const admission = new PeerAdmission({
+      ...this.#deps,
+      problems: this.problems,
+      clusterId: () => this.#parts?.group.node.groupId ?? '',
+      member: (id) => this.member(id),
+    });
+    const { pool, server } = await openTransport(this.#options, handlers, this.#deps, admission);
     let { storage } = this.#deps;
     try {
       storage ??= await LevelStorage.open(this.#options.dataPath);
@@ -386,7 +393,7 @@ export class ClusterNode {
       });
       const group = await this.#openGroup(storage, pool, unlisted);
       await this.#deps.ready;
-      this.#advertiseAddress = advertisedAddress(this.#options, await server.start());
+      this.#advertiseAddress = await startListener(server, this.#options, group.node, log);
       const membership = new Membership(
         ownMeta(this.#options, group, {
           advertiseAddress: this.#advertiseAddress,
@@ -395,7 +402,7 @@ export class ClusterNode {
         }),
         this.#options.join,
         { ...defaultGossipOptions, ...this.#options.gossip },
-        { clock, random, log, pool, metrics: this.#metrics, onChange: () => this.#membersChanged() },
+        { ...this.#deps, pool, admission, metrics: this.#metrics, onChange: () => this.#membersChanged() },
       );
       const calls = { pool, addressOf: (id: string) => this.#addressOf(id) };
       const proposer = new Proposer(this.nodeId, group, calls, { clock, metrics: this.#metrics });

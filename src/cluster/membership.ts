@@ -16,6 +16,7 @@ import type {
   MemberState,
 } from './gossip/types.ts';
 import type { ClusterMetrics } from './metrics.ts';
+import type { PeerAdmission } from './peer_admission.ts';
 import { packetFromWire, packetToWire } from './wire/gossip_codec.ts';
 
 const callDeadlineMs = 2_000;
@@ -29,6 +30,7 @@ export interface MembershipDeps {
   readonly random: Random;
   readonly log: Logger;
   readonly pool: Calls;
+  readonly admission: Pick<PeerAdmission, 'filterGossip' | 'refusedByPeer'>;
   readonly metrics: ClusterMetrics;
   /** Called after a step that changed members. */
   readonly onChange: () => void;
@@ -100,8 +102,9 @@ export class Membership {
   }
 
   /** A packet from a peer; what to answer in the same call. */
-  receive(packet: GossipPacket): GossipPacket | undefined {
-    if (this.#stopped) return undefined;
+  receive(received: GossipPacket): GossipPacket | undefined {
+    const packet = this.#deps.admission.filterGossip(received);
+    if (this.#stopped || packet === undefined) return undefined;
     const effects = this.#run({ kind: 'packet', packet });
     const answer = effects.findIndex(
       (effect) => effect.kind === 'send' && effect.address === packet.fromAddress,
@@ -187,7 +190,8 @@ export class Membership {
       });
       this.#deps.metrics.gossipCalls.inc({ outcome: 'ok' });
       if (response.packet !== undefined && !this.#stopped) {
-        this.#step({ kind: 'packet', packet: packetFromWire(response.packet) });
+        const reply = this.#deps.admission.filterGossip(packetFromWire(response.packet));
+        if (reply !== undefined) this.#step({ kind: 'packet', packet: reply });
       }
     } catch (error) {
       this.#deps.metrics.gossipCalls.inc({ outcome: 'failed' });
@@ -205,6 +209,8 @@ export class Membership {
     if (!(error instanceof TransportError)) {
       if (this.#throttle.allows(address))
         this.#deps.log.warn({ address, err: error }, 'Received an invalid gossip response');
+    } else if (error.code === transportErrorCodes.refused) {
+      this.#deps.admission.refusedByPeer(error);
     } else if (error.code === transportErrorCodes.unavailable) {
       this.#warnIfLonely(address, error);
       this.#step({ kind: 'unreachable', address });

@@ -131,6 +131,7 @@ export class TorchringNode {
     await this.#http.start();
     const options = clusterOptions(this.#context, {
       httpAddress: this.#http.address,
+      hasWebAuthentication: this.#web.hasAuthentication,
       configHash: config.hash,
       hasLostPower: this.#power.hasLostPower(),
     });

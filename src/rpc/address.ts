@@ -1,7 +1,7 @@
 /** host:port texts, IPv6 in brackets, and what a name stands for now. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { networkInterfaces } from 'node:os';
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { ClusterOptionError } from './errors.ts';
 
 export interface HostPort {
@@ -19,7 +19,7 @@ export function parseHostPort(text: string, option: string): HostPort {
   return { host: match[1] ?? match[2] ?? '', port };
 }
 
-const formatHostPort = ({ host, port }: HostPort): string =>
+export const formatHostPort = ({ host, port }: HostPort): string =>
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 
 /** All addresses of a seed; empty when its name does not resolve now. */
@@ -51,10 +51,17 @@ export function advertisedAddress(
 /** What others may dial when the listener takes any address: the first public interface, else loopback. */
 function guessAdvertiseHost(listenHost: string): string {
   if (listenHost !== '' && listenHost !== '0.0.0.0' && listenHost !== '::') return listenHost;
-  for (const addresses of Object.values(networkInterfaces())) {
-    for (const { family, internal, address } of addresses ?? []) {
-      if (family === 'IPv4' && !internal) return address;
-    }
-  }
-  return '127.0.0.1';
+  const routable = ownAddresses().filter(
+    ({ internal, address }) => !internal && !address.startsWith('fe80:'),
+  );
+  const ipv6 = listenHost === '0.0.0.0' ? undefined : routable[0];
+  return (routable.find(({ family }) => family === 'IPv4') ?? ipv6)?.address ?? '127.0.0.1';
 }
+
+/** The host that binds every address of this machine, of both families where it has IPv6. */
+export function wildcardHost(): string {
+  return ownAddresses().some(({ family }) => family === 'IPv6') ? '[::]' : '0.0.0.0';
+}
+
+const ownAddresses = (): NetworkInterfaceInfo[] =>
+  Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);

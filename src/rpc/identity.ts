@@ -8,6 +8,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 const clusterHeader = 'torchring-cluster';
 const secretHeader = 'torchring-secret';
 const protocolHeader = 'torchring-protocol';
+export const clusterIdHeader = 'torchring-cluster-id';
 export const fromHeader = 'torchring-from';
 
 export interface ClusterIdentity {
@@ -28,12 +29,16 @@ export function secretProof(identity: ClusterIdentity): string {
 }
 
 /** What every call from this node says of it, by header. */
-export function identityHeaders(identity: ClusterIdentity): Readonly<Record<string, string>> {
+export function identityHeaders(
+  identity: ClusterIdentity,
+  clusterId: string,
+): Readonly<Record<string, string>> {
   return {
     [clusterHeader]: encodeURIComponent(identity.clusterName),
     [secretHeader]: secretProof(identity),
     [protocolHeader]: `${identity.protocolMin}-${identity.protocolMax}`,
     [fromHeader]: identity.nodeId,
+    [clusterIdHeader]: clusterId,
   };
 }
 
@@ -59,4 +64,10 @@ function protocolRefusal({ protocolMin, protocolMax }: ClusterIdentity, range: s
   if (Number(min) <= protocolMax && Number(max) >= protocolMin) return undefined;
   const own = `${protocolMin} to ${protocolMax}`;
   return `no common protocol version: the caller speaks ${min} to ${max}, the called node ${own}`;
+}
+
+/** Why two nodes must not talk; undefined when their cluster IDs are equal or one of them has none yet. */
+export function clusterIdMismatch(own: string, callers: string): string | undefined {
+  if (own === '' || callers === '' || own === callers) return undefined;
+  return `cluster ID mismatch (${callers} and ${own}): the nodes were bootstrapped separately, and only a node with an empty data directory can join`;
 }

@@ -13,6 +13,8 @@ export interface ClusterTlsFiles {
   readonly keyFile: string;
   /** The name that peers' certificates carry when it isn't the host that is dialled. */
   readonly serverName?: string;
+  /** The hosts given with `--cluster.join`. */
+  readonly seedHosts?: readonly string[];
 }
 
 interface Deps {

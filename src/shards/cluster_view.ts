@@ -49,6 +49,10 @@ export class ClusterView {
     return this.#state.self;
   }
 
+  get clusterId(): string {
+    return this.#state.clusterId ?? '';
+  }
+
   get table(): ShardTable {
     return this.#state.table;
   }

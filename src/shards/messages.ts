@@ -12,6 +12,8 @@ export interface Doors {
 /** Who owns what and who is there, as the control thread knows it. */
 export interface ClusterState {
   readonly self: string;
+  /** Empty until the node has joined a cluster. */
+  readonly clusterId?: string;
   readonly table: ShardTable;
   readonly live: readonly string[];
   /** Members, dead ones included, that may have data of any shard without the table saying so. */

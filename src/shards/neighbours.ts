@@ -4,12 +4,21 @@
  * without a majority of the control group, when more has to be thought of than who owns what.
  */
 import type { Duplex } from 'node:stream';
-import { type Clock, errorText, Gauge, type Logger, type Registry, type Timer } from '../base/index.ts';
+import {
+  type Clock,
+  errorText,
+  Gauge,
+  type Logger,
+  Problems,
+  type Registry,
+  type Timer,
+} from '../base/index.ts';
 import { type DoorOptions, Line, type OpenedDoor, openDoor, type Serve } from '../rpc/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import type { ControlMessage } from './messages.ts';
 
+const noListener = 'worker_port_unavailable';
 const tellDeadlineMs = 10_000;
 const retryFirstMs = 1_000;
 const retryLongestMs = 60_000;
@@ -152,9 +161,11 @@ export class Neighbours {
     try {
       door = await open(options, {
         ...{ clock, log },
+        clusterId: () => this.#view.clusterId,
         onCaller: ({ nodeId, port }, stream) => this.#connected(nodeId, port, stream),
       });
       const { port } = door;
+      Problems.of(this.#deps.registry).clear(noListener);
       await control.ask<void>((replyTo) => ({ type: 'doorOpened', stores, port, replyTo }), tellDeadlineMs);
       if (this.#isStopped) door.close();
       else this.#door = door;
@@ -165,6 +176,8 @@ export class Neighbours {
         { err: errorText(error) },
         'Failed to listen for worker streams; using the cluster port instead',
       );
+      const message = `A worker cannot listen for worker streams, so traffic uses the slower cluster port: ${errorText(error)}`;
+      Problems.of(this.#deps.registry).report({ code: noListener, severity: 'warning', message });
       this.#retryLater(retryLongestMs);
     } finally {
       this.#isOpening = false;
@@ -175,7 +188,9 @@ export class Neighbours {
     const { clock, log } = this.#deps;
     const key = `${nodeId} ${port}`;
     const dialled = this.#dialled.get(key) ?? { attempts: 0, isTrying: false, notBeforeMs: 0 };
-    if (dialled.isTrying || clock.monotonicMs() < dialled.notBeforeMs || this.#count >= linesMax) return;
+    const backoffMs = dialled.notBeforeMs - clock.monotonicMs();
+    if (backoffMs > 0) this.#retryLater(Math.ceil(backoffMs));
+    if (dialled.isTrying || backoffMs > 0 || this.#count >= linesMax) return;
     this.#dialled.set(key, dialled);
     dialled.isTrying = true;
     try {
@@ -208,7 +223,8 @@ export class Neighbours {
   }
 
   #connected(nodeId: string, port: number, stream: Duplex): void {
-    if (this.#isStopped || this.#count >= linesMax) {
+    // Release 0.1.0 sends no cluster ID; a node of another cluster is never a live member.
+    if (this.#isStopped || this.#count >= linesMax || !this.#view.isLive(nodeId)) {
       stream.destroy();
       return;
     }

@@ -1,4 +1,5 @@
 /** The HTTP listeners of a node: the same plugins on each address. */
+import { networkInterfaces } from 'node:os';
 import fastify, { type FastifyInstance } from 'fastify';
 import { httpServerOptions } from '../api/index.ts';
 import { CodedError, errorText } from '../base/index.ts';
@@ -40,7 +41,7 @@ export async function listen(
   guard(app, settings);
   await mount(app);
   try {
-    await app.listen({ port, host: host === '' ? '::' : host });
+    await app.listen({ port, host: bindHost(host) });
   } catch (error) {
     throw new CodedError('listen_address', `cannot listen on ${address}: ${errorText(error)}`, {
       cause: error,
@@ -48,5 +49,12 @@ export async function listen(
   }
   const bound = app.server.address();
   const boundPort = typeof bound === 'object' && bound !== null ? bound.port : port;
-  return { address: `${host}:${boundPort}`, close: () => app.close() };
+  return { address: address.replace(/\d+$/, String(boundPort)), close: () => app.close() };
+}
+
+/** As in Prometheus, every wildcard address covers both IPv4 and IPv6, and works on a machine without IPv6. */
+function bindHost(host: string): string {
+  if (!['', '0.0.0.0', '::'].includes(host)) return host;
+  const addresses = Object.values(networkInterfaces()).flat();
+  return addresses.some((address) => address?.family === 'IPv6') ? '::' : '0.0.0.0';
 }

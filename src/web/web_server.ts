@@ -63,6 +63,12 @@ export class WebSettings {
     return this.#loaded;
   }
 
+  /** Whether clients need a password or a certificate. */
+  get hasAuthentication(): boolean {
+    const { users, tls } = this.#loaded;
+    return Object.keys(users).length > 0 || tls?.clientAuth.startsWith('Require') === true;
+  }
+
   /** Of the URLs of this node, and of others, whose web configuration is the same. Decided at start. */
   get scheme(): 'http' | 'https' {
     return this.#loaded.tls === undefined ? 'http' : 'https';

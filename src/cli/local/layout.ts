@@ -1,5 +1,6 @@
 /** Where the nodes of a local cluster listen and keep their data: everything follows from the base port and the folder. */
 import { join } from 'node:path';
+import { generatedSecretFile } from './secret.ts';
 
 export interface LocalOptions {
   readonly nodes: number;
@@ -41,6 +42,10 @@ export function localNodes({ nodes, basePort, dataPath }: LocalOptions): LocalNo
   });
 }
 
+/** A secret from the environment takes precedence over the generated one, as one among the extra arguments does. */
+const secretFile = (options: LocalOptions): string =>
+  process.env['TORCHRING_CLUSTER_SECRET_FILE'] || generatedSecretFile(options.dataPath);
+
 /** The arguments of `torchring` that start one of them. */
 export function nodeArguments(node: LocalNode, all: readonly LocalNode[], options: LocalOptions): string[] {
   const configFile = options.configFile ?? join(options.dataPath, 'prometheus.yml');
@@ -56,6 +61,7 @@ export function nodeArguments(node: LocalNode, all: readonly LocalNode[], option
     `--web.listen-address=127.0.0.1:${node.httpPort}`,
     `--alertmanager.listen-address=127.0.0.1:${node.alertmanagerPort}`,
     '--cluster.name=local',
+    `--cluster.secret-file=${secretFile(options)}`,
     `--cluster.listen-address=127.0.0.1:${node.grpcPort}`,
     `--cluster.expect=${all.length}`,
     ...all.filter((other) => other !== node).map((other) => `--cluster.join=127.0.0.1:${other.grpcPort}`),

@@ -4,6 +4,7 @@ import type { Clock, Logger } from '../../base/index.ts';
 import type { Calls, NodeHandlers } from '../../rpc/index.ts';
 import { ClientPool, loadCredentials, NodeServer } from '../../rpc/index.ts';
 import type { ClusterOptions } from '../options.ts';
+import type { PeerAdmission } from '../peer_admission.ts';
 import { identityOf } from '../protocol.ts';
 
 export interface Transport {
@@ -16,12 +17,16 @@ export async function openGrpcTransport(
   options: ClusterOptions,
   handlers: NodeHandlers,
   deps: { readonly clock: Clock; readonly log: Logger },
+  admission: PeerAdmission,
 ): Promise<Transport> {
   const identity = identityOf(options);
   const credentials = await loadCredentials(options.tls, deps);
   const { client, serverName } = credentials;
   return {
-    pool: new ClientPool({ identity, credentials: client, serverName }, deps),
-    server: new NodeServer({ listenAddress: options.listenAddress, identity, credentials, handlers }, deps),
+    pool: new ClientPool(
+      { identity, clusterId: () => admission.clusterId, credentials: client, serverName },
+      deps,
+    ),
+    server: new NodeServer({ identity, credentials, handlers: admission.guard(handlers) }, deps),
   };
 }

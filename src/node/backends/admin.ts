@@ -25,6 +25,8 @@ const longestMs = 10 * 365 * 86_400_000;
 
 /** As it travels: a deletion has a key, a snapshot is named, each node knows its own directory. */
 type AdminAction =
+  /** Does nothing, but fails where admin operations are disabled. Release 0.1.0 ignores it. */
+  | { readonly type: 'check' }
   | { readonly type: 'delete'; readonly key: string; readonly deletion: Deletion }
   | { readonly type: 'cleanTombstones' }
   | { readonly type: 'snapshot'; readonly name: string };
@@ -32,6 +34,7 @@ type AdminAction =
 type Members = Pick<ClusterNode, 'nodeId' | 'members' | 'controlMembers' | 'client' | 'table'>;
 
 interface Deps {
+  readonly isAdminAllowed: boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly deletions: Pick<Deletions, 'make' | 'record'>;
@@ -57,6 +60,8 @@ export class Admin {
    * Rejects with QueryError on a bad selector, and with CodedError `unavailable` naming the nodes that may bring them back.
    */
   async deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void> {
+    // Replicas must not diverge because one node refuses.
+    throwFailed(await this.#attempt({ type: 'check' }));
     const key = this.#newName();
     const failed = await this.#attempt({ type: 'delete', key, deletion: { selectors, fromMs, toMs } });
     throwFailed(failed);
@@ -99,8 +104,12 @@ export class Admin {
 
   /** This node's part; `bytes` are what a peer sent. */
   async local(bytes: Uint8Array): Promise<void> {
+    if (!this.#deps.isAdminAllowed)
+      throw new CodedError('unavailable', 'admin APIs disabled; start the node with --web.enable-admin-api');
     const action = JSON.parse(decoder.decode(bytes)) as AdminAction;
     switch (action.type) {
+      case 'check':
+        return;
       case 'delete':
         return this.#deps.deletions.make(action.key, action.deletion);
       case 'cleanTombstones':

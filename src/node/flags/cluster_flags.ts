@@ -11,6 +11,7 @@ import {
 } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
+const defaultPort = 7946;
 const workersMax = 64;
 const shardsMax = 4096;
 const nodesMax = 1000;
@@ -39,6 +40,9 @@ export interface ClusterFlags {
   readonly clusterTlsCertFile: string;
   readonly clusterTlsKeyFile: string;
   readonly clusterTlsCaFile: string;
+  readonly clusterTlsServerName: string;
+  /** `first-last`; empty for any free ports. */
+  readonly clusterWorkerPorts: string;
 }
 
 export const clusterFlags: FlagsOf<ClusterFlags> = {
@@ -82,7 +86,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     group: 'Cluster',
     help: 'Address for gRPC between nodes.',
     value: 'host:port',
-    initial: '0.0.0.0:7946',
+    initial: `0.0.0.0:${defaultPort}`,
     parse: parseAddress,
   },
   clusterAdvertiseAddress: {
@@ -92,6 +96,14 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     value: 'host:port',
     initial: '',
     parse: optionalAddress,
+  },
+  clusterWorkerPorts: {
+    name: 'cluster.worker-ports',
+    group: 'Cluster',
+    help: 'Port range for worker streams, at least one port per worker, such as 7947-7954; default: any free ports.',
+    value: 'first-last',
+    initial: '',
+    parse: (text) => (portsInRange(text).length > 0 ? text : ''),
   },
   clusterJoin: {
     name: 'cluster.join',
@@ -194,4 +206,25 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     parse: identity,
     isFile: true,
   },
+  clusterTlsServerName: {
+    name: 'cluster.tls-server-name',
+    group: 'Cluster',
+    help: "Name to verify in every peer's certificate; default: the peer's host or the name of a seed.",
+    value: 'name',
+    initial: '',
+    parse: identity,
+  },
 };
+
+/** Expands `first-last` or a single port; none for an empty text. Throws when the text is not a range. */
+export function portsInRange(text: string): number[] {
+  if (text === '') return [];
+  const [first = 0, last = first] = /^\d+(-\d+)?$/.test(text) ? text.split('-').map(Number) : [];
+  if (first < 1 || last < first || last > 65_535) throw new Error('must be a port range such as 7947-7954');
+  return Array.from({ length: last - first + 1 }, (_, offset) => first + offset);
+}
+
+/** The seeds as `host:port`. */
+export function seedAddresses({ clusterJoin }: ClusterFlags): string[] {
+  return clusterJoin.map((seed) => (seed.includes(':') ? seed : `${seed}:${defaultPort}`));
+}

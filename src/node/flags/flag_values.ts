@@ -30,6 +30,7 @@ export function resolveNodeFlags(
   const flagTexts: Record<string, string> = {};
   const notYetEffective: string[] = [];
   const missing: string[] = [];
+  let hasClusterFlags = false;
   for (const [key, spec] of Object.entries(flagTable) as [keyof NodeFlags, FlagSpec<unknown>][]) {
     const { value, given: isGiven } = resolve(spec, given, environment);
     if (spec.isFile === true && typeof value === 'string' && value !== '' && !isReadable(value)) {
@@ -37,6 +38,7 @@ export function resolveNodeFlags(
     }
     const known = value as NodeFlags[keyof NodeFlags];
     values[key] = known;
+    hasClusterFlags ||= isGiven && value !== '' && spec.name.startsWith('cluster.');
     flagTexts[spec.name] = flagText(key, known);
     const notYet = spec.notYet?.(value);
     if (notYet !== undefined) notYetEffective.push(`--${spec.name}=${flagTexts[spec.name]}: ${notYet}`);
@@ -50,7 +52,9 @@ export function resolveNodeFlags(
   // Every key of the table was visited, and each spec's parse gives its key's type.
   const flags = values as unknown as NodeFlags;
   checkTlsFiles(flags);
-  return { ...flags, flagTexts, notYetEffective };
+  if (flags.clusterTlsServerName !== '' && flags.clusterTlsCertFile === '')
+    throw new FlagError('--cluster.tls-server-name requires --cluster.tls-cert-file');
+  return { ...flags, flagTexts, hasClusterFlags, notYetEffective };
 }
 
 /** With one of them forgotten nodes would talk in the clear, and their operator believe otherwise. */

@@ -24,6 +24,8 @@ export interface NodeFlags
 export interface ParsedNodeFlags extends NodeFlags {
   /** Every flag's value as text by its name, for the API's status page. */
   readonly flagTexts: Readonly<Record<string, string>>;
+  /** Whether any `--cluster.*` flag was set, on the command line or in the environment. */
+  readonly hasClusterFlags: boolean;
   /** Flags in use that do nothing yet, each with a line that says so. */
   readonly notYetEffective: readonly string[];
 }

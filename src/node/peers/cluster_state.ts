@@ -16,6 +16,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
   const unlisted = members.filter((one) => cluster.hasUnlistedData(one) && one.state !== 'forgotten');
   return {
     ...{ self, table, isFrozen, isProvisional },
+    clusterId: members.find(({ meta }) => meta.id === self)?.meta.groupId ?? '',
     live: live.map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),
     capabilities: capabilities.filter((name) => cluster.supports(name)),

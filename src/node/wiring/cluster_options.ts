@@ -2,7 +2,9 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterOptions } from '../../cluster/index.ts';
+import { formatHostPort } from '../../rpc/index.ts';
 import { hostAndPort } from '../../web/index.ts';
+import { seedAddresses } from '../flags/cluster_flags.ts';
 import { readSecret } from '../peers/cluster_secret.ts';
 import { version } from '../version.ts';
 import { tlsFiles } from '../worker/worker_settings.ts';
@@ -11,6 +13,7 @@ import type { NodeContext } from './context.ts';
 interface StartState {
   /** The address of the first HTTP listener. */
   readonly httpAddress: string;
+  readonly hasWebAuthentication: boolean;
   readonly configHash: string;
   readonly hasLostPower: boolean;
 }
@@ -21,6 +24,7 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     clusterName: flags.clusterName,
     secret: readSecret(flags.clusterSecretFile),
     listenAddress: flags.clusterListenAddress,
+    isLoopbackWhileAlone: state.hasWebAuthentication && !flags.hasClusterFlags,
     advertiseAddress: flags.clusterAdvertiseAddress === '' ? undefined : flags.clusterAdvertiseAddress,
     httpAddress: reachableAddress(state.httpAddress),
     alertmanagerAddress: reachableAddress(flags.alertmanagerListenAddress),
@@ -29,7 +33,7 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     copies: flags.clusterReplicationFactor,
     version,
     configHash: state.configHash,
-    join: flags.clusterJoin,
+    join: seedAddresses(flags),
     expect: flags.clusterExpect,
     shards: settings.layout.shards,
     dataPath: join(settings.dataPath, 'control'),
@@ -42,5 +46,5 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
 export function reachableAddress(address: string): string {
   const { host, port } = hostAndPort(address);
   const isWildcard = host === '' || host === '0.0.0.0' || host === '::';
-  return `${isWildcard ? hostname() : host}:${port}`;
+  return formatHostPort({ host: isWildcard ? hostname() : host, port });
 }

@@ -7,6 +7,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 import { NodeLink } from '../../runtime/index.ts';
 import { Reports } from '../backends/reports.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
+import { watchClusterWarnings } from '../peers/cluster_warnings.ts';
 import { ClusterTransport } from '../peers/node_transport.ts';
 import { peerHandlers } from '../peers/peer_handlers.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
@@ -44,6 +45,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const reports = new Reports(cluster, workers, alerting.rules, clock);
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
 
+  watchClusterWarnings(context);
   cluster.handle(peerHandlers({ ...context, ...services, tracer: context.tracing }));
   const applier = new ConfigApplier({ ...context, ...services }, context.flags);
   tellWorkers = () => applier.tellWorkers();

@@ -16,17 +16,28 @@ export function wireStorage(context: ClusterContext, onCaughtUp: () => void): St
   const { cluster, system, workers, tracing, moves, clock, random, log } = context;
   const { dataPath, layout, storage } = context.settings;
   system.spawn(controlProps(workers, new ClusterPeers(cluster, layout, clock), tracing, moves), controlName);
+  // A node that nobody configured as a cluster member must not let its cluster port bypass the admin flag.
+  const isAdminAllowed = context.flags.webEnableAdminApi || context.flags.hasClusterFlags;
   const deletions = new Deletions({
     cluster,
     dataPath,
     clock,
     log,
-    perform: (deletion) => actOnStores(workers, { type: 'delete', ...deletion }),
+    perform: async (deletion) => {
+      if (isAdminAllowed) await actOnStores(workers, { type: 'delete', ...deletion });
+      else log.warn(deletion, 'Ignored a deletion from another node: --web.enable-admin-api is not set');
+    },
     onLevel: onCaughtUp,
   });
   deletions.start();
   context.onStop(() => deletions.stop());
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
-  const admin = new Admin(cluster, workers, dataPath, { clock, random, deletions, ...storage });
+  const admin = new Admin(cluster, workers, dataPath, {
+    clock,
+    random,
+    deletions,
+    isAdminAllowed,
+    ...storage,
+  });
   return { deletions, admin };
 }

@@ -1,9 +1,10 @@
 /** What the flags and the data directory say to the shard workers. */
 
 import { identityOf } from '../../cluster/index.ts';
-import type { ClusterTlsFiles } from '../../rpc/index.ts';
+import { ClusterOptionError, type ClusterTlsFiles } from '../../rpc/index.ts';
 import { hostAndPort } from '../../web/index.ts';
 import type { StorageConfig } from '../config/config_types.ts';
+import { portsInRange, seedAddresses } from '../flags/cluster_flags.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { readSecret } from '../peers/cluster_secret.ts';
@@ -23,6 +24,8 @@ export function tlsFiles(flags: ParsedNodeFlags): ClusterTlsFiles | undefined {
     certFile: flags.clusterTlsCertFile,
     keyFile: flags.clusterTlsKeyFile,
     caFile: flags.clusterTlsCaFile,
+    seedHosts: seedAddresses(flags).map((seed) => hostAndPort(seed).host),
+    ...(flags.clusterTlsServerName === '' ? {} : { serverName: flags.clusterTlsServerName }),
   };
 }
 
@@ -58,8 +61,17 @@ export function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): 
     door: {
       identity: identityOf({ nodeId, clusterName, secret: readSecret(flags.clusterSecretFile) }),
       host: hostAndPort(flags.clusterListenAddress).host,
+      ports: workerPorts(flags.clusterWorkerPorts, Math.min(workers, stores)),
       tls: tlsFiles(flags),
     },
     features: engineFeatures(flags.enableFeatures),
   };
+}
+
+function workerPorts(range: string, workers: number): readonly number[] {
+  const ports = portsInRange(range);
+  if (ports.length === 0 || ports.length >= workers) return ports;
+  throw new ClusterOptionError(
+    `--cluster.worker-ports=${range} is too small for ${workers} workers; widen it or lower --workers`,
+  );
 }

@@ -33,6 +33,8 @@ import { StoreCalls, type StoreCallsDeps, type StoreParts } from './store_calls.
 
 export interface ClientPoolOptions {
   readonly identity: ClusterIdentity;
+  /** Empty, or absent, while the node belongs to no cluster. */
+  readonly clusterId?: () => string;
   readonly credentials: ChannelCredentials;
   readonly serverName: string | undefined;
 }
@@ -63,7 +65,8 @@ export class ClientPool {
   readonly #options: ClientPoolOptions;
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #metadata: Metadata;
+  #clusterId = '';
+  #metadata: Metadata;
   readonly #throttle: LogThrottle;
   /** By address, least recently used first. */
   readonly #channels = new Map<string, Client>();
@@ -80,7 +83,7 @@ export class ClientPool {
     this.#options = options;
     this.#clock = deps.clock;
     this.#log = deps.log;
-    this.#metadata = Metadata.fromHttp2Headers(identityHeaders(options.identity));
+    this.#metadata = Metadata.fromHttp2Headers(identityHeaders(options.identity, ''));
     this.#throttle = new LogThrottle(deps.clock);
   }
 
@@ -92,6 +95,7 @@ export class ClientPool {
     options: CallOptions,
   ): Promise<UnaryCalls[N][1]> {
     const method = methodNamed(name);
+    this.#followClusterId();
     return new Promise((resolve, reject) => {
       if (options.signal?.aborted) {
         reject(new TransportError(transportErrorCodes.cancelled, `call to ${address}: cancelled`));
@@ -125,6 +129,7 @@ export class ClientPool {
     take: TakeChunk,
     { deadlineMs, signal }: CallOptions,
   ): Promise<void> {
+    this.#followClusterId();
     let calls = this.#executions.get(address);
     if (calls === undefined) {
       calls = new ExecuteCalls({
@@ -138,6 +143,7 @@ export class ClientPool {
 
   /** Rejects with TransportError. */
   store(address: string, parts: StoreParts, { deadlineMs }: CallOptions): Promise<StoreAnswer> {
+    this.#followClusterId();
     let calls = this.#stores.get(address);
     if (calls === undefined) {
       calls = new StoreCalls(this.#lasting(address, 'store'));
@@ -210,12 +216,25 @@ export class ClientPool {
 
   close(): void {
     this.#closed = true;
+    this.#endStreams();
+    for (const channel of this.#channels.values()) channel.close();
+    this.#channels.clear();
+  }
+
+  #endStreams(): void {
     for (const calls of [this.#stores, this.#executions]) {
       for (const one of calls.values()) one.end();
       calls.clear();
     }
-    for (const channel of this.#channels.values()) channel.close();
-    this.#channels.clear();
+  }
+
+  /** The ID changes once, when the node joins. Streams send their headers only when they open, so they start over. */
+  #followClusterId(): void {
+    const clusterId = this.#options.clusterId?.() ?? '';
+    if (clusterId === this.#clusterId) return;
+    this.#clusterId = clusterId;
+    this.#metadata = Metadata.fromHttp2Headers(identityHeaders(this.#options.identity, clusterId));
+    this.#endStreams();
   }
 
   #deadline(deadlineMs: number): number {
@@ -249,6 +268,9 @@ export class ClientPool {
       'grpc-node.flow_control_window': flowWindowBytes,
       'grpc.initial_reconnect_backoff_ms': reconnectBackoffMinMs,
       'grpc.max_reconnect_backoff_ms': reconnectBackoffMaxMs,
+      // Proxy variables are meant for outgoing HTTP requests, not for traffic within the cluster.
+      'grpc.enable_http_proxy': 0,
+      'grpc.service_config_disable_resolution': 1,
       // Channels must not share connections across pools: each node of a test process stands alone.
       'grpc.use_local_subchannel_pool': 1,
       ...(this.#options.serverName === undefined

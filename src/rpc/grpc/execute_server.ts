@@ -13,7 +13,11 @@ import type { CallContext, NodeHandlers } from './grpc_service.ts';
 type Call = ServerDuplexStream<Message, Message>;
 
 /** Serves a call until it ends. */
-export function serveExecutions(call: Call, { from, signal }: CallContext, handlers: NodeHandlers): void {
+export function serveExecutions(
+  call: Call,
+  { signal, ...caller }: CallContext,
+  handlers: NodeHandlers,
+): void {
   const running = new Map<number, AbortController>();
   // As many may wait for room as there are requests.
   call.setMaxListeners(0);
@@ -29,7 +33,7 @@ export function serveExecutions(call: Call, { from, signal }: CallContext, handl
     }
     const abort = new AbortController();
     running.set(id, abort);
-    const context = { from, signal: abort.signal };
+    const context = { ...caller, signal: abort.signal };
     void send(call, id, handlers, request, context).finally(() => running.delete(id));
   });
   call.on('end', () => call.end());

@@ -26,6 +26,8 @@ import type {
 export interface CallContext {
   /** Node id that the caller gave. */
   readonly from: string;
+  /** The caller's cluster ID; empty when it has not joined yet or runs release 0.1.0. */
+  readonly clusterId?: string;
   /** Aborted when the caller went away, cancelled, or its deadline passed. */
   readonly signal: AbortSignal;
 }

@@ -21,8 +21,9 @@ import {
   type StoreRequest,
 } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import { type Clock, CodedError, errorText, type Logger } from '../../base/index.ts';
+import { wildcardHost } from '../address.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
-import { type ClusterIdentity, fromHeader, refusalOf, secretProof } from '../identity.ts';
+import { type ClusterIdentity, clusterIdHeader, fromHeader, refusalOf, secretProof } from '../identity.ts';
 import { keepaliveTimeMs, keepaliveTimeoutMs, messageBytesMax } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
 import { serveExecutions } from './execute_server.ts';
@@ -36,8 +37,6 @@ import { refusedStatus, toServiceError } from './status.ts';
 import type { TransportCredentials } from './tls.ts';
 
 export interface ServerOptions {
-  /** host:port; port 0 takes a free one. */
-  readonly listenAddress: string;
   readonly identity: ClusterIdentity;
   /** Released when the server stops. */
   readonly credentials: TransportCredentials;
@@ -77,16 +76,18 @@ export class NodeServer {
   }
 
   /** Binds and serves; returns the port. Rejects when the address can't be bound. */
-  start(): Promise<number> {
+  start(listenAddress: string): Promise<number> {
+    // The library needs a host.
+    const target = listenAddress.startsWith(':') ? `${wildcardHost()}${listenAddress}` : listenAddress;
     // The library writes to stderr on its own; what matters comes back as an error and is logged once.
     setLogVerbosity(logVerbosity.NONE);
     return new Promise((resolve, reject) => {
-      this.#server.bindAsync(this.#options.listenAddress, this.#options.credentials.server, (error, port) => {
+      this.#server.bindAsync(target, this.#options.credentials.server, (error, port) => {
         if (error)
           reject(
             new TransportError(
               transportErrorCodes.listen,
-              `cannot listen on ${this.#options.listenAddress}: ${error.message}`,
+              `cannot listen on ${listenAddress}: ${error.message}`,
               { cause: error },
             ),
           );
@@ -144,7 +145,7 @@ export class NodeServer {
     }
     const abort = new AbortController();
     call.on('cancelled', () => abort.abort(new Error('the caller cancelled')));
-    return { from: headerOf(fromHeader), signal: abort.signal };
+    return { from: headerOf(fromHeader), clusterId: headerOf(clusterIdHeader), signal: abort.signal };
   }
 
   #unary(name: UnaryName): handleUnaryCall<Message, Message> {
@@ -167,9 +168,7 @@ export class NodeServer {
     return (call) => {
       // As with Store.
       call.on('error', () => {});
-      const context = this.#admit(call, (error) =>
-        call.destroy(Object.assign(new Error(error.details), error)),
-      );
+      const context = this.#admit(call, (error) => call.emit('error', error));
       if (context !== undefined) serveExecutions(call, context, this.#options.handlers);
     };
   }
@@ -178,7 +177,7 @@ export class NodeServer {
   #storing(): handleBidiStreamingCall<Message, Message> {
     return (call) => {
       const refuse = (error: Partial<ServiceError>): void => {
-        call.destroy(Object.assign(new Error(error.details), error));
+        call.emit('error', error);
       };
       // Who calls went away, or sends what can't be read: its next call begins anew.
       call.on('error', () => {});

@@ -27,7 +27,10 @@ function isServiceError(error: unknown): error is ServiceError {
 
 /** What the library puts around the reason why there is no connection says nothing more. */
 const ownWords = (details: string): string =>
-  details.replace(/^No connection established\. Last error: /, '').replace(/\.? Resolution note: $/, '');
+  details
+    .replace(/^No connection established\. Last error: /, '')
+    .replace(/\.? Resolution note: $/, '')
+    .replace(/^(undefined|null)$/, 'connection failed');
 
 /** The error that a caller of the transport sees. */
 export function fromServiceError(error: unknown, address: string): TransportError {

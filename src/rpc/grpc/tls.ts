@@ -2,6 +2,7 @@
 import { ChannelCredentials, experimental, ServerCredentials } from '@grpc/grpc-js';
 import type { Clock, Logger } from '../../base/index.ts';
 import { type ClusterTlsFiles, TlsFileWatch } from '../tls_files.ts';
+import { peerNameCheck } from '../tls_names.ts';
 
 export interface TransportCredentials {
   readonly server: ServerCredentials;
@@ -27,7 +28,9 @@ export async function loadCredentials(
   const watch = await TlsFileWatch.open(files, deps);
   return {
     server: experimental.createCertificateProviderServerCredentials(watch, watch, true),
-    client: experimental.createCertificateProviderChannelCredentials(watch, watch),
+    client: experimental.createCertificateProviderChannelCredentials(watch, watch, {
+      checkServerIdentity: peerNameCheck(files),
+    }),
     serverName: files.serverName,
     release: () => watch.stop(),
   };

@@ -2,20 +2,31 @@
  * Where the lines of a worker begin and end: a listener of its own, and connections to those of other nodes' workers. It speaks
  * gRPC over Node's own HTTP/2 (`WorkerService` in proto/): the library for it would be in the memory of every worker.
  */
+import { once } from 'node:events';
 import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type Clock, errorText, type Logger } from '../../base/index.ts';
 import type { HostPort } from '../address.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
-import { type ClusterIdentity, fromHeader, identityHeaders, refusalOf, secretProof } from '../identity.ts';
+import {
+  type ClusterIdentity,
+  clusterIdHeader,
+  clusterIdMismatch,
+  fromHeader,
+  identityHeaders,
+  refusalOf,
+  secretProof,
+} from '../identity.ts';
 import { LogThrottle } from '../throttled_log.ts';
 import { type ClusterTlsFiles, TlsFileWatch } from '../tls_files.ts';
+import { peerNameCheck } from '../tls_names.ts';
 
 export interface DoorOptions {
   readonly identity: ClusterIdentity;
-  /** Where to listen, at any free port. */
   readonly host: string;
+  /** The worker listens on the first of these that is free; on any free port when there are none. */
+  readonly ports?: readonly number[];
   readonly tls?: ClusterTlsFiles | undefined;
 }
 
@@ -29,6 +40,8 @@ export interface Caller {
 export interface DoorDeps {
   readonly clock: Clock;
   readonly log: Logger;
+  /** Empty, or absent, while the node belongs to no cluster. */
+  readonly clusterId?: () => string;
   readonly onCaller: (caller: Caller, stream: Duplex) => void;
 }
 
@@ -52,6 +65,19 @@ const http2Settings = { initialWindowSize: windowBytes, maxFrameSize: 1 << 20 };
 /** Node tells of a connection also when its session was given up before. */
 function widen(session: Http2Session): void {
   if (!session.destroyed) session.setLocalWindowSize(windowBytes);
+}
+
+async function listenOnFirstFree(server: Http2Server, host: string, ports: readonly number[]): Promise<void> {
+  for (const port of ports) {
+    try {
+      await once(server.listen(port, host), 'listening');
+      return;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
+    }
+  }
+  const message = `every port of --cluster.worker-ports=${ports[0]}-${ports.at(-1)} is in use`;
+  throw new TransportError(transportErrorCodes.listen, message);
 }
 
 export class Door {
@@ -87,6 +113,10 @@ export class Door {
     return (this.#server?.address() as AddressInfo | null)?.port ?? 0;
   }
 
+  get #clusterId(): string {
+    return this.#deps.clusterId?.() ?? '';
+  }
+
   close(): void {
     this.#watch?.stop();
     this.#server?.close();
@@ -94,7 +124,7 @@ export class Door {
   }
 
   async #open(): Promise<void> {
-    const { tls, host } = this.#options;
+    const { tls, host, ports = [] } = this.#options;
     const server = tls === undefined ? createServer({ settings: http2Settings }) : await this.#secured(tls);
     this.#server = server;
     server.on('connection', (socket: Socket) => {
@@ -105,10 +135,8 @@ export class Door {
     // Who fails at TLS, or speaks something else, has lost its connection by that.
     server.on('sessionError', () => undefined);
     server.on('stream', (stream: ServerHttp2Stream, headers) => this.#admit(stream, headers));
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(0, host, () => resolve());
-    });
+    await listenOnFirstFree(server, host, ports.length > 0 ? ports : [0]);
+    server.on('error', (err) => this.#deps.log.warn({ err }, 'Failed to accept a worker stream'));
   }
 
   async #secured(files: ClusterTlsFiles): Promise<Http2Server> {
@@ -145,7 +173,9 @@ export class Door {
       const answer = { 'grpc-status': status, 'grpc-message': encodeURIComponent(reason) };
       stream.respond({ ':status': 200, 'content-type': 'application/grpc', ...answer }, { endStream: true });
     };
-    const reason = refusalOf(this.#options.identity, this.#proof, headerOf);
+    const reason =
+      refusalOf(this.#options.identity, this.#proof, headerOf) ??
+      clusterIdMismatch(this.#clusterId, headerOf(clusterIdHeader));
     if (reason !== undefined) {
       const peer = stream.session?.socket.remoteAddress ?? '';
       if (this.#throttle.allows(`${peer} ${reason}`))
@@ -167,11 +197,11 @@ export class Door {
     };
     const session = connect(`${tls === undefined ? 'http' : 'https'}://${name}:${port}`, {
       settings: http2Settings,
-      ...(tls === undefined ? {} : secured),
+      ...(tls === undefined ? {} : { ...secured, checkServerIdentity: peerNameCheck(tls) }),
     });
     session.on('connect', widen);
     const stream = session.request({
-      ...identityHeaders(identity),
+      ...identityHeaders(identity, this.#clusterId),
       ':method': 'POST',
       ':path': linePath,
       'content-type': 'application/grpc',

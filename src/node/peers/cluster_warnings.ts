@@ -1,0 +1,44 @@
+/** Reports a cluster port without authentication, and members that hold back the features of this version. */
+import type { Logger, Problem } from '../../base/index.ts';
+import { type ClusterNode, capabilities } from '../../cluster/index.ts';
+import type { NodeFlags } from '../flags/flags.ts';
+
+const unauthenticated: Problem = {
+  code: 'cluster_unauthenticated',
+  severity: 'warning',
+  message:
+    'The cluster has no secret: anyone who can reach the cluster port can read, write and delete data. Set --cluster.secret-file or the --cluster.tls-* flags on every node',
+};
+
+interface Deps {
+  readonly cluster: ClusterNode;
+  readonly flags: NodeFlags;
+  readonly log: Logger;
+}
+
+export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
+  cluster.problems.watch(() => pendingUpgrade(cluster));
+  if (flags.clusterSecretFile !== '' || flags.clusterTlsCertFile !== '') return;
+  const expectsPeers = flags.clusterJoin.length > 0 || flags.clusterExpect > 1;
+  let isReported = false;
+  cluster.subscribe({
+    onMembers: (members) => {
+      if (isReported || (members.length < 2 && !expectsPeers)) return;
+      isReported = true;
+      cluster.problems.report(unauthenticated);
+      log.warn({ code: unauthenticated.code }, unauthenticated.message);
+    },
+  });
+}
+
+function pendingUpgrade(cluster: ClusterNode): Problem[] {
+  const unused = capabilities.filter((name) => !cluster.supports(name));
+  const behind = cluster
+    .controlMembers()
+    .filter(({ status }) => status !== 'forgotten')
+    .map(({ id }) => id)
+    .filter((id) => unused.some((name) => cluster.member(id)?.meta.capabilities.includes(name) !== true));
+  if (behind.length === 0) return [];
+  const message = `New cluster features stay off until these members run this version or are forgotten: ${behind.join(', ')}`;
+  return [{ code: 'upgrade_pending', severity: 'warning', message }];
+}
