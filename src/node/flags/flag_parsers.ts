@@ -41,10 +41,10 @@ const portMax = 65_535;
 export function parseAddress(text: string): string {
   const found = /^(?:\[([^\]]*)\]|([^:]*)):([0-9]{1,5})$/.exec(text);
   const [, bracketed, , port = ''] = found ?? [];
-  if (found === null || Number(port) > portMax || (bracketed !== undefined && isIP(bracketed) !== 6)) {
-    throw new Error('must be host:port');
-  }
-  return text;
+  const isBadIpv6 = bracketed?.includes(':') === true && isIP(bracketed) !== 6;
+  if (found === null || Number(port) > portMax || isBadIpv6) throw new Error('must be host:port');
+  // Go accepts brackets around any host, and Helm charts write `[$(POD_IP)]:9094` for both address families.
+  return bracketed === undefined || bracketed.includes(':') ? text : `${bracketed}:${port}`;
 }
 
 export function pattern(text: string): string {
