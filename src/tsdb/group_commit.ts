@@ -61,11 +61,15 @@ export interface GroupCommitDeps {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: TsdbMetrics;
+  /** Rejects while the disk refuses writes. The engine then stays open for reads, since opening it needs a write. */
+  readonly probeWrite?: () => Promise<void> | undefined;
 }
 
 export class GroupCommit {
   /** For the values of operations: what is taken here comes back when it is written for good. */
   readonly frames: FramePool = new FramePool();
+  /** While set, new samples are refused for this reason. Deletions and maintenance go on, because they free space. */
+  lowSpaceReason: string | undefined;
   readonly #deps: GroupCommitDeps;
   #queue: Pending[] = [];
   #pendingBytes = 0;
@@ -100,6 +104,16 @@ export class GroupCommit {
         `${this.#pendingBytes} bytes already wait for the disk`,
       );
     }
+  }
+
+  /** Throws StoreError while the disk is too full for new samples. */
+  assertHasRoom(): void {
+    if (this.lowSpaceReason !== undefined) throw new StoreError(storeErrorCodes.failed, this.lowSpaceReason);
+  }
+
+  /** Why writes are failing, if they are. */
+  get failure(): string | undefined {
+    return this.#trouble?.error.message;
   }
 
   /** Whether writing has failed, and what failed is still to be done. */
@@ -339,6 +353,7 @@ export class GroupCommit {
 
   /** Synced whatever the policy, because only that shows that the disk takes data. */
   async #writeAgain(): Promise<void> {
+    await this.#deps.probeWrite?.();
     await this.#deps.engine.reopen();
     while (this.#queue.length > 0) {
       const group = this.#nextGroup();

@@ -10,6 +10,11 @@ export type {
 export { assertEngineLoads, type EngineName, engineNamed, engineNames } from './engines.ts';
 export { StoreError, storeErrorCodes } from './errors.ts';
 export type { FsyncPolicy } from './group_commit.ts';
+export { DiskStoreFiles } from './integrity/disk_store_files.ts';
+export { formatRange, type Incident, type Loss, type TimeRange } from './integrity/incident.ts';
+export type { CheckScope } from './integrity/store_check.ts';
+export type { StoreFiles } from './integrity/store_files.ts';
+export { StoreIntegrity } from './integrity/store_integrity.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { ReplicaBatches } from './shard/replica_batches.ts';
 export { SentRecords } from './shard/sent_records.ts';

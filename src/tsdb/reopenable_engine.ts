@@ -18,6 +18,7 @@ export class ReopenableEngine implements StoreEngine {
   readonly #path: string;
   readonly #open: OpenEngine;
   #current: StoreEngine | undefined;
+  #reopening: Promise<void> | undefined;
   /** Called before each synced write, whoever asks for it; what it returns is called when that has succeeded. */
   beforeSync: (() => () => void) | undefined;
 
@@ -33,8 +34,13 @@ export class ReopenableEngine implements StoreEngine {
     return new ReopenableEngine(path, open, await open(path));
   }
 
-  /** Closes the engine, unless a failed attempt did, and opens it. Reads under way fail. */
-  async reopen(): Promise<void> {
+  /** Closes the engine, unless a failed attempt did, and opens it. Reads under way fail; new ones wait. */
+  reopen(): Promise<void> {
+    this.#reopening = this.#reopen();
+    return this.#reopening;
+  }
+
+  async #reopen(): Promise<void> {
     await this.close();
     this.#current = await this.#open(this.#path);
   }
@@ -80,6 +86,7 @@ export class ReopenableEngine implements StoreEngine {
   }
 
   async #use<T>(run: (engine: StoreEngine) => Promise<T>): Promise<T> {
+    if (this.#current === undefined) await this.#reopening?.catch(() => undefined);
     if (this.#current !== undefined) return run(this.#current);
     throw new StoreError(storeErrorCodes.failed, `the store in ${this.#path} could not be opened again`);
   }

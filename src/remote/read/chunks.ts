@@ -3,9 +3,10 @@
  * big-endian, `prometheus.ChunkedReadResponse`. A frame has chunks of one series, about as many bytes as it may have; the
  * next one is made when somebody wants it.
  */
+
+import { crc32c } from '../../disk/index.ts';
 import type { FloatHistogram, SeriesColumns } from '../../model/index.ts';
 import { ProtoWriter } from '../proto_writer.ts';
-import { crc32c } from './crc32c.ts';
 import { encodeHistogramChunk, isIntegerChunk, mayFollow } from './histogram_chunk.ts';
 import { withExternalLabels } from './request.ts';
 import { writeLabels } from './samples.ts';

@@ -8,11 +8,11 @@ import {
   ReadResponseSchema,
 } from '../../../proto/gen/prometheus/remote_pb.ts';
 import { CodedError } from '../../base/index.ts';
+import { crc32c } from '../../disk/index.ts';
 import { CounterResetHint, FloatHistogram, Labels, type SeriesColumns } from '../../model/index.ts';
 import { snappyUncompress } from '../snappy.ts';
 import { snappyCompress } from '../snappy_compress.ts';
 import { frames } from './chunks.ts';
-import { crc32c } from './crc32c.ts';
 import { encodeHistogramChunk, mayFollow } from './histogram_chunk.ts';
 import { decodeReadRequest } from './request.ts';
 import { SampledAnswer } from './samples.ts';

@@ -17,6 +17,7 @@ const recordKeyBytes = 15;
 const definitionsKeyBytes = 7;
 const imagePartKeyBytes = 11;
 const sealedMark = 0x66; // 'f', for the floor
+const gapsMark = 0x67; // 'g'
 const metadataMark = 0x6d; // 'm'
 /** Series ids and epochs have 32 bits. */
 export const idMax = 0xffff_ffff;
@@ -79,6 +80,13 @@ export function imagePartKey(shard: number, image: number, part: number): Uint8A
 export function sealedKey(shard: number): Uint8Array<ArrayBuffer> {
   const key = kindKey(shard, LogKeyKind.State, 4);
   key[3] = sealedMark;
+  return key;
+}
+
+/** Up to which sequence gaps between the records are accounted for. */
+export function knownGapsKey(shard: number): Uint8Array<ArrayBuffer> {
+  const key = kindKey(shard, LogKeyKind.State, 4);
+  key[3] = gapsMark;
   return key;
 }
 

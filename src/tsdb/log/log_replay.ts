@@ -12,6 +12,7 @@ import { type HeadImage, readImageHeader, readImageParts } from './head_image_lo
 import { IdSet } from './id_set.ts';
 import {
   kindRange,
+  knownGapsKey,
   LogKeyKind,
   metadataRange,
   parseDefinitionsKey,
@@ -28,6 +29,7 @@ import {
   initialState,
   type LogState,
   readDefinitionsValue,
+  readKnownGaps,
   readMetadataValue,
   readState,
   type Sealed,
@@ -69,7 +71,11 @@ export class LogReplay {
   #ids: Map<string, number> | undefined;
   readonly #undefinedOnDisk: NewSeries[] = [];
   readonly #metadata = new Map<string, BatchMetadata>();
-  #damaged = 0;
+  /** Of the state, definitions and metadata that could not be read. */
+  readonly damagedKeys: Uint8Array[] = [];
+  /** Describes the first unexplained gap in the sequence of records. */
+  gap: string | undefined;
+  #knownGapsThrough = 0;
   #damageText = '';
   #cut: Cut | undefined;
   #image: HeadImage | undefined;
@@ -172,8 +178,10 @@ export class LogReplay {
 
   async #readState(): Promise<void> {
     const { engine, shard } = this.#deps;
-    const key = sealedKey(shard);
-    const value = await engine.get(key);
+    const [key, gapsKey] = [sealedKey(shard), knownGapsKey(shard)];
+    const [value, gaps] = await engine.getMany([key, gapsKey]);
+    if (gaps !== undefined)
+      this.#knownGapsThrough = this.#undamaged(gapsKey, () => readKnownGaps(gapsKey, gaps)) ?? 0;
     if (value === undefined) return;
     this.#undamaged(key, () => {
       this.#state = readState(key, value);
@@ -264,6 +272,10 @@ export class LogReplay {
   }
 
   #note(record: LogRecord, position: RecordPosition, bytes: number): void {
+    const expected = Math.max(this.#lastSequence, this.#knownGapsThrough) + 1;
+    // The first record of a shard that was deleted earlier may have any sequence.
+    if (expected > 1 && position.sequence > expected)
+      this.gap ??= `records ${expected} to ${position.sequence - 1} are missing`;
     this.#lastSequence = Math.max(this.#lastSequence, position.sequence);
     this.#keyEpoch = Math.max(this.#keyEpoch, position.epoch);
     // A deletion is needed for as long as anything older than its end may be in a record before it.
@@ -365,18 +377,18 @@ export class LogReplay {
       return read();
     } catch (error) {
       if (!(error instanceof ByteFormatError)) throw error;
-      this.#damaged++;
-      if (this.#damaged === 1) this.#damageText = `${Buffer.from(key).toString('hex')}: ${error.message}`;
+      if (this.damagedKeys.push(key) === 1)
+        this.#damageText = `${Buffer.from(key).toString('hex')}: ${error.message}`;
       return undefined;
     }
   }
 
   #report(): void {
     const { shard, metrics, log } = this.#deps;
-    if (this.#damaged > 0) {
-      metrics.damagedEntries.inc(this.#damaged);
+    if (this.damagedKeys.length > 0) {
+      metrics.damagedEntries.inc(this.damagedKeys.length);
       log.error(
-        { shard, entries: this.#damaged, first: this.#damageText },
+        { shard, entries: this.damagedKeys.length, first: this.#damageText },
         'Skipping damaged series definitions or flush state in the WAL',
       );
     }

@@ -6,7 +6,7 @@
  */
 import type { ByteWriter, Logger } from '../../base/index.ts';
 import type { BatchMetadata } from '../../model/index.ts';
-import type { KeyOperation, StoreEngine } from '../engine.ts';
+import type { KeyOperation, KeyRange, StoreEngine } from '../engine.ts';
 import { isDiskTrouble } from '../errors.ts';
 import type { GroupCommit, WriteOptions } from '../group_commit.ts';
 import type { NewSeries } from './definitions.ts';
@@ -21,6 +21,7 @@ import { type RecordPage, readRecordPage } from './record_pages.ts';
 import {
   definitionsOperation,
   initialState,
+  knownGapsOperation,
   type LogState,
   metadataOperation,
   type Sealed,
@@ -44,6 +45,8 @@ export interface ShardLogDeps {
   readonly commit: GroupCommit;
   readonly metrics: LogMetrics;
   readonly log: Logger;
+  /** Awaited when replay finds damage, before the keys in `removed` are deleted. */
+  readonly onDamage?: ((cause: string, removed: readonly KeyRange[]) => Promise<void>) | undefined;
 }
 
 export class ShardLog {
@@ -51,6 +54,7 @@ export class ShardLog {
   readonly #commit: GroupCommit;
   readonly #metrics: LogMetrics;
   readonly #log: Logger;
+  readonly #onDamage: ShardLogDeps['onDamage'];
   readonly #blocks = new RecordBlocks();
   readonly image: HeadImageLog;
   /** Records that may still be on the disk, for the next time that some go. */
@@ -80,6 +84,7 @@ export class ShardLog {
     this.#commit = deps.commit;
     this.#metrics = deps.metrics;
     this.#log = deps.log;
+    this.#onDamage = deps.onDamage;
     this.#takeFrame = (bytes) => deps.commit.frames.take(bytes);
     this.image = new HeadImageLog(shard, deps.commit);
   }
@@ -156,6 +161,19 @@ export class ShardLog {
     // Before anything is appended: an image must not stand for other records than those that it was made of.
     if (this.#isImageDamaged) await unlessInTrouble(this.image.clear());
     if (replay.cut !== undefined) await this.#cut(replay.cut);
+    await this.#reportDamage(replay);
+  }
+
+  /** What has been reported is removed or marked, so that the next start does not report it again. */
+  async #reportDamage({ gap, damagedKeys }: LogReplay): Promise<void> {
+    if (gap !== undefined) this.#metrics.logCorruptions.inc();
+    if (this.#onDamage === undefined || (gap === undefined && damagedKeys.length === 0)) return;
+    const removed = damagedKeys.map((key) => ({ from: key, to: Uint8Array.of(...key, 0) }));
+    await this.#onDamage(gap ?? 'series definitions or state are damaged', removed);
+    const removals = damagedKeys.map((key): KeyOperation => ({ type: 'del', key }));
+    await unlessInTrouble(
+      this.#commit.write([...removals, knownGapsOperation(this.#shard, this.#lastSequence)]),
+    );
   }
 
   #noteDamagedImage({ message }: DamagedImageError): void {
@@ -264,7 +282,7 @@ export class ShardLog {
       this.#definitionCount -= dead.definitions;
       this.#deadDefinitions -= dead.series;
     }
-    await this.#deleteBlocks(this.#blocks.expired(throughSequence, floorMs), write);
+    await this.#deleteExpired({ throughSequence, floorMs }, write);
     for (const range of rangesOf(this.#shard, this.#leftBehind)) await this.#commit.clear(range);
     this.#leftBehind = [];
   }
@@ -364,10 +382,14 @@ export class ShardLog {
   }
 
   /** A block is taken out of the index only when it is off the disk: otherwise the next round finds it again. */
-  async #deleteBlocks(
-    blocks: readonly RecordBlock[],
+  async #deleteExpired(
+    { throughSequence, floorMs }: Sealed,
     write: (operations: readonly KeyOperation[]) => Promise<boolean>,
   ): Promise<void> {
+    const blocks = this.#blocks.expired(throughSequence, floorMs);
+    // Retention may delete records that the stored state does not cover; replay must not take that for damage.
+    const leavesGaps = blocks.length > 0 && throughSequence > this.#state.throughSequence;
+    if (leavesGaps && !(await write([knownGapsOperation(this.#shard, throughSequence)]))) return;
     let done = 0;
     try {
       while (done < blocks.length) {
@@ -392,9 +414,9 @@ export class ShardLog {
       { shard: this.#shard, ...position, records: this.records, reason },
       'Truncating the WAL at a damaged record; earlier records are kept',
     );
-    await unlessInTrouble(
-      this.#commit.clear({ from: key, to: kindRange(this.#shard, LogKeyKind.Record).to }),
-    );
+    const rest = { from: key, to: kindRange(this.#shard, LogKeyKind.Record).to };
+    await this.#onDamage?.(`a record is damaged (${reason})`, [rest]);
+    await unlessInTrouble(this.#commit.clear(rest));
   }
 
   #countBytes(): void {

@@ -7,7 +7,7 @@ import type { BatchMetadata } from '../../model/index.ts';
 import type { KeyOperation } from '../engine.ts';
 import { type NewSeries, readDefinitions, writeDefinitions } from './definitions.ts';
 import { encodeFrame, payloadOf } from './frame.ts';
-import { definitionsKey, metadataKey, sealedKey } from './keys.ts';
+import { definitionsKey, knownGapsKey, metadataKey, sealedKey } from './keys.ts';
 
 /** Samples older than the floor in records up to the sequence are in windows, or deleted. */
 export interface Sealed {
@@ -55,6 +55,17 @@ export function readState(key: Uint8Array, value: Uint8Array): LogState {
       deletedThrough: reader.remaining > 0 ? reader.varint() : 0,
     };
   });
+}
+
+export function knownGapsOperation(shard: number, throughSequence: number): KeyOperation {
+  const writer = new ByteWriter(8);
+  writer.varint(throughSequence);
+  return framed(knownGapsKey(shard), writer);
+}
+
+/** Throws ByteFormatError. */
+export function readKnownGaps(key: Uint8Array, value: Uint8Array): number {
+  return read(key, value, (reader) => reader.varint());
 }
 
 export function definitionsOperation(

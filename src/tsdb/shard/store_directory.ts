@@ -3,9 +3,11 @@
  * head, a group commit and a cache; a shard is a number in memory and a key prefix on the disk, so an empty one
  * costs nothing and dropping one is deleting a key range.
  */
+
 import { setImmediate } from 'node:timers/promises';
 import {
   AssertionError,
+  assert,
   ByteWriter,
   type Clock,
   errorText,
@@ -20,6 +22,10 @@ import type { Cardinality } from '../cardinality.ts';
 import type { OpenEngine, StoreEngine } from '../engine.ts';
 import { isDiskTrouble, StoreError, storeErrorCodes } from '../errors.ts';
 import { type FsyncPolicy, GroupCommit } from '../group_commit.ts';
+import { openBlocks } from '../integrity/block_repair.ts';
+import type { RepairRequest } from '../integrity/incident.ts';
+import { type CheckScope, checkStore } from '../integrity/store_check.ts';
+import type { StoreIntegrity } from '../integrity/store_integrity.ts';
 import { joinedRanges } from '../joined_ranges.ts';
 import { openLevelEngine } from '../level_engine.ts';
 import { kindRange, LogKeyKind, shardOfKey, shardsFrom, storeKey } from '../log/keys.ts';
@@ -35,7 +41,7 @@ import { ByteCache } from '../window/byte_cache.ts';
 import { windowMetrics } from '../window/metrics.ts';
 import { Pace } from '../window/pace.ts';
 import { enforceSize } from '../window/size_retention.ts';
-import { WindowSet, type WindowSetDeps } from '../window/window_set.ts';
+import type { WindowSet, WindowSetDeps } from '../window/window_set.ts';
 import { Admission } from './admission.ts';
 import { HeadImaging, ImagePace } from './imaging.ts';
 import { Maintenance } from './maintenance.ts';
@@ -79,6 +85,8 @@ export interface StoreOptions extends Partial<StoreSettings> {
   /** Series per shard; samples of further ones are refused. */
   readonly seriesMax?: number;
   readonly openEngine?: OpenEngine;
+  /** Without it, damaged data is left in place and only kept out of results. */
+  readonly integrity?: StoreIntegrity;
   /** Of pages and indexes that were read lately. */
   readonly cacheBytes?: number;
   /** A shard with fewer samples than these that are in its log alone needs no new image of its head. */
@@ -118,13 +126,20 @@ export interface StoreDirectory {
   headTimes(): { readonly minMs: number; readonly maxMs: number };
   /** Of what these shards have in memory; undefined: of everything, which is cheaper. */
   cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality>;
+  /** Reads the store from the disk and resolves with the damage, if there is any. Requires `integrity`. */
+  check(scope: CheckScope): Promise<RepairRequest | undefined>;
+  /** Refuses new samples for this reason; undefined accepts them again. */
+  setLowSpace(reason: string | undefined): void;
+  /** Why the store does not accept samples, if it does not. */
+  readonly refusal: string | undefined;
   /** Writes what is pending and lets go of the folder. */
   close(): Promise<void>;
 }
 
 /** Opens or creates the folder. Throws StoreError (`store_open`) when it is in use or of an unknown version. */
 export async function openStoreDirectory(path: string, options: StoreOptions): Promise<StoreDirectory> {
-  const engine = await ReopenableEngine.open(path, options.openEngine ?? openLevelEngine);
+  const { openEngine = openLevelEngine, integrity } = options;
+  const engine = await ReopenableEngine.open(path, integrity?.guard(openEngine) ?? openEngine);
   try {
     await checkVersion(engine, path);
   } catch (error) {
@@ -193,7 +208,15 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#pastChanges = options.pastChanges ?? new PastChanges();
     this.#logMetrics = logMetrics(registry, this.#metrics);
     const clock = this.#clock;
-    this.#commit = new GroupCommit({ engine, path, fsync, clock, log, metrics: this.#metrics });
+    this.#commit = new GroupCommit({
+      engine,
+      path,
+      fsync,
+      clock,
+      log,
+      metrics: this.#metrics,
+      probeWrite: () => options.integrity?.files.probeWrite(),
+    });
     this.#head = new HeadStore({
       symbols: new SymbolTable(symbolLimits),
       hashSeed: systemRandom().below(2 ** 32),
@@ -219,6 +242,7 @@ class EngineStoreDirectory implements StoreDirectory {
       log,
       breathe: setImmediate,
       metrics: windowMetrics(registry),
+      onDamage: (shard) => options.integrity?.suspects.add(shard),
     };
     this.#imagePace = new ImagePace(clock);
     this.#maintenance = new Maintenance(() => clock.nowMs(), log);
@@ -351,6 +375,20 @@ class EngineStoreDirectory implements StoreDirectory {
     }
   }
 
+  check(scope: CheckScope): Promise<RepairRequest | undefined> {
+    const { integrity } = this.#options;
+    assert(integrity !== undefined, 'a store that is checked has access to its files');
+    return checkStore(integrity.files, this.#windows, this.#windowDeps, scope);
+  }
+
+  setLowSpace(reason: string | undefined): void {
+    this.#commit.lowSpaceReason = reason;
+  }
+
+  get refusal(): string | undefined {
+    return this.#commit.failure ?? this.#commit.lowSpaceReason;
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -384,14 +422,21 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async #openAndReplay(shard: number): Promise<TsdbShard> {
     const startedMs = this.#clock.monotonicMs();
-    const windows = await WindowSet.open(shard, this.#windowDeps);
+    const { integrity } = this.#options;
+    const windows = await openBlocks(shard, this.#windowDeps, integrity);
     const store = new TsdbShard(shard, {
       engine: this.#engine,
       commit: this.#commit,
       head: this.#head,
       exemplars: this.#exemplars,
       admission: this.#admission,
-      log: new ShardLog(shard, { commit: this.#commit, metrics: this.#logMetrics, log: this.#options.log }),
+      log: new ShardLog(shard, {
+        commit: this.#commit,
+        metrics: this.#logMetrics,
+        log: this.#options.log,
+        onDamage:
+          integrity && ((cause, removed) => integrity.recordWalDamage(shard, cause, this.#engine, removed)),
+      }),
       payload: this.#payload,
       windows,
       metrics: this.#metrics,

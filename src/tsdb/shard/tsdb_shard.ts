@@ -132,6 +132,7 @@ export class TsdbShard implements ShardStore {
   async append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
     const { admission, commit, log } = this.#deps;
     assertEpoch(options.epoch);
+    commit.assertHasRoom();
     commit.assertReady();
     if (this.#isEraseDue) {
       await this.#erase();
@@ -322,7 +323,8 @@ export class TsdbShard implements ShardStore {
     }
   }
 
-  receiveWindow(head: Uint8Array, passOn?: PassOn): Promise<WindowIntake | undefined> {
+  async receiveWindow(head: Uint8Array, passOn?: PassOn): Promise<WindowIntake | undefined> {
+    this.#deps.commit.assertHasRoom();
     const { windows, pastChanges, clock, log } = this.#deps;
     return windows.receive(head, {
       before: async ({ startMs, lengthMs }, copy) => {

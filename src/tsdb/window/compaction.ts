@@ -68,7 +68,7 @@ export function epochOf(windows: readonly Compactable[]): number {
 
 /** The series of all windows in their order, each once, without what was deleted; samples without an epoch have `epochOf` these. */
 export async function* mergedStream(
-  windows: readonly SealedWindow[],
+  windows: readonly Pick<SealedWindow, 'header' | 'stream'>[],
   tombstones: readonly Tombstone[],
   pace: Pace,
 ): AsyncGenerator<SealSeries> {
@@ -83,7 +83,7 @@ export async function* mergedStream(
       const parts: SeriesPart[] = [];
       for (const [i, head] of heads.entries()) {
         if (head === undefined || !head.labels.equals(labels)) continue;
-        const { header } = byPrecedence[i] as SealedWindow;
+        const { header } = byPrecedence[i] as Compactable;
         const left = withoutDeleted(
           head,
           tombstones.filter((tombstone) => covers(tombstone, header)),

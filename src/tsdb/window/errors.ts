@@ -30,3 +30,8 @@ export function isDamage(error: unknown): boolean {
   if (!(error instanceof WindowError)) return false;
   return error.code === windowErrorCodes.damaged || error.code === windowErrorCodes.unreadable;
 }
+
+/** Whether the read succeeded, and the data is missing or differs from what was written. */
+export function isMismatch(error: unknown): boolean {
+  return error instanceof WindowError && error.code === windowErrorCodes.damaged;
+}

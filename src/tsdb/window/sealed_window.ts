@@ -8,7 +8,7 @@ import { openPage, type Page } from '../page/page.ts';
 import { openTimesPage, TimesColumns } from '../page/times_columns.ts';
 import type { Sized } from './byte_cache.ts';
 import { ColumnArena } from './column_arena.ts';
-import { damaged } from './errors.ts';
+import { damaged, isMismatch } from './errors.ts';
 import type { PageEntry } from './index_builder.ts';
 import { IndexReader, type SeriesInfo } from './index_reader.ts';
 import { timesPagesFrom } from './keys.ts';
@@ -85,16 +85,40 @@ export class SealedWindow {
   }
 
   /** The whole window, a few pages in memory at a time, past the cache. */
-  async *stream(pace: Pace): AsyncGenerator<SeriesPart> {
-    const pages = await this.index.pages();
+  stream(pace: Pace): AsyncGenerator<SeriesPart> {
+    return this.#stream(pace, readsAtOnceMax, (error) => Promise.reject(error));
+  }
+
+  /** Like `stream`, but skips the pages that are damaged, or whose part of the index is. */
+  salvage(pace: Pace): AsyncGenerator<SeriesPart> {
+    return this.#stream(pace, 1, (error) =>
+      isMismatch(error) ? Promise.resolve([]) : Promise.reject(error),
+    );
+  }
+
+  /** Reads every page, without decoding the samples. Throws WindowError. */
+  async verifyPages(pause: () => Promise<void>): Promise<void> {
+    const times = new TimesColumns();
+    for (const [number, entry] of (await this.index.pages()).entries()) {
+      await this.#open([{ number, entry, from: 0, end: 0 }], times, false);
+      await pause();
+    }
+  }
+
+  async *#stream(
+    pace: Pace,
+    pagesAtOnce: number,
+    onError: (error: unknown) => Promise<never[]>,
+  ): AsyncGenerator<SeriesPart> {
+    const pages = await this.index.pages().catch(onError);
     const times = new TimesColumns();
     const arena = new ColumnArena();
     let held: SeriesPart | undefined;
-    for (let from = 0; from < pages.length; from += readsAtOnceMax) {
-      const some = pages.slice(from, from + readsAtOnceMax);
-      const series = await this.index.describe(ordinalsOf(some), ...allTimes, pace);
+    for (let from = 0; from < pages.length; from += pagesAtOnce) {
+      const some = pages.slice(from, from + pagesAtOnce);
+      const series = await this.index.describe(ordinalsOf(some), ...allTimes, pace).catch(onError);
       const wanted = wantedPages(some, from, series, ...allTimes);
-      for (const [i, page] of (await this.#open(wanted, times, false)).entries()) {
+      for (const [i, page] of (await this.#open(wanted, times, false).catch(onError)).entries()) {
         for (const part of this.#readPage(page, wanted[i] as WantedPage, series, times, allTimes)) {
           if (held === undefined) held = part;
           else if (held.labels.equals(part.labels)) held = concatParts([held, part], arena);

@@ -46,7 +46,12 @@ export class Generations {
 }
 
 /** Throws WindowError (`window_damaged`) for a tombstone that can't be read: what it deleted must not come back. */
-export async function openCatalog(shard: number, engine: StoreEngine, log: Logger): Promise<Catalog> {
+export async function openCatalog(
+  shard: number,
+  engine: StoreEngine,
+  log: Logger,
+  beforeSweep?: (id: WindowId) => Promise<void>,
+): Promise<Catalog> {
   const generations = new Generations();
   const headers: WindowHeader[] = [];
   const damagedIds: WindowId[] = [];
@@ -56,6 +61,7 @@ export async function openCatalog(shard: number, engine: StoreEngine, log: Logge
     const key = windowKey(shard, KeyKind.Index, id, 0);
     const value = await engine.get(key);
     if (value === undefined) {
+      await beforeSweep?.(id);
       await engine.clear(windowRange(shard, KeyKind.Index, id));
       continue;
     }
@@ -69,7 +75,9 @@ export async function openCatalog(shard: number, engine: StoreEngine, log: Logge
   }
   for await (const id of windowIds(shard, KeyKind.Page, engine)) {
     generations.used(id);
-    if (!known.has(nameOf(id))) await engine.clear(windowRange(shard, KeyKind.Page, id));
+    if (known.has(nameOf(id))) continue;
+    await beforeSweep?.(id);
+    await engine.clear(windowRange(shard, KeyKind.Page, id));
   }
   return { headers, tombstones: await readTombstones(shard, engine), damaged: damagedIds, generations };
 }

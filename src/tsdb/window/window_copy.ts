@@ -43,6 +43,21 @@ export async function isHeadOf(
   return isAlike && (await checksumOf(window, engine)) === checksum;
 }
 
+/** Reads the header, the index and all pages from the disk. Throws WindowError, and what the engine throws. */
+export async function verifyWindow(
+  window: SealedWindow,
+  engine: StoreEngine,
+  pause: () => Promise<void>,
+): Promise<void> {
+  const { header, source } = window;
+  const key = windowKey(source.shard, KeyKind.Index, header, 0);
+  openChunk(key, Section.Header, await engine.get(key));
+  let missing = Object.values(header.sections).reduce((sum, { firstItems }) => sum + firstItems.length, 0);
+  for await (const _ of indexOf(window, engine)) missing--;
+  if (missing > 0) throw damaged(source.name('the index'), `${missing} chunks are missing`);
+  await window.verifyPages(pause);
+}
+
 /** Old windows are read for it. Throws WindowError (`window_damaged`, `window_unreadable`). */
 async function checksumOf(window: SealedWindow, engine: StoreEngine): Promise<number> {
   let sum = window.header.checksum;

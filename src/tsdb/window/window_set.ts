@@ -37,6 +37,8 @@ export interface WindowSetDeps {
   /** Lets other business of the thread run; called between slices of long work. */
   readonly breathe: () => Promise<void>;
   readonly metrics?: WindowMetrics;
+  /** A read of one of the shard's blocks failed. */
+  readonly onDamage?: (shard: number) => void;
 }
 
 /** How long compaction leaves windows alone that it could not read. */
@@ -541,7 +543,9 @@ export class WindowSet {
   }
 
   #countDamage(error: unknown): void {
-    if (isDamage(error)) this.#metrics?.damagedReads.inc();
+    if (!isDamage(error)) return;
+    this.#metrics?.damagedReads.inc();
+    this.#deps.onDamage?.(this.shard);
   }
 
   #tell(): void {

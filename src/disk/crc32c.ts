@@ -40,3 +40,9 @@ export function crc32c(bytes: Uint8Array): number {
   for (; i < bytes.length; i++) crc = (crc >>> 8) ^ (t0[(crc ^ (bytes[i] as number)) & 0xff] as number);
   return (crc ^ 0xffff_ffff) >>> 0;
 }
+
+/** The checksum as LevelDB stores it. */
+export function maskedCrc32c(bytes: Uint8Array): number {
+  const crc = crc32c(bytes);
+  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
+}

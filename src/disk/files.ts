@@ -1,0 +1,59 @@
+/** File operations that repairs rely on. */
+import { randomBytes } from 'node:crypto';
+import { copyFile, link, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+
+export const hasCode = (error: unknown, code: string): boolean =>
+  (error as NodeJS.ErrnoException | undefined)?.code === code;
+
+export async function unlessMissing<T>(operation: Promise<T>): Promise<T | undefined> {
+  try {
+    return await operation;
+  } catch (error) {
+    if (hasCode(error, 'ENOENT')) return undefined;
+    throw error;
+  }
+}
+
+/** Durable when it resolves; a crash leaves the old contents or the new. Creates the directory. */
+export async function replaceFile(
+  path: string,
+  contents: string | Uint8Array | AsyncIterable<string>,
+): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(`${path}.new`, contents, { flush: true });
+  await rename(`${path}.new`, path);
+  if (process.platform === 'win32') return;
+  const directory = await open(dirname(path));
+  await directory.sync().finally(() => directory.close());
+}
+
+/** Copies a file that is never changed in place: as a hard link, which takes no space, where the file system has them. */
+export async function linkOrCopy(from: string, to: string): Promise<void> {
+  await link(from, to).catch((error: unknown) => (hasCode(error, 'EEXIST') ? undefined : copyFile(from, to)));
+}
+
+/** Copies a closed database. */
+export async function cloneDatabase(from: string, to: string): Promise<void> {
+  await mkdir(to, { recursive: true });
+  for (const entry of await readdir(from, { withFileTypes: true })) {
+    const copy = /\.(ldb|sst)$/.test(entry.name) ? linkOrCopy : copyFile;
+    if (entry.isFile()) await copy(join(from, entry.name), join(to, entry.name));
+  }
+}
+
+/** Rejects unless the directory takes a file of this size. Free space says nothing of quotas, limits or read-only mounts. */
+export async function probeWrite(directory: string, bytes: number): Promise<void> {
+  const path = join(directory, 'write-probe');
+  try {
+    await writeFile(path, randomBytes(bytes), { flush: true });
+  } finally {
+    await rm(path, { force: true });
+  }
+}
+
+/** The directory that holds the quarantined data of all databases beside this one. */
+export const quarantineRoot = (databasePath: string): string => join(dirname(databasePath), 'quarantine');
+
+/** A time as it appears in the name of a quarantine directory. */
+export const compactTime = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:.]/g, '');

@@ -1,0 +1,13 @@
+export { CommitCounter, type CommitMark, openCommitMark } from './commit_counter.ts';
+export { crc32c } from './crc32c.ts';
+export { checkLogs, checkTableFile, type DamagedLog, isCorruption, listTables } from './database_check.ts';
+export {
+  cloneDatabase,
+  compactTime,
+  linkOrCopy,
+  probeWrite,
+  quarantineRoot,
+  replaceFile,
+  unlessMissing,
+} from './files.ts';
+export type { KeySpan } from './table_file.ts';

@@ -1,0 +1,152 @@
+/** The files of a store on a real disk: `store-N/`, its commit mark and notes beside it, and `quarantine/TIME-store-N/`. */
+import { existsSync } from 'node:fs';
+import { readdir, readFile, rename, rm, statfs } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { ClassicLevel } from 'classic-level';
+import {
+  type CommitMark,
+  checkLogs,
+  checkTableFile,
+  cloneDatabase,
+  type DamagedLog,
+  linkOrCopy,
+  listTables,
+  openCommitMark,
+  probeWrite,
+  quarantineRoot,
+  replaceFile,
+  unlessMissing,
+} from '../../disk/index.ts';
+import { type EngineName, engineNamed } from '../engines.ts';
+import { allKeys, type Finding, type Incident, type RepairRequest } from './incident.ts';
+import { hex } from './lost_ranges.ts';
+import { copyReadable } from './salvage.ts';
+import type { RecordDamage, StoreFiles, StoreNotes } from './store_files.ts';
+
+/** A start verifies this much of the newest tables; the scrub verifies all of them. */
+const checkedAtStartBytes = 32 << 20;
+/** Opening the engine turns up to two write buffers into tables. */
+const reopenBytes = 8 << 20;
+const incidentFile = 'damage.json';
+
+export class DiskStoreFiles implements StoreFiles {
+  readonly name: string;
+  readonly #path: string;
+  readonly #engine: EngineName;
+
+  constructor(path: string, engine: EngineName) {
+    this.name = basename(path);
+    this.#path = path;
+    this.#engine = engine;
+  }
+
+  openCommitMark(): CommitMark {
+    return openCommitMark(`${this.#path}.committed`);
+  }
+
+  readNote<K extends keyof StoreNotes>(name: K): Promise<StoreNotes[K] | undefined> {
+    return readJson(`${this.#path}.${name}.json`);
+  }
+
+  writeNote<K extends keyof StoreNotes>(name: K, note: StoreNotes[K] | undefined): Promise<void> {
+    const path = `${this.#path}.${name}.json`;
+    return note === undefined ? rm(path, { force: true }) : replaceFile(path, JSON.stringify(note));
+  }
+
+  async listIncidents(): Promise<Incident[]> {
+    const ids = (await unlessMissing(readdir(quarantineRoot(this.#path)))) ?? [];
+    const incidents = await Promise.all(
+      ids
+        .filter((id) => id.endsWith(`-${this.name}`))
+        .map((id) => readJson<Incident>(join(this.quarantinePath(id), incidentFile))),
+    );
+    return incidents.filter((incident) => incident !== undefined);
+  }
+
+  saveIncident(incident: Incident): Promise<void> {
+    const path = join(this.quarantinePath(incident.id), incidentFile);
+    return replaceFile(path, `${JSON.stringify(incident, undefined, 2)}\n`);
+  }
+
+  quarantinePath(incidentId: string): string {
+    return join(quarantineRoot(this.#path), incidentId);
+  }
+
+  quarantine(incidentId: string, name: string, contents: Uint8Array | AsyncIterable<string>): Promise<void> {
+    return replaceFile(join(this.quarantinePath(incidentId), name), contents);
+  }
+
+  checkLogs(): Promise<readonly DamagedLog[]> {
+    return checkLogs(this.#path);
+  }
+
+  async checkTables(pause: (done: number) => Promise<void>): Promise<Omit<RepairRequest, 'shards'>> {
+    const listed = await this.#listTables();
+    if (typeof listed === 'string') return { tables: [], rebuildReason: listed };
+    const tables: string[] = [];
+    for (const [i, table] of listed.entries()) {
+      if ((await checkTableFile(this.#path, table)) !== undefined) tables.push(table.name);
+      await pause((i + 1) / listed.length);
+    }
+    return { tables };
+  }
+
+  async repairTables(requested: readonly string[], record: RecordDamage): Promise<void> {
+    // A crash interrupted a rebuild between its two renames.
+    if (!existsSync(this.#path)) await unlessMissing(rename(`${this.#path}.rebuilt`, this.#path));
+    const tables = await this.#listTables();
+    if (typeof tables === 'string') return this.rebuild(tables, record);
+    let budget = checkedAtStartBytes;
+    for (const table of tables) {
+      if (budget <= 0 && !requested.includes(table.name)) continue;
+      budget -= table.bytes;
+      const damage = await checkTableFile(this.#path, table);
+      if (damage === undefined) continue;
+      const findings = damage.lostKeys.map(
+        ({ first, last }): Finding => ({ kind: 'keys', first: hex(first), last: hex(last) }),
+      );
+      const id = await record(damage.reason, findings);
+      const path = join(this.#path, table.name);
+      await unlessMissing(linkOrCopy(path, join(this.quarantinePath(id), table.name)));
+      await replaceFile(path, damage.replacement);
+    }
+  }
+
+  /** RocksDB has another table format, and verifies checksums itself on every read. */
+  async #listTables(): ReturnType<typeof listTables> {
+    return this.#engine === 'level' ? listTables(this.#path) : [];
+  }
+
+  async rebuild(reason: string, record: RecordDamage): Promise<void> {
+    const quarantine = this.quarantinePath(await record(reason, [allKeys]));
+    const [scratch, rebuilt] = [`${this.#path}.salvage`, `${this.#path}.rebuilt`];
+    for (const path of [scratch, rebuilt]) await rm(path, { recursive: true, force: true });
+    await cloneDatabase(this.#path, scratch);
+    if (this.#engine === 'level') await ClassicLevel.repair(scratch);
+    await copyReadable(scratch, rebuilt, engineNamed(this.#engine));
+    await rm(scratch, { recursive: true });
+    let kept = join(quarantine, this.name);
+    while (existsSync(kept)) kept += '.again';
+    await rename(this.#path, kept);
+    await rename(rebuilt, this.#path);
+  }
+
+  probeWrite(): Promise<void> {
+    return probeWrite(this.#path, reopenBytes);
+  }
+
+  async space(): Promise<{ freeBytes: number; totalBytes: number }> {
+    const { bavail, blocks, bsize } = await statfs(this.#path);
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  }
+}
+
+/** A note that is itself damaged counts as absent: it must not keep the store from opening. */
+async function readJson<T>(path: string): Promise<T | undefined> {
+  const text = await unlessMissing(readFile(path, 'utf8'));
+  try {
+    return text === undefined ? undefined : (JSON.parse(text) as T);
+  } catch {
+    return undefined;
+  }
+}
