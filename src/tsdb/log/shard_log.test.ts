@@ -408,7 +408,7 @@ rule(
     disk.refusal = undefined;
     scene.clock.advance(1000);
     const isWell = (): boolean =>
-      scene.spy.lines.some((line) => line.startsWith('info: The disk takes data again'));
+      scene.spy.lines.some((line) => line.startsWith('info: Disk writes recovered'));
     while (!isWell()) await new Promise((resolve) => setImmediate(resolve));
     assert.deepEqual(await sequencesOf(scene), [1, 2, 3]);
     await scene.log.truncate(3, 10, liveOf(1, 2, 3), []);

@@ -98,7 +98,7 @@ export function troubleSuite(tested: TestedEngine): void {
       assert.ok(((await metric('torchring_tsdb_failed_writes_total')) ?? 0) >= 2);
       assert.deepEqual(
         spy.lines.map((line) => line.split(';')[0]),
-        ['error: Writing to the disk failed', 'info: The disk takes data again'],
+        ['error: Failed to write to disk', 'info: Disk writes recovered'],
       );
       assert.deepEqual(await scene.reopened(), [1000, 2000, 3000]);
     });
