@@ -1,9 +1,9 @@
-export type { AlertsViewQuery } from './alerts/alert_leader_actor.ts';
 export { AlertService } from './alerts/alert_service.ts';
 export { controlProps, type Peers, type SyncChange } from './control/control_actor.ts';
 export { LocalWorkers, type ShardExecution, type ShardWrite } from './control/local_workers.ts';
 export { DiscoveryManager } from './discovery/discovery_manager.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';
+export { jsonMessages } from './json_messages.ts';
 export { type QueryOrigin, type QueryRecord, QueryService } from './query/query_service.ts';
 export { RuleManager } from './rules/rule_manager.ts';
 export { RuleSources } from './rules/rule_sources.ts';

@@ -1,3 +1,10 @@
+export { AlertRecords } from './alert_records.ts';
+export { type AlertsViewKind, type AlertsViewQuery, viewOf } from './alert_views.ts';
+export { NotificationHistory } from './history.ts';
+export { LeaderHandoff } from './leader_handoff.ts';
 export { entryFor, restoreLog } from './notification_records.ts';
+export { NotifierTerm } from './notifier_term.ts';
+export { QuorumWatch } from './quorum_watch.ts';
+export { capacityProblems, featureMark, hasFeatureMark, isReplicated } from './replication.ts';
+export { ReplicatedRuleState, type RuleStateDeps } from './rule_state.ts';
 export { SilenceStore } from './silence_store.ts';
-export { UncommittedOutcomes } from './uncommitted_outcomes.ts';

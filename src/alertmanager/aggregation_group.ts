@@ -21,19 +21,24 @@ export class AggregationGroup {
   readonly key: string;
   readonly alerts: Map<string, StoredAlert> = new Map();
   nextFlushMs: number;
+  hasFlushed = false;
+  /** The error of each integration whose last attempt failed. */
+  errors: Map<string, string> | undefined;
   #flushes: Flush[] = [];
 
   constructor(route: RouteNode, labels: Labels, nextFlushMs: number) {
     this.id = groupId(route, labels);
     this.route = route;
     this.labels = labels;
-    this.key = `${route.key}:${labelSetText(labels)}`;
+    this.key = groupKey(route, labels);
     this.nextFlushMs = nextFlushMs;
   }
 
   /** Takes over what the same group did before a reload. */
   inherit(before: AggregationGroup): void {
     this.nextFlushMs = before.nextFlushMs;
+    this.hasFlushed = before.hasFlushed;
+    this.errors = before.errors;
     this.#flushes = before.#flushes;
     for (const [fingerprint, alert] of before.alerts) {
       if (!this.alerts.has(fingerprint)) this.alerts.set(fingerprint, alert);
@@ -45,6 +50,7 @@ export class AggregationGroup {
    * resolved alerts stay for the next flush.
    */
   beginFlush(waiting: readonly string[], incomplete: boolean, nowMs: number): void {
+    this.hasFlushed = true;
     const resolved = new Map([...this.alerts].filter(([, alert]) => isResolved(alert, nowMs)));
     const flush: Flush = { resolved, waiting: new Set(waiting), failed: incomplete };
     if (waiting.length > 0) this.#flushes.push(flush);
@@ -75,4 +81,8 @@ export class AggregationGroup {
 
 export function groupId(route: RouteNode, labels: Labels): string {
   return `${route.id}\n${labels.key()}`;
+}
+
+export function groupKey(route: RouteNode, labels: Labels): string {
+  return `${route.key}:${labelSetText(labels)}`;
 }

@@ -2,30 +2,32 @@
  * The dispatcher: alerts are routed into groups; a group is looked at after group_wait, then every
  * group_interval, and whoever has not been told what the group is like now is notified. A pure machine: events
  * and the time go in, effects come out; it lives on the leader only. What was sent is not its own memory but
- * the replicated notification log's, so that a new leader, built from the log and the alerts that rule nodes
- * send again, neither repeats nor forgets a notification.
+ * the replicated notification log's, so that a new leader, built from the log and the replicated alerts,
+ * neither repeats nor forgets a notification.
  */
+
 import type { Labels } from '../model/index.ts';
-import { AggregationGroup, groupId } from './aggregation_group.ts';
-import { compareAlerts, isResolved, mergeAlerts, type StoredAlert } from './alert.ts';
+import { AggregationGroup, groupId, groupKey } from './aggregation_group.ts';
+import { compareAlerts, isResolved, type StoredAlert } from './alert.ts';
+import { AlertStore } from './alert_store.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import { decideNotification } from './dedup.ts';
 import type { DispatcherEffect, DispatcherEvent, NotifyFailure, NotifyRequest } from './effects.ts';
 import type { AlertmanagerMetrics } from './metrics.ts';
 import { Muting } from './muting.ts';
 import {
-  entryAfter,
   type IntegrationKey,
   type Intent,
   idempotencyKey,
+  entryKey as integrationId,
   intentAlertsMax,
   type LogEntry,
   type NotificationLog,
   type NotificationRecord,
-  type NotifiedAlert,
   type Outcome,
 } from './notification_log.ts';
 import { type Integration, integrationsOf } from './receivers.ts';
+import { alertsOfIntent, deadlineMs, deliveredOutcome, notifiedAlert, requestFor } from './requests.ts';
 import { RouteNode } from './route.ts';
 import type { Silence } from './silence.ts';
 
@@ -36,21 +38,24 @@ export interface DispatcherOptions {
   readonly silences: readonly Silence[];
   /** No group is looked at before: alerts must first come back, or half groups and inhibited alerts would go out. */
   readonly startDelayMs: number;
+  /** How long the previous leader gets to report the outcomes of its open intents before they are sent again. */
+  readonly resumeDelayMs?: number;
+  /** 0 or absent: no limit. */
+  readonly perAlertnameLimit?: number | undefined;
+  /** Of notification log entries. */
+  readonly retentionMs?: number | undefined;
   /** Without a majority: notify anyway (rather twice than never), or hold back. */
   readonly onQuorumLoss: 'notify' | 'hold';
   readonly metrics?: AlertmanagerMetrics;
 }
 
 export const defaultStartDelayMs = 5_000;
-/** Least time that a notification is tried, however short the group interval. */
-const notifyTimeMinMs = 10_000;
-const alertsMax = 200_000;
 const groupsMax = 50_000;
 /** Resolved alerts stay in the store this long, for inhibition and merging. */
 const resolvedRetentionMs = 15 * 60_000;
 const gcIntervalMs = 60_000;
 
-type Phase = 'intent' | 'sending' | 'outcome';
+type Phase = 'inherited' | 'intent' | 'sending' | 'outcome';
 
 /** A notification under way. */
 interface InFlight {
@@ -58,6 +63,14 @@ interface InFlight {
   /** The group that began it; undefined: another leader did. */
   readonly groupId: string | undefined;
   phase: Phase;
+}
+
+/** Where one integration stands with one group. Sets hold the fingerprints of firing alerts. */
+export interface IntegrationStatus extends Integration {
+  readonly notified: ReadonlySet<string>;
+  readonly notifiedAtMs: number;
+  readonly sending: ReadonlySet<string>;
+  readonly error: string | undefined;
 }
 
 interface UncommittedOutcome {
@@ -73,7 +86,7 @@ export class Dispatcher {
   #muting: Muting;
   #silences: readonly Silence[];
   #integrations: ReadonlyMap<string, readonly Integration[]>;
-  readonly #alerts = new Map<string, StoredAlert>();
+  readonly #alerts: AlertStore;
   #groups = new Map<string, AggregationGroup>();
   readonly #inFlight = new Map<string, InFlight>();
   /** Keys of `#inFlight` by integration and group: one at a time. */
@@ -81,10 +94,12 @@ export class Dispatcher {
   /** Outcomes that could not be committed yet, by integration and group; they count as committed here. */
   readonly #uncommitted = new Map<string, UncommittedOutcome>();
   #startAtMs = 0;
+  #resumeAtMs: number | undefined;
   #lastGcMs = 0;
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
+    this.#alerts = new AlertStore(options.perAlertnameLimit ?? 0);
     this.#config = options.config;
     this.#silences = options.silences;
     this.#root = new RouteNode(options.config.route);
@@ -93,10 +108,26 @@ export class Dispatcher {
   }
 
   /** Called once, on becoming leader: notifications that were begun and not concluded are completed. */
-  start(nowMs: number): DispatcherEffect[] {
+  start(nowMs: number, alerts: readonly StoredAlert[] = []): DispatcherEffect[] {
     this.#startAtMs = nowMs + this.#options.startDelayMs;
     this.#lastGcMs = nowMs;
-    return this.#options.log.intents.flatMap((intent) => this.#complete(intent, nowMs));
+    this.#resumeAtMs = nowMs + (this.#options.resumeDelayMs ?? 0);
+    const { entries, intents } = this.#options.log.snapshot();
+    const announced = new Set(
+      [...entries, ...intents].flatMap(({ groupKey, firing }) => firing.map((each) => each + groupKey)),
+    );
+    for (const alert of alerts) {
+      this.#muting.inhibitor.put(this.#alerts.put(alert, nowMs));
+      for (const route of this.#root.match(alert.labels)) {
+        // A resolved alert matters only to groups that have announced it as firing.
+        const isOver =
+          isResolved(alert, nowMs) &&
+          !announced.has(alert.fingerprint + groupKey(route, route.groupLabels(alert.labels)));
+        if (!isOver) this.#insert(alert, route, nowMs);
+      }
+    }
+    for (const intent of intents) this.#inherit(intent, nowMs);
+    return this.#resume(nowMs);
   }
 
   get config(): AlertmanagerConfig {
@@ -125,7 +156,7 @@ export class Dispatcher {
 
   /** When the next tick has something to do; undefined: when alerts arrive. */
   nextDueMs(): number | undefined {
-    let due: number | undefined;
+    let due = this.#resumeAtMs;
     for (const group of this.#groups.values()) due = Math.min(due ?? group.nextFlushMs, group.nextFlushMs);
     return due;
   }
@@ -133,7 +164,7 @@ export class Dispatcher {
   step(event: DispatcherEvent, nowMs: number): DispatcherEffect[] {
     switch (event.kind) {
       case 'alerts':
-        return event.alerts.flatMap((alert) => this.#receive(alert, nowMs));
+        return this.#receive(event.alerts, nowMs);
       case 'tick':
         return this.#tick(nowMs);
       case 'config':
@@ -143,31 +174,74 @@ export class Dispatcher {
         this.#muting.setSilences(event.silences);
         return [];
       case 'committed':
-        return this.#committed(event.record, nowMs);
+        return this.#committed(event.record);
       case 'commitFailed':
         return this.#commitFailed(event.record, nowMs);
       case 'told':
         this.#told(event.outcome);
+        return [];
+      case 'retrying':
+        this.#noteError(event.key, event.message);
+        return [];
+      case 'clockStepped':
+        this.#clockStepped(event.stepMs);
         return [];
       case 'notified':
         return this.#notified(event.key, event.failure, nowMs);
     }
   }
 
-  #receive(report: StoredAlert, nowMs: number): DispatcherEffect[] {
-    this.#options.metrics?.received.inc({ status: isResolved(report, nowMs) ? 'resolved' : 'firing' });
-    const before = this.#alerts.get(report.fingerprint);
-    if (before === undefined && this.#alerts.size >= alertsMax) {
-      this.#options.metrics?.limited.inc();
-      return [
-        warning('alert refused: too many alerts', { alertsMax, alert: report.labels.get('alertname') }),
-      ];
+  #receive(reports: readonly StoredAlert[], nowMs: number): DispatcherEffect[] {
+    const { metrics } = this.#options;
+    const alerts: StoredAlert[] = [];
+    const effects: DispatcherEffect[] = [{ kind: 'saveAlerts', alerts, removed: [] }];
+    const resolved = reports.filter((report) => isResolved(report, nowMs)).length;
+    metrics?.received.inc({ status: 'resolved' }, resolved);
+    metrics?.received.inc({ status: 'firing' }, reports.length - resolved);
+    for (const report of reports) {
+      const limit = this.#alerts.exceededLimit(report, nowMs);
+      if (limit === undefined) alerts.push(this.#accept(report, nowMs, effects));
+      else {
+        (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
+        const fields = { limit, alert: report.labels.get('alertname') };
+        if (effects.length === 1) effects.push(warning('alert refused: too many alerts', fields));
+      }
     }
-    const alert = before === undefined ? report : mergeAlerts(before, report, nowMs);
-    this.#alerts.set(alert.fingerprint, alert);
+    return effects;
+  }
+
+  #accept(report: StoredAlert, nowMs: number, effects: DispatcherEffect[]): StoredAlert {
+    const before = this.#alerts.get(report.fingerprint);
+    const alert = this.#alerts.put(report, nowMs);
     this.#muting.inhibitor.put(alert);
-    const routes = this.#root.match(alert.labels);
-    return routes.flatMap((route) => this.#insert(alert, route, nowMs));
+    // Senders repeat a resolved alert for 15 minutes; it must not return to groups that have announced it.
+    const isRepeat =
+      before !== undefined &&
+      isResolved(before, nowMs) &&
+      isResolved(alert, nowMs) &&
+      alert.startsAtMs <= before.endsAtMs;
+    if (isRepeat) for (const group of this.#groupsWith(alert)) group.alerts.set(alert.fingerprint, alert);
+    else
+      for (const route of this.#root.match(alert.labels)) effects.push(...this.#insert(alert, route, nowMs));
+    return alert;
+  }
+
+  #groupsWith({ labels, fingerprint }: StoredAlert): AggregationGroup[] {
+    const groups = this.#root
+      .match(labels)
+      .flatMap((route) => this.#groups.get(groupId(route, route.groupLabels(labels))) ?? []);
+    return groups.filter((group) => group.alerts.has(fingerprint));
+  }
+
+  /** Timers and the lifetimes of firing alerts measure elapsed time. */
+  #clockStepped(stepMs: number): void {
+    this.#startAtMs += stepMs;
+    if (this.#resumeAtMs !== undefined) this.#resumeAtMs += stepMs;
+    for (const group of this.#groups.values()) group.nextFlushMs += stepMs;
+    for (const alert of this.#alerts.shift(stepMs)) {
+      this.#muting.inhibitor.put(alert);
+      for (const group of this.#groupsWith(alert)) group.alerts.set(alert.fingerprint, alert);
+    }
   }
 
   #insert(alert: StoredAlert, route: RouteNode, nowMs: number): DispatcherEffect[] {
@@ -207,7 +281,7 @@ export class Dispatcher {
   }
 
   #tick(nowMs: number): DispatcherEffect[] {
-    const effects: DispatcherEffect[] = [];
+    const effects = this.#resume(nowMs);
     for (const outcome of this.#uncommitted.values()) {
       if (outcome.offered) continue;
       outcome.offered = true;
@@ -220,38 +294,43 @@ export class Dispatcher {
       if (group.idle) this.#groups.delete(group.id);
     }
     this.#options.metrics?.groups.set(this.#groups.size);
-    this.#collectGarbage(nowMs);
-    return effects;
+    return [...effects, ...this.#collectGarbage(nowMs)];
   }
 
-  #collectGarbage(nowMs: number): void {
-    if (nowMs - this.#lastGcMs < gcIntervalMs) return;
+  #collectGarbage(nowMs: number): DispatcherEffect[] {
+    if (Math.abs(nowMs - this.#lastGcMs) < gcIntervalMs) return [];
     this.#lastGcMs = nowMs;
+    const removed: string[] = [];
     for (const alert of this.#alerts.values()) {
-      if (!isResolved(alert, nowMs - resolvedRetentionMs)) continue;
-      this.#alerts.delete(alert.fingerprint);
+      const isRecent = Math.max(alert.endsAtMs, alert.updatedAtMs) > nowMs - resolvedRetentionMs;
+      if (isRecent || this.#groupsWith(alert).length > 0) continue;
+      this.#alerts.delete(alert);
       this.#muting.inhibitor.forget(alert);
+      removed.push(alert.fingerprint);
     }
+    return [{ kind: 'saveAlerts', alerts: [], removed }];
   }
 
   #flush(group: AggregationGroup, nowMs: number): DispatcherEffect[] {
     const { options } = group.route;
-    const alerts = this.#muting.filter([...group.alerts.values()], options, nowMs, (reason, count) =>
+    const all = [...group.alerts.values()];
+    const alerts = this.#muting.filter(all, options, nowMs, (reason, count) =>
       this.#options.metrics?.suppressed.inc({ reason }, count),
     );
     const effects: DispatcherEffect[] = [];
+    // An alert that has timed out is saved as resolved before that is announced, or the next leader would revive it.
+    const ended = all.filter((alert) => isResolved(alert, nowMs));
+    if (ended.length > 0) effects.push({ kind: 'saveAlerts', alerts: ended, removed: [] });
     const waiting: string[] = [];
     let blocked = false;
     if (alerts.length > 0) {
-      alerts.sort(compareAlerts);
-      const notified = alerts.map((alert) => notifiedAlert(alert, nowMs));
       for (const integration of this.#integrations.get(options.receiver) ?? []) {
         // Decided again at the next flush, when it is known what the receiver knows.
         if (this.#running.has(integrationId({ ...integration, groupKey: group.key }))) {
           blocked = true;
           continue;
         }
-        const begun = this.#decide(group, integration, notified, nowMs);
+        const begun = this.#decide(group, integration, alerts, nowMs);
         if (begun === undefined) continue;
         effects.push(begun.effect);
         waiting.push(begun.key);
@@ -265,12 +344,12 @@ export class Dispatcher {
   #decide(
     group: AggregationGroup,
     integration: Integration,
-    alerts: readonly NotifiedAlert[],
+    alerts: readonly StoredAlert[],
     nowMs: number,
   ): { key: string; effect: DispatcherEffect } | undefined {
     const target: IntegrationKey = { ...keyOf(integration), groupKey: group.key };
-    const firing = alerts.filter((alert) => alert.endsAtMs === undefined).map((alert) => alert.fingerprint);
-    const resolved = alerts.filter((alert) => alert.endsAtMs !== undefined).map((alert) => alert.fingerprint);
+    const firing = alerts.filter((alert) => !isResolved(alert, nowMs)).map((alert) => alert.fingerprint);
+    const resolved = alerts.filter((alert) => isResolved(alert, nowMs)).map((alert) => alert.fingerprint);
     const entry = this.#entry(target);
     const { repeatIntervalMs, groupIntervalMs } = group.route.options;
     const { sendResolved } = integration;
@@ -283,8 +362,14 @@ export class Dispatcher {
       nowMs,
     });
     this.#options.metrics?.decisions.inc({ integration: integration.integration, reason: decision.reason });
-    if (!decision.notify) return undefined;
-    const sent = sendResolved ? alerts : alerts.filter((alert) => alert.endsAtMs === undefined);
+    if (!decision.notify) {
+      group.errors?.delete(integrationId(target));
+      return undefined;
+    }
+    const sent = alerts
+      .filter((alert) => sendResolved || !isResolved(alert, nowMs))
+      .sort(compareAlerts)
+      .map((alert) => notifiedAlert(alert, !isResolved(alert, nowMs), nowMs));
     const intent: Intent = {
       ...target,
       key: idempotencyKey(target, firing, resolved, entry),
@@ -298,17 +383,12 @@ export class Dispatcher {
       groupIntervalMs,
       repeatIntervalMs,
     };
-    const request: NotifyRequest = {
-      intent,
-      alerts: sent,
-      omitted: 0,
-      deadlineMs: deadlineMs(intent, nowMs),
-    };
+    const request = requestFor(intent, sent, entry, nowMs);
     // Only resolutions, and nobody wants them: the log forgets the firing alerts without a message.
     const quiet = sent.length === 0;
     this.#begin({ request, groupId: group.id, phase: quiet ? 'outcome' : 'intent' });
     const effect: DispatcherEffect = quiet
-      ? { kind: 'persistOutcome', record: delivered(intent, nowMs) }
+      ? { kind: 'persistOutcome', record: deliveredOutcome(request, nowMs, this.#options.retentionMs) }
       : { kind: 'persistIntent', record: { kind: 'intent', intent } };
     return { key: intent.key, effect };
   }
@@ -323,7 +403,7 @@ export class Dispatcher {
     return this.#uncommitted.get(integrationId(target))?.record.entry ?? this.#options.log.entry(target);
   }
 
-  #committed(record: NotificationRecord, nowMs: number): DispatcherEffect[] {
+  #committed(record: NotificationRecord): DispatcherEffect[] {
     if (record.kind === 'outcome') {
       for (const [id, outcome] of this.#uncommitted) {
         if (outcome.record.key === record.key) this.#uncommitted.delete(id);
@@ -332,28 +412,36 @@ export class Dispatcher {
       return [];
     }
     const flight = this.#inFlight.get(record.intent.key);
-    // Of a leader before this one, committed late.
-    if (flight === undefined) return this.#complete(record.intent, nowMs);
-    if (flight.phase !== 'intent') return [];
+    if (flight?.phase !== 'intent') return [];
     flight.phase = 'sending';
     return [{ kind: 'notify', request: flight.request }];
   }
 
   /** Takes up a notification that another leader began. */
-  #complete(intent: Intent, nowMs: number): DispatcherEffect[] {
-    if (this.#inFlight.has(intent.key)) return [];
-    const request: NotifyRequest = {
-      intent,
-      alerts: intent.alerts,
-      omitted: intent.alertsOmitted,
-      deadlineMs: deadlineMs(intent, nowMs),
-    };
-    this.#begin({ request, groupId: undefined, phase: 'sending' });
-    const fields = { receiver: intent.receiver, groupKey: intent.groupKey, key: intent.key };
-    return [
-      { kind: 'log', level: 'info', message: 'completing a notification that another leader began', fields },
-      { kind: 'notify', request },
-    ];
+  #inherit(intent: Intent, nowMs: number): void {
+    const request = requestFor(intent, alertsOfIntent(intent, this.#alerts), this.#entry(intent), nowMs);
+    // Without its alerts there is nothing to send; the group's next flush decides anew.
+    if (request.alerts.length > 0) this.#begin({ request, groupId: undefined, phase: 'inherited' });
+  }
+
+  #resume(nowMs: number): DispatcherEffect[] {
+    if (this.#resumeAtMs === undefined || nowMs < this.#resumeAtMs) return [];
+    this.#resumeAtMs = undefined;
+    return [...this.#inFlight.values()].flatMap((flight): DispatcherEffect[] => {
+      if (flight.phase !== 'inherited') return [];
+      flight.phase = 'sending';
+      const { intent } = flight.request;
+      const fields = { receiver: intent.receiver, groupKey: intent.groupKey, key: intent.key };
+      return [
+        {
+          kind: 'log',
+          level: 'info',
+          message: 'Completing a notification that another leader began',
+          fields,
+        },
+        { kind: 'notify', request: { ...flight.request, deadlineMs: deadlineMs(intent, nowMs) } },
+      ];
+    });
   }
 
   #commitFailed(record: NotificationRecord, nowMs: number): DispatcherEffect[] {
@@ -396,6 +484,8 @@ export class Dispatcher {
     const known = this.#entry(entry);
     if (known === undefined || known.timestampMs < entry.timestampMs) {
       this.#keepUncommitted(integrationId(entry), outcome);
+      const running = this.#running.get(integrationId(entry)) ?? '';
+      if (this.#inFlight.get(running)?.phase === 'inherited') this.#conclude(running, true);
     }
   }
 
@@ -404,7 +494,14 @@ export class Dispatcher {
     if (flight === undefined || flight.phase !== 'sending') return [];
     flight.phase = 'outcome';
     const { intent } = flight.request;
-    if (failure === undefined) return [{ kind: 'persistOutcome', record: delivered(intent, nowMs) }];
+    this.#noteError(key, failure?.message);
+    if (failure === undefined)
+      return [
+        {
+          kind: 'persistOutcome',
+          record: deliveredOutcome(flight.request, nowMs, this.#options.retentionMs),
+        },
+      ];
     const fields = {
       receiver: intent.receiver,
       groupKey: intent.groupKey,
@@ -415,6 +512,30 @@ export class Dispatcher {
       warning('notification failed', fields),
       { kind: 'persistOutcome', record: { kind: 'outcome', key, atMs: nowMs, entry: undefined } },
     ];
+  }
+
+  #noteError(key: string, message: string | undefined): void {
+    const flight = this.#inFlight.get(key);
+    if (flight === undefined) return;
+    const { intent } = flight.request;
+    const group =
+      this.#groups.get(flight.groupId ?? '') ?? this.groups.find((each) => each.key === intent.groupKey);
+    if (message === undefined) group?.errors?.delete(integrationId(intent));
+    else if (group !== undefined) group.errors = new Map(group.errors).set(integrationId(intent), message);
+  }
+
+  statusOf(group: AggregationGroup): IntegrationStatus[] {
+    return (this.#integrations.get(group.route.options.receiver) ?? []).map((integration) => {
+      const target = { ...integration, groupKey: group.key };
+      const [id, entry] = [integrationId(target), this.#entry(target)];
+      return {
+        ...integration,
+        notified: new Set(entry?.firing),
+        notifiedAtMs: entry?.timestampMs ?? 0,
+        sending: new Set(this.#inFlight.get(this.#running.get(id) ?? '')?.request.intent.firing),
+        error: group.errors?.get(id),
+      };
+    });
   }
 
   #conclude(key: string, ok: boolean): void {
@@ -465,29 +586,6 @@ function integrationsByReceiver(config: AlertmanagerConfig): Map<string, readonl
 
 function keyOf(integration: Integration): Omit<IntegrationKey, 'groupKey'> {
   return { receiver: integration.receiver, integration: integration.integration, index: integration.index };
-}
-
-function integrationId(key: IntegrationKey): string {
-  return JSON.stringify([key.receiver, key.integration, key.index, key.groupKey]);
-}
-
-function deadlineMs(intent: Intent, nowMs: number): number {
-  return nowMs + Math.max(notifyTimeMinMs, intent.groupIntervalMs);
-}
-
-function delivered(intent: Intent, atMs: number): NotificationRecord {
-  return { kind: 'outcome', key: intent.key, atMs, entry: entryAfter(intent, atMs) };
-}
-
-function notifiedAlert(alert: StoredAlert, nowMs: number): NotifiedAlert {
-  return {
-    fingerprint: alert.fingerprint,
-    labels: alert.labels.toRecord(),
-    annotations: alert.annotations,
-    startsAtMs: alert.startsAtMs,
-    endsAtMs: isResolved(alert, nowMs) ? alert.endsAtMs : undefined,
-    generatorUrl: alert.generatorUrl,
-  };
 }
 
 function warning(message: string, fields: Readonly<Record<string, unknown>>): DispatcherEffect {

@@ -19,6 +19,9 @@ export type DispatcherEvent =
   | { readonly kind: 'commitFailed'; readonly record: NotificationRecord }
   /** Somebody delivered this while there was no majority: it is to be committed, and counts from now on. */
   | { readonly kind: 'told'; readonly outcome: Outcome }
+  /** An attempt failed and will be retried. */
+  | { readonly kind: 'retrying'; readonly key: string; readonly message: string }
+  | { readonly kind: 'clockStepped'; readonly stepMs: number }
   /** A notification ended. */
   | { readonly kind: 'notified'; readonly key: string; readonly failure: NotifyFailure | undefined };
 
@@ -34,10 +37,18 @@ export interface NotifyRequest {
   readonly alerts: readonly NotifiedAlert[];
   readonly omitted: number;
   readonly deadlineMs: number;
+  /** The integration may change it; it is stored with the outcome. */
+  readonly receiverData?: Record<string, string>;
 }
 
 /** Carried out in order; each `persist…` is answered by committed or commitFailed, each `notify` by notified. */
 export type DispatcherEffect =
+  /** These alerts may have changed, and these fingerprints are gone. */
+  | {
+      readonly kind: 'saveAlerts';
+      readonly alerts: readonly StoredAlert[];
+      readonly removed: readonly string[];
+    }
   | { readonly kind: 'persistIntent'; readonly record: NotificationRecord }
   | { readonly kind: 'notify'; readonly request: NotifyRequest }
   | { readonly kind: 'persistOutcome'; readonly record: NotificationRecord }

@@ -21,7 +21,9 @@ export function fingerprint(labels: Labels): string {
     low = product % 0x1_0000_0000;
   };
   for (const text of labels.flat) {
-    for (const byte of encoder.encode(text)) add(byte);
+    let at = 0;
+    for (; at < text.length && text.charCodeAt(at) < 0x80; at++) add(text.charCodeAt(at));
+    if (at < text.length) for (const byte of encoder.encode(text.slice(at))) add(byte);
     add(separator);
   }
   return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0');

@@ -19,6 +19,7 @@ export {
   parseMatchers,
 } from './config.ts';
 export { type Decision, decideNotification } from './dedup.ts';
+export { deliveryView } from './delivery_view.ts';
 export { Dispatcher, type DispatcherOptions, defaultStartDelayMs } from './dispatcher.ts';
 export type { DispatcherEffect, DispatcherEvent, NotifyFailure, NotifyRequest } from './effects.ts';
 export {
@@ -48,6 +49,7 @@ export { idempotencyHeader } from './notify/webhook.ts';
 export { type PostedAlertsOutcome, parsePostedAlerts } from './posted_alerts.ts';
 export { parsePostedSilence } from './posted_silence.ts';
 export { unsupportedIntegrations } from './receivers.ts';
+export { deliveredOutcome } from './requests.ts';
 export { RouteNode } from './route.ts';
 export {
   expireSilence,

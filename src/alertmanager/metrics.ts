@@ -12,6 +12,7 @@ export interface AlertmanagerMetrics {
   readonly received: Counter<'status'>;
   readonly invalid: Counter;
   readonly limited: Counter;
+  readonly limitedByName: Counter;
   readonly groups: Gauge;
 }
 
@@ -61,6 +62,14 @@ export function createAlertmanagerMetrics(registry: Registry): AlertmanagerMetri
       labelNames: ['integration', 'reason'],
       registers,
     }),
+    ...alertMetrics(registers),
+  };
+}
+
+function alertMetrics(
+  registers: Registry[],
+): Pick<AlertmanagerMetrics, 'received' | 'invalid' | 'limited' | 'limitedByName' | 'groups'> {
+  return {
     received: new Counter({
       name: 'alertmanager_alerts_received_total',
       help: 'Alerts received.',
@@ -75,6 +84,11 @@ export function createAlertmanagerMetrics(registry: Registry): AlertmanagerMetri
     limited: new Counter({
       name: 'torchring_alertmanager_alerts_limited_total',
       help: 'Alerts refused because there are too many alerts or groups.',
+      registers,
+    }),
+    limitedByName: new Counter({
+      name: 'alertmanager_alerts_limited_total',
+      help: 'Alerts dropped by --alerts.per-alertname-limit.',
       registers,
     }),
     groups: new Gauge({

@@ -33,6 +33,8 @@ export interface LogEntry extends IntegrationKey {
   readonly resolved: readonly string[];
   readonly timestampMs: number;
   readonly expiresAtMs: number;
+  /** What the integration keeps between notifications, such as the ID of a message to update. */
+  readonly receiverData?: Readonly<Record<string, string>>;
 }
 
 /** An alert as plain data. */
@@ -80,7 +82,7 @@ export interface LogSnapshot {
   readonly lastSweepMs: number;
 }
 
-function entryKey(key: IntegrationKey): string {
+export function entryKey(key: IntegrationKey): string {
   return JSON.stringify([key.receiver, key.integration, key.index, key.groupKey]);
 }
 
@@ -157,7 +159,7 @@ export class NotificationLog {
 }
 
 /** The entry that a delivered notification leaves behind. */
-export function entryAfter(intent: Intent, atMs: number): LogEntry {
+export function entryAfter(intent: Intent, atMs: number, retentionMs: number = entryRetentionMs): LogEntry {
   return {
     receiver: intent.receiver,
     integration: intent.integration,
@@ -167,6 +169,6 @@ export function entryAfter(intent: Intent, atMs: number): LogEntry {
     resolved: intent.resolved,
     timestampMs: atMs,
     // Longer than the repeat interval, or the repetition would look like a first notification.
-    expiresAtMs: atMs + Math.max(entryRetentionMs, 2 * intent.repeatIntervalMs),
+    expiresAtMs: atMs + Math.max(retentionMs, 2 * intent.repeatIntervalMs),
   };
 }

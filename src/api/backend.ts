@@ -235,6 +235,7 @@ export interface PrometheusBackend {
   cluster(): Promise<ClusterView>;
   /** Rejects with CodedError: `bad_data` when it is refused as things are, `unavailable` when nobody leads. */
   changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
+  reloadCluster(): Promise<readonly ReloadResult[]>;
   /** The exposition of this node's own metrics, all threads summed. */
   metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
   healthy(): boolean;
@@ -245,6 +246,8 @@ export interface PrometheusBackend {
 }
 
 export interface AlertsQuery {
+  /** Only for the delivery status. */
+  readonly fingerprint?: string;
   /** Whether alerts that are ... are wanted too. */
   readonly active: boolean;
   readonly silenced: boolean;
@@ -270,6 +273,9 @@ export interface AlertmanagerBackend {
   receivers(matchers: readonly string[]): Promise<unknown>;
   alerts(query: AlertsQuery): Promise<unknown>;
   alertGroups(query: AlertsQuery): Promise<unknown>;
+  /** Why each active alert has or has not been notified. */
+  alertDelivery(query: AlertsQuery): Promise<unknown>;
+  notifications(query: NotificationsQuery): Promise<unknown>;
   /** The list as posted, each an object with labels; the message says which alert is malformed. */
   postAlerts(alerts: readonly unknown[]): Promise<void>;
   silences(filter: readonly string[]): Promise<unknown>;
@@ -278,4 +284,20 @@ export interface AlertmanagerBackend {
   postSilence(silence: unknown): Promise<{ readonly silenceID: string }>;
   expireSilence(id: string): Promise<void>;
   reload(): Promise<void>;
+}
+
+export interface NotificationsQuery {
+  readonly receiver: string | undefined;
+  readonly fingerprint: string | undefined;
+  readonly outcome: string | undefined;
+  readonly sinceMs: number;
+  readonly limit: number;
+}
+
+export interface ReloadResult {
+  readonly node: string;
+  readonly role: string;
+  readonly status: 'reloaded' | 'failed' | 'down';
+  readonly configHash?: string;
+  readonly error?: string;
 }

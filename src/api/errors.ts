@@ -35,6 +35,7 @@ const unavailableCodes: ReadonlySet<string> = new Set([
   'actor_stopped',
   'actor_link_lost',
   'stale_table',
+  'no_leader',
   'incomplete_answer',
 ]);
 

@@ -14,7 +14,12 @@ export function clusterProblems(view: ClusterView, nowMs: number): string[] {
   for (const member of view.members) {
     if (!isThere(member)) problems.push(...absence(view, member, nowMs));
   }
-  return [...problems, ...configurations(view.members)];
+  // The nodes' own report names the differences. Hashes are comparable within one release only.
+  if (view.problems?.some(({ code }) => code === 'config_mismatch')) return problems;
+  return [
+    ...problems,
+    ...[...Map.groupBy(view.members, ({ version }) => version).values()].flatMap(configurations),
+  ];
 }
 
 function frozenText({ members, notifier }: ClusterView, voters: readonly string[]): string {

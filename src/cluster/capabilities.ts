@@ -11,6 +11,10 @@ export const capabilities = [
   'problems',
   // Responds to the `clock` and `retention` reports.
   'clocks',
+  // Replicates alerts and rule state with the updateEntries command.
+  'alert-state',
+  // Compares and reloads its configuration for peers.
+  'config-agreement',
 ] as const;
 
 export type Capability = (typeof capabilities)[number];

@@ -225,6 +225,11 @@ export class ClusterNode {
     return new PeerClient(nodeId, this.#started().pool, (id) => this.#addressOf(id));
   }
 
+  /** Leader-only proposals and quorum probes. */
+  get proposer(): Pick<Proposer, 'proposeAsLeader' | 'probeQuorum'> {
+    return this.#started().proposer;
+  }
+
   /** Resolves when the command is committed and applied here. Rejects with ProposalError. */
   async propose(command: ControlCommand, deadlineMs: number = proposalDeadlineMs): Promise<void> {
     if (this.#stopped) throw new ProposalError(proposalErrorCodes.stopped, 'this node has stopped');

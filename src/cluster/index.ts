@@ -1,6 +1,7 @@
 export { type Capability, capabilities } from './capabilities.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
-export type { ControlCommand, EntrySpace, KeyedEntry } from './control/commands.ts';
+export { spaceLimits } from './control/bounded_space.ts';
+export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';
 export type { Member, MemberMeta, MemberState, NodeRole } from './gossip/types.ts';

@@ -3,12 +3,14 @@
  * their WAL while the listeners respond "not ready", then the node joins the cluster (peers must not rely on a node that
  * cannot serve yet), and finally scraping and rule evaluation start.
  */
+
 import type { Clock, Logger, Random } from '../base/index.ts';
 import { type ClusterNode, startCluster } from '../cluster/index.ts';
 import { MoveBudget } from '../replication/index.ts';
 import type { ThreadGroup } from '../runtime/index.ts';
 import { WebSettings } from '../web/index.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
+import { ConfigAgreement } from './config/config_agreement.ts';
 import { diskFiles } from './config/config_files.ts';
 import { ConfigReloader } from './config/config_reloader.ts';
 import { ConfigSource } from './config/config_source.ts';
@@ -48,6 +50,7 @@ export class TorchringNode {
   #threads: ThreadGroup<WorkerData> | undefined;
   #cluster: ClusterNode | undefined;
   #services: NodeServices | undefined;
+  #agreement: ConfigAgreement | undefined;
   #stopping: Promise<void> | undefined;
   #onQuit: () => void = () => undefined;
 
@@ -78,6 +81,7 @@ export class TorchringNode {
       notifications: this.#notifications,
       isReady: () => this.isReady,
       reload: () => this.reload(),
+      reloadCluster: async () => (await this.#agreement?.reloadAll()) ?? [],
       quit: () => this.#onQuit(),
     });
     this.#http = new HttpServer(this.#context, this.#web, backends);
@@ -145,6 +149,9 @@ export class TorchringNode {
       web: this.#web,
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
+    const { link, applier } = this.#services;
+    const own = { config: () => applier.config ?? config, reload: () => this.reload() };
+    this.#agreement = new ConfigAgreement({ ...this.#context, cluster, link, ...own });
     await this.#reloader.start(config);
     if (autoReloads(flags.enableFeatures)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
     this.#notifications.remove(notificationTexts.starting);
@@ -186,6 +193,7 @@ export class TorchringNode {
   async #stopInOrder(): Promise<void> {
     this.#notifications.add(notificationTexts.stopping);
     this.#reloader.stop();
+    this.#agreement?.stop();
     await this.#http.close();
     await this.#services?.stop();
     await this.#cluster?.leave();

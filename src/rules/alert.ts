@@ -18,14 +18,19 @@ export interface Alert {
   /** Up to when the receiver may take it for firing without hearing again. */
   validUntilMs: number | undefined;
   keepFiringSinceMs: number | undefined;
+  /** It fired before a gap in evaluation. Until then, or until it is seen again, it is neither resolved nor sent. */
+  unconfirmedUntilMs?: number | undefined;
 }
 
 /** A resolved alert is kept, and offered again, for 15 minutes: receivers may have been away. */
 export const resolvedRetentionMs: number = 15 * 60_000;
 
+export const isUnconfirmed = (alert: Alert, timeMs: number): boolean =>
+  alert.unconfirmedUntilMs !== undefined && timeMs < alert.unconfirmedUntilMs;
+
 /** Pending alerts are nobody's business yet; a resolution is sent at once, everything else every `resendDelayMs`. */
 export function needsSending(alert: Alert, timeMs: number, resendDelayMs: number): boolean {
-  if (alert.state === 'pending') return false;
+  if (alert.state === 'pending' || isUnconfirmed(alert, timeMs)) return false;
   const lastSentAtMs = alert.lastSentAtMs ?? Number.NEGATIVE_INFINITY;
   if (alert.resolvedAtMs !== undefined && alert.resolvedAtMs > lastSentAtMs) return true;
   return lastSentAtMs + resendDelayMs < timeMs;
@@ -37,6 +42,7 @@ export function shiftAlert(alert: Alert, stepMs: number): void {
   if (alert.firedAtMs !== undefined) alert.firedAtMs += stepMs;
   if (alert.resolvedAtMs !== undefined) alert.resolvedAtMs += stepMs;
   if (alert.keepFiringSinceMs !== undefined) alert.keepFiringSinceMs += stepMs;
+  if (alert.unconfirmedUntilMs !== undefined) alert.unconfirmedUntilMs += stepMs;
   // The end time that the receiver knows belongs to the old clock.
   alert.lastSentAtMs = undefined;
 }

@@ -15,7 +15,7 @@ import {
   TemplateStruct,
   type TemplateValue,
 } from '../template/index.ts';
-import { type Alert, type AlertState, needsSending, resolvedRetentionMs } from './alert.ts';
+import { type Alert, type AlertState, isUnconfirmed, needsSending, resolvedRetentionMs } from './alert.ts';
 import type { RuleConfig } from './config.ts';
 import { DuplicateAlertLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
 import { RuleStatus } from './rule_status.ts';
@@ -91,6 +91,8 @@ export class AlertingRule {
   readonly status: RuleStatus = new RuleStatus();
   /** Until the `for` state was restored no series are written, or they would overwrite what is to be read. */
   restored = true;
+  /** Activation times from the rule's previous node, by label set, for alerts that the next evaluation finds. */
+  inheritedActiveAtMs: ReadonlyMap<string, number> | undefined;
   readonly #options: AlertingRuleOptions;
   readonly #labelTexts: readonly ExpandableText[];
   readonly #annotationTexts: readonly ExpandableText[];
@@ -136,15 +138,8 @@ export class AlertingRule {
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const vector = await queryVector(this.config.expr, context);
     const found = await this.#foundAlerts(vector, context);
-    for (const [key, alert] of found) {
-      const known = this.#active.get(key);
-      if (known !== undefined && known.state !== 'inactive') {
-        known.value = alert.value;
-        known.annotations = alert.annotations;
-      } else {
-        this.#active.set(key, alert);
-      }
-    }
+    for (const [key, alert] of found) this.#merge(key, alert);
+    this.inheritedActiveAtMs = undefined;
     const samples: VectorSample[] = [];
     let activeCount = 0;
     for (const [key, alert] of this.#active) {
@@ -157,6 +152,27 @@ export class AlertingRule {
       throw new RuleLimitError(context.limit, activeCount, 'alerts');
     }
     return samples;
+  }
+
+  #merge(key: string, found: Alert): void {
+    const known = this.#active.get(key);
+    if (known !== undefined && known.state !== 'inactive') {
+      known.value = found.value;
+      known.annotations = found.annotations;
+      if (known.unconfirmedUntilMs !== undefined) known.unconfirmedUntilMs = undefined;
+      return;
+    }
+    const inheritedMs = this.inheritedActiveAtMs?.get(key) ?? 0;
+    if (inheritedMs > (known?.resolvedAtMs ?? 0)) found.activeAtMs = inheritedMs;
+    this.#active.set(key, found);
+  }
+
+  /** The ALERTS and ALERTS_FOR_STATE series that the previous node may have left without a staleness marker. */
+  get openSeries(): Labels[] {
+    return this.alerts
+      .filter(({ state, labels }) => state !== 'inactive' || this.inheritedActiveAtMs?.has(labels.key()))
+      .flatMap((alert) => this.#samples(alert.state === 'inactive' ? { ...alert, state: 'firing' } : alert))
+      .map(({ labels }) => labels);
   }
 
   async #foundAlerts(
@@ -238,7 +254,7 @@ export class AlertingRule {
   #advance(key: string, alert: Alert, found: boolean, timeMs: number): boolean {
     const { forMs } = this.config;
     if (found) alert.keepFiringSinceMs = undefined;
-    else if (!this.#keepsFiring(alert, timeMs)) {
+    else if (!this.#keepsFiring(alert, timeMs) && !isUnconfirmed(alert, timeMs)) {
       this.#resolve(key, alert, timeMs);
       return false;
     }

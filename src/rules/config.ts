@@ -1,7 +1,9 @@
 // The rules room's configuration: the groups of a rule file. Expressions and templates are other rooms'
 // languages; whether a text is one of theirs is asked of functions given from outside.
+
 import { type Decoder, decode, decodeYaml, type Report } from '../config/index.ts';
 import { isValidLabelName, isValidMetricName } from '../model/index.ts';
+import type { PartialDataPolicy } from './types.ts';
 
 const { field, string, int, duration, list } = decode;
 
@@ -27,6 +29,8 @@ export interface RuleGroupConfig {
   /** 0: no limit on series or alerts that a rule makes. */
   readonly limit: number;
   readonly labels: Readonly<Record<string, string>>;
+  /** Absent: hold. */
+  readonly partialData?: PartialDataPolicy;
   readonly rules: readonly RuleConfig[];
 }
 
@@ -62,6 +66,7 @@ interface RawGroup {
   readonly queryOffsetMs: number | undefined;
   readonly limit: number;
   readonly labels: Readonly<Record<string, string>>;
+  readonly partialData: string;
   readonly rules: readonly Placed<RuleConfig>[];
 }
 
@@ -71,6 +76,7 @@ const group = placed<RawGroup>({
   queryOffsetMs: field('query_offset', decode.optional(duration)),
   limit: field('limit', int),
   labels: field('labels', decode.map(string)),
+  partialData: field('partial_data', string),
   rules: field('rules', list(rule)),
 });
 
@@ -91,8 +97,9 @@ export function parseRuleFile(
     { groups: field('groups', list(group)) },
     ({ groups }) => {
       checkGroups(groups, checks);
-      return groups.map(({ value }) => ({
+      return groups.map(({ value: { partialData, ...value } }) => ({
         ...value,
+        ...(isPolicy(partialData) ? { partialData } : {}),
         file,
         rules: value.rules.map((placedRule) => placedRule.value),
       }));
@@ -101,12 +108,17 @@ export function parseRuleFile(
   return decodeYaml(text, decoder, { file }, []).value;
 }
 
+const isPolicy = (text: string): text is PartialDataPolicy => text === 'hold' || text === 'evaluate';
+
 function checkGroups(groups: readonly Placed<RawGroup>[], checks: RuleFileChecks): void {
   const seen = new Set<string>();
   for (const { value, report } of groups) {
     if (value.name === '') report('group name must not be empty', 'name');
     if (seen.has(value.name)) report(`group name "${value.name}" is repeated in the same file`, 'name');
     seen.add(value.name);
+    if (value.partialData !== '' && !isPolicy(value.partialData)) {
+      report(`partial_data must be "hold" or "evaluate", got "${value.partialData}"`, 'partial_data');
+    }
     checkLabels(value.labels, report);
     for (const [index, placedRule] of value.rules.entries()) {
       const name = placedRule.value.alert || placedRule.value.record;

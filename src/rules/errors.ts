@@ -36,6 +36,16 @@ export class PartialDataError extends CodedError {
   }
 }
 
+export class RuleSuspendedError extends CodedError {
+  override readonly name = 'RuleSuspendedError';
+  constructor() {
+    super(
+      'rule_suspended',
+      'the rule holds its state: this node has no quorum, and another node may be evaluating it',
+    );
+  }
+}
+
 export class SnapshotFormatError extends CodedError {
   override readonly name = 'SnapshotFormatError';
   constructor(reason: string) {

@@ -3,18 +3,22 @@
  * later rules see earlier ones, series that vanished marked stale, alerts sent. No timers and no clock of its
  * own beyond measuring: whoever drives it asks for the next slot and calls `evaluate`.
  */
+
 import { type Clock, errorText, type Logger } from '../base/index.ts';
 import { type Labels, setStaleNaN, WriteBatchBuilder } from '../model/index.ts';
-import { type Alert, shiftAlert } from './alert.ts';
+import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
-import { PartialDataError } from './errors.ts';
+import { PartialDataError, RuleSuspendedError } from './errors.ts';
 import type { RuleMetrics } from './metrics.ts';
+import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
+import { resumeRule } from './resume.ts';
 import type { Rule } from './rule.ts';
 import { type GroupSchedule, groupSchedule, nextSlot } from './schedule.ts';
+import type { SharedGroupState } from './shared_state.ts';
 import { type GroupSnapshot, readSnapshot, writeSnapshot } from './snapshot.ts';
 import type {
   AlertSink,
@@ -44,6 +48,8 @@ export interface RuleGroupDeps {
   readonly sendAlerts: AlertSink;
   /** Without it nothing is restored. */
   readonly readSeries?: SeriesReader;
+  /** Without it the group's state lives in memory only, and missed steps stay empty. */
+  readonly shared?: SharedGroupState;
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics?: RuleMetrics;
@@ -79,6 +85,11 @@ export class RuleGroup {
   #evaluations = 0;
   #restoreAttempts = 0;
   #restorePending: boolean;
+  readonly #missedSteps: MissedSteps | undefined;
+  /** Rules whose saved alerts are loaded and not yet resumed. */
+  #unresumed = new Set<AlertingRule>();
+  /** Rules that skip the current step, with the reason. */
+  #deferred: ReadonlyMap<Rule, unknown> | undefined;
   lastEvaluationMs: number | undefined;
   evaluationDurationMs = 0;
 
@@ -102,6 +113,77 @@ export class RuleGroup {
     deps.metrics?.interval.set({ rule_group: this.key }, this.schedule.intervalMs / 1000);
     // What begins at one has not increased: nobody would be told of the first failure.
     deps.metrics?.evaluationFailures.inc({ rule_group: this.key }, 0);
+    this.#missedSteps = this.#trackMissedSteps();
+    deps.shared?.attach(this.alertingRules);
+  }
+
+  #trackMissedSteps(): MissedSteps | undefined {
+    const { shared, readSeries, clock } = this.#deps;
+    if (shared === undefined || readSeries === undefined) return undefined;
+    return new MissedSteps({
+      rules: this.rules.filter((rule) => rule instanceof RecordingRule),
+      intervalMs: this.schedule.intervalMs,
+      queryOffsetMs: this.queryOffsetMs,
+      clock,
+      readSeries,
+      evaluate: (rule, slotMs, signal) => this.#evaluateMissed(rule, slotMs, signal),
+      adopt: (rule, series) => this.#adoptSeries(rule, series),
+    });
+  }
+
+  async #evaluateMissed(rule: RecordingRule, slotMs: number, signal: AbortSignal): Promise<void> {
+    const context = this.#context(slotMs, signal);
+    let lacksPast = false;
+    const samples = await rule.evaluate({
+      ...context,
+      query: async (...args) => {
+        const answer = await context.query(...args);
+        lacksPast = answer.lacksPast === true;
+        return answer;
+      },
+    });
+    if (!lacksPast || context.partialData === 'evaluate') {
+      await this.#write(this.rules.indexOf(rule), samples, slotMs);
+      this.#deps.metrics?.backfilled.inc({ rule_group: this.key });
+    }
+    this.#missedSteps?.written(rule, slotMs);
+  }
+
+  #adoptSeries(rule: Rule, series: readonly Labels[]): void {
+    const before = this.#seriesBefore[this.rules.indexOf(rule)];
+    for (const labels of series) before?.set(labels.key(), labels);
+  }
+
+  /** Loads the saved alerts if the group has just arrived on this node. */
+  takeOver(): void {
+    if (this.#deps.shared?.takeOver() !== true) return;
+    this.#unresumed = new Set(this.alertingRules);
+    this.#missedSteps?.forget();
+  }
+
+  /** Throws if the rule must not evaluate this slot. */
+  async #prepare(rule: Rule, slotMs: number, signal: AbortSignal): Promise<void> {
+    const { shared, readSeries } = this.#deps;
+    if (this.#deferred?.has(rule)) throw this.#deferred.get(rule);
+    if (!(rule instanceof AlertingRule)) return;
+    if (shared?.isSuspended) throw new RuleSuspendedError();
+    this.takeOver();
+    // One attempt only: a read that keeps failing must not stop the rule for good.
+    if (!this.#unresumed.delete(rule) || readSeries === undefined) return;
+    const timeMs = slotMs - this.queryOffsetMs;
+    try {
+      await resumeRule(rule, {
+        ...this.#options.restore,
+        ...this.schedule,
+        slotMs,
+        timeMs,
+        readSeries,
+        signal,
+      });
+    } finally {
+      this.#restorePending ||= !rule.restored;
+      this.#adoptSeries(rule, rule.openSeries);
+    }
   }
 
   get alertingRules(): AlertingRule[] {
@@ -118,6 +200,7 @@ export class RuleGroup {
     const { intervalMs } = this.schedule;
     const shiftMs = Math.round(stepMs / intervalMs) * intervalMs;
     if (shiftMs === 0) return;
+    this.#missedSteps?.forget();
     if (this.#lastSlotMs !== undefined) this.#lastSlotMs += shiftMs;
     for (const rule of this.alertingRules) for (const alert of rule.alerts) shiftAlert(alert, shiftMs);
   }
@@ -133,6 +216,8 @@ export class RuleGroup {
     this.#countSlot(slotMs);
     this.lastEvaluationMs = this.#deps.clock.nowMs();
     const startMs = this.#deps.clock.monotonicMs();
+    this.takeOver();
+    this.#deferred = await this.#missedSteps?.catchUp(slotMs, signal);
     const sends: Promise<void>[] = [];
     let samples = 0;
     for (const [i, rule] of this.rules.entries()) {
@@ -175,16 +260,19 @@ export class RuleGroup {
     metrics?.evaluations.inc({ rule_group: this.key });
     let written = 0;
     try {
+      await this.#prepare(rule, slotMs, signal);
       const samples = await rule.evaluate(this.#context(slotMs, signal));
       rule.status.succeed();
       if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
-      await this.#write(index, samples, slotMs);
+      // Staleness markers would hide the state that is still to be restored.
+      if (rule instanceof RecordingRule || rule.restored) await this.#write(index, samples, slotMs);
+      if (rule instanceof RecordingRule) this.#missedSteps?.written(rule, slotMs);
       written = samples.length;
       if (wasFailing) log.info({ group: this.config.name, rule: rule.name }, 'Rule evaluation recovered');
     } catch (error) {
       signal.throwIfAborted();
       rule.status.fail(errorText(error));
-      if (error instanceof PartialDataError) {
+      if (error instanceof PartialDataError || error instanceof RuleSuspendedError) {
         metrics?.held.inc({ rule_group: this.key });
         // Held alerts go on being reported, or their receiver would take them for resolved.
         if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
@@ -210,7 +298,7 @@ export class RuleGroup {
       queryOffsetMs: this.queryOffsetMs,
       limit: this.config.limit,
       query: (expr, timeMs, querySignal) => this.#deps.query(expr, timeMs, querySignal, this.config),
-      partialData: this.#options.partialData,
+      partialData: this.config.partialData ?? this.#options.partialData,
       signal,
       noteExpansion: (isGood) => {
         this.#deps.metrics?.expansions.inc();
@@ -252,16 +340,29 @@ export class RuleGroup {
   }
 
   #send(rule: AlertingRule, slotMs: number, sends: Promise<void>[]): void {
-    const due = rule.alertsToSend(slotMs, this.#options.resendDelayMs, this.schedule.intervalMs);
-    if (due.length > 0) sends.push(this.#post(rule, due, slotMs));
+    sends.push(this.#saveAndPost(rule, slotMs));
+  }
+
+  /** Saved first, so that the group's next node knows of every alert that was sent. */
+  async #saveAndPost(rule: AlertingRule, slotMs: number): Promise<void> {
+    const { shared } = this.#deps;
+    if (shared !== undefined) await shared.save(rule);
+    await this.#post(
+      rule,
+      rule.alertsToSend(slotMs, this.#options.resendDelayMs, this.schedule.intervalMs),
+      slotMs,
+    );
   }
 
   /** Alerts that nobody took count as unsent, so the next evaluation offers them again. */
   async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number): Promise<void> {
+    const { shared } = this.#deps;
+    if (shared?.isSuspended) return;
     const before = due.map((alert) => alert.lastSentAtMs);
     const posted: PostedAlert[] = [];
     for (const alert of due) {
       alert.lastSentAtMs = slotMs;
+      alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, slotMs + (shared?.lifetimeMinMs ?? 0));
       const out = postedAlert(alert, rule.config.expr, this.#options.outgoing);
       if (out !== undefined) posted.push(out);
     }
@@ -278,12 +379,16 @@ export class RuleGroup {
 
   /** Sends every firing and recently resolved alert again: for a dispatcher that just took over. */
   async resendAlerts(nowMs: number): Promise<void> {
-    for (const rule of this.alertingRules) {
-      const due = rule.alerts.filter((alert) => alert.state !== 'pending');
-      const validUntilMs = nowMs + 4 * Math.max(this.schedule.intervalMs, this.#options.resendDelayMs);
-      for (const alert of due) alert.validUntilMs = validUntilMs;
-      if (due.length > 0) await this.#post(rule, due, nowMs);
-    }
+    this.takeOver();
+    const validUntilMs = nowMs + 4 * Math.max(this.schedule.intervalMs, this.#options.resendDelayMs);
+    const posts = this.alertingRules
+      .filter((rule) => !this.#unresumed.has(rule))
+      .map((rule) => {
+        const due = rule.alerts.filter((alert) => alert.state !== 'pending' && !isUnconfirmed(alert, nowMs));
+        for (const alert of due) alert.validUntilMs = validUntilMs;
+        return this.#post(rule, due, nowMs);
+      });
+    await Promise.all(posts);
   }
 
   async #restore(signal: AbortSignal): Promise<void> {
@@ -304,7 +409,7 @@ export class RuleGroup {
   async retire(timeMs: number): Promise<void> {
     for (const series of this.#seriesBefore) this.#orphans.push(...series.values());
     this.#seriesBefore.fill(new Map());
-    await this.#markOrphans(timeMs);
+    await Promise.all([this.#markOrphans(timeMs), this.#deps.shared?.clear()]);
   }
 
   /** Everything that another node, or the same group after a reload, needs to go on. Plain data. */

@@ -16,12 +16,14 @@ export {
   type RuleGroupOptions,
   ruleGroupKey,
 } from './group.ts';
+export { groupsById } from './group_ids.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
 export type { OutgoingOptions } from './outgoing.ts';
 export { RecordingRule } from './recording_rule.ts';
 export { defaultRestoreOptions, type RestoreOptions } from './restore.ts';
 export type { Rule } from './rule.ts';
 export { type GroupSchedule, groupOffsetMs, groupSchedule, nextSlot, slotBefore } from './schedule.ts';
+export type { SharedGroupState } from './shared_state.ts';
 export { type GroupSnapshot, groupSnapshotVersion } from './snapshot.ts';
 export { checkRuleTemplate } from './template_check.ts';
 export type {

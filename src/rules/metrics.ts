@@ -18,6 +18,7 @@ export interface RuleMetrics {
   readonly lastSamples: Gauge<GroupLabel>;
   /** Rules that kept their state because their query's answer was incomplete. */
   readonly held: Counter<GroupLabel>;
+  readonly backfilled: Counter<GroupLabel>;
   readonly alertSendFailures: Counter<GroupLabel>;
   readonly expansions: Counter;
   readonly expansionFailures: Counter;
@@ -61,6 +62,10 @@ export function createRuleMetrics(registry: Registry): RuleMetrics {
     held: counter(
       'torchring_rule_evaluations_held_total',
       'Rule evaluations that held their state because data was incomplete.',
+    ),
+    backfilled: counter(
+      'torchring_rule_steps_backfilled_total',
+      'Missed recording rule steps that were evaluated afterwards.',
     ),
     alertSendFailures: counter(
       'torchring_rule_alert_send_failures_total',

@@ -23,7 +23,7 @@ export interface RestoreOutcome {
 }
 
 /** Labels with templates differ per alert and can't be looked up. */
-function stateMatchers(rule: AlertingRule): Matcher[] {
+export function stateMatchers(rule: AlertingRule): Matcher[] {
   const matchers = [
     Matcher.create(MatchType.Equal, metricNameLabel, alertsForStateMetric),
     Matcher.create(MatchType.Equal, alertNameLabel, rule.name),
@@ -72,7 +72,7 @@ export async function restoreForState(
     const byKey = new Map(answer.series.map((series) => [series.labels.withoutMetricName().key(), series]));
     for (const alert of rule.alerts) {
       const series = byKey.get(alert.labels.key());
-      if (series === undefined) continue;
+      if (series === undefined || alert.state === 'firing') continue;
       alert.activeAtMs = restoredActiveAtMs(series, forMs, nowMs, options.gracePeriodMs) ?? alert.activeAtMs;
     }
     return { retry: answer.incomplete };

@@ -12,6 +12,8 @@ export interface QueryAnswer {
   readonly vector: readonly VectorSample[];
   /** Some data that the query needs could not be read. */
   readonly incomplete: boolean;
+  /** Older data is missing, even if the present is complete. */
+  readonly lacksPast?: boolean;
   readonly warnings: readonly string[];
 }
 

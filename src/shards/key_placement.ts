@@ -16,6 +16,10 @@ export class KeyPlacement {
     this.#table = table;
   }
 
+  shardOf(key: string): number {
+    return shardOf(this.#table, key);
+  }
+
   get options(): Pick<VirtualOptions<never>, 'place' | 'handOff'> {
     return {
       place: (key) => {
@@ -36,6 +40,7 @@ export class KeyPlacement {
   }
 }
 
-function entryOf({ shards }: ShardTable, key: string): ShardEntry | undefined {
-  return shards[Number(xxHash64([key]) % BigInt(shards.length))];
-}
+const shardOf = ({ shards }: ShardTable, key: string): number =>
+  Number(xxHash64([key]) % BigInt(shards.length));
+
+const entryOf = (table: ShardTable, key: string): ShardEntry | undefined => table.shards[shardOf(table, key)];

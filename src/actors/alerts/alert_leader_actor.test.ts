@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { entryFor, restoreLog } from '../../alerting/index.ts';
+import { type AlertsViewQuery, entryFor, restoreLog } from '../../alerting/index.ts';
 import {
   createAlertmanagerMetrics,
   type NotificationLog,
@@ -19,12 +19,7 @@ import { CodedError } from '../../base/index.ts';
 import type { KeyedEntry } from '../../cluster/index.ts';
 import type { ActorRef } from '../../runtime/index.ts';
 import { testWorld } from '../../runtime/testing/index.ts';
-import {
-  type AlertLeaderDeps,
-  type AlertLeaderMessage,
-  type AlertsViewQuery,
-  alertLeaderProps,
-} from './alert_leader_actor.ts';
+import { type AlertLeaderDeps, type AlertLeaderMessage, alertLeaderProps } from './alert_leader_actor.ts';
 
 const config = alertmanagerConfig({
   route: routeConfig({
@@ -64,6 +59,9 @@ class World {
       config: () => config,
       restoreLog: () => restoreLog({ entries: () => this.committed.values() }),
       silences: () => [],
+      restoreAlerts: () => [],
+      saveAlerts: async () => undefined,
+      isFencedOff: () => false,
       commit: (record, log) => this.#commit(record, log),
       notify: async (request) => {
         this.sent.push(request);

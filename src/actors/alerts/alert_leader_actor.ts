@@ -2,18 +2,17 @@
  * The alert dispatcher, alive on the leader only, or without a majority on who stands in for it: made from the committed
  * notification log when this node begins to lead, gone when it ceases to. Carries out the dispatcher's effects in order: an intent is committed before its
  * notification is sent, the outcome after it. Mailbox: 1024 posts of alerts; a full one refuses, and rule groups offer
- * their alerts again. A failure rebuilds the dispatcher from the log, and the rule groups' resends fill it.
+ * their alerts again. A failure rebuilds the dispatcher from the replicated state.
  */
+
+import { type AlertsViewKind, type AlertsViewQuery, viewOf } from '../../alerting/index.ts';
 import {
   type AlertmanagerConfig,
   type AlertmanagerMetrics,
-  alertGroupsView,
-  alertsView,
-  compileMatchers,
   Dispatcher,
   type DispatcherEffect,
+  type DispatcherOptions,
   defaultStartDelayMs,
-  type MatcherConfig,
   type NotificationLog,
   type NotificationRecord,
   type NotifyFailure,
@@ -21,15 +20,28 @@ import {
   type Outcome,
   parsePostedAlerts,
   type Silence,
+  type StoredAlert,
 } from '../../alertmanager/index.ts';
-import { CodedError, errorText } from '../../base/index.ts';
-import { AnchoredRegex } from '../../model/index.ts';
+import { ClockSteps, CodedError, errorText } from '../../base/index.ts';
+import type { ShardFence } from '../../cluster/index.ts';
 import type { ActorContext, ActorProps, Behavior, PayloadCodec, ReplyTo } from '../../runtime/index.ts';
+import { settle } from '../../runtime/index.ts';
 import { jsonMessages } from '../json_messages.ts';
 
 export type AlertLeaderMessage =
   /** The body of a POST /api/v2/alerts; fails with the first alert that is malformed, the others count. */
-  | { readonly type: 'alerts'; readonly alerts: unknown; readonly replyTo: ReplyTo<void> }
+  | {
+      readonly type: 'alerts';
+      readonly alerts: unknown;
+      /** Of the rule group that sends them. */
+      readonly fence?: ShardFence | undefined;
+      /** From a former stand-in: what this leader has heard itself is newer. */
+      readonly isHandoff?: boolean;
+      readonly replyTo: ReplyTo<void>;
+    }
+  /** Replication has become possible. */
+  | { readonly type: 'saveAll' }
+  | { readonly type: 'retrying'; readonly key: string; readonly message: string }
   | { readonly type: 'config'; readonly config: AlertmanagerConfig }
   | { readonly type: 'silences' }
   /** What somebody delivered without a majority. */
@@ -41,22 +53,10 @@ export type AlertLeaderMessage =
   /** What the API shows of alerts, or of their groups. */
   | {
       readonly type: 'view';
-      readonly what: 'alerts' | 'groups';
+      readonly what: AlertsViewKind;
       readonly query: AlertsViewQuery;
       readonly replyTo: ReplyTo<unknown>;
     };
-
-/** Which alerts a view is to show; plain data, since it may come from another node. */
-export interface AlertsViewQuery {
-  readonly active: boolean;
-  readonly silenced: boolean;
-  readonly inhibited: boolean;
-  readonly muted: boolean;
-  readonly unprocessed: boolean;
-  readonly filter: readonly MatcherConfig[];
-  /** A pattern for the whole name of a receiver; empty: any. */
-  readonly receiver: string;
-}
 
 /** What another node may send to the leader. */
 export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessages<AlertLeaderMessage>([
@@ -65,7 +65,12 @@ export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessage
   'view',
 ]);
 
-export interface AlertLeaderDeps {
+export interface AlertLeaderDeps extends Pick<DispatcherOptions, 'perAlertnameLimit' | 'retentionMs'> {
+  readonly restoreAlerts: () => readonly StoredAlert[];
+  /** Resolves when the alerts are replicated. */
+  readonly saveAlerts: (alerts: readonly StoredAlert[], removed: readonly string[]) => Promise<void>;
+  /** Whether a rule group has moved since it sent alerts under this fence. */
+  readonly isFencedOff: (fence: ShardFence) => boolean;
   readonly config: () => AlertmanagerConfig;
   /** The log as committed by now; the actor applies further records to it. */
   readonly restoreLog: () => NotificationLog;
@@ -73,7 +78,11 @@ export interface AlertLeaderDeps {
   /** Commits a record to the control group. Rejects without a majority. */
   readonly commit: (record: NotificationRecord, log: NotificationLog) => Promise<void>;
   /** Sends until it is done or the request's deadline has passed. */
-  readonly notify: (request: NotifyRequest, signal: AbortSignal) => Promise<NotifyFailure | undefined>;
+  readonly notify: (
+    request: NotifyRequest,
+    signal: AbortSignal,
+    onRetry: (message: string) => void,
+  ) => Promise<NotifyFailure | undefined>;
   readonly onQuorumLoss: 'notify' | 'hold';
   readonly metrics: AlertmanagerMetrics;
 }
@@ -85,6 +94,11 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   readonly #deps: AlertLeaderDeps;
   readonly #log: NotificationLog;
   readonly #dispatcher: Dispatcher;
+  #steps: ClockSteps | undefined;
+  #startedAtMs = 0;
+  #dueMs: number | undefined;
+  /** The latest save of alerts. */
+  #saved: Promise<void> = Promise.resolve();
 
   constructor(deps: AlertLeaderDeps) {
     this.#deps = deps;
@@ -94,21 +108,36 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       log: this.#log,
       silences: deps.silences(),
       startDelayMs: defaultStartDelayMs,
+      resumeDelayMs: defaultStartDelayMs,
+      perAlertnameLimit: deps.perAlertnameLimit,
+      retentionMs: deps.retentionMs,
       onQuorumLoss: deps.onQuorumLoss,
       metrics: deps.metrics,
     });
   }
 
   started(context: ActorContext<AlertLeaderMessage>): void {
-    this.#carryOut(this.#dispatcher.start(context.clock.nowMs()), context);
+    this.#steps = new ClockSteps(context.clock);
+    this.#startedAtMs = context.clock.nowMs();
+    this.#carryOut(this.#dispatcher.start(this.#startedAtMs, this.#deps.restoreAlerts()), context);
     context.startPeriodic('housekeeping', tickIntervalMs, { type: 'tick' });
   }
 
   receive(message: AlertLeaderMessage, context: ActorContext<AlertLeaderMessage>): void {
     const nowMs = context.clock.nowMs();
+    const stepMs = this.#steps?.take() ?? 0;
+    if (stepMs !== 0) this.#step({ kind: 'clockStepped', stepMs }, context);
     switch (message.type) {
       case 'alerts':
-        this.#receiveAlerts(message.alerts, message.replyTo, context);
+        if (message.fence !== undefined && this.#deps.isFencedOff(message.fence))
+          message.replyTo.ok(undefined);
+        else this.#receiveAlerts(message, context);
+        break;
+      case 'saveAll':
+        this.#carryOut([{ kind: 'saveAlerts', alerts: this.#dispatcher.alerts, removed: [] }], context);
+        break;
+      case 'retrying':
+        this.#step({ kind: 'retrying', key: message.key, message: message.message }, context);
         break;
       case 'config':
         this.#step({ kind: 'config', config: message.config }, context);
@@ -118,6 +147,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         break;
       case 'told':
         this.#step({ kind: 'told', outcome: message.outcome }, context);
+        this.#step({ kind: 'tick' }, context);
         message.replyTo.ok(undefined);
         break;
       case 'tick':
@@ -140,7 +170,10 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     }
   }
 
-  #receiveAlerts(posted: unknown, replyTo: ReplyTo<void>, context: ActorContext<AlertLeaderMessage>): void {
+  #receiveAlerts(
+    { alerts: posted, isHandoff, replyTo }: Extract<AlertLeaderMessage, { type: 'alerts' }>,
+    context: ActorContext<AlertLeaderMessage>,
+  ): void {
     let outcome: ReturnType<typeof parsePostedAlerts>;
     try {
       outcome = parsePostedAlerts(
@@ -153,43 +186,47 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       replyTo.fail(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    this.#step({ kind: 'alerts', alerts: outcome.alerts }, context);
+    this.#step(
+      { kind: 'alerts', alerts: isHandoff === true ? this.#unheardOf(outcome.alerts) : outcome.alerts },
+      context,
+    );
     const [firstError] = outcome.errors;
-    if (firstError === undefined) replyTo.ok(undefined);
+    if (firstError === undefined) settle(this.#saved, replyTo);
     else replyTo.fail(new CodedError('bad_alerts', outcome.errors.join('; ')));
   }
 
   #view({ what, query, replyTo }: Extract<AlertLeaderMessage, { type: 'view' }>, nowMs: number): void {
     // A question that makes no sense must not cost the dispatcher its life.
     try {
-      replyTo.ok(this.#viewOf(what, query, nowMs));
+      replyTo.ok(viewOf(this.#dispatcher, what, query, nowMs));
     } catch (error) {
       replyTo.fail(error instanceof Error ? error : new Error(String(error)));
     }
   }
 
-  #viewOf(what: 'alerts' | 'groups', query: AlertsViewQuery, nowMs: number): unknown {
-    const { receiver, filter, ...states } = query;
-    const pattern = receiver === '' ? undefined : AnchoredRegex.compile(receiver);
-    const wanted = {
-      ...states,
-      filter: compileMatchers(filter),
-      ...(pattern === undefined ? {} : { receiver: (name: string) => pattern.test(name) }),
-    };
-    const view = what === 'alerts' ? alertsView : alertGroupsView;
-    return view(this.#dispatcher, wanted, nowMs);
+  #unheardOf(alerts: readonly StoredAlert[]): StoredAlert[] {
+    const heard = this.#dispatcher.alerts.filter(({ updatedAtMs }) => updatedAtMs >= this.#startedAtMs);
+    const fingerprints = new Set(heard.map(({ fingerprint }) => fingerprint));
+    return alerts.filter(({ fingerprint }) => !fingerprints.has(fingerprint));
   }
 
   #step(event: Parameters<Dispatcher['step']>[0], context: ActorContext<AlertLeaderMessage>): void {
     const nowMs = context.clock.nowMs();
     this.#carryOut(this.#dispatcher.step(event, nowMs), context);
     const dueMs = this.#dispatcher.nextDueMs();
+    if (dueMs === this.#dueMs && event.kind !== 'tick') return;
+    this.#dueMs = dueMs;
     if (dueMs !== undefined) context.startTimer('due', Math.max(0, dueMs - nowMs), { type: 'tick' });
   }
 
   #carryOut(effects: readonly DispatcherEffect[], context: ActorContext<AlertLeaderMessage>): void {
     for (const effect of effects) {
       switch (effect.kind) {
+        case 'saveAlerts':
+          this.#saved = this.#deps.saveAlerts(effect.alerts, effect.removed);
+          // It fails when this node stops leading; a sender that waits for it then retries at the next leader.
+          this.#saved.catch(() => undefined);
+          break;
         case 'persistIntent':
         case 'persistOutcome': {
           const { record } = effect;
@@ -213,7 +250,9 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   #notify(request: NotifyRequest, context: ActorContext<AlertLeaderMessage>): void {
     const { key } = request.intent;
     context.pipe(
-      this.#deps.notify(request, context.signal),
+      this.#deps.notify(request, context.signal, (message) =>
+        context.self.tell({ type: 'retrying', key, message }),
+      ),
       (failure) => ({ type: 'notified', key, failure }),
       (error) => ({ type: 'notified', key, failure: { reason: 'other', message: errorText(error) } }),
     );

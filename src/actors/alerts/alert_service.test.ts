@@ -32,15 +32,15 @@ class World {
 
   node(id: string, isConfigured = true, onQuorumLoss: 'notify' | 'hold' = 'notify'): AlertService {
     const { scheduler } = this;
-    const world = this;
     const { system } = testWorld({ scheduler, name: id });
     const service = new AlertService({
       system,
       link: new NodeLink(system, this.network.transport(id), id),
       cluster: {
-        get isFrozen() {
-          return world.leader === undefined;
-        },
+        supports: () => false,
+        table: () => undefined,
+        member: () => undefined,
+        proposer: { proposeAsLeader: async () => undefined, probeQuorum: async () => 'lost' },
         nodeId: id,
         leader: () => this.leader,
         standIn: () => this.standIn,
@@ -51,6 +51,7 @@ class World {
         keyed: () => ({ get: () => undefined, entries: () => [] }),
         propose: async () => undefined,
       },
+      quorum: { mayActAlone: true, onChange: () => undefined },
       onQuorumLoss,
       silences: () => [],
       clock: scheduler.clock,
@@ -145,7 +146,7 @@ test('without a majority who stands in takes the alerts of its side, unless they
   await assert.rejects(world.post(holding), { code: 'no_leader' });
   world.elect('a');
   await world.scheduler.runFor(100);
-  assert.equal(await world.shown(b), 0, 'the leader begins anew');
+  assert.equal(await world.shown(b), 1, 'the stand-in hands its alerts to the leader');
 });
 
 test('the next leader hears what was sent without a majority, and does not send it again', async (context) => {

@@ -5,18 +5,30 @@
  * notifications are to be held then.
  */
 
-import { entryFor, restoreLog, UncommittedOutcomes } from '../../alerting/index.ts';
+import {
+  AlertRecords,
+  type AlertsViewKind,
+  type AlertsViewQuery,
+  featureMark,
+  hasFeatureMark,
+  isReplicated,
+  LeaderHandoff,
+  NotificationHistory,
+  NotifierTerm,
+  type QuorumWatch,
+  restoreLog,
+  viewOf,
+} from '../../alerting/index.ts';
 import {
   type AlertmanagerConfig,
   type AlertmanagerMetrics,
-  type NotificationLog,
-  type NotificationRecord,
+  Dispatcher,
+  entryRetentionMs,
   Notifiers,
-  type Outcome,
   type Silence,
 } from '../../alertmanager/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger, type Random } from '../../base/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
+import type { ClusterNode, ShardFence } from '../../cluster/index.ts';
 import {
   type ActorRef,
   type ActorSystem,
@@ -26,7 +38,6 @@ import {
 } from '../../runtime/index.ts';
 import {
   type AlertLeaderMessage,
-  type AlertsViewQuery,
   alertLeaderKind,
   alertLeaderMessages,
   alertLeaderProps,
@@ -36,7 +47,6 @@ const postDeadlineMs = 5_000;
 /** Pause before alerts are offered to a leader again. */
 const leaderPauseMs = 250;
 const viewDeadlineMs = 5_000;
-const commitDeadlineMs = 10_000;
 const leaderName = 'alert-leader';
 
 export interface AlertServiceDeps {
@@ -44,8 +54,23 @@ export interface AlertServiceDeps {
   readonly link: NodeLink;
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'leader' | 'standIn' | 'isFrozen' | 'subscribe' | 'keyed' | 'propose'
+    | 'nodeId'
+    | 'leader'
+    | 'standIn'
+    | 'subscribe'
+    | 'keyed'
+    | 'propose'
+    | 'proposer'
+    | 'supports'
+    | 'table'
+    | 'member'
   >;
+  readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
+  /** In place of the configured integrations. */
+  readonly notify?: Notifiers['notify'] | undefined;
+  readonly perAlertnameLimit?: number;
+  /** Of the notification log and history. */
+  readonly retentionMs?: number;
   /** Whether notifications are sent, maybe twice, or held while there is no majority to take note of them. */
   readonly onQuorumLoss: 'notify' | 'hold';
   readonly silences: () => readonly Silence[];
@@ -70,47 +95,77 @@ export class AlertService {
   #actor: ActorRef<AlertLeaderMessage> | undefined;
   #leads = false;
   #notifier: string | undefined;
-  readonly #uncommitted = new UncommittedOutcomes();
+  #term: NotifierTerm | undefined;
+  #isMarking = false;
+  #isStopping = false;
+  readonly #handoff: LeaderHandoff;
+  readonly history: NotificationHistory;
 
   constructor(deps: AlertServiceDeps) {
     this.#deps = deps;
+    this.history = new NotificationHistory(deps.cluster, deps.clock, deps.retentionMs ?? entryRetentionMs);
+    this.#handoff = new LeaderHandoff({
+      hasLeader: () => !this.#isStopping && deps.cluster.leader() !== undefined,
+      sendOutcome: (outcome) => this.#tellNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
+      sendAlerts: (alerts) =>
+        this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, isHandoff: true, replyTo })),
+      clock: deps.clock,
+      log: deps.log,
+    });
+    deps.quorum.onChange(() => this.#follow());
     deps.link.registerCodec(alertLeaderKind, alertLeaderMessages);
     deps.cluster.subscribe({
       onLeading: (leads) => {
         this.#leads = leads;
+        this.#markReplicated();
         this.#reconcile();
       },
       onLeader: () => this.#follow(),
       onTable: () => this.#follow(),
+      onMembers: () => this.#markReplicated(),
       onEntries: (space) => {
         if (space === 'silence') this.#actor?.tell({ type: 'silences' });
+        if (space === 'feature') this.#actor?.tell({ type: 'saveAll' });
       },
     });
   }
 
   /** Who is to send notifications, as far as this node sees; undefined: nobody. */
   get notifier(): string | undefined {
-    const { cluster, onQuorumLoss } = this.#deps;
-    return cluster.leader() ?? (onQuorumLoss === 'notify' ? cluster.standIn() : undefined);
+    const { cluster, quorum, onQuorumLoss } = this.#deps;
+    return (
+      cluster.leader() ?? (onQuorumLoss === 'notify' && quorum.mayActAlone ? cluster.standIn() : undefined)
+    );
   }
 
   #follow(): void {
     const { notifier } = this;
-    if (notifier === this.#notifier) return;
+    if (notifier !== this.#notifier && notifier !== undefined) this.#deps.resendAlerts();
     this.#notifier = notifier;
-    if (notifier !== undefined) this.#deps.resendAlerts();
+    this.#markReplicated();
     this.#reconcile();
-    if (this.#deps.cluster.leader() !== undefined) this.#tellUncommitted();
+    this.#handoff.send();
   }
 
-  /** What was sent without a majority, to the leader: else it would be sent again. */
-  #tellUncommitted(): void {
-    const tell = (outcome: Outcome): Promise<void> =>
-      this.#tellNotifier((replyTo) => ({ type: 'told', outcome, replyTo }));
-    this.#uncommitted.bring(tell).catch((error: unknown) => {
-      const fields = { err: errorText(error) };
-      this.#deps.log.warn(fields, 'Failed to tell the leader about notifications sent without a quorum');
-    });
+  #markReplicated(): void {
+    const { cluster, log } = this.#deps;
+    if (!this.#leads || this.#isMarking || hasFeatureMark(cluster) || !isReplicated(cluster)) return;
+    this.#isMarking = true;
+    cluster
+      .propose({ kind: 'updateEntries', updates: [featureMark] })
+      .catch((error: unknown) =>
+        log.debug({ err: errorText(error) }, 'Failed to enable alert replication; retrying'),
+      )
+      .finally(() => {
+        this.#isMarking = false;
+      });
+  }
+
+  /** Lets notifications in flight finish and be recorded, so that the next leader does not repeat them. */
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    await this.#term?.drain();
+    this.history.stop();
   }
 
   /** Undefined: this node has no alertmanager.yml, and alerts are only shown. */
@@ -135,16 +190,19 @@ export class AlertService {
   #reconcile(): void {
     const { system, log, cluster } = this.#deps;
     const isStandIn = cluster.leader() === undefined && this.notifier === cluster.nodeId;
+    const role = isStandIn ? 'standIn' : 'leader';
     const isWanted = (this.#leads || isStandIn) && this.#dispatching !== undefined;
-    if (isWanted && this.#actor === undefined) {
-      this.#actor = this.#start();
+    if (isWanted && this.#actor === undefined && !this.#isStopping) {
+      this.#actor = this.#start(role);
       if (this.#actor === undefined) return;
       if (isStandIn) log.warn({}, 'No quorum: this node sends notifications; duplicates are possible');
       else log.info({}, 'This node is now the alert leader');
       this.#deps.resendAlerts();
-    } else if (!isWanted && this.#actor !== undefined) {
+    } else if ((!isWanted || this.#term?.role !== role) && this.#actor !== undefined) {
       const actor = this.#actor;
       this.#actor = undefined;
+      this.#term?.end();
+      this.#term = undefined;
       system
         .kill(actor)
         .catch((error: unknown) =>
@@ -154,17 +212,35 @@ export class AlertService {
     }
   }
 
-  #start(): ActorRef<AlertLeaderMessage> | undefined {
-    const { system, cluster, metrics } = this.#deps;
+  #start(role: NotifierTerm['role']): ActorRef<AlertLeaderMessage> | undefined {
+    const { system, cluster, metrics, clock, log, perAlertnameLimit, retentionMs } = this.#deps;
     // The last one is still stopping: its end reconciles again.
     if (system.find(`/${leaderName}`) !== undefined) return undefined;
+    const term = new NotifierTerm(role, {
+      cluster,
+      clock,
+      log,
+      history: this.history,
+      send: (request, signal) =>
+        this.#deps.notify?.(request, signal) ?? this.#configured().notifiers.notify(request, signal),
+      handOff: (outcomes, alerts) => this.#handoff.add(outcomes, alerts),
+    });
+    this.#term = term;
     const props = alertLeaderProps({
       config: () => this.#configured().config,
       restoreLog: () => restoreLog(cluster.keyed('notification')),
       silences: () => this.#deps.silences(),
-      commit: (record, known) => this.#commit(record, known),
-      notify: (request, signal) => this.#configured().notifiers.notify(request, signal),
-      onQuorumLoss: this.#deps.onQuorumLoss,
+      restoreAlerts: () => term.restoreAlerts(),
+      saveAlerts: (alerts, removed) => term.saveAlerts(alerts, removed),
+      isFencedOff: ({ shard, epoch }) =>
+        role === 'leader' && epoch < (cluster.table()?.shards[shard]?.epoch ?? 0),
+      commit: (record, known) => term.commit(record, known),
+      // The term decides when to abort: a request in flight may outlive the dispatcher.
+      notify: (request, _signal, onRetry) => term.notify(request, onRetry),
+      // A leader that cannot commit has been deposed, and its successor sends.
+      onQuorumLoss: role === 'standIn' ? 'notify' : 'hold',
+      perAlertnameLimit,
+      retentionMs,
       metrics,
     });
     return system.spawn(props, leaderName);
@@ -175,23 +251,12 @@ export class AlertService {
     throw new CodedError('no_alertmanager_config', 'this node has no --alertmanager.config.file');
   }
 
-  async #commit(record: NotificationRecord, log: NotificationLog): Promise<void> {
-    if (this.#deps.cluster.isFrozen) {
-      if (record.kind === 'outcome') this.#uncommitted.add(record);
-      // Not after the time that a proposal may take: somebody waits for the page.
-      throw new CodedError('no_leader', 'the cluster has no quorum');
-    }
-    const entry = entryFor(record, log);
-    if (entry !== undefined)
-      await this.#deps.cluster.propose({ kind: 'recordNotification', entry }, commitDeadlineMs);
-  }
-
   /** Posts alerts to the leader. Rejects when nobody took them, or with `bad_alerts` when some are malformed. */
-  async post(alerts: unknown): Promise<void> {
+  async post(alerts: unknown, fence?: ShardFence): Promise<void> {
     const isConfigured = this.#dispatching !== undefined;
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
     try {
-      await this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, replyTo }), isConfigured);
+      await this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, fence, replyTo }), isConfigured);
     } catch (error) {
       // The leader dispatches nothing either: nobody is to be told.
       if (isConfigured || !isLeaderless(error)) throw error;
@@ -214,13 +279,43 @@ export class AlertService {
     }
   }
 
-  /** What the leader's dispatcher shows. */
-  view(what: 'alerts' | 'groups', query: AlertsViewQuery): Promise<unknown> {
+  /** What the leader's dispatcher shows; without a leader, the alerts as last replicated. */
+  async view(what: AlertsViewKind, query: AlertsViewQuery): Promise<unknown> {
+    const { cluster } = this.#deps;
     this.#configured();
-    return this.#leaderRef().ask<unknown>(
-      (replyTo) => ({ type: 'view', what, query, replyTo }),
-      viewDeadlineMs,
-    );
+    if (
+      what === 'delivery' &&
+      cluster.member(this.notifier ?? '')?.meta.capabilities.includes('alert-state') === false
+    ) {
+      throw new CodedError(
+        'unavailable',
+        `delivery status is unavailable until the leader, ${this.notifier}, is upgraded`,
+      );
+    }
+    try {
+      return await this.#leaderRef().ask<unknown>(
+        (replyTo) => ({ type: 'view', what, query, replyTo }),
+        viewDeadlineMs,
+      );
+    } catch (error) {
+      if (!isLeaderless(error) || !hasFeatureMark(cluster) || what === 'delivery') throw error;
+      return this.#replicatedView(what, query);
+    }
+  }
+
+  #replicatedView(what: AlertsViewKind, query: AlertsViewQuery): unknown {
+    const { cluster, clock, silences } = this.#deps;
+    const { config } = this.#configured();
+    const log = restoreLog(cluster.keyed('notification'));
+    const dispatcher = new Dispatcher({
+      config,
+      log,
+      silences: silences(),
+      startDelayMs: 0,
+      onQuorumLoss: 'hold',
+    });
+    dispatcher.start(clock.nowMs(), new AlertRecords().restore(cluster.keyed('alert'), clock.nowMs()));
+    return viewOf(dispatcher, what, query, clock.nowMs());
   }
 
   /** The dispatcher, here or on another node. Throws CodedError `no_leader`. */

@@ -29,7 +29,7 @@ for (const stepMs of [-3_600_000, -95_000, 7_217_000, 40 * 86_400_000]) {
     });
     const world = worldWithAlert();
     const group = world.group(config);
-    system.spawn({ kind: ruleGroupKind, ...ruleGroupProps({ makeGroup: () => group }) }, 'group');
+    system.spawn({ kind: ruleGroupKind, ...ruleGroupProps(() => ({ makeGroup: () => group })) }, 'group');
     const state = (): string | undefined => group.alertingRules[0]?.state;
     await scheduler.runFor(3 * minuteMs);
 

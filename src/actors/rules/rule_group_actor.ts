@@ -1,7 +1,7 @@
 /**
  * One rule group on the node that its key is placed on: drives the group from slot to slot, never two evaluations at a
  * time. Mailbox: the default bound, for the few messages of reloads, new leaders and views.
- * After a failure the group starts anew and restores its alerts from ALERTS_FOR_STATE.
+ * After a failure the group starts anew and loads its alerts from the replicated state.
  */
 
 import { ClockSteps } from '../../base/index.ts';
@@ -21,7 +21,7 @@ export type RuleGroupMessage =
   | { readonly type: 'view'; readonly replyTo: ReplyTo<RuleGroupView> };
 
 export interface RuleGroupActorDeps {
-  /** Makes the group with its state; called at every (re)start. */
+  /** Makes the group; called at the start and after each reload. */
   readonly makeGroup: () => RuleGroup;
 }
 
@@ -32,6 +32,8 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
   #isEvaluating = false;
   /** A new configuration came while the old group was evaluating. */
   #isOutdated = false;
+  /** A resend must not overtake what the evaluation in progress sends. */
+  #mustResend = false;
 
   constructor(deps: RuleGroupActorDeps) {
     this.#deps = deps;
@@ -39,6 +41,7 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
   }
 
   started(context: ActorContext<RuleGroupMessage>): void {
+    this.#group.takeOver();
     this.#schedule(context);
   }
 
@@ -50,12 +53,14 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
       case 'evaluated':
         this.#isEvaluating = false;
         if (this.#isOutdated) this.#reconfigure();
+        if (this.#mustResend) context.self.tell({ type: 'resend' });
         this.#schedule(context);
         break;
       case 'failed':
         throw message.error;
       case 'resend':
-        return this.#group.resendAlerts(context.clock.nowMs());
+        this.#mustResend = this.#isEvaluating;
+        return this.#isEvaluating ? undefined : this.#group.resendAlerts(context.clock.nowMs());
       case 'reconfigure':
         // The evaluation under way still changes the state that the new group is to go on with.
         if (this.#isEvaluating) this.#isOutdated = true;
@@ -111,6 +116,6 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
 
 export const ruleGroupKind = 'rule_group';
 
-export function ruleGroupProps(deps: RuleGroupActorDeps): Omit<ActorProps<RuleGroupMessage>, 'kind'> {
-  return { create: () => new RuleGroupBehavior(deps), supervision: { restartsMax: 100 } };
+export function ruleGroupProps(deps: () => RuleGroupActorDeps): Omit<ActorProps<RuleGroupMessage>, 'kind'> {
+  return { create: () => new RuleGroupBehavior(deps()), supervision: { restartsMax: 100 } };
 }

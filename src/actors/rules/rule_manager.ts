@@ -2,9 +2,12 @@
  * The rule groups as virtual actors: one per configured group in the whole cluster, on the owner of the shard that its
  * key hashes to. So the committed table says that a group runs once, and a new place asks the old one to let go first.
  */
+import { isReplicated, ReplicatedRuleState, type RuleStateDeps } from '../../alerting/index.ts';
 import { errorText, type Logger } from '../../base/index.ts';
-import type { ShardTable } from '../../cluster/index.ts';
+import type { ShardFence, ShardTable } from '../../cluster/index.ts';
 import {
+  groupsById,
+  type PostedAlert,
   RuleGroup,
   type RuleGroupConfig,
   type RuleGroupDeps,
@@ -15,11 +18,17 @@ import {
 import type { ActorSystem, NodeLink, VirtualActors } from '../../runtime/index.ts';
 import { KeyPlacement } from '../../shards/index.ts';
 import { jsonMessages } from '../json_messages.ts';
-import { type RuleGroupMessage, ruleGroupKind, ruleGroupProps } from './rule_group_actor.ts';
+import {
+  type RuleGroupActorDeps,
+  type RuleGroupMessage,
+  ruleGroupKind,
+  ruleGroupProps,
+} from './rule_group_actor.ts';
 
 const viewDeadlineMs = 5_000;
 
 interface Configured {
+  readonly id: string;
   readonly config: RuleGroupConfig;
   readonly options: RuleGroupOptions;
 }
@@ -28,7 +37,11 @@ interface Deps {
   readonly system: ActorSystem;
   readonly link: NodeLink;
   readonly log: Logger;
-  readonly groups: RuleGroupDeps;
+  readonly groups: Omit<RuleGroupDeps, 'sendAlerts'> & {
+    readonly sendAlerts: (alerts: readonly PostedAlert[], fence?: ShardFence) => Promise<void>;
+  };
+  /** Without it, a group's state stays in memory. */
+  readonly replication?: RuleStateDeps;
 }
 
 export class RuleManager {
@@ -36,12 +49,14 @@ export class RuleManager {
   readonly #virtual: VirtualActors<RuleGroupMessage>;
   #configured = new Map<string, Configured>();
   readonly #placement = new KeyPlacement();
+  /** Release 0.1.0 places groups by their full path, so all nodes do while it may be running. */
+  #isPlacedById = false;
 
   constructor(deps: Deps) {
     this.#deps = deps;
     this.#virtual = deps.system.virtual<RuleGroupMessage>({
       kind: ruleGroupKind,
-      props: (key) => ruleGroupProps({ makeGroup: () => this.#makeGroup(key) }),
+      props: (key) => ruleGroupProps(() => this.#actorDeps(key)),
       selfNodeId: deps.link.selfNodeId,
       link: deps.link,
       codec: jsonMessages<RuleGroupMessage>(['resend', 'view']),
@@ -49,29 +64,56 @@ export class RuleManager {
     });
   }
 
-  #makeGroup(key: string): RuleGroup {
+  #configOf(key: string): Configured {
     const configured = this.#configured.get(key);
     if (configured === undefined) throw new RangeError(`rule group ${key} is not configured on this node`);
-    return new RuleGroup(configured.config, configured.options, this.#deps.groups);
+    return configured;
+  }
+
+  #actorDeps(key: string): RuleGroupActorDeps {
+    const { groups, replication } = this.#deps;
+    let deps: RuleGroupDeps = groups;
+    if (replication !== undefined) {
+      const shared = new ReplicatedRuleState(key, this.#placement.shardOf(key), replication);
+      deps = { ...groups, shared, sendAlerts: (alerts) => groups.sendAlerts(alerts, shared.fence) };
+    }
+    return { makeGroup: () => new RuleGroup(this.#configOf(key).config, this.#configOf(key).options, deps) };
   }
 
   /** Takes a new set of groups; those that go on keep their state. */
   configure(groups: readonly RuleGroupConfig[], options: RuleGroupOptions): void {
+    this.#place([...groupsById(groups)].map(([id, config]) => ({ id, config, options })));
+  }
+
+  /** Call when the members or their capabilities may have changed. */
+  followUpgrade(): void {
+    const { replication } = this.#deps;
+    const isPlacedById = replication !== undefined && isReplicated(replication.cluster);
+    if (isPlacedById === this.#isPlacedById) return;
+    this.#isPlacedById = isPlacedById;
+    this.#place([...this.#configured.values()]);
+  }
+
+  #place(groups: readonly Configured[]): void {
     const before = this.#configured;
+    const pathKey = ({ config }: Configured): string => ruleGroupKey(config.file, config.name);
+    const paths = new Set(groups.map(pathKey));
     this.#configured = new Map(
-      groups.map((config) => [ruleGroupKey(config.file, config.name), { config, options }]),
+      groups.map((group) => [this.#isPlacedById ? group.id : pathKey(group), group]),
     );
     for (const key of this.#virtual.localKeys) {
-      const now = this.#configured.get(key);
-      if (now === undefined) this.#virtual.ref(key).tell({ type: 'retire' });
-      else if (JSON.stringify(now) !== JSON.stringify(before.get(key))) {
+      const [old, now] = [before.get(key), this.#configured.get(key)];
+      if (now === undefined) {
+        // A group that only changes its key continues its series.
+        if (old !== undefined && !paths.has(pathKey(old))) this.#virtual.ref(key).tell({ type: 'retire' });
+      } else if (JSON.stringify(now) !== JSON.stringify(old))
         this.#virtual.ref(key).tell({ type: 'reconfigure' });
-      }
     }
     this.#settle(this.#virtual.setEagerKeys([...this.#configured.keys()]));
   }
 
   setTable(table: ShardTable): void {
+    this.followUpgrade();
     this.#placement.setTable(table);
     this.#settle(this.#virtual.placementChanged());
   }
@@ -84,15 +126,30 @@ export class RuleManager {
 
   /** Every active alert of the groups here again, for a new leader. */
   resendAlerts(): void {
-    for (const key of this.#virtual.localKeys) this.#virtual.ref(key).tell({ type: 'resend' });
+    for (const key of this.#runningKeys) this.#virtual.ref(key).tell({ type: 'resend' });
   }
 
-  /** The groups that run here, as the API shows them. */
-  views(): Promise<RuleGroupView[]> {
+  get #runningKeys(): string[] {
+    return this.#virtual.localKeys.filter((key) => this.#configured.has(key));
+  }
+
+  /** The groups that run here, as the API shows them, with their IDs for `withLocalPaths`. */
+  views(): Promise<(RuleGroupView & { readonly id?: string })[]> {
     return Promise.all(
-      this.#virtual.localKeys.map((key) =>
-        this.#virtual.ref(key).ask<RuleGroupView>((replyTo) => ({ type: 'view', replyTo }), viewDeadlineMs),
-      ),
+      this.#runningKeys.map(async (key) => ({
+        ...(this.#isPlacedById ? { id: key } : {}),
+        ...(await this.#virtual
+          .ref(key)
+          .ask<RuleGroupView>((replyTo) => ({ type: 'view', replyTo }), viewDeadlineMs)),
+      })),
     );
+  }
+
+  /** Shows other nodes' groups under the paths that their files have on this node. */
+  withLocalPaths(views: readonly (RuleGroupView & { readonly id?: string })[]): RuleGroupView[] {
+    return views.map(({ id = '', ...view }) => ({
+      ...view,
+      file: this.#configured.get(id)?.config.file ?? view.file,
+    }));
   }
 }

@@ -56,7 +56,8 @@ export class RuleSources {
       value,
       ...(histogram === undefined ? {} : { histogram: new FloatHistogram(histogram) }),
     }));
-    return { vector, warnings, incomplete: isUnsettled };
+    const lacksPast = warnings.some((warning) => warning.startsWith('incomplete '));
+    return { vector, warnings, incomplete: isUnsettled, lacksPast };
   }
 
   /** Rejects when some of the samples could not be placed; refused ones are the rule's own mistake and only told. */

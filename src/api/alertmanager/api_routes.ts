@@ -2,8 +2,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError, errorText } from '../../base/index.ts';
 import { AnchoredRegex, quoteGo } from '../../model/index.ts';
-import type { AlertmanagerBackend, AlertsQuery } from '../backend.ts';
-import { Params } from '../params.ts';
+import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../backend.ts';
+import { badParam, Params } from '../params.ts';
 import { alertsBody, silenceBody } from './body.ts';
 import { SchemaError, sendValue } from './respond.ts';
 
@@ -39,6 +39,23 @@ function alertsQuery(request: FastifyRequest): AlertsQuery {
     filter: params.all('filter'),
     receiverMatchers: params.all('receiver_matchers'),
     ...(receiver === undefined ? {} : { receiver }),
+  };
+}
+
+function notificationsQuery(request: FastifyRequest): NotificationsQuery {
+  const params = Params.of(request);
+  const [receiver, outcome] = [params.text('receiver'), params.text('outcome')];
+  if (receiver !== undefined) checkReceiver(receiver);
+  if (outcome !== undefined && outcome !== 'delivered' && outcome !== 'failed') {
+    throw badParam('outcome', 'must be "delivered" or "failed"');
+  }
+  const limit = (params.count('limit') ?? 100) || Number.POSITIVE_INFINITY;
+  return {
+    receiver,
+    outcome,
+    fingerprint: params.text('fingerprint'),
+    sinceMs: params.timeMs('since', 0),
+    limit,
   };
 }
 
@@ -81,6 +98,14 @@ export function registerApiRoutes(app: FastifyInstance, backend: AlertmanagerBac
   app.get('/alerts', async (request, reply) => sendValue(reply, await backend.alerts(alertsQuery(request))));
   app.get('/alerts/groups', async (request, reply) =>
     sendValue(reply, await backend.alertGroups(alertsQuery(request))),
+  );
+  app.get('/alerts/delivery', async (request, reply) => {
+    const fingerprint = Params.of(request).text('fingerprint');
+    const query = { ...alertsQuery(request), ...(fingerprint === undefined ? {} : { fingerprint }) };
+    return sendValue(reply, await backend.alertDelivery(query));
+  });
+  app.get('/notifications', async (request, reply) =>
+    sendValue(reply, await backend.notifications(notificationsQuery(request))),
   );
   app.post('/alerts', async (request, reply) => {
     await backend.postAlerts(alertsBody(request));

@@ -1,4 +1,5 @@
 /** The Prometheus HTTP API as one fastify plugin. */
+
 import type { FastifyInstance, FastifyPluginAsync, FastifyRequest } from 'fastify';
 import { type Clock, errorText, type Registry } from '../../base/index.ts';
 import type { PrometheusBackend } from '../backend.ts';
@@ -8,6 +9,7 @@ import { countRequests } from '../http_metrics.ts';
 import { plainError, plainErrorHandler, plainRefusal, refuseOtherMethods, statusOf } from '../refusals.ts';
 import { sendError } from '../respond.ts';
 import { type AdminOptions, registerAdminRoutes } from './admin_routes.ts';
+import { registerClusterReloadRoute } from './cluster_reload_route.ts';
 import { registerClusterRoutes } from './cluster_routes.ts';
 import { registerFederateRoute } from './federate_route.ts';
 import { type ManagementOptions, registerManagementRoutes } from './management_routes.ts';
@@ -85,6 +87,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         registerStatusRoutes(readable, backend);
         registerAdminRoutes(readable, backend, options);
         registerClusterRoutes(readable, backend);
+        registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);
         registerNotificationRoutes(readable, backend);
       });
     },

@@ -55,6 +55,8 @@ function fakeAlertmanager(overrides: Partial<AlertmanagerBackend> = {}): FakeAle
       checkFilter(query.filter);
       return posted.map(alertView);
     },
+    alertDelivery: async () => [],
+    notifications: async () => [],
     alertGroups: async (query) => {
       queries.push(query);
       checkFilter(query.filter);

@@ -146,6 +146,7 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       movements: [],
       placement: [],
     }),
+    reloadCluster: async () => [],
     changeCluster: async (action, nodeId) => {
       calls.push({ method: action, args: [nodeId] });
       if (nodeId === 'x') throw new CodedError('bad_data', 'the cluster has no member x');

@@ -1,8 +1,10 @@
 /** The subcommands and options of `torchring cluster`. */
+
 import type { Command } from 'commander';
 import { runCluster } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';
 import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from '../options.ts';
+import { registerReload } from './cluster_reload.ts';
 
 const clusterViews = {
   status: 'Show problems, nodes and shard transfers; exits with 3 if there is a problem',
@@ -42,6 +44,7 @@ export function register(program: Command, cli: Cli): void {
         );
       });
   }
+  registerReload(cluster, cli);
   for (const [name, description] of Object.entries(clusterChanges)) {
     const action = name as keyof typeof clusterChanges;
     const command = cluster

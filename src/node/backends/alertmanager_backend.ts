@@ -1,6 +1,6 @@
 /** The Alertmanager API's questions: alerts go to and come from the leader, silences are the control group's. */
-import type { AlertService, AlertsViewQuery } from '../../actors/index.ts';
-import type { SilenceStore } from '../../alerting/index.ts';
+import type { AlertService } from '../../actors/index.ts';
+import type { AlertsViewQuery, SilenceStore } from '../../alerting/index.ts';
 import {
   type AlertmanagerConfig,
   compileMatchers,
@@ -10,14 +10,16 @@ import {
   silenceView,
   statusView,
 } from '../../alertmanager/index.ts';
-import type { AlertmanagerBackend, AlertsQuery } from '../../api/index.ts';
+import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../api/index.ts';
 import { type Clock, CodedError } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { alertmanagerVersion, version } from '../version.ts';
 
 export interface AlertmanagerParts {
   readonly cluster: Pick<ClusterNode, 'leader' | 'members'>;
-  readonly alerts: Pick<AlertService, 'isConfigured' | 'post' | 'view'>;
+  readonly alerts: Pick<AlertService, 'isConfigured' | 'post' | 'view'> & {
+    readonly history: Pick<AlertService['history'], 'list'>;
+  };
   readonly silences: Pick<SilenceStore, 'all' | 'put' | 'expire'>;
   readonly config: () => (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
 }
@@ -74,6 +76,14 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 
   async alertGroups(query: AlertsQuery): Promise<unknown> {
     return this.#parts.alerts.view('groups', viewQuery(query));
+  }
+
+  async alertDelivery(query: AlertsQuery): Promise<unknown> {
+    return this.#parts.alerts.view('delivery', viewQuery(query));
+  }
+
+  async notifications(query: NotificationsQuery): Promise<unknown> {
+    return this.#parts.alerts.history.list(query);
   }
 
   async postAlerts(alerts: readonly unknown[]): Promise<void> {

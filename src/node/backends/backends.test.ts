@@ -41,7 +41,12 @@ function silence(clock: Clock): object {
 function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBackend {
   const parts: AlertmanagerParts = {
     cluster: { leader: () => 'a', members: () => [] },
-    alerts: { isConfigured: true, post: async () => undefined, view: async () => [] },
+    alerts: {
+      isConfigured: true,
+      history: { list: () => [] },
+      post: async () => undefined,
+      view: async () => [],
+    },
     silences: store,
     config: () => ({ ...alertmanagerConfig(), shownYaml: '' }),
   };

@@ -1,6 +1,13 @@
 /** The Prometheus API's questions, answered by the actors of this node and the nodes beside it. */
+
 import { cpus, hostname } from 'node:os';
-import type { AlertService, LocalWorkers, QueryOrigin, QueryService } from '../../actors/index.ts';
+import type {
+  AlertService,
+  LocalWorkers,
+  QueryOrigin,
+  QueryService,
+  RuleManager,
+} from '../../actors/index.ts';
 import type {
   AdminBackend,
   Answer,
@@ -10,6 +17,7 @@ import type {
   MetadataFilter,
   PrometheusBackend,
   QueryOptions,
+  ReloadResult,
   RemoteBackend,
   RulesFilter,
   SelectorsRequest,
@@ -49,6 +57,8 @@ export interface ClusterParts {
   readonly admin: AdminBackend;
   readonly endpoints: Pick<AlertmanagerEndpoints, 'list'>;
   readonly alerts: Pick<AlertService, 'notifier'>;
+  readonly rules: Pick<RuleManager, 'withLocalPaths'>;
+  readonly reloadCluster: () => Promise<readonly ReloadResult[]>;
   readonly configText: () => string;
   readonly scrapePools: () => readonly string[];
   /** This node's, without a slash at its end. */
@@ -278,8 +288,12 @@ export class NodeBackend implements PrometheusBackend {
 
   async rules(filter: RulesFilter, signal: AbortSignal): Promise<Answer> {
     const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
-    const groups = items as RuleGroupView[];
+    const groups = this.#parts.rules.withLocalPaths(items as RuleGroupView[]);
     return answerOf(rulesPage(groups, filter), [...warnings, ...this.#missing(groups)]);
+  }
+
+  async reloadCluster(): Promise<readonly ReloadResult[]> {
+    return this.#parts.reloadCluster();
   }
 
   #missing(groups: readonly RuleGroupView[]): string[] {
@@ -288,10 +302,13 @@ export class NodeBackend implements PrometheusBackend {
 
   async alerts(signal: AbortSignal): Promise<Answer> {
     const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
-    const alerts = distinctGroups(items as RuleGroupView[])
+    const alerts = distinctGroups(this.#parts.rules.withLocalPaths(items as RuleGroupView[]))
       .flatMap((group) => group.rules)
       .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : []));
-    return answerOf({ alerts }, [...warnings, ...this.#missing(items as RuleGroupView[])]);
+    return answerOf({ alerts }, [
+      ...warnings,
+      ...this.#missing(this.#parts.rules.withLocalPaths(items as RuleGroupView[])),
+    ]);
   }
 
   configText(): string {

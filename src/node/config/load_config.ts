@@ -1,5 +1,5 @@
 /** Everything that a node reads at start and at reload, read whole before any of it is applied. */
-import { createHash } from 'node:crypto';
+
 import {
   type AlertmanagerConfig,
   parseAlertmanagerConfig,
@@ -15,6 +15,7 @@ import {
   type PrometheusConfig,
 } from './config.ts';
 import { ruleFileChecks } from './config_files.ts';
+import { type ConfigSummary, digestOf, summarize } from './config_summary.ts';
 
 export interface ConfigPaths {
   readonly prometheus: string;
@@ -28,6 +29,7 @@ export interface LoadedConfig {
   readonly alertmanager: (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
   /** Equal on nodes that were given the same files. */
   readonly hash: string;
+  readonly summary: ConfigSummary;
   /** What is configured and not done: not yet, or for want of a file. A sentence each. */
   readonly notYetEffective: readonly string[];
 }
@@ -49,13 +51,13 @@ export async function loadConfig(
     paths.alertmanager === ''
       ? undefined
       : parseAlertmanagerConfig(await files.readText(paths.alertmanager), { file: paths.alertmanager });
-  const texts = [prometheus.shownYaml, JSON.stringify(ruleGroups), alertmanager?.shownYaml ?? ''];
-  const hash = createHash('sha256').update(JSON.stringify(texts)).digest('hex').slice(0, 16);
+  const summary = summarize(paths, prometheus, ruleGroups, alertmanager?.shownYaml);
   return {
     prometheus,
     ruleGroups,
     alertmanager,
-    hash,
+    hash: digestOf(summary),
+    summary,
     notYetEffective: [
       ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
       ...notYetEffective(prometheus, alertmanager),

@@ -7,6 +7,7 @@ export interface AlertingFlags {
   readonly rulesForOutageToleranceMs: number;
   readonly rulesForGracePeriodMs: number;
   readonly rulesResendDelayMs: number;
+  readonly minorityAlertDelayMs: number;
 }
 
 export const alertingFlags: FlagsOf<AlertingFlags> = {
@@ -24,6 +25,14 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
     help: 'Minimum time between restoring the "for" state of an alert and firing it.',
     value: 'duration',
     initial: 10 * minuteMs,
+    parse: parseDuration,
+  },
+  minorityAlertDelayMs: {
+    name: 'cluster.minority-alert-delay',
+    group: 'Rules and alerting',
+    help: 'How long a node waits before it alerts on its own when the nodes that it cannot reach may have a quorum.',
+    value: 'duration',
+    initial: 2 * minuteMs,
     parse: parseDuration,
   },
   rulesResendDelayMs: {

@@ -22,6 +22,7 @@ export interface NodeControl {
   readonly notifications: Notifications;
   readonly isReady: () => boolean;
   readonly reload: () => Promise<void>;
+  readonly reloadCluster: ClusterParts['reloadCluster'];
   readonly quit: () => void;
 }
 
@@ -64,6 +65,7 @@ function backendParts(node: NodeControl): (ClusterParts & AlertmanagerParts) | u
   if (services === undefined) return undefined;
   return {
     ...services,
+    reloadCluster: node.reloadCluster,
     config: () => node.config().alertmanager,
     configText: () => node.config().prometheus.shownYaml,
     ruleGroups: () => node.config().ruleGroups.map(({ file, name }) => ruleGroupKey(file, name)),

@@ -1,5 +1,7 @@
 /** The dependencies that the wiring files share. The simulator supplies virtual ones. */
+
 import { LocalWorkers } from '../../actors/index.ts';
+import type { Notifiers } from '../../alertmanager/index.ts';
 import type { Clock, Logger, Random, Registry } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { QueryMetrics } from '../../reads/index.ts';
@@ -39,6 +41,8 @@ export interface ClusterContext extends NodeContext {
   readonly web: Pick<WebSettings, 'scheme'>;
   /** Limits the rate of outbound shard transfers. */
   readonly moves: Pick<MoveBudget, 'take'>;
+  /** In place of the configured integrations. */
+  readonly notify?: Notifiers['notify'] | undefined;
   /** Registers a shutdown step. Steps run in reverse order, before the node leaves the cluster. */
   readonly onStop: (step: () => void | Promise<void>) => void;
 }

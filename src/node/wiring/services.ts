@@ -18,6 +18,7 @@ import { type StorageServices, wireStorage } from './storage.ts';
 
 export interface NodeServices extends DiscoveryServices, AlertingServices, StorageServices {
   readonly cluster: ClusterNode;
+  readonly link: NodeLink;
   readonly externalUrl: string;
   readonly queries: QueryService;
   readonly reports: Reports;
@@ -54,5 +55,5 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const stop = async (): Promise<void> => {
     for (const step of stopSteps) await step();
   };
-  return { ...services, applier, stop };
+  return { ...services, link: context.link, applier, stop };
 }

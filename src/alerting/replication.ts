@@ -1,0 +1,52 @@
+/** When alerting state is replicated, and how its entries are encoded. */
+import type { Problem } from '../base/index.ts';
+import {
+  type ClusterNode,
+  type EntrySpace,
+  type EntryUpdate,
+  type KeyedEntry,
+  spaceLimits,
+} from '../cluster/index.ts';
+
+type Entries = Pick<ClusterNode, 'keyed'>;
+
+const feature = 'alert-state';
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+export const neverMs: number = Number.MAX_SAFE_INTEGER;
+
+export function putJson(space: EntrySpace, key: string, value: unknown, expiresAtMs: number): EntryUpdate {
+  return {
+    space,
+    put: { key, payload: encoder.encode(JSON.stringify(value)), expiresAtMs: Math.floor(expiresAtMs) },
+  };
+}
+
+export function readJson<T>({ payload }: KeyedEntry): T {
+  return JSON.parse(decoder.decode(payload)) as T;
+}
+
+/** The leader commits this once all members support replication. Unlike `supports`, it holds while a member is down. */
+export const featureMark: EntryUpdate = putJson('feature', feature, { version: 1 }, neverMs);
+
+export function hasFeatureMark(cluster: Entries): boolean {
+  return cluster.keyed('feature').get(feature) !== undefined;
+}
+
+/** False while a member may run release 0.1.0. */
+export function isReplicated(cluster: Pick<ClusterNode, 'keyed' | 'supports'>): boolean {
+  return hasFeatureMark(cluster) || cluster.supports(feature);
+}
+
+/** Warns before entries are evicted. */
+export function capacityProblems(cluster: Entries): Problem[] {
+  return (['alert', 'rule'] as const).flatMap((space): Problem[] => {
+    let bytes = 0;
+    for (const { key, payload } of cluster.keyed(space).entries()) bytes += key.length + payload.length;
+    const percent = Math.round((100 * bytes) / (spaceLimits[space].bytes ?? Number.POSITIVE_INFINITY));
+    if (percent < 90) return [];
+    const message = `Replicated ${space} state is ${percent}% full; beyond the limit, the oldest alerts do not survive a failover`;
+    return [{ code: 'alert_state_full', severity: 'warning', message }];
+  });
+}

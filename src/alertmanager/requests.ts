@@ -1,0 +1,72 @@
+/** Builds notification requests from intents, and outcomes from delivered requests. */
+import { compareAlerts, type StoredAlert } from './alert.ts';
+import type { AlertStore } from './alert_store.ts';
+import type { NotifyRequest } from './effects.ts';
+import {
+  entryAfter,
+  type Intent,
+  type LogEntry,
+  type NotifiedAlert,
+  type Outcome,
+} from './notification_log.ts';
+
+/** Least time that a notification is tried, however short the group interval. */
+const notifyTimeMinMs = 10_000;
+
+export function deadlineMs(intent: Intent, nowMs: number): number {
+  return nowMs + Math.max(notifyTimeMinMs, intent.groupIntervalMs);
+}
+
+export function notifiedAlert(alert: StoredAlert, isFiring: boolean, nowMs: number): NotifiedAlert {
+  return {
+    fingerprint: alert.fingerprint,
+    labels: alert.labels.toRecord(),
+    annotations: alert.annotations,
+    startsAtMs: alert.startsAtMs,
+    endsAtMs: isFiring ? undefined : Math.min(alert.endsAtMs, nowMs),
+    generatorUrl: alert.generatorUrl,
+  };
+}
+
+/** The alerts of another leader's intent: those that it carries, or else the stored ones that it names. */
+export function alertsOfIntent(intent: Intent, store: AlertStore): readonly NotifiedAlert[] {
+  if (intent.alertsOmitted === 0) return intent.alerts;
+  const firing = new Set(intent.firing);
+  const hasResolved = intent.alerts.length + intent.alertsOmitted > firing.size;
+  const stored = [...firing, ...(hasResolved ? intent.resolved : [])].flatMap(
+    (each) => store.get(each) ?? [],
+  );
+  if (stored.length < intent.alerts.length) return intent.alerts;
+  return stored
+    .sort(compareAlerts)
+    .map((alert) => notifiedAlert(alert, firing.has(alert.fingerprint), intent.createdAtMs));
+}
+
+export function requestFor(
+  intent: Intent,
+  alerts: readonly NotifiedAlert[],
+  last: LogEntry | undefined,
+  nowMs: number,
+): NotifyRequest {
+  return {
+    intent,
+    alerts,
+    omitted: intent.alerts.length + intent.alertsOmitted - alerts.length,
+    deadlineMs: deadlineMs(intent, nowMs),
+    receiverData: intent.reason === 'first notification' ? {} : { ...last?.receiverData },
+  };
+}
+
+export function deliveredOutcome(
+  { intent, receiverData = {} }: NotifyRequest,
+  atMs: number,
+  retentionMs?: number,
+): Outcome {
+  const kept = Object.keys(receiverData).length > 0 ? { receiverData } : {};
+  return {
+    kind: 'outcome',
+    key: intent.key,
+    atMs,
+    entry: { ...entryAfter(intent, atMs, retentionMs), ...kept },
+  };
+}

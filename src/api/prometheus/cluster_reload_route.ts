@@ -1,0 +1,22 @@
+/** `POST /api/v1/cluster/reload`: reloads every node. The status is 200 even if some fail; the body reports on each. */
+import type { FastifyInstance } from 'fastify';
+import type { PrometheusBackend } from '../backend.ts';
+import { ApiError } from '../errors.ts';
+import { sendData } from '../respond.ts';
+
+export function registerClusterReloadRoute(
+  app: FastifyInstance,
+  backend: PrometheusBackend,
+  isLifecycleEnabled: boolean,
+): void {
+  app.post('/cluster/reload', async (_request, reply) => {
+    if (!isLifecycleEnabled) {
+      throw new ApiError(
+        'unavailable',
+        'the lifecycle API is not enabled; start this node with --web.enable-lifecycle',
+        { status: 403 },
+      );
+    }
+    return sendData(reply, { nodes: await backend.reloadCluster() });
+  });
+}

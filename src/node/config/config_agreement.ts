@@ -1,0 +1,183 @@
+/**
+ * Each node reads its own files and runs only its share of them, so a job or rule that some nodes lack runs in part or
+ * not at all. This reports such a disagreement, and reloads all nodes on request.
+ */
+import { jsonMessages } from '../../actors/index.ts';
+import type { ReloadResult } from '../../api/index.ts';
+import { type Clock, errorText, Gauge, type Logger, type Registry, type Timer } from '../../base/index.ts';
+import type { ClusterNode, Member } from '../../cluster/index.ts';
+import { type ActorRef, type ActorSystem, type NodeLink, type ReplyTo, settle } from '../../runtime/index.ts';
+import { KeyPlacement } from '../../shards/index.ts';
+import { type ConfigSummary, differences } from './config_summary.ts';
+import type { LoadedConfig } from './load_config.ts';
+
+const kind = 'config';
+/** Nodes that reload together disagree for a moment. */
+const checkDelayMs = 2_000;
+const summaryDeadlineMs = 5_000;
+const reloadDeadlineMs = 60_000;
+
+type Message =
+  | { readonly type: 'summary'; readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'summary'>> }
+  | { readonly type: 'reload'; readonly replyTo: ReplyTo<string> };
+
+interface Deps {
+  readonly cluster: Pick<
+    ClusterNode,
+    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
+  >;
+  readonly system: ActorSystem;
+  readonly link: NodeLink;
+  readonly config: () => LoadedConfig;
+  readonly reload: () => Promise<void>;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+const isUp = ({ state }: Member): boolean => state === 'alive' || state === 'suspect';
+const takesPart = ({ meta }: Member): boolean => meta.capabilities.includes('config-agreement');
+
+export class ConfigAgreement {
+  readonly #deps: Deps;
+  readonly #own: ActorRef<Message>;
+  readonly #gauge: Gauge;
+  /** By configuration hash. */
+  readonly #summaries = new Map<string, ConfigSummary>();
+  readonly #unsubscribe: () => void;
+  #timer: Timer | undefined;
+  #isStopped = false;
+  #reported = '';
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#gauge = new Gauge({
+      name: 'torchring_cluster_config_mismatch',
+      help: 'Whether the running nodes have different configurations.',
+      registers: [deps.registry],
+    });
+    deps.link.registerCodec(kind, jsonMessages<Message>(['summary', 'reload']));
+    this.#own = deps.system.spawn<Message>(
+      { kind, create: () => ({ receive: (message) => this.#receive(message) }) },
+      kind,
+    );
+    this.#unsubscribe = deps.cluster.subscribe({
+      onMembers: () => this.#plan(),
+      onTable: () => this.#plan(),
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#unsubscribe();
+    this.#timer?.cancel();
+  }
+
+  #receive(message: Message): void {
+    const { config, reload } = this.#deps;
+    if (message.type === 'summary') message.replyTo.ok({ hash: config().hash, summary: config().summary });
+    else
+      settle(
+        reload().then(() => config().hash),
+        message.replyTo,
+      );
+  }
+
+  #ref(nodeId: string): ActorRef<Message> {
+    const { cluster, link } = this.#deps;
+    return nodeId === cluster.nodeId ? this.#own : link.remoteRef(nodeId, `/${kind}`, kind);
+  }
+
+  /** Every node reads its own files again. A node that fails keeps its previous configuration. */
+  reloadAll(): Promise<ReloadResult[]> {
+    const { cluster } = this.#deps;
+    const retired = cluster
+      .controlMembers()
+      .filter(({ status }) => status === 'drained' || status === 'forgotten');
+    const members = cluster
+      .members()
+      .filter((member) => isUp(member) || !retired.some(({ id }) => id === member.meta.id));
+    return Promise.all(
+      members.sort((a, b) => (a.meta.id < b.meta.id ? -1 : 1)).map((member) => this.#reload(member)),
+    );
+  }
+
+  async #reload(member: Member): Promise<ReloadResult> {
+    const { id: node, role } = member.meta;
+    if (!isUp(member)) return { node, role, status: 'down', error: 'the node is down or unreachable' };
+    if (!takesPart(member))
+      return {
+        node,
+        role,
+        status: 'failed',
+        error: 'its release cannot be reloaded by a peer; send it SIGHUP or POST /-/reload',
+      };
+    try {
+      const configHash = await this.#ref(node).ask<string>(
+        (replyTo) => ({ type: 'reload', replyTo }),
+        reloadDeadlineMs,
+      );
+      return { node, role, status: 'reloaded', configHash };
+    } catch (error) {
+      return { node, role, status: 'failed', error: errorText(error) };
+    }
+  }
+
+  #compared(): Member[] {
+    return this.#deps.cluster
+      .members()
+      .filter((member) => isUp(member) && takesPart(member) && member.meta.role !== 'witness');
+  }
+
+  #plan(): void {
+    const hashes = new Set(this.#compared().map(({ meta }) => meta.configHash));
+    for (const hash of this.#summaries.keys()) if (!hashes.has(hash)) this.#summaries.delete(hash);
+    if (hashes.size <= 1) this.#report([]);
+    else if (!this.#isStopped) this.#timer ??= this.#deps.clock.after(checkDelayMs, () => void this.#check());
+  }
+
+  async #check(): Promise<void> {
+    const unknown = this.#compared().filter(({ meta }) => !this.#summaries.has(meta.configHash));
+    await Promise.allSettled(unknown.map(({ meta }) => this.#fetchSummary(meta.id)));
+    this.#timer = undefined;
+    const summaries = new Map<string, ConfigSummary>();
+    for (const { meta } of this.#compared()) {
+      const summary = this.#summaries.get(meta.configHash);
+      if (summary === undefined) this.#plan();
+      else summaries.set(meta.id, summary);
+    }
+    const placement = new KeyPlacement();
+    const table = this.#deps.cluster.table();
+    if (table !== undefined) placement.setTable(table);
+    this.#report(differences(summaries, placement.options.place));
+  }
+
+  async #fetchSummary(nodeId: string): Promise<void> {
+    const { hash, summary } = await this.#ref(nodeId).ask<Pick<LoadedConfig, 'hash' | 'summary'>>(
+      (replyTo) => ({ type: 'summary', replyTo }),
+      summaryDeadlineMs,
+    );
+    this.#summaries.set(hash, summary);
+  }
+
+  #report(found: readonly string[]): void {
+    const { cluster, log } = this.#deps;
+    const text = found.join('; ');
+    const code = 'config_mismatch';
+    const advice = 'Give all nodes the same files and run "torchring cluster reload"';
+    // The status lists the problems of all nodes, and one copy of this one is enough.
+    const isFirst = this.#compared().every(({ meta }) => meta.id >= cluster.nodeId);
+    if (text === '' || !isFirst) cluster.problems.clear(code);
+    else
+      cluster.problems.report({
+        code,
+        severity: 'warning',
+        message: `Nodes have different configurations: ${text}. ${advice}`,
+      });
+    if (text === this.#reported) return;
+    this.#reported = text;
+    this.#gauge.set(text === '' ? 0 : 1);
+    if (text === '') log.info({}, 'All nodes have the same configuration again');
+    else log.warn({ differences: text }, `Nodes have different configurations. ${advice}`);
+  }
+}

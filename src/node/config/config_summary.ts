@@ -1,0 +1,94 @@
+/** Digests of a configuration's parts, equal on nodes that keep the same files at different paths, and their comparison. */
+import { hash } from 'node:crypto';
+import { dirname, resolve } from 'node:path';
+import { groupsById, type RuleGroupConfig } from '../../rules/index.ts';
+import type { PrometheusConfig } from './config.ts';
+
+const namesShownMax = 15;
+
+type PartKind = 'rule groups' | 'scrape jobs' | 'sections' | 'files';
+export type ConfigSummary = readonly (readonly [kind: PartKind, name: string, digest: string])[];
+
+export const digestOf = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 16);
+
+/** Undoes the resolution of relative paths against the directory of `file`. */
+function withRelativePaths(yaml: string, file: string): string {
+  const directories = [resolve(dirname(file)), dirname(file)].map((path) =>
+    path === '/' ? path : `${path}/`,
+  );
+  return yaml.replace(/(?<=^\s*(?:- |(?:- )?\w+_file: )["']?)\S.*$/gm, (path) =>
+    path.slice(directories.find((each) => path.startsWith(each))?.length),
+  );
+}
+
+/** Works on the YAML that the API shows, so that no digest depends on a secret. */
+export function summarize(
+  paths: { readonly prometheus: string; readonly alertmanager: string },
+  prometheus: Pick<PrometheusConfig, 'shownYaml' | 'scrapeConfigs'>,
+  ruleGroups: readonly RuleGroupConfig[],
+  alertmanagerYaml: string | undefined,
+): ConfigSummary {
+  const texts = withRelativePaths(prometheus.shownYaml, paths.prometheus).split(/^(?=\w+:)/m);
+  const sections = new Map(texts.map((text) => [text.slice(0, text.indexOf(':')), text]));
+  // Jobs from scrape_config_files follow those of the main file, and are compared by name.
+  const jobs = (sections.get('scrape_configs') ?? '').split(/^ {0,2}- job_name:/m).slice(1);
+  for (const name of ['scrape_configs', 'scrape_config_files', 'rule_files']) sections.delete(name);
+  const files =
+    alertmanagerYaml === undefined ? [] : [withRelativePaths(alertmanagerYaml, paths.alertmanager)];
+  return [
+    ...[...groupsById(ruleGroups)].map(
+      ([id, { file, ...group }]) => ['rule groups', id.replace(/^;/, ''), digestOf(group)] as const,
+    ),
+    ...prometheus.scrapeConfigs.map(
+      ({ jobName }, at) => ['scrape jobs', jobName, digestOf(jobs[at] ?? '')] as const,
+    ),
+    ...[...sections].map(([name, text]) => ['sections', name, digestOf(text)] as const),
+    ...files.map((text) => ['files', 'alertmanager.yml', digestOf(text)] as const),
+  ].sort();
+}
+
+function listed(names: readonly string[]): string {
+  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : '';
+  return names.slice(0, namesShownMax).join(', ') + more;
+}
+
+function consequence(kind: PartKind, isOwnerLacking: boolean): string {
+  if (kind === 'rule groups') return isOwnerLacking ? ' and are not running' : ' and stop if they move there';
+  return kind === 'scrape jobs' ? ', so their targets placed there are not scraped' : '';
+}
+
+/** One clause for each way in which the nodes differ; none when they agree. */
+export function differences(
+  summaries: ReadonlyMap<string, ConfigSummary>,
+  ownerOfGroup: (id: string) => string | undefined,
+): string[] {
+  const nodes = [...summaries.keys()].sort();
+  const parts = [...summaries].flatMap(([node, summary]) =>
+    summary.map(([kind, name, digest]) => ({ node, kind, name, digest })),
+  );
+  const findings = [...Map.groupBy(parts, ({ kind, name }) => `${kind}\n${name}`).values()].flatMap(
+    (same) => {
+      const { kind, name } = same[0] as (typeof parts)[number];
+      const lacking = nodes.filter((node) => !same.some((part) => part.node === node));
+      if (lacking.length > 0) {
+        const owner = ownerOfGroup(name.includes(';') ? name : `;${name}`) ?? '';
+        return [
+          {
+            kind,
+            name,
+            text: `are missing on ${listed(lacking)}${consequence(kind, lacking.includes(owner))}`,
+          },
+        ];
+      }
+      const versions = [...Map.groupBy(same, ({ digest }) => digest).values()].map((each) =>
+        listed(each.map(({ node }) => node).sort()),
+      );
+      return versions.length > 1
+        ? [{ kind, name, text: `differ between ${versions.sort().join(' and ')}` }]
+        : [];
+    },
+  );
+  return [...Map.groupBy(findings, ({ kind, text }) => kind + text).values()].map(
+    (alike) => `${alike[0]?.kind} [${listed(alike.map(({ name }) => name))}] ${alike[0]?.text}`,
+  );
+}

@@ -1,0 +1,28 @@
+/** Names rule groups so that nodes agree on them wherever each node keeps its rule files. */
+import type { RuleGroupConfig } from './config.ts';
+
+type Named = Pick<RuleGroupConfig, 'file' | 'name'>;
+
+const pathSuffix = (file: string, segments: number): string => file.split(/[\\/]/).slice(-segments).join('/');
+
+function distinguishingSuffix(file: string, others: readonly string[]): string {
+  if (others.length === 0) return '';
+  for (let segments = 1; segments < file.length; segments++) {
+    const suffix = pathSuffix(file, segments);
+    if (others.every((other) => pathSuffix(other, segments) !== suffix)) return suffix;
+  }
+  return file;
+}
+
+/** The groups by ID: the group's name, after as much of the end of its path as tells it from groups of the same name. */
+export function groupsById<G extends Named>(groups: readonly G[]): Map<string, G> {
+  const byName = Map.groupBy(groups, ({ name }) => name);
+  return new Map(
+    groups.map((group) => {
+      const others = (byName.get(group.name) ?? [])
+        .map(({ file }) => file)
+        .filter((file) => file !== group.file);
+      return [`${distinguishingSuffix(group.file, others)};${group.name}`, group];
+    }),
+  );
+}
