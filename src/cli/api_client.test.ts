@@ -48,7 +48,7 @@ test('a node is asked with the credentials and the TLS of a file, or with the us
   const { address, file } = await serve(context);
   const tls = `tls_config: {ca_file: ${join(certificates, 'ca.pem')}, server_name: server.test}\n`;
   const url = `https://${address}/`;
-  await assert.rejects(ask({ url }), /did not answer: tls: .*certificate/);
+  await assert.rejects(ask({ url }), /no response from \S+: tls: .*certificate/);
   assert.equal(await ask({ url, httpConfigFile: file('tls.yml', tls) }), 401);
   file('password', 'a b\n');
   const user = `${tls}basic_auth: {username: ann, password_file: password}\n`;

@@ -139,7 +139,7 @@ async function run(
 test('a cluster is shown as tables or JSON, and the exit code says how it is', async (context) => {
   const well = await run(context, [{ status: 'success', data: view() }]);
   assert.equal(well.code, 0);
-  assert.match(well.out, /^c: all is well\n\n2 nodes, led by a in term 3, 2 shards by table 2\n/);
+  assert.match(well.out, /^c: all is well\n\n2 nodes, led by a in term 3, 2 shards, table version 2\n/);
   const movement = { from: 'b', to: 'a', handover: false, waiting: false };
   const movements = [
     { ...movement, shard: 0, progress: { bytesDone: 1e6, bytesTotal: 4e6, secondsLeft: 90 } },
@@ -190,6 +190,6 @@ test('a node that is starting, is none of ours, or is not there: exit code 1 and
   assert.match((await run(context, [[]])).error, /is this a Torchring node/);
   const askAt = (url: string) => run(context, [], () => ({ action: 'status', json: false, url }));
   const away = await askAt('http://127.0.0.1:2');
-  assert.match(away.error, /^torchring: http:\/\/127.0.0.1:2 did not answer: .*connection refused/);
+  assert.match(away.error, /^torchring: no response from http:\/\/127.0.0.1:2: .*connection refused/);
   assert.match((await askAt('nonsense')).error, /did not answer: .*scheme/);
 });

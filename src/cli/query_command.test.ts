@@ -50,6 +50,6 @@ test('an error of the query, and a node that is not there, are told with exit co
   assert.equal(await run('--url', url, ')'), 1);
   assert.equal(said.error, 'bad query\n');
   assert.equal(await run('--url', 'http://127.0.0.1:1', 'up'), 1);
-  assert.match(said.error, /http:\/\/127.0.0.1:1 did not answer/);
+  assert.match(said.error, /no response from http:\/\/127.0.0.1:1/);
   assert.equal(said.out, '');
 });

@@ -69,7 +69,7 @@ export class Proposer {
       );
     }
     if (outcome === 'no_leader') {
-      throw new ProposalError(proposalErrorCodes.noLeader, `no leader took a ${command.kind} command`);
+      throw new ProposalError(proposalErrorCodes.noLeader, `no leader accepted the ${command.kind} command`);
     }
   }
 

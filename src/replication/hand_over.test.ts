@@ -238,7 +238,7 @@ test('an owner that changes midway is given everything, and only that ownership 
   assert.deepEqual(world.written, ['1@1', '2@1', '1@1', '2@1', '3@3']);
 });
 
-test('data that the table does not know of is declared, and then given as any other', async () => {
+test('Found local data that the shard table does not list is declared, and then given as any other', async () => {
   const world = new World();
   world.table('b', 4, ['b']);
   await world.scheduler.runFor(0);

@@ -80,7 +80,7 @@ export class HandOver {
     this.#deps = deps;
     this.#samples = new Counter({
       name: 'torchring_handover_samples_total',
-      help: 'Samples handed over to the owners of their shards.',
+      help: 'Samples handed off to shard owners.',
       registers: [deps.registry],
     });
   }
@@ -126,17 +126,14 @@ export class HandOver {
       this.check();
     }
     if (this.#isReporting)
-      throw new CodedError(actorErrorCodes.unavailable, 'the table is being told of what was given before');
+      throw new CodedError(actorErrorCodes.unavailable, 'an earlier handoff is still being committed');
     // By the table that this side had without a majority all is where it should be.
     if (this.#view.isProvisional || this.#view.table.version < version)
-      throw new CodedError(actorErrorCodes.unavailable, `table ${version} is not heard of yet`);
+      throw new CodedError(actorErrorCodes.unavailable, `shard table version ${version} has not arrived yet`);
     // What was taken in by an earlier table may not be stored yet.
     await Promise.all(this.#hosted.hosted.map((shard) => this.#hosted.settled(shard)));
     if (!(await this.#declare())) {
-      throw new CodedError(
-        actorErrorCodes.unavailable,
-        'the table does not know yet of all data that is here',
-      );
+      throw new CodedError(actorErrorCodes.unavailable, 'the shard table does not list all local data yet');
     }
   }
 
@@ -204,7 +201,7 @@ export class HandOver {
     });
     const shards = unlisted.filter((shard) => live.has(table.shards[shard]?.owner ?? ''));
     if (shards.length === 0) return unlisted.length === 0;
-    const isTold = await this.#tell('data that the table does not know of', (replyTo) => ({
+    const isTold = await this.#tell('Found local data that the shard table does not list', (replyTo) => ({
       type: 'foundData',
       shards,
       replyTo,
@@ -254,7 +251,7 @@ export class HandOver {
       }
     } catch (error) {
       if (this.#isStopped || this.#epochOf(shard) !== epoch) return;
-      this.#deps.log.warn({ shard, err: errorText(error) }, 'hand-over failed, will be tried again');
+      this.#deps.log.warn({ shard, err: errorText(error) }, 'Handoff failed; retrying');
       this.#lookAgainLater();
       return;
     }
@@ -287,7 +284,7 @@ export class HandOver {
       leave: (bytes) => moves.leave(shard, owner, 0, bytes),
     });
     if (delivery === 'ok') this.#samples.inc(copy.samples);
-    else if (delivery !== 'hasWindow') throw unavailable(`${owner} does not take a window now: ${delivery}`);
+    else if (delivery !== 'hasWindow') throw unavailable(`${owner} did not accept a block: ${delivery}`);
   }
 
   /** Tells the control group, until it has it in its table, that queries need not come here any more. */
@@ -303,7 +300,7 @@ export class HandOver {
       replyTo,
     }));
     this.#isReporting = false;
-    if (isTold) this.#deps.log.info({ shards: shards.length }, 'handed shards over to their owners');
+    if (isTold) this.#deps.log.info({ shards: shards.length }, 'Handoff completed');
   }
 
   /** Whether the control group took the message; if not, it is tried again later. */
@@ -314,7 +311,7 @@ export class HandOver {
     } catch (error) {
       if (this.#isStopped) return false;
       const fields = { what, err: errorText(error) };
-      this.#deps.log.warn(fields, 'the control group did not take a report, it will be told again');
+      this.#deps.log.warn(fields, 'Failed to commit a handoff report; retrying');
       this.#lookAgainLater();
       return false;
     }
@@ -354,7 +351,7 @@ export class HandOver {
     this.#hosted
       .deleteShard(shard)
       .catch((error: unknown) =>
-        this.#deps.log.warn({ shard, err: errorText(error) }, 'deleting a handed-over shard failed'),
+        this.#deps.log.warn({ shard, err: errorText(error) }, 'Failed to delete a shard after its handoff'),
       );
   }
 }

@@ -227,7 +227,7 @@ test('with another owner, or by an ownership that is over, nothing is acknowledg
   assert.deepEqual(world.asked(), []);
 });
 
-test('what waited for others is made once more when there is no majority', async () => {
+test('what waited for others is made once more when the cluster has no quorum', async () => {
   const world = newOwner();
   world.table({});
   world.peer = undefined;

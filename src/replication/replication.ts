@@ -170,7 +170,7 @@ export class Replication {
       .catch((error: unknown) =>
         this.#deps.log.warn(
           { shard, node, err: errorText(error) },
-          'what a replica has is not asked for now',
+          'the replica cannot be compared at the moment',
         ),
       );
   }
@@ -314,7 +314,7 @@ export class Replication {
       if (delivery === 'ok' || delivery === 'hasWindow') return;
       if (isStored) stream.distrust();
       else if (isAwaited())
-        throw new CodedError(actorErrorCodes.unavailable, `${node} does not take a window now: ${delivery}`);
+        throw new CodedError(actorErrorCodes.unavailable, `${node} did not accept a block: ${delivery}`);
     };
     await Promise.all(Array.from(owned.followers, pass));
   }
@@ -352,8 +352,7 @@ export class Replication {
     const link = new PeerLink({
       clock,
       call: (frames) => this.#deps.peers.replicate(node, frames, encodeFrames),
-      onFailure: (reason) =>
-        log.debug({ node, err: reason }, 'a node did not take what it is to have a copy of'),
+      onFailure: (reason) => log.debug({ node, err: reason }, 'Failed to replicate samples to a node'),
     });
     this.#links.set(node, link);
     return link;
@@ -450,12 +449,15 @@ export class Replication {
       .then(
         () => {
           const text = joins
-            ? 'a node has a copy of shards'
-            : 'a node is late, its copies of shards count no more';
+            ? 'Replica joined the in-sync set'
+            : 'Removed a lagging replica from the in-sync set';
           this.#deps.log.info({ node, shards: shards.length }, text);
         },
         (error: unknown) =>
-          this.#deps.log.warn({ node, err: errorText(error) }, 'who has copies could not be changed'),
+          this.#deps.log.warn(
+            { node, err: errorText(error) },
+            'Failed to update the in-sync replica set; retrying',
+          ),
       )
       .finally(() => {
         this.#changing.delete(node);
@@ -484,14 +486,14 @@ export class Replication {
     const copied = { ...nothingCopied };
     this.#copyAll(node, lacking, copied)
       .catch((error: unknown) =>
-        log.warn({ node, err: errorText(error) }, 'shards could not be copied, which is tried again'),
+        log.warn({ node, err: errorText(error) }, 'Failed to copy shards to a replica; retrying'),
       )
       .finally(() => {
         this.#exporting.delete(node);
         this.#copiedShards += copied.resumedShards + copied.wholeShards;
         if (copied.resumedShards + copied.wholeShards + copied.bytes === 0) return;
         const seconds = (clock.monotonicMs() - sinceMs) / 1000;
-        log.info({ node, ...copied, seconds }, 'a node was sent what it lacked');
+        log.info({ node, ...copied, seconds }, 'Replica caught up');
       });
   }
 

@@ -184,7 +184,7 @@ export function decodeCommand(bytes: Uint8Array): ControlCommand {
     return command;
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new ClusterFormatError(`a control command can't be read: ${why}`, { cause });
+    throw new ClusterFormatError(`cannot decode a Raft command: ${why}`, { cause });
   }
 }
 

@@ -307,7 +307,7 @@ export class ControlState {
       this.#readLaterSpaces(reader, version);
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
-      throw new ClusterFormatError(`a control snapshot can't be read: ${why}`, { cause });
+      throw new ClusterFormatError(`cannot decode a Raft snapshot: ${why}`, { cause });
     }
   }
 }

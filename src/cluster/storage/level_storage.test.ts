@@ -102,7 +102,7 @@ test('a rotten or missing record is refused by name, not voted with', async () =
   await raw.del(key);
   await raw.close();
   const missing = await LevelStorage.open(path);
-  await assert.rejects(missing.load(), /misses entry 2/);
+  await assert.rejects(missing.load(), /is missing entry 2/);
   await missing.close();
 });
 
