@@ -1,21 +1,24 @@
 # One image for every node.
-FROM node:24-bookworm-slim AS dependencies
+FROM node:24-bookworm-slim AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
-RUN npm ci --omit=dev --no-audit --no-fund
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY . .
+# The base image has Node 24, so the packaged copy is not needed.
+RUN node build/prepare.mjs \
+  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
+  && rm -rf node_modules/node-linux-* node_modules/.bin/node
 
 FROM node:24-bookworm-slim
 WORKDIR /app
 ENV NODE_ENV=production
-COPY --from=dependencies /app/node_modules ./node_modules
+COPY --from=build /app/node_modules ./node_modules
 COPY package.json LICENSE ./
 COPY bin ./bin
-COPY proto/gen ./proto/gen
-COPY src ./src
+COPY --from=build /app/dist/server ./dist/server
+COPY --from=build /app/dist/ui ./dist/ui
 COPY docker/announce.ts ./docker/
 COPY docker/prometheus.yml /etc/torchring/prometheus.yml
-# Its first start makes the program's bundle, for all who start later.
-RUN bin/torchring --version
 RUN mkdir -p /data /etc/torchring/targets && chown node:node /data /etc/torchring/targets
 USER node
 VOLUME /data

@@ -1,9 +1,8 @@
 /**
- * Finds a Node new enough to run Torchring's TypeScript as it is: the running one if it is 24 or newer,
- * else the one that the `node` package brought (a dev dependency). And says how it is to be started.
+ * Finds Node 24 or newer (the running one, or the copy installed as an optional dependency) and the flags to run it with.
  * Plain JavaScript that Node 20 can read.
  */
-import { fileURLToPath } from 'node:url';
+import { createRequire } from 'node:module';
 
 /**
  * Node's file system. An import of it would run all of its getters, and load its streams: a seventh of the time that Node
@@ -12,7 +11,6 @@ import { fileURLToPath } from 'node:url';
 export const files = process.getBuiltinModule?.('node:fs') ?? (await import('node:fs'));
 
 const nodeMajorMin = 24;
-const root = new URL('../', import.meta.url);
 
 /**
  * The young generation of each thread's heap grows in the rush of the start and then stays large for good: it is
@@ -32,8 +30,15 @@ export const nodeFlags = [
 /** The path of a suitable Node binary, or undefined where there is none. */
 export function findNode() {
   if (Number.parseInt(process.versions.node, 10) >= nodeMajorMin) return process.execPath;
-  const bundled = fileURLToPath(new URL('node_modules/node/bin/node', root));
-  return files.existsSync(bundled) ? bundled : undefined;
+  const { platform, arch } = process;
+  const prefix = platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node';
+  const binary =
+    platform === 'win32' ? `node-win-${arch}/bin/node.exe` : `${prefix}-${platform}-${arch}/bin/node`;
+  try {
+    return createRequire(import.meta.url).resolve(binary);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Flags for Node that neither the command line nor NODE_OPTIONS has in any form. */
@@ -66,4 +71,4 @@ export function endWithParent() {
 /** Whether this process can become another program. Windows can't, nor can Node before 22.15. */
 export const canReplaceProcess = typeof process.execve === 'function' && process.platform !== 'win32';
 
-export const missingNode = `torchring: needs Node ${nodeMajorMin} or newer, this is ${process.version}; install it, or run "npm ci" in ${fileURLToPath(root)} to get a private copy`;
+export const missingNode = `torchring: needs Node ${nodeMajorMin} or newer, this is ${process.version}; install it, or reinstall Torchring with its optional dependencies`;

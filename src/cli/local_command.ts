@@ -16,6 +16,7 @@ import {
   nodeArguments,
   selfScrapeConfig,
 } from './local/layout.ts';
+import { portProblem } from './local/ports.ts';
 import { ensureSecretFile } from './local/secret.ts';
 import { exampleQuery, lookAtCluster, type Readiness } from './local/wait.ts';
 
@@ -147,9 +148,14 @@ async function stopAll(running: readonly RunningNode[]): Promise<void> {
 export async function runLocal(given: LocalOptions): Promise<number> {
   // Absolute, so that what is printed works in any folder.
   const options = { ...given, dataPath: resolve(given.dataPath) };
+  const nodes = localNodes(options);
+  const problem = await portProblem(nodes);
+  if (problem !== undefined) {
+    process.stderr.write(`torchring: ${problem}\n`);
+    return exitRefused;
+  }
   mkdirSync(options.dataPath, { recursive: true });
   ensureSecretFile(options.dataPath);
-  const nodes = localNodes(options);
   if (options.configFile === undefined) {
     writeFileSync(join(options.dataPath, 'prometheus.yml'), selfScrapeConfig(nodes));
   }

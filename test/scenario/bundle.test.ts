@@ -1,6 +1,6 @@
 /** The program runs from its bundle, which is made anew when a source has changed, and from its sources where there is none. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import {
   cpSync,
   mkdirSync,
@@ -12,14 +12,16 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 
 const installation = fileURLToPath(new URL('../../', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'torchring-bundle-'));
-const cache = join(root, 'node_modules/.cache/torchring');
+const cache = join(root, 'dist');
 
 beforeEach(() => {
   rmSync(root, { recursive: true, force: true });
@@ -28,7 +30,8 @@ beforeEach(() => {
     symlinkSync(join(installation, 'node_modules', name), join(root, 'node_modules', name));
   writeFileSync(join(root, 'node_modules/.package-lock.json'), '{}');
   writeFileSync(join(root, 'package.json'), '{ "type": "module" }');
-  cpSync(join(installation, 'bin'), join(root, 'bin'), { recursive: true });
+  for (const name of ['bin', 'build'])
+    cpSync(join(installation, name), join(root, name), { recursive: true });
   write('src/cli/word.ts', "export const word: string = 'one';\n");
   write(
     'src/cli/main.ts',
@@ -57,7 +60,7 @@ function run(): string {
   return execFileSync(process.execPath, [join(root, 'bin/torchring')], { encoding: 'utf8' });
 }
 
-const builds = (): string[] => readdirSync(cache).filter((name) => name !== 'bundle.json');
+const builds = (): string[] => readdirSync(cache).filter((name) => name.startsWith('server-'));
 
 test('what is run is the bundle, and what it looks for lies beside the sources', () => {
   const output = run();
@@ -78,7 +81,7 @@ test('times of change that an image has cut to seconds are no change', () => {
   const { inputs } = JSON.parse(readFileSync(join(cache, 'bundle.json'), 'utf8')) as {
     readonly inputs: readonly (readonly [path: string, size: number, changedMs: number])[];
   };
-  assert.equal(inputs.length, 6);
+  assert.equal(inputs.length, 7);
   for (const [path, , changedMs] of inputs)
     utimesSync(join(root, path), new Date(), Math.floor(changedMs / 1000));
   run();
@@ -86,11 +89,45 @@ test('times of change that an image has cut to seconds are no change', () => {
 });
 
 test('without a place for it the sources run as they are', () => {
-  writeFileSync(join(root, 'node_modules/.cache'), 'no folder');
+  writeFileSync(join(root, 'dist'), 'no folder');
   assert.match(run(), /^one source/);
 });
 
 test('a source that is no program is said so, and runs into its own error', () => {
   write('src/cli/word.ts', 'export const word = ;\n');
-  assert.throws(run, /starts from its sources.*\n(.*\n)*.*word\.ts/);
+  assert.throws(run, /running from source.*\n(.*\n)*.*word\.ts/);
+});
+
+test('processes that start together share one build, despite a lock left by a dead process', async () => {
+  write('dist/lock', execFileSync(process.execPath, ['-p', 'process.pid'], { encoding: 'utf8' }));
+  run();
+  write('src/cli/word.ts', "export const word: string = 'two';\n");
+  const starts = [1, 2, 3, 4].map(() => promisify(execFile)(process.execPath, [join(root, 'bin/torchring')]));
+  for (const { stdout } of await Promise.all(starts)) assert.match(stdout, /^two bundled/);
+  assert.equal(builds().length, 2);
+});
+
+test('a change in an imported JSON file rebuilds the bundle', () => {
+  write('src/cli/word.ts', "export { default as word } from './word.json' with { type: 'json' };\n");
+  for (const word of ['first', 'second']) {
+    write('src/cli/word.json', JSON.stringify(word));
+    assert.ok(run().startsWith(`${word} bundled`));
+  }
+});
+
+test('a built UI is rebuilt after a change in ui/, but not after one in src/', () => {
+  const page = (): string => readFileSync(join(root, 'dist/ui/index.html'), 'utf8');
+  write(
+    'package.json',
+    JSON.stringify({ type: 'module', scripts: { 'build:ui': 'cp ui/index.html dist/ui/' } }),
+  );
+  write('ui/index.html', 'source');
+  assert.match(run(), /^one bundled/);
+  write('dist/ui/index.html', 'built');
+  write('src/cli/word.ts', "export const word: string = 'two';\n");
+  assert.match(run(), /^two bundled/);
+  assert.equal(page(), 'built');
+  write('ui/index.html', 'changed');
+  assert.match(run(), /^two bundled/);
+  assert.equal(page(), 'changed');
 });

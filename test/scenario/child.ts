@@ -2,23 +2,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+
+export { freePorts } from '../../src/base/testing/ports.ts';
 
 const stopDeadlineMs = 20_000;
 /** Of each log, when it is shown. */
 const logLinesMax = 60;
-
-/** Free loopback ports, all different: bound together for a moment, so that none is given twice. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => {
-    const address = server.address();
-    return typeof address === 'object' && address !== null ? address.port : 0;
-  });
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
-}
 
 /** One program that can be killed, stopped in order, and started again with the same arguments. */
 export class Child {

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { freePortRange } from '../../src/base/testing/ports.ts';
 import { until } from './api.ts';
 import { Child } from './child.ts';
 
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const startMs = 90_000;
 const endMs = 30_000;
-/** Several in a row have to be free: below those that systems give to outgoing connections, and others to each test process. */
-const basePort = 16_000 + (process.pid % 800) * 16;
+const basePort = await freePortRange();
 const folder = mkdtempSync(join(tmpdir(), 'torchring-local-'));
 after(() => rmSync(folder, { recursive: true }));
 

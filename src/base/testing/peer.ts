@@ -5,10 +5,12 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { freePorts } from './ports.ts';
+
+export { freePorts };
 
 /** Empty without peers. */
 export const peersDirectory: string = process.env['TORCHRING_PEERS_DIR'] ?? '';
@@ -19,21 +21,6 @@ export const skipWithoutPeers: string | false =
     : false;
 
 const stopDeadlineMs = 10_000;
-
-/** Ports of loopback that were free a moment ago, all different. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  const ports: number[] = [];
-  for (const server of servers) {
-    if (!server.listening) await once(server, 'listening');
-    ports.push((server.address() as AddressInfo).port);
-  }
-  for (const server of servers) {
-    server.close();
-    await once(server, 'close');
-  }
-  return ports;
-}
 
 /** Resolves when the process is gone; one that does not go by itself is killed after ten seconds. */
 export async function endProcess(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {

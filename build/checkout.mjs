@@ -1,0 +1,106 @@
+/**
+ * Keeps a checkout from running a stale build. Each bundle has its own directory, `dist/server-ID`, because a running node
+ * may load parts of its bundle long after a newer one was built.
+ */
+import { join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { files } from '../bin/launcher.mjs';
+import { withLock } from './lock.mjs';
+
+const { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } =
+  files;
+
+const root = fileURLToPath(new URL('../', import.meta.url));
+const dist = join(root, 'dist');
+const manifest = join(dist, 'bundle.json');
+const lock = join(dist, 'lock');
+
+/** A bundle is removed once it is older than `keepMs` and not among the newest `keepCount`. */
+const keepMs = 86_400_000;
+const keepCount = 5;
+const uiDeadlineMs = 170_000;
+
+/** The URL of the program's entry: in an up-to-date bundle, or the source if none can be built. */
+export async function programEntry() {
+  // While another process builds the UI, dist/ui is incomplete.
+  if (isUiStale() || existsSync(lock)) {
+    await withLock(lock, () => isUiStale() && buildUi()).catch((error) =>
+      warn('failed to rebuild the UI', error),
+    );
+  }
+  const known = currentBundle();
+  try {
+    const directory = known ?? (await ensureBundle());
+    return {
+      url: pathToFileURL(join(directory, 'main.mjs')),
+      isNew: known === undefined,
+      cacheDirectory: join(directory, 'compile-cache'),
+    };
+  } catch (error) {
+    warn('running from source, because the bundle could not be built', error);
+    return { url: pathToFileURL(join(root, 'src/cli/main.ts')) };
+  }
+}
+
+function warn(text, error) {
+  process.stderr.write(`torchring: ${text}: ${error.message}\n`);
+}
+
+/** Resolves with the directory of an up-to-date bundle. */
+export async function ensureBundle() {
+  mkdirSync(dist, { recursive: true });
+  return withLock(lock, () => currentBundle() ?? buildBundle());
+}
+
+function currentBundle() {
+  try {
+    const { name, inputs } = JSON.parse(readFileSync(manifest, 'utf8'));
+    return existsSync(join(dist, name)) && inputs.every(isUnchanged) ? join(dist, name) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Container images keep whole seconds only. */
+function isUnchanged([path, size, changedMs]) {
+  const now = statSync(join(root, path));
+  const wasMs = now.mtimeMs % 1000 === 0 ? Math.floor(changedMs / 1000) * 1000 : changedMs;
+  return now.size === size && now.mtimeMs === wasMs;
+}
+
+async function buildBundle() {
+  const { bundle } = await import('./bundle.mjs');
+  const name = `server-${Date.now()}-${process.pid}`;
+  const inputs = await bundle(name);
+  const unfinished = join(dist, name, 'bundle.json');
+  writeFileSync(unfinished, JSON.stringify({ name, inputs }));
+  renameSync(unfinished, manifest);
+  removeOldBundles();
+  return join(dist, name);
+}
+
+function removeOldBundles() {
+  const names = readdirSync(dist).filter((name) => name.startsWith('server-'));
+  for (const name of names.sort().slice(0, -keepCount)) {
+    if (Number(name.split('-')[1]) < Date.now() - keepMs)
+      rmSync(join(dist, name), { recursive: true, force: true });
+  }
+}
+
+/** A UI that was never built is not stale: a node starts without one. */
+function isUiStale() {
+  try {
+    const builtMs = statSync(join(dist, 'ui/index.html')).mtimeMs;
+    return readdirSync(join(root, 'ui'), { recursive: true }).some(
+      (name) => !name.startsWith('node_modules') && statSync(join(root, 'ui', name)).mtimeMs > builtMs,
+    );
+  } catch {
+    return false;
+  }
+}
+
+export async function buildUi() {
+  const { execSync } = await import('node:child_process');
+  process.stderr.write('torchring: building the UI\n');
+  execSync('npm run --if-present build:ui', { cwd: root, stdio: 'pipe', timeout: uiDeadlineMs });
+}
