@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { type ClientRequest, request } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import fastify from 'fastify';
@@ -39,4 +41,35 @@ test('bodies beyond the budget are put off, and a sender that goes away gives it
     look();
   });
   assert.equal((await post(80)).status, 200);
+});
+
+test('chunked bodies are charged for the bytes received', { timeout: 60_000 }, async (context) => {
+  const budget = new ByteBudget(100);
+  const app = fastify({ forceCloseConnections: true });
+  context.after(() => app.close());
+  limitBodies(app, budget, 80);
+  const handled: unknown[] = [];
+  app.post('/', { bodyLimit: 80 }, async ({ body }) => handled.push(body));
+  const url = await app.listen({ port: 0, host: '127.0.0.1' });
+  const begin = (text: string): ClientRequest => {
+    const post = request(url, { method: 'POST', headers: { 'content-type': 'text/plain' } });
+    post.on('error', () => undefined).write(text);
+    return post;
+  };
+  const finish = async (post: ClientRequest): Promise<number> =>
+    (await once(post.end(), 'response'))[0].resume().statusCode;
+  const charged = async (bytes: number): Promise<void> => {
+    while (budget.bytes !== bytes) await sleep(5, undefined, { signal: context.signal });
+  };
+
+  const small = Array.from({ length: 20 }, () => begin('four'));
+  const abandoned = begin('four');
+  await charged(84);
+  assert.equal(await finish(begin('x'.repeat(17))), 503);
+  assert.deepEqual(await Promise.all(small.map(finish)), Array(20).fill(200));
+  abandoned.destroy();
+  await charged(0);
+  assert.equal(await finish(begin('x'.repeat(81))), 413);
+  await charged(0);
+  assert.deepEqual(handled, Array(20).fill('four'));
 });

@@ -20,10 +20,12 @@ interface Given {
   readonly secret?: string;
   readonly tls?: ClusterTlsFiles;
   readonly clock?: Clock;
+  readonly clusterId?: string;
+  readonly ports?: readonly number[];
 }
 
 /** A door that answers each question with itself, and who came. */
-async function openDoor(context: TestContext, { nodeId, secret = 's', tls, clock = systemClock }: Given) {
+async function openDoor(context: TestContext, { nodeId, secret = 's', tls, clock = systemClock, clusterId = '', ports = [] }: Given) {
   const callers: Caller[] = [];
   const identity = { clusterName: 'c', secret, nodeId, protocolMin: 1, protocolMax: 1 };
   const line = (stream: ConstructorParameters<typeof Line>[0]): Line =>
@@ -34,8 +36,9 @@ async function openDoor(context: TestContext, { nodeId, secret = 's', tls, clock
       onEnd: () => undefined,
     });
   const door = await Door.open(
-    { identity, host: '127.0.0.1', tls },
+    { identity, host: '127.0.0.1', tls, ports },
     {
+      clusterId: () => clusterId,
       clock,
       log: silentLogger,
       onCaller: (caller, stream) => {
@@ -87,4 +90,19 @@ test('a connection that comes about when it was given up, as after a split, harm
   deadlines.pop()?.();
   await assert.rejects(late, /connection timed out/);
   (await a.dial(b.door.port)).end('done');
+});
+
+test('a worker with another cluster ID is refused', async (context) => {
+  const a = await openDoor(context, { nodeId: 'a', clusterId: 'ours' });
+  const b = await openDoor(context, { nodeId: 'b', clusterId: 'theirs' });
+  await assert.rejects(a.dial(b.door.port), /cluster ID mismatch/);
+  assert.deepEqual(b.callers, []);
+});
+
+test('a worker skips ports that are in use, and names the flag when none is free', async (context) => {
+  const a = await openDoor(context, { nodeId: 'a' });
+  const b = await openDoor(context, { nodeId: 'b', ports: [a.door.port, 0] });
+  await a.dial(b.door.port);
+  assert.equal(b.callers.length, 1);
+  await assert.rejects(openDoor(context, { nodeId: 'c', ports: [a.door.port] }), /--cluster\.worker-ports/);
 });

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { create } from '@bufbuild/protobuf';
+import { EnvelopeSchema, ExecuteRequestSchema } from '../../proto/gen/torchring/v1/node_pb.ts';
+import { ProposeRequestSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
+import { CodedError, Problems, Registry, silentLogger, systemClock } from '../base/index.ts';
+import { type NodeHandlers, transportErrorCodes } from '../rpc/index.ts';
+import type { Member } from './gossip/types.ts';
+import type { ClusterOptions } from './options.ts';
+import { PeerAdmission } from './peer_admission.ts';
+import { openGrpcTransport, type Transport } from './wire/transport.ts';
+
+const members: Readonly<Record<string, unknown>> = {
+  old: { state: 'alive', meta: { groupId: 'ours', capabilities: [] } },
+  dead: { state: 'dead', meta: { groupId: 'ours', capabilities: [] } },
+  upgraded: { state: 'alive', meta: { groupId: 'ours', capabilities: ['problems'] } },
+};
+
+function admitted(): never {
+  throw new CodedError('admitted', 'the request reached its handler');
+}
+
+async function open(context: TestContext, nodeId: string, clusterId: () => string, secret = ''): Promise<Transport> {
+  const deps = { clock: systemClock, log: silentLogger, problems: Problems.of(new Registry()) };
+  const admission = new PeerAdmission({ ...deps, clusterId, member: (id) => members[id] as Member | undefined });
+  const handlers = new Proxy({} as NodeHandlers, { get: () => admitted });
+  const options = { nodeId, clusterName: 'c', secret } as ClusterOptions;
+  const transport = await openGrpcTransport(options, handlers, deps, admission);
+  context.after(() => {
+    transport.pool.close();
+    transport.server.stop();
+  });
+  return transport;
+}
+
+/** The distinct outcomes of the calls that read or change data. */
+async function outcomes({ pool }: Transport, port: number): Promise<unknown[]> {
+  const [address, options] = [`127.0.0.1:${port}`, { deadlineMs: 30_000 }];
+  const calls = [
+    pool.call(address, 'propose', create(ProposeRequestSchema), options),
+    pool.call(address, 'deliver', create(EnvelopeSchema), options),
+    pool.store(address, {}, options),
+    pool.execute(address, create(ExecuteRequestSchema), () => undefined, options),
+  ];
+  return [...new Set(await Promise.all(calls.map((call) => call.catch(({ code }: CodedError) => code))))];
+}
+
+test('data calls need the cluster ID, except from a live member that runs release 0.1.0', async (context) => {
+  const { refused, notServed } = transportErrorCodes;
+  const port = await (await open(context, 'host', () => 'ours')).server.start('127.0.0.1:0');
+  const cases = [
+    ['upgraded', 'ours', 'admitted'],
+    ['upgraded', 'theirs', refused],
+    ['upgraded', '', notServed],
+    ['old', '', 'admitted'],
+    ['dead', '', notServed],
+    ['unknown', '', notServed],
+  ] as const;
+  for (const [nodeId, clusterId, outcome] of cases)
+    assert.deepEqual(await outcomes(await open(context, nodeId, () => clusterId), port), [outcome], nodeId);
+  assert.deepEqual(await outcomes(await open(context, 'upgraded', () => 'ours', 'other secret'), port), [refused]);
+});
+
+test('streams that were opened before a node had its cluster ID are checked again', async (context) => {
+  const ids = { host: '', caller: '' };
+  const port = await (await open(context, 'host', () => ids.host)).server.start(':0');
+  const caller = await open(context, 'joining', () => ids.caller);
+  assert.deepEqual(await outcomes(caller, port), ['admitted']);
+  ids.host = 'ours';
+  assert.deepEqual(await outcomes(caller, port), [transportErrorCodes.notServed]);
+  ids.caller = 'ours';
+  assert.deepEqual(await outcomes(caller, port), ['admitted']);
+});

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { addressInCertificate, peerNameCheck } from './tls_names.ts';
+
+const certFile = join(import.meta.dirname, '../web/testing/tls/dns-only.pem');
+const files = { certFile, caFile: certFile, keyFile: '' };
+
+test("a certificate must carry the dialled name, or a seed's name when an IP address is dialled", () => {
+  const certificate = new X509Certificate(readFileSync(certFile)).toLegacyObject();
+  const accepts = (host: string, seedHosts: string[]): boolean =>
+    peerNameCheck({ ...files, seedHosts })(host, certificate) === undefined;
+  assert.equal(accepts('localhost', []), true);
+  assert.equal(accepts('127.0.0.1', ['localhost']), true);
+  assert.equal(accepts('127.0.0.1', ['other.test', '127.0.0.1']), false);
+  assert.equal(accepts('other.test', ['localhost']), false);
+});
+
+test('a node advertises a name from its certificate only if that resolves to its own address', async () => {
+  assert.equal(await addressInCertificate('127.0.0.1:1', files), 'localhost:1');
+  assert.equal(await addressInCertificate('127.0.0.9:1', files), '127.0.0.9:1');
+});
