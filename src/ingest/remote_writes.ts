@@ -18,6 +18,9 @@ import type { Router } from './router.ts';
 /** Bytes of a request, uncompressed. */
 const requestBytesMax = 64 * 1024 * 1024;
 
+/** After so many samples refused for lack of room, the decoders forget the series that they have seen. */
+const limitedMax = 20_000;
+
 type Decoder = Pick<RemoteWriteDecoder, 'decode' | 'settled'>;
 
 export class RemoteWrites {
@@ -26,6 +29,7 @@ export class RemoteWrites {
   readonly #hashSeed = systemRandom().below(2 ** 32);
   /** By protocol, made when the first sender comes. */
   readonly #decoders = new Map<string, Decoder>();
+  #limited = 0;
 
   constructor(router: Pick<Router, 'ingest'>, metrics: RemoteWriteMetrics) {
     this.#router = router;
@@ -43,6 +47,11 @@ export class RemoteWrites {
     }
     const outcome = await this.#router.ingest(decoded.batch, { isPromised: true });
     decoder.settled(decoded.batch, outcome.isHeld === true);
+    this.#limited += outcome.limited;
+    if (this.#limited > limitedMax) {
+      this.#limited = 0;
+      this.#decoders.clear();
+    }
     let answer = remoteWriteOutcome(decoded, outcome);
     const { exemplarsOutOfOrder } = outcome;
     // Only the second protocol tells its senders of exemplars.

@@ -3,6 +3,7 @@
  * clock is the only source of time; a query that takes long lets other events in, so that its deadline and its
  * cancellation are noticed.
  */
+
 import { type Clock, CodedError } from '../base/index.ts';
 import { type FloatHistogram, Labels } from '../model/index.ts';
 import { ExecutionError, QueryCanceledError, QueryError, QueryTimeoutError } from './errors.ts';
@@ -29,6 +30,7 @@ import { evaluateRange, moveWindow, Window } from './eval/windows.ts';
 import { typeOf } from './parse/check.ts';
 import { type ParserOptions, parseExpr } from './parse/parser.ts';
 import { type AggregateExpr, type Expr, unwrapParens } from './parse/tree.ts';
+import { type Charge, queryMemory } from './query_memory.ts';
 import { InstantVector, instantValue, rangeValue, sortedByLabels } from './result.ts';
 import type {
   EngineLimits,
@@ -55,6 +57,8 @@ export interface EngineOptions {
   /** The step of subqueries that name none: the global evaluation interval. */
   readonly subqueryStepMs?: number;
   readonly clock: Clock;
+  /** Whether the node has memory for a query to grow. Default: always. */
+  readonly hasRoom?: (moreBytes: number) => boolean;
 }
 
 const defaultSubqueryStepMs = 60_000;
@@ -73,6 +77,8 @@ export interface EvaluationOptions {
   readonly profile?: QueryProfile;
   /** Counts the samples of each step, too. */
   readonly countsSteps?: boolean;
+  /** The memory count of the query that this evaluation belongs to. Default: one of its own. */
+  readonly charge?: Charge;
   /** See QueryOptions. */
   readonly fragment?: QueryOptions['fragment'];
 }
@@ -147,12 +153,22 @@ export class Engine {
   readonly #features: EngineFeatures;
   readonly #subqueryStepMs: number;
   readonly #clock: Clock;
+  readonly #hasRoom: EngineOptions['hasRoom'];
 
   constructor(options: EngineOptions) {
+    this.#hasRoom = options.hasRoom;
     this.#limits = options.limits;
     this.#features = options.features ?? {};
     this.#subqueryStepMs = options.subqueryStepMs ?? defaultSubqueryStepMs;
     this.#clock = options.clock;
+  }
+
+  /** Starts the memory count of a query. */
+  memoryFor({ memoryMax, isEssential }: Partial<EngineLimits>): Charge {
+    return queryMemory(
+      memoryMax || Number.POSITIVE_INFINITY,
+      isEssential === true ? undefined : this.#hasRoom,
+    );
   }
 
   /** Throws ParseError; with the features that this engine has. */
@@ -255,13 +271,13 @@ export class Engine {
     range: EvaluationRange,
     annotations: Annotations,
     limits: EngineLimits,
-    { subqueryStepMs = this.#subqueryStepMs, fragment }: EvaluationOptions,
+    { subqueryStepMs = this.#subqueryStepMs, fragment, charge = this.memoryFor(limits) }: EvaluationOptions,
     deps: ConstructorParameters<typeof QueryContext>[3],
   ): QueryContext {
     const options: QueryOptions = {
       lookbackMs: limits.lookbackMs,
       samplesMax: limits.samplesMax,
-      memoryMax: limits.memoryMax ?? Number.POSITIVE_INFINITY,
+      charge,
       subqueryStepMs,
       fragment,
       delayedNameRemoval: this.#features.delayedNameRemoval === true,

@@ -90,3 +90,13 @@ export function lineAndColumn(text: string, offset: number): { line: number; col
   for (let i = 0; i < lineStart; i++) if (before.charCodeAt(i) === 10) line++;
   return { line, column: Buffer.byteLength(before.slice(lineStart)) + 1 };
 }
+
+export class NodeMemoryError extends QueryError {
+  override readonly name = 'NodeMemoryError';
+  constructor() {
+    super(
+      'execution',
+      'query refused because a node is close to its memory limit (--memory.limit); retry, or select fewer series or steps',
+    );
+  }
+}

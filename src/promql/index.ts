@@ -21,6 +21,7 @@ export { type OperatorRun, QueryProfile } from './eval/profile.ts';
 export { explain } from './explain.ts';
 export * from './language.ts';
 export type { HistogramUse } from './parse/tree.ts';
+export { type Charge, MemoryScope, queryMemory } from './query_memory.ts';
 export { resultBlocks, resultToJson } from './result_json.ts';
 export type {
   EngineLimits,

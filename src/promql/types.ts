@@ -28,6 +28,8 @@ export interface SelectRequest {
    * in any order.
    */
   readonly memory?: PartMemory;
+  /** Is told the size of the samples while they are read, and throws to end a selection that is too large. */
+  readonly charge?: (bytes: number) => void;
   /** Of a storage that has its series in shards: to be given the reading of each, for who wants to measure it. */
   readonly readShard?: (
     shard: number,
@@ -61,6 +63,8 @@ export interface EngineLimits {
   readonly lookbackMs: number;
   /** Bytes of data and results that a query may hold in one place. Default: no bound. */
   readonly memoryMax?: number;
+  /** Runs even when the node is close to its memory limit, as the queries of rules do. */
+  readonly isEssential?: boolean;
 }
 
 /** One series over all steps of a range; columns have one element per step. */

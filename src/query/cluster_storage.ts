@@ -15,7 +15,7 @@ import type { ShardsAt } from './replicas.ts';
 import type { LiesWhole } from './whole_selections.ts';
 
 /** Of a query, as far as they concern what it reads; no `memoryMax`, or 0: any number of bytes. */
-export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax'>;
+export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax' | 'isEssential'>;
 
 const textOf = ({ matchers }: SelectRequest): string => `{${matchers.join()}}`;
 
@@ -38,11 +38,11 @@ export class HoldersStorage implements Storage {
   }
 
   async select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]> {
-    const { timeoutMs, memoryMax = 0 } = this.#limits;
+    const { timeoutMs, memoryMax = 0, isEssential } = this.#limits;
     const tellsShards = this.#attempt.calls !== undefined;
     const asked = this.#attempt.assignment.scattered.length === 0 ? request : withBuckets(request);
     const payload = (tableVersion: number): Uint8Array =>
-      encodeSelect({ tableVersion, deadlineMs: timeoutMs, tellsShards }, asked, memoryMax);
+      encodeSelect({ tableVersion, deadlineMs: timeoutMs, tellsShards }, asked, memoryMax, isEssential);
     const send = { kind: ExecuteKind.Select, payload, text: textOf(request) };
     const answers = await Promise.all(
       this.#sets.map((at) => {
@@ -55,6 +55,7 @@ export class HoldersStorage implements Storage {
     // Each place has kept to it by itself. What comes takes about as many bytes as the columns that are made of it.
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     if (memoryMax > 0 && bytes > memoryMax) throw new MemoryLimitError(memoryMax);
+    request.charge?.(bytes);
     return mergeSeries(answers.flatMap(([own, far]) => [...own, ...far.map(decodeSeries)]));
   }
 

@@ -4,6 +4,7 @@
  */
 import { type Clock, Pace } from '../base/index.ts';
 import {
+  type Charge,
   decodePartial,
   distribute,
   type Engine,
@@ -12,6 +13,7 @@ import {
   explain,
   type Fragment,
   finishPartial,
+  MemoryScope,
   mergePartials,
   type PartialAggregate,
   QueryError,
@@ -118,6 +120,7 @@ export class Coordinator {
     });
     const fragments = new SharedFragments(plan.fragments);
     const profile = query.explains === true ? new QueryProfile(this.#clock) : undefined;
+    const charge = this.#engine.memoryFor(query.limits);
     const result = await this.#engine
       .evaluate(
         plan.expr,
@@ -126,19 +129,21 @@ export class Coordinator {
           storage: new ClusterStorage(fanOut, query.limits, liesWhole),
           remote: {
             fetch: async (fragment, abort) => {
+              const memory = new MemoryScope(charge);
               const partial = await fragments.get(fragment, () =>
                 fanOut.underOneTable(
                   abort,
                   selectorsOf(fragment.expr).map(({ matchers }) => matchers),
-                  (attempt) => this.#fetch(fragment, attempt, query, abort),
+                  (attempt) => this.#fetch(fragment, attempt, query, memory.charge, abort),
                 ),
               );
-              return finishPartial(partial, fragment, new Pace(this.#clock, abort), query.expr);
+              const pace = new Pace(this.#clock, abort);
+              return finishPartial(partial, fragment, pace, query.expr).finally(() => memory.resize(0));
             },
           },
         },
         signal,
-        { ...options, ...(profile === undefined ? {} : { profile }) },
+        { ...options, charge, ...(profile === undefined ? {} : { profile }) },
       )
       .catch(throwUnwrapped);
     const gapWarnings = gaps.warnings();
@@ -161,6 +166,7 @@ export class Coordinator {
     fragment: Fragment,
     attempt: Attempt,
     { limits, subqueryStepMs, countsSteps = false }: CoordinatedQuery,
+    charge: Charge,
     signal: AbortSignal,
   ): Promise<PartialAggregate> {
     const request = {
@@ -182,6 +188,7 @@ export class Coordinator {
         limits,
         subqueryStepMs,
         countsSteps,
+        charge,
       }).catch(throwUnwrapped),
     ]);
     attempt.tellNear([...scattered, ...near], fragment.text, here.samples);

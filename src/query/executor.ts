@@ -72,8 +72,9 @@ export async function execute(
   const storage = (tellsShards ? watchedShards?.() : undefined) ?? shards;
   switch (part.case) {
     case 'select': {
-      const series = await storage.select(selectRequestOf(part.value), signal);
       const memoryMax = Number(part.value.memoryMax);
+      const charge = engine.memoryFor({ memoryMax, isEssential: part.value.isEssential });
+      const series = await storage.select({ ...selectRequestOf(part.value), charge }, signal);
       if (memoryMax > 0 && bytesOfSeries(series) > memoryMax) throw new MemoryLimitError(memoryMax);
       return encodeSeries(series, part.value.unneeded);
     }
@@ -84,6 +85,7 @@ export async function execute(
       const limits = {
         lookbackMs: Number(lookbackMs),
         samplesMax: Number(samplesMax),
+        isEssential: part.value.isEssential,
         ...(memoryMax === 0 ? {} : { memoryMax }),
       };
       const range = {

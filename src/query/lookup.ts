@@ -1,6 +1,12 @@
 /** Series, label names and label values over the whole cluster: sorted, without repeats, cut at a limit. */
 import { compareBytes, type Labels, type SeriesColumns } from '../model/index.ts';
-import { bytesOfSeries, decodeLabelSets, MemoryLimitError, type SelectRequest } from '../promql/index.ts';
+import {
+  bytesOfSeries,
+  decodeLabelSets,
+  MemoryLimitError,
+  queryMemory,
+  type SelectRequest,
+} from '../promql/index.ts';
 import { ClusterStorage, type ReadLimits } from './cluster_storage.ts';
 import { FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
@@ -68,8 +74,9 @@ export async function selectSeries(
 ): Promise<{ readonly series: readonly SeriesColumns[]; readonly isIncomplete: boolean }> {
   const gaps = new Gaps();
   const storage = new ClusterStorage(new FanOut(replicas, gaps), limits);
-  const series = await storage.select(request, signal);
   const { memoryMax = 0 } = limits;
+  const charge = queryMemory(memoryMax || Number.POSITIVE_INFINITY);
+  const series = await storage.select({ ...request, charge }, signal);
   if (memoryMax > 0 && bytesOfSeries(series) > memoryMax) throw new MemoryLimitError(memoryMax);
   return { series, isIncomplete: gaps.warnings().length > 0 };
 }

@@ -54,7 +54,12 @@ interface Envelope {
 type SelectPartRequest = Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs' | 'newestAt' | 'unneeded'>;
 
 /** The samples may take `memoryMax` bytes there, 0: any number. */
-export function encodeSelect(envelope: Envelope, part: SelectPartRequest, memoryMax: number): Uint8Array {
+export function encodeSelect(
+  envelope: Envelope,
+  part: SelectPartRequest,
+  memoryMax: number,
+  isEssential = false,
+): Uint8Array {
   const { matchers, fromMs, toMs, newestAt, unneeded = 0 } = part;
   return encode(envelope, {
     case: 'select',
@@ -66,6 +71,7 @@ export function encodeSelect(envelope: Envelope, part: SelectPartRequest, memory
       newestStepMs: BigInt(newestAt?.stepMs ?? 0),
       newestSteps: newestAt?.steps ?? 0,
       memoryMax: BigInt(memoryMax),
+      isEssential,
       unneeded,
     },
   });
@@ -95,6 +101,7 @@ export interface PartialRequest {
   readonly countsSteps: boolean;
   readonly histogramUse?: HistogramUse;
   readonly memoryMax?: number;
+  readonly isEssential?: boolean;
 }
 
 export function encodePartialRequest(envelope: Envelope, part: PartialRequest): Uint8Array {
@@ -111,6 +118,7 @@ export function encodePartialRequest(envelope: Envelope, part: PartialRequest): 
       countsSteps: part.countsSteps,
       histogramUse: part.histogramUse ?? 0,
       memoryMax: BigInt(part.memoryMax ?? 0),
+      isEssential: part.isEssential === true,
     },
   });
 }

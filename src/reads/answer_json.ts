@@ -3,7 +3,7 @@
  * gone away is noticed, and bounded: a result is no larger than the memory that its query may take.
  */
 import { type Clock, Pace } from '../base/index.ts';
-import { MemoryLimitError, type QueryResult, resultBlocks } from '../promql/index.ts';
+import { type Charge, MemoryLimitError, type QueryResult, resultBlocks } from '../promql/index.ts';
 
 const encoder = new TextEncoder();
 
@@ -16,7 +16,13 @@ export async function answerJson(
     clock,
     signal,
     bytesMax,
-  }: { readonly clock: Clock; readonly signal: AbortSignal; readonly bytesMax: number },
+    charge,
+  }: {
+    readonly clock: Clock;
+    readonly signal: AbortSignal;
+    readonly bytesMax: number;
+    readonly charge?: Charge;
+  },
 ): Promise<Uint8Array<ArrayBuffer>> {
   const blocks: Uint8Array[] = [];
   const pace = new Pace(clock, signal);
@@ -24,6 +30,7 @@ export async function answerJson(
   const add = (block: Uint8Array): void => {
     bytes += block.length;
     if (bytes > bytesMax) throw new MemoryLimitError(bytesMax);
+    charge?.(block.length);
     blocks.push(block);
   };
   for (const block of resultBlocks(result, instant)) {
@@ -34,6 +41,7 @@ export async function answerJson(
   for (const [name, value] of Object.entries(more))
     end += `,${JSON.stringify(name)}:${JSON.stringify(value)}`;
   add(encoder.encode(`${end}}`));
+  charge?.(bytes);
   return joined(blocks, bytes);
 }
 

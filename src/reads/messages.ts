@@ -8,6 +8,8 @@ export interface QueryLimits {
   readonly lookbackMs: number;
   /** Bytes of data and results that a query may hold in one place. Default: any number. */
   readonly memoryMax?: number;
+  /** Runs even when the node is close to its memory limit, as the queries of rules do. */
+  readonly isEssential?: boolean;
 }
 
 export interface QuerySpec {

@@ -58,7 +58,12 @@ export class Queries {
       ...(explain === undefined ? {} : { explain }),
     };
     const bytesMax = spec.limits.memoryMax ?? Number.POSITIVE_INFINITY;
-    const data = await answerJson({ value }, spec.instant, more, { clock: this.#clock, signal, bytesMax });
+    const data = await answerJson({ value }, spec.instant, more, {
+      clock: this.#clock,
+      signal,
+      bytesMax,
+      charge: this.#engine.memoryFor({}),
+    });
     const warnings = isCut ? [...result.warnings, 'results truncated due to limit'] : result.warnings;
     return { data, warnings, infos, stats };
   }

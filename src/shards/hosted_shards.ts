@@ -342,9 +342,10 @@ export class ShardsView implements LocalShards {
     newestAt,
     memory,
     readShard,
+    charge,
   }: SelectRequest): Promise<readonly SeriesColumns[]> {
     const read = (store: ShardStore): SeriesColumns[] | Promise<SeriesColumns[]> =>
-      store.select(matchers, fromMs, toMs, newestAt, memory);
+      store.select(matchers, fromMs, toMs, newestAt, memory, charge);
     const series = await this.#all(
       readShard === undefined ? read : (store) => readShard(store.shard, () => read(store)),
     );
@@ -429,8 +430,11 @@ export class ShardsView implements LocalShards {
     for (const store of this.#stores) {
       const part = this.#read(store, read);
       // Mostly nothing is to be waited for, and of most shards nothing comes.
-      if (!Array.isArray(part)) waiting.push(part);
-      else for (let i = 0; i < part.length; i++) found.push(part[i] as T);
+      if (!Array.isArray(part)) {
+        // A later store may throw before this one is awaited.
+        part.catch(() => undefined);
+        waiting.push(part);
+      } else for (let i = 0; i < part.length; i++) found.push(part[i] as T);
     }
     if (waiting.length === 0) return found;
     for (const part of await Promise.all(waiting)) for (const one of part) found.push(one);

@@ -28,7 +28,7 @@ export class RuleSources {
     this.#log = log;
     this.#queries = queries;
     this.#workers = workers;
-    this.#limits = limits;
+    this.#limits = { ...limits, isEssential: true };
   }
 
   async query(

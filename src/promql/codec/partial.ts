@@ -10,12 +10,14 @@
  *
  * A state is written and read by its own class in eval/aggregate, in columns (columns.ts).
  */
+
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import type { Labels } from '../../model/index.ts';
 import type { PartialAggregate } from '../distribute/partial.ts';
 import { AggregateState } from '../eval/aggregate/aggregate_state.ts';
 import type { ReadContext, Setup } from '../eval/aggregate/group_state.ts';
 import { stateKinds } from '../eval/aggregate/states.ts';
+import { cellBytes } from '../eval/column_bytes.ts';
 import type { PairNote } from '../eval/pair_notes.ts';
 import type { AggregateOp } from '../parse/tree.ts';
 import type { SampleStats } from '../types.ts';
@@ -148,6 +150,7 @@ function readGroups(reader: ByteReader, state: AggregateState): void {
     },
     claim: (columns) => {
       cells += columns * state.setup.steps;
+      if (state.keepsColumns) state.setup.charge?.(columns * state.setup.steps * cellBytes);
       if (cells > cellsMax) throw new ByteFormatError('a partial aggregate is too large');
     },
   };
@@ -155,6 +158,7 @@ function readGroups(reader: ByteReader, state: AggregateState): void {
     const dropName = reader.u8() === 1;
     const key = labels.key();
     if (state.groups.has(key)) throw new ByteFormatError('a group is there twice');
+    state.setup.charge?.(state.groupBytes);
     state.groups.set(key, { labels, dropName, state: stateKinds[state.op].read(context) });
   }
 }

@@ -2,10 +2,12 @@
  * What all operators of one running query share: the data that was fetched, annotations, options, and the
  * guards against running too long or holding too much.
  */
+
 import { type Clock, Pace } from '../../base/index.ts';
 import type { SeriesColumns } from '../../model/index.ts';
-import { MemoryLimitError, type QueryError, TooManySamplesError } from '../errors.ts';
+import { type QueryError, TooManySamplesError } from '../errors.ts';
 import type { Expr, Fragment, VectorSelector } from '../parse/tree.ts';
+import { type Charge, MemoryScope } from '../query_memory.ts';
 import type { RemoteResult, SampleStats } from '../types.ts';
 import type { Annotations } from './annotations.ts';
 import type { Grid, QueryTimes } from './grid.ts';
@@ -16,7 +18,7 @@ import type { TakeSeries, Value, VectorValue } from './values.ts';
 export interface QueryOptions {
   readonly lookbackMs: number;
   readonly samplesMax: number;
-  readonly memoryMax: number;
+  readonly charge: Charge;
   /** The step of subqueries that name none. */
   readonly subqueryStepMs: number;
   readonly delayedNameRemoval: boolean;
@@ -26,12 +28,6 @@ export interface QueryOptions {
   /** Present where the expression is a part of a query, and other places evaluate it over other series. */
   readonly fragment?: Partial<Pick<Fragment, 'histogramUse'>> | undefined;
 }
-
-/** Of a value at a step, with the bit that says that it is there. */
-const cellBytes = 9;
-
-/** Series times steps that one operator may hold: 600 MB. */
-const cellsMax = 1 << 26;
 
 /** A node's result by its samples. */
 export interface ResultSamples {
@@ -66,8 +62,10 @@ export class QueryContext extends Pace {
   /** What subqueries gave for the part of the data at hand. */
   #subquerySamples = 0;
   #series = 0;
-  #dataBytes = 0;
-  #keptBytes = 0;
+  /** The samples that were fetched. */
+  readonly dataMemory: MemoryScope;
+  /** The results of operators; an operator's operands are released when it is done. */
+  readonly columnMemory: MemoryScope;
   readonly #startedMs: number;
 
   constructor(
@@ -83,6 +81,8 @@ export class QueryContext extends Pace {
     super(deps.clock, deps.signal);
     this.profile = deps.profile;
     this.options = options;
+    this.dataMemory = new MemoryScope(options.charge);
+    this.columnMemory = new MemoryScope(options.charge);
     this.times = times;
     this.annotations = annotations;
     this.#clock = deps.clock;
@@ -157,32 +157,13 @@ export class QueryContext extends Pace {
   /** Data that was fetched for the query. Throws MemoryLimitError above the limit. */
   holdData(series: number, bytes: number): void {
     this.#series += series;
-    this.#dataBytes += bytes;
-    this.#checkBytes(0);
-  }
-
-  /** So many columns stay while more data is fetched. Throws MemoryLimitError above the limit. */
-  keep(series: number, grid: Grid): void {
-    this.#keptBytes = series * grid.steps * cellBytes;
-    this.#checkBytes(0);
+    this.dataMemory.charge(bytes);
   }
 
   /** The data fetched so far is let go. */
   releaseData(): void {
-    this.#dataBytes = 0;
+    this.dataMemory.resize(0);
     this.data.clear();
-  }
-
-  /** Before columns for so many series are made: sparse ones cost memory that their samples don't show. */
-  reserve(series: number, grid: Grid): void {
-    const cells = series * grid.steps;
-    if (cells > cellsMax) throw new TooManySamplesError();
-    this.#checkBytes(cells * cellBytes);
-  }
-
-  #checkBytes(beside: number): void {
-    const { memoryMax } = this.options;
-    if (this.#dataBytes + this.#keptBytes + beside > memoryMax) throw new MemoryLimitError(memoryMax);
   }
 
   #check(beside: number): void {

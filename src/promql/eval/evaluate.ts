@@ -2,6 +2,7 @@
  * The evaluator: walks the tree and hands each node to its operator. Operators work on whole series, column by
  * column; the walk keeps count of samples and lets other events in between them.
  */
+
 import type { FloatHistogram } from '../../model/index.ts';
 import { ExecutionError, QueryError } from '../errors.ts';
 import { functionTable } from '../functions/table.ts';
@@ -10,6 +11,7 @@ import type { StepSeries } from '../types.ts';
 import { evaluateAggregate } from './aggregate/aggregate.ts';
 import { evaluateBinary } from './binary/binary.ts';
 import { mayPass, passBinary } from './binary/passing_binary.ts';
+import { vectorBytes } from './column_bytes.ts';
 import type { Evaluator, QueryContext, ResultSamples } from './context.ts';
 import type { Grid } from './grid.ts';
 import { SampleCounts } from './sample_counts.ts';
@@ -50,7 +52,11 @@ export class TreeEvaluator implements Evaluator {
     if (++this.#entered % levelsPerStackMax === 0) await undefined;
     const mark = context.begin();
     const tell = context.profile?.begin(expr);
+    const heldBytes = context.columnMemory.bytes;
     const value = await this.#node(expr);
+    context.columnMemory.resize(
+      heldBytes + (value.type === 'vector' ? vectorBytes(value.series) : this.grid.steps * 8),
+    );
     const result = this.#samplesOf(value);
     if (readsTimes(expr)) context.holdBriefly(result.atLastStep);
     context.settle(mark, result, isStepwise(expr));
@@ -77,11 +83,13 @@ export class TreeEvaluator implements Evaluator {
   async each(expr: Expr, take: TakeSeries): Promise<void> {
     const { context } = this;
     const pass = this.#passing(unwrapParens(expr));
+    const heldBytes = context.columnMemory.bytes;
     if (pass === undefined) {
       for (const series of (await this.vector(expr)).series) {
         take(series);
         if (context.due) await context.pause();
       }
+      context.columnMemory.resize(heldBytes);
       return;
     }
     if (context.due) await context.pause();
@@ -98,6 +106,7 @@ export class TreeEvaluator implements Evaluator {
       take(series);
     });
     context.settle(mark, { samples, isShared: false, atLastStep: last }, isStepwise(expr));
+    context.columnMemory.resize(heldBytes);
     tell?.(count, samples);
   }
 
@@ -172,6 +181,8 @@ export class TreeEvaluator implements Evaluator {
       this.context.heldElsewhere(samples);
       this.context.profile?.tellElsewhere(expr.fragment.id, samples);
     }
+    // From here on it counts as this node's result.
+    this.context.dataMemory.charge(-vectorBytes(matrix.series));
     return { type: 'vector', series: mergeSameLabels([...matrix.series]) };
   }
 }

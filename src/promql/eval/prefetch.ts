@@ -14,8 +14,10 @@ import {
   type VectorSelector,
   walk,
 } from '../parse/tree.ts';
+import { MemoryScope } from '../query_memory.ts';
 import { Column, type RemoteSource, type SelectRequest, type Storage } from '../types.ts';
 import { bucketlessSelectors, withoutBuckets } from './bucketless.ts';
+import { vectorBytes } from './column_bytes.ts';
 import type { QueryContext } from './context.ts';
 import { type Grid, instantReach, lookupsOf, rangeReach, subqueryGrid } from './grid.ts';
 
@@ -66,7 +68,12 @@ export async function prefetch(
   plan.visit(expr, grid, {});
   const memory = sources.memory === undefined ? {} : { memory: sources.memory };
   const reads = [...plan.reads.values()].map(async ({ request, nodes, unneeded }) => {
-    const series = await sources.storage.select({ ...request, unneeded, ...memory }, signal);
+    const reading = new MemoryScope(context.dataMemory.charge);
+    const series = await sources.storage.select(
+      { ...request, unneeded, ...memory, charge: reading.charge },
+      signal,
+    );
+    reading.resize(0);
     context.holdData(series.length, bytesOfSeries(series));
     for (const node of nodes) {
       context.data.set(node, bucketless.has(node) ? series.map(withoutBuckets) : series);
@@ -75,6 +82,7 @@ export async function prefetch(
   const remotes = [...plan.fragments.values()].map(async (fragment) => {
     if (sources.remote === undefined) throw new ExecutionError(`there is no source for ${fragment.text}`);
     const result = await sources.remote.fetch(fragment, signal).catch(failureOfExpression);
+    if (!(result instanceof QueryError)) context.dataMemory.charge(vectorBytes(result.matrix.series));
     context.remote.set(fragment.id, result);
   });
   await Promise.all([...reads, ...remotes]);

@@ -25,7 +25,8 @@ export async function evaluateSelector(
   output: SelectorOutput = 'values',
 ): Promise<VectorValue> {
   const series: StepSeries[] = [];
-  await eachSelected(node, evaluator, output, new StepColumns(evaluator), (one) => series.push(one));
+  const cells = new StepColumns(evaluator);
+  await eachSelected(node, evaluator, output, cells, (one) => series.push(cells.counted(one)));
   return { type: 'vector', series };
 }
 

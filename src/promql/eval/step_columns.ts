@@ -3,6 +3,9 @@
  * its own costs the allocator and the garbage collector more than filling it. Those of series that only pass by are always
  * the same.
  */
+import { TooManySamplesError } from '../errors.ts';
+import type { StepSeries } from '../types.ts';
+import { cellBytes, columnBytes } from './column_bytes.ts';
 import type { Evaluator } from './context.ts';
 import type { Coverage } from './step_windows.ts';
 
@@ -23,6 +26,8 @@ export interface ColumnSource {
 /** Values of a block at most; blocks begin small, for those who need few. */
 const blockValuesMax = 1 << 15;
 const firstBlockSeries = 4;
+/** Series times steps that one operator may hold: 600 MB. */
+const cellsMax = 1 << 26;
 
 /** Columns to keep, as many as the context allows; values are 0 at first. */
 export class StepColumns implements ColumnSource {
@@ -34,6 +39,7 @@ export class StepColumns implements ColumnSource {
   #values = new Float64Array(0);
   #present = new Uint8Array(0);
   #used = 0;
+  #isLastFromBlock = false;
 
   constructor(evaluator: Pick<Evaluator, 'context' | 'grid'>) {
     this.#evaluator = evaluator;
@@ -54,7 +60,8 @@ export class StepColumns implements ColumnSource {
       const inBlock = Math.min(this.#blockSeries, most);
       this.#blockSeries *= 2;
       this.#series += inBlock;
-      this.#evaluator.context.reserve(this.#series, this.#evaluator.grid);
+      if (this.#series * this.#steps > cellsMax) throw new TooManySamplesError();
+      this.#evaluator.context.columnMemory.charge(inBlock * this.#steps * cellBytes);
       this.#values = new Float64Array(inBlock * this.#steps);
       this.#present = new Uint8Array(inBlock * this.#steps);
       this.#used = 0;
@@ -63,7 +70,16 @@ export class StepColumns implements ColumnSource {
     const values = this.#values.subarray(this.#used, end);
     const present = this.#present.subarray(this.#used, end);
     this.#used = end;
+    this.#isLastFromBlock = true;
     return { values, present };
+  }
+
+  /** Counts the memory of a series that is kept, unless its columns were counted by `next`. */
+  counted(series: StepSeries): StepSeries {
+    if (!this.#isLastFromBlock || series.histograms !== undefined)
+      this.#evaluator.context.columnMemory.charge(columnBytes(series));
+    this.#isLastFromBlock = false;
+    return series;
   }
 }
 

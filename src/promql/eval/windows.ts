@@ -159,6 +159,9 @@ function selectorShape({ selector, range }: MatrixSelector, { context }: Evaluat
   };
 }
 
+/** The time, window bounds and working columns that a step of a subquery needs, whatever its series. */
+const subqueryStepBytes = 48;
+
 /** And the steps inside of it. */
 function subqueryShape(
   node: SubqueryExpr,
@@ -166,6 +169,7 @@ function subqueryShape(
 ): { range: RangeShape; grid: Grid; times: Float64Array } {
   const { times, options } = evaluator.context;
   const grid = subqueryGrid(node, evaluator.grid, times, options.subqueryStepMs);
+  evaluator.context.columnMemory.charge(grid.steps * subqueryStepBytes);
   const range = {
     lookbackMs: options.lookbackMs,
     shift: shiftOf(node, times),

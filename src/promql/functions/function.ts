@@ -176,7 +176,7 @@ export function windowed(kernel: WindowKernel, options: WindowFunctionOptions = 
       const series: StepSeries[] = [];
       const { delayedNameRemoval } = evaluator.context.options;
       const cells = new StepColumns(evaluator);
-      const args = await run(call, evaluator, cells, (one) => series.push(one));
+      const args = await run(call, evaluator, cells, (one) => series.push(cells.counted(one)));
       check?.(call, evaluator, usedArguments(args, series));
       if (inspect !== undefined) for (const one of series) inspect(call, evaluator, one);
       if (options.keepsName === true) return { type: 'vector', series };

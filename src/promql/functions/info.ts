@@ -2,8 +2,10 @@
  * info(): joins the labels of info metrics (`target_info` and the like) to series of the same target, told by
  * `instance` and `job`. Of several info series of one metric and target the one with the newest sample counts.
  */
+
 import { type Labels, LabelsBuilder, type Matcher, metricNameLabel } from '../../model/index.ts';
 import { ExecutionError } from '../errors.ts';
+import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { seriesOf } from '../eval/raw.ts';
 import { evaluateSelector } from '../eval/selector.ts';
@@ -35,7 +37,12 @@ const info: FunctionSpec = {
     await refuseHistograms(selector, evaluator, targets);
     const columns = chooseNewest(found.filter(ofTargets(targets)), evaluator.grid.steps);
     const joiner = new Joiner(columns, asked);
-    const results = series.flatMap((one) => (isInfo(one) ? [one] : joiner.join(one)));
+    const results = series.flatMap((one) => {
+      if (isInfo(one)) return [one];
+      const joined = joiner.join(one);
+      evaluator.context.columnMemory.charge(vectorBytes(joined));
+      return joined;
+    });
     return { type: 'vector', series: mergeSameLabels(results) };
   },
 };

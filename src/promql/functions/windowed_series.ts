@@ -63,7 +63,7 @@ export async function allWindowed(
 ): Promise<StepSeries[]> {
   const series: StepSeries[] = [];
   const cells = new StepColumns(evaluator);
-  await eachWindowed(expr, evaluator, { ...run, cells }, (one) => series.push(one));
+  await eachWindowed(expr, evaluator, { ...run, cells }, (one) => series.push(cells.counted(one)));
   return series;
 }
 

@@ -5,7 +5,7 @@
 import type { Message } from '@bufbuild/protobuf';
 import { type ChannelCredentials, Client, connectivityState, Metadata } from '@grpc/grpc-js';
 import type { ExecuteRequest, StoreAnswer } from '../../../proto/gen/torchring/v1/node_pb.ts';
-import type { Clock, Logger } from '../../base/index.ts';
+import { type Clock, type Logger, systemClock } from '../../base/index.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, identityHeaders } from '../identity.ts';
 import {
@@ -238,7 +238,8 @@ export class ClientPool {
   }
 
   #deadline(deadlineMs: number): number {
-    return this.#clock.nowMs() + Math.min(Math.max(1, deadlineMs), deadlineMsMax);
+    // gRPC compares it with the system clock, whichever clock the node works by.
+    return systemClock.nowMs() + Math.min(Math.max(1, deadlineMs), deadlineMsMax);
   }
 
   #failure(error: unknown, address: string): TransportError {

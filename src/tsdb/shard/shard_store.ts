@@ -1,4 +1,5 @@
 /** One shard replica as its owner sees it: what goes in, what comes out, and what is to be done now and then. */
+
 import type {
   BatchExemplar,
   BatchMetadata,
@@ -12,6 +13,7 @@ import type {
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
 import type { RecordPage } from '../log/record_pages.ts';
+import type { ChargeRead } from '../sample_bytes.ts';
 import type { WindowCopy, WindowIntake } from '../window/window_copy.ts';
 import type { ExportedBatch } from './export.ts';
 import type { AppendOutcome } from './verdicts.ts';
@@ -108,6 +110,7 @@ export interface ShardStore {
     toMs: number,
     newestAt?: Lookups,
     memory?: PartMemory,
+    charge?: ChargeRead,
   ): SeriesColumns[] | Promise<SeriesColumns[]>;
   /** How many series in memory pass the matchers. */
   matchCount(matchers: readonly Matcher[]): number;

@@ -28,6 +28,7 @@ import type { RecordOptions, ShardLog } from '../log/shard_log.ts';
 import type { Sealed } from '../log/state.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { TsdbMetrics } from '../metrics.ts';
+import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
 import { windowMs } from '../window/limits.ts';
 import { Pace } from '../window/pace.ts';
 import type { Overlay } from '../window/select_windows.ts';
@@ -212,13 +213,15 @@ export class TsdbShard implements ShardStore {
     toMs: number,
     newestAt?: Lookups,
     memory?: PartMemory,
+    charge?: ChargeRead,
   ): SeriesColumns[] | Promise<SeriesColumns[]> {
     const { head, windows } = this.#deps;
     const newest = head.select(this.shard, matchers, fromMs, toMs, newestAt, memory);
+    charge?.(sampleBytes(newest));
     const late = head.selectLate(this.shard, matchers, fromMs, toMs);
     if (late.length === 0 && !windows.overlaps(fromMs, toMs)) return newest;
     const overlays: Overlay[] = [{ epoch: Number.POSITIVE_INFINITY, columns: newest }, ...late];
-    return windows.select(matchers, fromMs, toMs, overlays, memory);
+    return windows.select(matchers, fromMs, toMs, overlays, memory, charge);
   }
 
   matchCount(matchers: readonly Matcher[]): number {

@@ -2,10 +2,12 @@
  * One sealed window: from matchers to columns, reading only the pages in which a series that matched has samples in the
  * range asked for.
  */
+
 import { lowerBound, type Matcher, type PartMemory } from '../../model/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
 import { openPage, type Page } from '../page/page.ts';
 import { openTimesPage, TimesColumns } from '../page/times_columns.ts';
+import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
 import type { Sized } from './byte_cache.ts';
 import { ColumnArena } from './column_arena.ts';
 import { damaged, isMismatch } from './errors.ts';
@@ -64,13 +66,14 @@ export class SealedWindow {
     toMs: number,
     pace: Pace,
     memory?: PartMemory,
+    charge?: ChargeRead,
   ): Promise<SeriesPart[]> {
     const matched = await this.#matched(matchers, pace);
     const isWhole = fromMs <= this.header.minTimeMs && toMs >= this.header.maxTimeMs;
     const series = isWhole
       ? matched
       : matched.filter(({ minTimeMs, maxTimeMs }) => minTimeMs <= toMs && maxTimeMs >= fromMs);
-    return this.read(series, fromMs, toMs, pace, memory);
+    return this.read(series, fromMs, toMs, pace, memory, charge);
   }
 
   /** Queries come again with the same matchers, and then want the same label sets, whose keys they have made. */
@@ -140,6 +143,7 @@ export class SealedWindow {
     toMs: number,
     pace: Pace,
     memory?: PartMemory,
+    charge?: ChargeRead,
   ): Promise<SeriesPart[]> {
     const parts: SeriesPart[] = [];
     const arena = memory === undefined ? undefined : new ColumnArena(memory);
@@ -153,7 +157,9 @@ export class SealedWindow {
       opening.catch(() => undefined);
       for (const [i, page] of pages.entries()) {
         const one = wanted[from + i] as WantedPage;
-        append(parts, this.#readPage(page, one, series, times, [fromMs, toMs], arena));
+        const read = this.#readPage(page, one, series, times, [fromMs, toMs], arena);
+        charge?.(sampleBytes(read));
+        append(parts, read);
         await pace.pause();
       }
     }

@@ -1,5 +1,7 @@
 /** What several windows of a shard have together: their parts of each series merged, without what was deleted. */
+
 import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
+import type { ChargeRead } from '../sample_bytes.ts';
 import { ColumnArena } from './column_arena.ts';
 import { sortedBy } from './label_lists.ts';
 import { mapPaced, type Pace } from './pace.ts';
@@ -34,6 +36,7 @@ export async function selectWindows(
     readonly overlays: readonly Overlay[];
     /** Columns are cut from it, if there is any. */
     readonly memory?: PartMemory | undefined;
+    readonly charge?: ChargeRead | undefined;
   },
   pace: Pace,
 ): Promise<SeriesColumns[]> {
@@ -44,7 +47,7 @@ export async function selectWindows(
   const layers: Layer[] = [];
   for (const window of windows) {
     const { matchers, fromMs, toMs } = selection;
-    const parts = await window.select(matchers, fromMs, toMs, pace, memory);
+    const parts = await window.select(matchers, fromMs, toMs, pace, memory, selection.charge);
     const active = tombstones.filter((tombstone) => covers(tombstone, window.header));
     const { epoch, sequence } = window.header;
     layers.push({ epoch, sequence, parts: active.length === 0 ? parts : await cut(parts, active, pace) });

@@ -4,10 +4,12 @@
  * with the write of its header and disappears with its deletion, each synced, so that after a crash there is the state before
  * a change or the one behind it.
  */
+
 import { assert, type Clock, type Counter, errorText, type Logger } from '../../base/index.ts';
 import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
+import type { ChargeRead } from '../sample_bytes.ts';
 import type { ByteCache } from './byte_cache.ts';
 import { countCardinality } from './cardinality.ts';
 import { frameChunk, Section } from './chunk_frame.ts';
@@ -113,9 +115,10 @@ export class WindowSet {
     toMs: number,
     overlays: readonly Overlay[] = [],
     memory?: PartMemory,
+    charge?: ChargeRead,
   ): Promise<SeriesColumns[]> {
     return this.#reading(fromMs, toMs, (windows, tombstones, pace) =>
-      selectWindows(windows, tombstones, { matchers, fromMs, toMs, overlays, memory }, pace),
+      selectWindows(windows, tombstones, { matchers, fromMs, toMs, overlays, memory, charge }, pace),
     );
   }
 

@@ -2,10 +2,12 @@
  * Aggregations in a query: their parameter is evaluated and judged, then the series become a state (AggregateState), which
  * is finished here or travels on.
  */
+
 import { formatFloatG, isValidLabelName } from '../../../model/index.ts';
 import { ExecutionError } from '../../errors.ts';
 import { quote } from '../../parse/literals.ts';
 import type { AggregateExpr, AggregateOp, Span } from '../../parse/tree.ts';
+import { type Charge, MemoryScope } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
 import type { Evaluator } from '../context.ts';
@@ -40,12 +42,14 @@ const noParameter = new Float64Array(0);
  */
 export async function evaluateAggregate(expr: AggregateExpr, evaluator: Evaluator): Promise<VectorValue> {
   const { context } = evaluator;
-  const state = await evaluatePartially(expr, evaluator);
+  const memory = new MemoryScope(context.options.charge);
+  const state = await evaluatePartially(expr, evaluator, async () => false, memory.charge);
   const results: StepSeries[] = [];
   for (const series of state.finish(expr, context.annotations)) {
     for (const one of series) results.push(one);
     if (context.due) await context.pause();
   }
+  memory.resize(0);
   return { type: 'vector', series: results };
 }
 
@@ -53,22 +57,23 @@ export async function evaluateAggregate(expr: AggregateExpr, evaluator: Evaluato
 export async function evaluatePartially(
   expr: AggregateExpr,
   evaluator: Evaluator,
-  nextPart: NextPart = async () => false,
+  nextPart: NextPart,
+  charge: Charge = evaluator.context.options.charge,
 ): Promise<AggregateState> {
   const { steps } = evaluator.grid;
   if (expr.op === 'count_values') {
     const { by, label } = valueGrouping(await valueLabel(expr, evaluator), expr);
-    const state = new AggregateState(expr.op, { steps, parameter: noParameter, label });
+    const state = new AggregateState(expr.op, { steps, charge, parameter: noParameter, label });
     return aggregate(expr, evaluator, state, by, nextPart);
   }
   const check = checks[expr.op];
   if (check === undefined) {
-    const state = new AggregateState(expr.op, { steps, parameter: noParameter, label: '' });
+    const state = new AggregateState(expr.op, { steps, charge, parameter: noParameter, label: '' });
     return aggregate(expr, evaluator, state, expr, nextPart);
   }
   if (expr.param === undefined) throw new ExecutionError(`${expr.op} needs a parameter`);
   const values = await evaluator.scalar(expr.param);
-  const state = new AggregateState(expr.op, { steps, parameter: values, label: '' });
+  const state = new AggregateState(expr.op, { steps, charge, parameter: values, label: '' });
   const { span } = expr.param;
   return aggregate(expr, evaluator, state, expr, nextPart, () =>
     check({ values, span, annotations: evaluator.context.annotations }),
@@ -85,13 +90,11 @@ async function aggregate(
   isWanted: () => boolean = () => true,
 ): Promise<AggregateState> {
   if (state.keepsColumns) {
-    const { context, grid } = evaluator;
+    const { context } = evaluator;
     const kept: StepSeries[] = [];
     do {
       for (const series of (await evaluator.vector(expr.expr)).series) kept.push(series);
-      context.keep(kept.length, grid);
     } while (await nextPart());
-    context.keep(0, grid);
     if (isWanted()) await state.partial(kept, grouping, context);
     return state;
   }

@@ -25,6 +25,9 @@ export interface Pacing {
   pause(): Promise<void>;
 }
 
+/** The labels and objects of a group. */
+const groupOverheadBytes = 300;
+
 export class AggregateState {
   readonly op: AggregateOp;
   readonly setup: Setup;
@@ -39,6 +42,10 @@ export class AggregateState {
   /** Whether the columns of series that are added belong to the state from then on; else they may be overwritten. */
   get keepsColumns(): boolean {
     return stateKinds[this.op].keepsColumns === true;
+  }
+
+  get groupBytes(): number {
+    return groupOverheadBytes + stateKinds[this.op].stepBytes * this.setup.steps;
   }
 
   async partial(series: readonly StepSeries[], grouping: Grouping, pacing: Pacing): Promise<void> {
@@ -64,6 +71,7 @@ export class AggregateState {
     const key = labels.key();
     let group = this.groups.get(key);
     if (group === undefined) {
+      this.setup.charge?.(this.groupBytes);
       group = { labels, dropName: false, state: stateKinds[this.op].create(this.setup) };
       this.groups.set(key, group);
     }
@@ -83,6 +91,7 @@ export class AggregateState {
       if (own === undefined) this.groups.set(key, group);
       else {
         own.state.merge(group.state);
+        other.setup.charge?.(-other.groupBytes);
         if (group.dropName) own.dropName = true;
       }
       yield;

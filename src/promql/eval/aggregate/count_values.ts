@@ -2,11 +2,13 @@
  * count_values: how many series of a group have each value; the value becomes a label. The state is a map from a value's
  * text to its counts.
  */
+
 import { ByteFormatError, type ByteWriter } from '../../../base/index.ts';
 import { formatFloat, type Labels, LabelsBuilder } from '../../../model/index.ts';
 import { readNumbers, writeNumbers } from '../../codec/columns.ts';
 import { TooManySamplesError } from '../../errors.ts';
 import type { StepSeries } from '../../types.ts';
+import { cellBytes } from '../column_bytes.ts';
 import {
   type Finish,
   type GroupState,
@@ -19,15 +21,20 @@ import {
 /** Values times steps of a group: 600 MB. */
 const cellsMax = 1 << 26;
 
+/** The text, map entries and labels of a value. */
+const valueOverheadBytes = 500;
+
 export class CountValuesState implements GroupState {
   readonly #steps: number;
   readonly #label: string;
+  readonly #charge: Setup['charge'];
   readonly #counts = new Map<string, Float64Array>();
   /** The same counts by number, since most series repeat values. -0 has a text of its own, but not a key. */
   readonly #byNumber = new Map<number, Float64Array>();
   readonly memberLabels: typeof noMembers = noMembers;
 
-  constructor({ steps, label }: Pick<Setup, 'steps' | 'label'>) {
+  constructor({ steps, label, charge }: Omit<Setup, 'parameter'>) {
+    this.#charge = charge;
     this.#steps = steps;
     this.#label = label;
   }
@@ -60,13 +67,19 @@ export class CountValuesState implements GroupState {
     let counts = this.#counts.get(text);
     if (counts === undefined) {
       if ((this.#counts.size + 1) * this.#steps > cellsMax) throw new TooManySamplesError();
+      this.#chargeValues(1);
       counts = new Float64Array(this.#steps);
       this.#counts.set(text, counts);
     }
     return counts;
   }
 
+  #chargeValues(count: number): void {
+    this.#charge?.(count * (valueOverheadBytes + this.#steps * cellBytes));
+  }
+
   merge(other: CountValuesState): void {
+    other.#chargeValues(-other.#counts.size);
     for (const [text, counts] of other.#counts) {
       const own = this.#ofText(text);
       for (let i = 0; i < own.length; i++) own[i] = (own[i] as number) + (counts[i] as number);
@@ -106,6 +119,7 @@ export class CountValuesState implements GroupState {
     const all = new Uint8Array(steps).fill(1);
     for (let left = reader.varint(); left > 0; left--) {
       claim(1);
+      state.#chargeValues(1);
       const text = reader.text();
       if (state.#counts.has(text)) throw new ByteFormatError('a value is counted twice');
       state.#counts.set(text, readNumbers(reader, all));

@@ -2,12 +2,17 @@
  * The k best of many columns at each step, column by column: a heap per step whose root is the worst that is kept, so that
  * most values are turned away by one comparison. Values lie in the heaps, so that columns need not be kept.
  */
+
 import type { Labels } from '../../../model/index.ts';
+import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
+import { cellBytes } from '../column_bytes.ts';
 import { LabelPlace } from '../passing.ts';
 
 /** Room for so many a step at first. */
 const roomMin = 4;
+/** A member's number and its value. */
+const placeBytes = 12;
 
 /** A series that has been kept at some step. */
 interface Member {
@@ -20,6 +25,7 @@ export class ExtremeHeaps {
   /** How many are kept at each step. */
   readonly #limits: Float64Array;
   readonly #limitMax: number;
+  readonly #charge: Charge | undefined;
   readonly #members: Member[] = [];
   /** Members have come in label order so far: of equal values the earlier one is the better. */
   #isAscending = true;
@@ -32,12 +38,14 @@ export class ExtremeHeaps {
   #values: Float64Array;
 
   /** `limits` are whole numbers, 0 or more. NaN is worse than any number, for both signs. */
-  constructor(sign: 1 | -1, limits: Float64Array) {
+  constructor(sign: 1 | -1, limits: Float64Array, charge?: Charge) {
     const steps = limits.length;
     this.#sign = sign;
     this.#limits = limits;
     this.#limitMax = limits.reduce((a, b) => Math.max(a, b), 0);
     this.#room = Math.min(this.#limitMax, roomMin);
+    this.#charge = charge;
+    charge?.(steps * this.#room * placeBytes);
     this.#sizes = new Int32Array(steps);
     this.#bars = new Float64Array(steps).fill(-sign * Number.POSITIVE_INFINITY);
     this.#slots = new Int32Array(steps * this.#room);
@@ -99,6 +107,7 @@ export class ExtremeHeaps {
         const member = this.#slots[i] as number;
         let column = columns.get(member);
         if (column === undefined) {
+          this.#charge?.(steps * cellBytes);
           column = { values: new Float64Array(steps), present: new Uint8Array(steps) };
           columns.set(member, column);
         }
@@ -179,6 +188,7 @@ export class ExtremeHeaps {
   #grow(): void {
     const steps = this.#sizes.length;
     const room = Math.min(this.#limitMax, this.#room * 2);
+    this.#charge?.(steps * (room - this.#room) * placeBytes);
     const slots = new Int32Array(steps * room);
     const values = new Float64Array(steps * room);
     for (let step = 0; step < steps; step++) {

@@ -3,8 +3,10 @@
  * so that every placement of the data gives the same answer. The state is what is among the k so far: what is not among the
  * k of a part is not among the k of the whole.
  */
+
 import type { ByteWriter } from '../../../base/index.ts';
 import type { Labels } from '../../../model/index.ts';
+import { MemoryScope } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
 import { ExtremeHeaps } from './extreme_heaps.ts';
 import { type Finish, type GroupState, noteIgnored, type ReadContext, type Setup } from './group_state.ts';
@@ -15,15 +17,17 @@ export type ExtremesOp = 'topk' | 'bottomk';
 export class ExtremesState implements GroupState {
   readonly #parameter: Float64Array;
   readonly #heaps: ExtremeHeaps;
+  readonly #memory: MemoryScope;
   #ignored = false;
   /** What the heaps keep, until something is added. */
   #kept: StepSeries[] | undefined;
 
-  constructor(op: ExtremesOp, { parameter }: Pick<Setup, 'parameter'>) {
+  constructor(op: ExtremesOp, { parameter, charge = () => undefined }: Pick<Setup, 'parameter' | 'charge'>) {
+    this.#memory = new MemoryScope(charge);
     this.#parameter = parameter;
     // What is no number is refused elsewhere.
     const limits = parameter.map((k) => (k >= 1 ? Math.trunc(k) : 0));
-    this.#heaps = new ExtremeHeaps(op === 'topk' ? 1 : -1, limits);
+    this.#heaps = new ExtremeHeaps(op === 'topk' ? 1 : -1, limits, this.#memory.charge);
   }
 
   add(series: StepSeries): void {
@@ -46,6 +50,7 @@ export class ExtremesState implements GroupState {
   merge(other: ExtremesState): void {
     if (other.#ignored) this.#ignored = true;
     for (const member of other.#members()) this.add(member);
+    other.#memory.resize(0);
   }
 
   /** A single step's result is in order of value. */

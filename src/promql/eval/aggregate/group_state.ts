@@ -3,9 +3,11 @@
  * series, and finished into the group's result. The same states serve a query in one place and travel between nodes;
  * every partition of the series, merged in any order, ends in the same result.
  */
+
 import type { ByteReader, ByteWriter } from '../../../base/index.ts';
 import type { FloatHistogram, Labels } from '../../../model/index.ts';
 import type { AggregateExpr } from '../../parse/tree.ts';
+import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
 import { isEmptyColumn } from '../values.ts';
@@ -36,6 +38,8 @@ export interface Setup {
   readonly parameter: Float64Array;
   /** The label that count_values makes of the values; empty where none is made. */
   readonly label: string;
+  /** Counts the memory of the states. */
+  readonly charge?: Charge;
 }
 
 /** What a state is read with. */

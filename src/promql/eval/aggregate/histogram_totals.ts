@@ -1,8 +1,11 @@
 /** The histograms of a group: for each step that has any their total, and what has to be said of them. */
+
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../base/index.ts';
 import { type FloatHistogram, HistogramTotal, type Labels } from '../../../model/index.ts';
 import { readSteps, writeSteps } from '../../codec/columns.ts';
+import type { Charge } from '../../query_memory.ts';
 import type { StepSeries } from '../../types.ts';
+import { histogramSize } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 import { HistogramFirsts } from './histogram_firsts.ts';
 
@@ -11,6 +14,9 @@ export interface StepTotal {
   readonly firsts: HistogramFirsts;
 }
 
+/** The objects of a step's total, without its buckets. */
+const totalOverheadBytes = 2_000;
+
 export class HistogramTotals {
   readonly at: (StepTotal | undefined)[];
 
@@ -18,11 +24,16 @@ export class HistogramTotals {
     this.at = new Array<StepTotal | undefined>(steps).fill(undefined);
   }
 
-  add({ labels, present }: StepSeries, histograms: readonly (FloatHistogram | null)[]): void {
+  add(
+    { labels, present }: StepSeries,
+    histograms: readonly (FloatHistogram | null)[],
+    charge?: Charge,
+  ): void {
     for (const [i, histogram] of histograms.entries()) {
       if (histogram === null || present[i] !== 1) continue;
       let step = this.at[i];
       if (step === undefined) {
+        charge?.(totalOverheadBytes + histogramSize(histogram) * 48);
         step = { total: new HistogramTotal(), firsts: new HistogramFirsts() };
         this.at[i] = step;
       }

@@ -11,6 +11,8 @@ import { SumState } from './sum.ts';
 import { VarianceState } from './variance.ts';
 
 interface StateKind {
+  /** Per step, for a new group and its result. A state that grows counts the rest itself. */
+  readonly stepBytes: number;
   /** The state keeps the columns of series that are added to it. */
   readonly keepsColumns?: boolean;
   create(setup: Setup): GroupState;
@@ -19,27 +21,33 @@ interface StateKind {
 }
 
 const sumKind = (op: 'sum' | 'avg'): StateKind => ({
+  stepBytes: 34,
   create: (setup) => new SumState(op, setup),
   read: (context) => SumState.read(op, context),
 });
 const countKind = (op: 'count' | 'group'): StateKind => ({
+  stepBytes: 9,
   create: (setup) => new CountState(op, setup),
   read: (context) => CountState.read(op, context),
 });
 const extremumKind = (op: 'min' | 'max'): StateKind => ({
+  stepBytes: 9,
   create: (setup) => new ExtremumState(op, setup),
   read: (context) => ExtremumState.read(op, context),
 });
 const varianceKind = (op: 'stddev' | 'stdvar'): StateKind => ({
+  stepBytes: 41,
   create: (setup) => new VarianceState(op, setup),
   read: (context) => VarianceState.read(op, context),
 });
 const extremesKind = (op: ExtremesOp): StateKind => ({
+  stepBytes: 20,
   create: (setup) => new ExtremesState(op, setup),
   read: (context) => ExtremesState.read(op, context),
 });
 const selectKind = (op: SelectOp): StateKind => ({
   keepsColumns: true,
+  stepBytes: 0,
   create: (setup) => new SelectState(op, setup),
   read: (context) => SelectState.read(op, context),
 });
@@ -59,10 +67,12 @@ export const stateKinds: Readonly<Record<AggregateOp, StateKind>> = {
   limit_ratio: selectKind('limit_ratio'),
   quantile: {
     keepsColumns: true,
+    stepBytes: 9,
     create: (setup) => new QuantileState(setup),
     read: (context) => QuantileState.read(context),
   },
   count_values: {
+    stepBytes: 0,
     create: (setup) => new CountValuesState(setup),
     read: (context) => CountValuesState.read(context),
   },

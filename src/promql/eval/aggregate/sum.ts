@@ -14,11 +14,13 @@ import { HistogramTotals } from './histogram_totals.ts';
 export class SumState implements GroupState {
   readonly #isMean: boolean;
   readonly #steps: number;
+  readonly #charge: Setup['charge'];
   #floats: FloatSums;
   #firsts: FloatFirsts;
   #histograms: HistogramTotals | undefined;
 
-  constructor(which: 'sum' | 'avg', { steps }: Pick<Setup, 'steps'>) {
+  constructor(which: 'sum' | 'avg', { steps, charge }: Pick<Setup, 'steps' | 'charge'>) {
+    this.#charge = charge;
     this.#isMean = which === 'avg';
     this.#steps = steps;
     this.#floats = new FloatSums(steps);
@@ -30,7 +32,7 @@ export class SumState implements GroupState {
     this.#firsts.add(series);
     if (series.histograms === undefined) return;
     this.#histograms ??= new HistogramTotals(this.#steps);
-    this.#histograms.add(series, series.histograms);
+    this.#histograms.add(series, series.histograms, this.#charge);
   }
 
   merge(other: SumState): void {

@@ -265,7 +265,7 @@ class Pairer {
       present[i] = 1;
     }
     if (isEmptyColumn(present)) return;
-    const result = { labels, values, present, histograms };
+    const result = this.#cells.counted({ labels, values, present, histograms });
     this.results.push(this.#expr.returnBool ? { ...result, dropName: true } : result);
   }
 

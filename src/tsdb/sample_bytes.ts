@@ -1,0 +1,19 @@
+/** Lets a query count what it reads while it reads, so that a selection that is too large ends early. */
+
+/** Throws to end the selection. */
+export type ChargeRead = (bytes: number) => void;
+
+interface Samples {
+  readonly values: Float64Array;
+  readonly histograms?: readonly unknown[] | undefined;
+}
+
+const histogramBytes = 400;
+
+/** Without timestamps, which series often share. The query counts those once the selection is complete. */
+export function sampleBytes(series: readonly Samples[]): number {
+  let bytes = 0;
+  for (const { values, histograms } of series)
+    bytes += values.byteLength + (histograms?.length ?? 0) * histogramBytes;
+  return bytes;
+}
