@@ -4,6 +4,7 @@ export { LocalWorkers, type ShardExecution, type ShardWrite } from './control/lo
 export { DiscoveryManager } from './discovery/discovery_manager.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';
 export { jsonMessages } from './json_messages.ts';
+export { mergeQueryActivity, type QueryActivityReport } from './query/query_activity.ts';
 export { type QueryOrigin, type QueryRecord, QueryService } from './query/query_service.ts';
 export { RuleManager } from './rules/rule_manager.ts';
 export { RuleSources } from './rules/rule_sources.ts';

@@ -1,4 +1,5 @@
 export { type AlertmanagerApiOptions, alertmanagerApi } from './alertmanager/plugin.ts';
+export type { RoutingBackend } from './alertmanager/routing_route.ts';
 export type {
   AdminBackend,
   AlertmanagerBackend,
@@ -23,6 +24,7 @@ export type {
   TargetsFilter,
 } from './backend.ts';
 export { ApiError } from './errors.ts';
+export type { InspectionBackend } from './prometheus/inspection_routes.ts';
 export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts';
 export { plainError } from './refusals.ts';
 export type {

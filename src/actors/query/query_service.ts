@@ -12,6 +12,7 @@ import { actorErrorCodes } from '../../shards/index.ts';
 import { noTracer, type Tracer } from '../../tracing/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
+import { QueryActivity } from './query_activity.ts';
 
 /** What the coordinating worker may take beyond the query's own time-out. */
 const marginMs = 1_000;
@@ -45,6 +46,7 @@ export interface QueryServiceDeps {
 }
 
 export class QueryService {
+  readonly activity: QueryActivity;
   readonly #workers: LocalWorkers;
   readonly #gate: Gate;
   readonly #clock: Clock;
@@ -63,6 +65,7 @@ export class QueryService {
     onDone = () => undefined,
     tracer = noTracer,
   }: QueryServiceDeps) {
+    this.activity = new QueryActivity(clock);
     this.#tracer = tracer;
     this.#ready = ready;
     this.#workers = workers;
@@ -133,6 +136,11 @@ export class QueryService {
     const spec = span === undefined ? plain : { ...plain, traceparent: span.traceparent };
     const startedMs = this.#clock.monotonicMs();
     const turn = { queueSeconds: 0 };
+    const finish = this.activity.begin({
+      query: expr,
+      rangeSeconds: (Math.floor((endMs - startMs) / stepMs) * stepMs) / 1000,
+      source: sourceOf(origin),
+    });
     this.#metrics.running.inc();
     try {
       const result = await run(turn, spec);
@@ -140,12 +148,14 @@ export class QueryService {
       this.#metrics.evaluated(stats);
       this.#onDone({ spec, origin, stats });
       span?.end();
+      finish({ ...turn, samples: stats.samples.totalQueryableSamples, hasFailed: false });
       return result;
     } catch (error) {
       const otherSeconds = (this.#clock.monotonicMs() - startedMs) / 1000 - turn.queueSeconds;
       const stats = statsJson(undefined, spec, turn.queueSeconds, otherSeconds);
       this.#onDone({ spec, origin, stats, error: errorText(error) });
       span?.end(error);
+      finish({ ...turn, samples: 0, hasFailed: true });
       throw error;
     } finally {
       this.#metrics.running.dec();
@@ -224,4 +234,8 @@ interface Left {
 
 function within(spec: QuerySpec, { leftMs, queueSeconds, isTableOld }: Left): QuerySpec {
   return { ...spec, queueSeconds, isTableOld, limits: { ...spec.limits, timeoutMs: leftMs } };
+}
+
+function sourceOf({ httpRequest, ruleGroup }: QueryOrigin): string {
+  return ruleGroup === undefined ? (httpRequest?.['clientIP'] ?? '') : `rule group ${ruleGroup['name']}`;
 }

@@ -15,12 +15,16 @@ import {
 import { sendJson } from '../respond.ts';
 import { registerApiRoutes } from './api_routes.ts';
 import { sendFailure, sendSchemaError } from './respond.ts';
+import { type RoutingBackend, registerRoutingRoute } from './routing_route.ts';
 
 /** Bytes of a posted body. */
 const bodyBytesMax = 32 * 1024 * 1024;
 
 export interface AlertmanagerApiOptions {
   readonly backend: AlertmanagerBackend;
+  readonly routing?: RoutingBackend;
+  /** Adds `/` and the other pages of the web UI. */
+  readonly registerPages?: (app: FastifyInstance) => void;
   /** /metrics is served where this is given. */
   readonly metrics?: () => Promise<{ readonly contentType: string; readonly body: string }>;
 }
@@ -85,15 +89,9 @@ function registerManagement(app: FastifyInstance, { backend, metrics }: Alertman
       return reply.header('content-type', contentType).send(body);
     });
   }
-  app.get('/', (_request, reply) => reply.type(text).send(frontPage));
 }
 
 const text = 'text/plain; charset=utf-8';
-const frontPage = `Torchring's Alertmanager
-
-API:        /api/v2/alerts, /api/v2/alerts/groups, /api/v2/silences, /api/v2/status, /api/v2/receivers
-Health:     /-/healthy, /-/ready
-`;
 
 const version1Paths = ['alerts', 'alerts/groups', 'receivers', 'silence/:id', 'silences', 'status'];
 const version1IsGone = {
@@ -120,6 +118,7 @@ export const alertmanagerApi: FastifyPluginAsync<AlertmanagerApiOptions> = async
   );
   const refuseTheRest = refuseOtherMethods(app, refusal(app));
   registerManagement(app, options);
+  options.registerPages?.(app);
   for (const path of version1Paths) {
     app.all(`/api/v1/${path}`, (_request, reply) =>
       sendJson(reply.code(410), `${JSON.stringify(version1IsGone)}\n`),
@@ -128,6 +127,7 @@ export const alertmanagerApi: FastifyPluginAsync<AlertmanagerApiOptions> = async
   await app.register(
     async (api) => {
       api.setErrorHandler((error, _request, reply) => sendFailure(reply, error));
+      if (options.routing !== undefined) registerRoutingRoute(api, options.routing);
       registerApiRoutes(api, options.backend);
     },
     { prefix: '/api/v2' },

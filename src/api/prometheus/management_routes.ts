@@ -1,5 +1,5 @@
 /**
- * `/`, `/version`, `/-/...` and `/metrics`: for operators, load balancers and scrapers. Texts are Prometheus' own where
+ * `/version`, `/-/...` and `/metrics`: for operators, load balancers and scrapers. Texts are Prometheus' own where
  * scripts may look for them.
  */
 import type { FastifyInstance, FastifyReply } from 'fastify';
@@ -13,14 +13,6 @@ export interface ManagementOptions {
   /** --web.enable-lifecycle: whether /-/reload and /-/quit do anything. */
   readonly isLifecycleEnabled: boolean;
 }
-
-const frontPage = `Torchring
-
-HTTP API of Prometheus:     /api/v1/query, /api/v1/targets, /api/v1/rules, ...
-The cluster's own state:    /api/v1/cluster
-This node's metrics:        /metrics
-Health:                     /-/healthy, /-/ready
-`;
 
 function sendText(reply: FastifyReply, text: string): FastifyReply {
   return reply.type('text/plain; charset=utf-8').send(text);
@@ -73,5 +65,4 @@ export function registerManagementRoutes(
     return sendParts(reply.header('content-type', contentType), [Buffer.from(body)]);
   });
   app.get('/version', (_request, reply) => sendText(reply, `${goJson(backend.buildInfo())}\n`));
-  app.get('/', (_request, reply) => sendText(reply, frontPage));
 }

@@ -12,6 +12,7 @@ import { type AdminOptions, registerAdminRoutes } from './admin_routes.ts';
 import { registerClusterReloadRoute } from './cluster_reload_route.ts';
 import { registerClusterRoutes } from './cluster_routes.ts';
 import { registerFederateRoute } from './federate_route.ts';
+import { type InspectionBackend, registerInspectionRoutes } from './inspection_routes.ts';
 import { type ManagementOptions, registerManagementRoutes } from './management_routes.ts';
 import { registerNotificationRoutes } from './notification_routes.ts';
 import { type OtlpOptions, registerOtlpRoute } from './otlp_route.ts';
@@ -25,6 +26,9 @@ const formBytesMax = 10 * 1024 * 1024;
 
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions {
   readonly backend: PrometheusBackend;
+  readonly inspection?: InspectionBackend;
+  /** Adds `/` and the other pages of the web UI. */
+  readonly registerPages?: (app: FastifyInstance) => void;
   readonly clock: Clock;
   readonly remoteWrite: RemoteWriteOptions;
   readonly otlp: OtlpOptions;
@@ -74,6 +78,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
   app.setNotFoundHandler((_request, reply) => plainError(reply, 404, '404 page not found'));
   app.setErrorHandler(plainErrorHandler);
   registerManagementRoutes(app, backend, options);
+  options.registerPages?.(app);
   registerFederateRoute(app, backend.remote);
   await app.register(
     async (api) => {
@@ -85,6 +90,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         registerCors(readable, corsOrigin);
         registerQueryRoutes(readable, backend, clock);
         registerStatusRoutes(readable, backend);
+        if (options.inspection !== undefined) registerInspectionRoutes(readable, options.inspection);
         registerAdminRoutes(readable, backend, options);
         registerClusterRoutes(readable, backend);
         registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);

@@ -99,7 +99,11 @@ export async function alertmanagerServer(
 ): Promise<AlertmanagerServer> {
   const fake = fakeAlertmanager(overrides);
   const app = fastify(httpServerOptions());
-  await app.register(alertmanagerApi, { backend: fake.backend, ...options });
+  await app.register(alertmanagerApi, {
+    backend: fake.backend,
+    registerPages: (scope) => scope.get('/', async () => 'Torchring'),
+    ...options,
+  });
   await app.ready();
   return { ...fake, app };
 }

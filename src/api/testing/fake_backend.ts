@@ -177,6 +177,7 @@ export async function prometheusServer(
   const registry = new Registry();
   const app = fastify(httpServerOptions());
   await app.register(prometheusApi, {
+    registerPages: (scope) => scope.get('/', async () => 'Torchring'),
     backend: fake.backend,
     clock: { ...systemClock, nowMs: () => 1_700_000_000_000 },
     remoteWrite: {

@@ -13,7 +13,7 @@ const reportDeadlineMs = 5_000;
 const problemsDeadlineMs = 500;
 
 /** Reports of the workers, and those of the control thread. */
-export type NodeReport = ReportKind | 'clock' | 'rules';
+export type NodeReport = ReportKind | 'clock' | 'rules' | 'queries' | 'usage';
 
 export interface JoinedReport {
   readonly items: readonly unknown[];
@@ -28,6 +28,7 @@ export class Reports {
   readonly #workers: LocalWorkers;
   readonly #rules: Pick<RuleManager, 'views'>;
   readonly #clock: Clock;
+  readonly #providers = new Map<string, () => Promise<object>>();
   /** Supplies the `clock` report. */
   clockReading: (() => object) | undefined;
 
@@ -43,12 +44,21 @@ export class Reports {
     this.#rules = rules;
   }
 
+  /** Adds a report to which this node contributes one item. */
+  provide(kind: NodeReport, item: () => Promise<object>): void {
+    this.#providers.set(kind, item);
+  }
+
   /** This node's part: one JSON list per chunk. `kind` and `filter`, a ReportFilter as JSON, are what a peer sent. */
   async local(kind: string, filterBytes: Uint8Array): Promise<Uint8Array[]> {
     const filter = filterBytes.length === 0 ? {} : (JSON.parse(decoder.decode(filterBytes)) as ReportFilter);
+    const provider = this.#providers.get(kind);
+    if (provider !== undefined) return [encoder.encode(JSON.stringify([await provider()]))];
     switch (kind) {
-      case 'rules':
-        return [encoder.encode(JSON.stringify(await this.#rules.views()))];
+      case 'rules': {
+        const groups = (await this.#rules.views()).map((group) => ({ ...group, node: this.#cluster.nodeId }));
+        return [encoder.encode(JSON.stringify(groups))];
+      }
       case 'problems':
         return this.#problems();
       case 'clock':

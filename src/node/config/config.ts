@@ -1,6 +1,7 @@
 // The whole of prometheus.yml, composed from the rooms' own sections, and the loading of the files it names.
 
 import {
+  type Decoded,
   type DecodeOptions,
   decode,
   decodeYaml,
@@ -144,11 +145,15 @@ function checkNames(
 /** Reads the text of a prometheus.yml. Throws ConfigError with everything that is wrong. */
 export function parsePrometheusConfig(text: string, options: DecodeOptions): PrometheusConfig {
   const { value, shownYaml } = decodeYaml(text, mainConfig, options, mainConfig.initial());
-  return { ...value, shownYaml, jobPlaces: placesOf(value.scrapeConfigs, options.file) };
+  return { ...value, shownYaml, jobPlaces: placesOf(value.scrapeConfigs, options.file, shownYaml) };
 }
 
-function placesOf(jobs: readonly { readonly jobName: string }[], file: string): Map<string, JobPlace> {
-  return new Map(jobs.map(({ jobName }, index) => [jobName, { file, index }]));
+function placesOf(
+  jobs: readonly { readonly jobName: string }[],
+  file: string,
+  shownYaml: string,
+): Map<string, JobPlace> {
+  return new Map(jobs.map(({ jobName }, index) => [jobName, { file, index, shownYaml }]));
 }
 
 /**
@@ -166,8 +171,8 @@ export async function loadPrometheusConfig(
   const places = new Map(config.jobPlaces);
   for (const pattern of config.scrapeConfigFiles) {
     for (const file of await files.glob(pattern)) {
-      const more = await readExtraJobs(file, files, config.global, places, options);
-      for (const [jobName, place] of placesOf(more, file)) places.set(jobName, place);
+      const { value: more, shownYaml } = await readExtraJobs(file, files, config.global, places, options);
+      for (const [jobName, place] of placesOf(more, file, shownYaml)) places.set(jobName, place);
       jobs.push(...more);
     }
   }
@@ -180,7 +185,7 @@ async function readExtraJobs(
   global: GlobalConfig,
   places: ReadonlyMap<string, JobPlace>,
   options: Omit<DecodeOptions, 'file' | 'directory'>,
-): Promise<readonly ScrapeConfig<DiscoveryConfig>[]> {
+): Promise<Decoded<readonly ScrapeConfig<DiscoveryConfig>[]>> {
   const text = await files.readText(file);
   const decoder = decode.section<
     { readonly scrapeConfigs: readonly Pending[] },
@@ -199,7 +204,7 @@ async function readExtraJobs(
     }
     return scrapeConfigs.map(({ resolve }) => resolve(global));
   });
-  return decodeYaml(text, decoder, { ...options, file, directory: directoryOf(file) }, []).value;
+  return decodeYaml(text, decoder, { ...options, file, directory: directoryOf(file) }, []);
 }
 
 export interface RuleFiles {

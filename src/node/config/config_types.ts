@@ -58,6 +58,8 @@ export interface OtlpConfig {
 export interface JobPlace {
   readonly file: string;
   readonly index: number;
+  /** The text of the file, without secrets. */
+  readonly shownYaml: string;
 }
 
 export interface PrometheusConfig {

@@ -2,6 +2,7 @@
 
 import { ruleGroupKey } from '../../rules/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
+import { inspectionBackend } from '../backends/inspection_backend.ts';
 import type { Notifications } from '../backends/notifications.ts';
 import { type ClusterParts, NodeBackend } from '../backends/prometheus_backend.ts';
 import { NodeRemoteBackend } from '../backends/remote_backend.ts';
@@ -27,6 +28,7 @@ export interface NodeControl {
 }
 
 export interface Backends {
+  readonly inspection: ReturnType<typeof inspectionBackend>;
   readonly prometheus: NodeBackend;
   readonly alertmanager: NodeAlertmanagerBackend;
 }
@@ -57,7 +59,11 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
     quit: node.quit,
     remote: remoteBackend(context, node),
   });
-  return { prometheus, alertmanager: new NodeAlertmanagerBackend(common) };
+  return {
+    prometheus,
+    inspection: inspectionBackend(node),
+    alertmanager: new NodeAlertmanagerBackend(common),
+  };
 }
 
 function backendParts(node: NodeControl): (ClusterParts & AlertmanagerParts) | undefined {

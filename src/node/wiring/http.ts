@@ -3,7 +3,7 @@ import type { FastifyInstance } from 'fastify';
 import { alertmanagerApi, prometheusApi } from '../../api/index.ts';
 import { delay } from '../../base/index.ts';
 import { AnchoredRegex } from '../../model/index.ts';
-import { type HttpListener, listen, routePrefix, type WebSettings } from '../../web/index.ts';
+import { type HttpListener, listen, registerUi, routePrefix, type WebSettings } from '../../web/index.ts';
 import type { Backends } from './backends.ts';
 import { reachableAddress } from './cluster_options.ts';
 import type { NodeContext } from './context.ts';
@@ -54,6 +54,8 @@ export class HttpServer {
     const prefix = routePrefix(flags.webRoutePrefix, flags.webExternalUrl);
     await app.register(prometheusApi, {
       backend: this.#backends.prometheus,
+      inspection: this.#backends.inspection,
+      registerPages: (scope) => registerUi(scope, 'prometheus'),
       clock,
       registry,
       remoteWrite: {
@@ -66,12 +68,15 @@ export class HttpServer {
       corsOrigin: AnchoredRegex.compile(flags.webCorsOrigin),
       ...(prefix === '' ? {} : { prefix }),
     });
+    if (prefix !== '') app.get('/', (_request, reply) => reply.redirect(`.${prefix}/`));
     await this.#mountAlertmanager(app, `${prefix}/alertmanager`);
   }
 
   async #mountAlertmanager(app: FastifyInstance, prefix: string): Promise<void> {
     const options = {
       backend: this.#backends.alertmanager,
+      routing: this.#backends.inspection,
+      registerPages: (scope: FastifyInstance) => registerUi(scope, 'alertmanager'),
       metrics: () => this.#backends.prometheus.metrics(),
     };
     await app.register(alertmanagerApi, { ...options, ...(prefix === '' ? {} : { prefix }) });

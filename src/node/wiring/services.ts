@@ -13,6 +13,7 @@ import { peerHandlers } from '../peers/peer_handlers.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
+import { wireInspection } from './inspection.ts';
 import { wireQueries } from './queries.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
 
@@ -44,6 +45,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const alerting = wireAlerting(context, queries, discovery.endpoints);
   const storage = wireStorage(context, () => tellWorkers());
   const reports = new Reports(cluster, workers, alerting.rules, clock);
+  wireInspection(context, reports, queries);
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
 
   watchClusterWarnings(context);

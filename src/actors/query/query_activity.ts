@@ -1,0 +1,119 @@
+/** The queries that a node is running, and those that recently took the most time. */
+import type { Clock } from '../../base/index.ts';
+
+interface QueryIdentity {
+  readonly query: string;
+  /** 0 for an instant query. */
+  readonly rangeSeconds: number;
+  /** The client's address or the rule group. */
+  readonly source: string;
+}
+
+interface QueryCost extends QueryIdentity {
+  readonly count: number;
+  readonly errors: number;
+  readonly totalSeconds: number;
+  readonly maxSeconds: number;
+  readonly samples: number;
+}
+
+export interface QueryActivityReport {
+  readonly running: readonly (QueryIdentity & { readonly node: string; readonly elapsedSeconds: number })[];
+  readonly top: readonly QueryCost[];
+}
+
+/** Costs cover the current period and the one before it. */
+const periodMs = 30 * 60_000;
+const trackedMax = 1_000;
+const reportedMax = 100;
+const queryLengthMax = 4_096;
+
+function addCost(costs: Map<string, QueryCost>, cost: QueryCost): void {
+  const key = `${cost.rangeSeconds} ${cost.query}`;
+  const known = costs.get(key);
+  costs.set(key, known === undefined ? cost : sum(known, cost));
+}
+
+function sum(a: QueryCost, b: QueryCost): QueryCost {
+  return {
+    // The source and the maximum are those of the slowest run.
+    ...(a.maxSeconds >= b.maxSeconds ? a : b),
+    count: a.count + b.count,
+    errors: a.errors + b.errors,
+    totalSeconds: a.totalSeconds + b.totalSeconds,
+    samples: a.samples + b.samples,
+  };
+}
+
+function costliest(costs: Iterable<QueryCost>, limit: number): Map<string, QueryCost> {
+  const sums = new Map<string, QueryCost>();
+  for (const cost of costs) addCost(sums, cost);
+  return new Map([...sums].sort(([, a], [, b]) => b.totalSeconds - a.totalSeconds).slice(0, limit));
+}
+
+export function mergeQueryActivity(reports: readonly QueryActivityReport[]): QueryActivityReport {
+  const costs = reports.flatMap(({ top }) => top);
+  return {
+    running: reports.flatMap(({ running }) => running).sort((a, b) => b.elapsedSeconds - a.elapsedSeconds),
+    top: [...costliest(costs, reportedMax).values()],
+  };
+}
+
+/** Copies the text, because a slice would keep the whole of a long query in memory. */
+function shortened(query: string): string {
+  return query.length > queryLengthMax ? `${Buffer.from(query.slice(0, queryLengthMax))}…` : query;
+}
+
+export class QueryActivity {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #startedMs = new Map<QueryIdentity, number>();
+  #period = 0;
+  #current = new Map<string, QueryCost>();
+  #previous = new Map<string, QueryCost>();
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  /** Lists the query as running until the returned function is called. Time in the queue is not part of its cost. */
+  begin(
+    query: QueryIdentity,
+  ): (outcome: { samples: number; queueSeconds: number; hasFailed: boolean }) => void {
+    const identity = { ...query, query: shortened(query.query) };
+    const startedMs = this.#clock.monotonicMs();
+    this.#startedMs.set(identity, startedMs);
+    return ({ samples, queueSeconds, hasFailed }) => {
+      this.#startedMs.delete(identity);
+      this.#rotate();
+      const seconds = (this.#clock.monotonicMs() - startedMs) / 1000 - queueSeconds;
+      addCost(this.#current, {
+        ...identity,
+        count: 1,
+        errors: Number(hasFailed),
+        totalSeconds: seconds,
+        maxSeconds: seconds,
+        samples,
+      });
+      if (this.#current.size > trackedMax) this.#current = costliest(this.#current.values(), trackedMax / 2);
+    };
+  }
+
+  report(node: string): QueryActivityReport {
+    this.#rotate();
+    const nowMs = this.#clock.monotonicMs();
+    const running = [...this.#startedMs].map(([query, startedMs]) => ({
+      ...query,
+      node,
+      elapsedSeconds: (nowMs - startedMs) / 1000,
+    }));
+    return mergeQueryActivity([{ running, top: [...this.#previous.values(), ...this.#current.values()] }]);
+  }
+
+  #rotate(): void {
+    const period = Math.floor(this.#clock.monotonicMs() / periodMs);
+    if (period === this.#period) return;
+    this.#previous = period === this.#period + 1 ? this.#current : new Map();
+    this.#current = new Map();
+    this.#period = period;
+  }
+}

@@ -1,0 +1,42 @@
+/** Endpoints for troubleshooting: relabeling, scrape pool configuration, query activity and node usage. */
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { Labels } from '../../model/index.ts';
+import type { Answer } from '../backend.ts';
+import { ApiError } from '../errors.ts';
+import { parseLabelsParam } from '../labels_param.ts';
+import { Params } from '../params.ts';
+import { clientSignal, sendAnswer, sendData } from '../respond.ts';
+
+/** An unknown scrape pool throws CodedError `bad_data`. */
+export interface InspectionBackend {
+  relabelSteps(scrapePool: string, labels: Labels): readonly object[];
+  /** YAML without secrets. */
+  scrapePoolConfig(scrapePool: string): string;
+  queryActivity(signal: AbortSignal): Promise<Answer>;
+  nodeUsage(signal: AbortSignal): Promise<Answer>;
+}
+
+function required(request: FastifyRequest, name: string): string {
+  const value = Params.of(request).text(name);
+  if (value === undefined || value === '') throw new ApiError('bad_data', `no ${name} parameter provided`);
+  return value;
+}
+
+export function registerInspectionRoutes(app: FastifyInstance, backend: InspectionBackend): void {
+  app.get('/targets/relabel_steps', (request, reply) => {
+    const steps = backend.relabelSteps(
+      required(request, 'scrapePool'),
+      parseLabelsParam(required(request, 'labels')),
+    );
+    return sendData(reply, { steps });
+  });
+  app.get('/scrape_pools/config', (request, reply) =>
+    sendData(reply, { yaml: backend.scrapePoolConfig(required(request, 'scrapePool')) }),
+  );
+  app.get('/status/queries', async (request, reply) => {
+    await sendAnswer(reply, await backend.queryActivity(clientSignal(request, reply)));
+  });
+  app.get('/status/nodes', async (request, reply) => {
+    await sendAnswer(reply, await backend.nodeUsage(clientSignal(request, reply)));
+  });
+}

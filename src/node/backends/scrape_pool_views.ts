@@ -1,0 +1,79 @@
+/** The data of /api/v1/targets/relabel_steps and /api/v1/scrape_pools/config. */
+import { parse, stringify } from 'yaml';
+import { CodedError } from '../../base/index.ts';
+import type { RelabelConfig } from '../../config/index.ts';
+import { formatDuration, type Labels, quoteGo } from '../../model/index.ts';
+import { Relabeler } from '../../scrape/settings.ts';
+import type { JobPlace, PrometheusConfig } from '../config/config_types.ts';
+
+function findPool(
+  config: PrometheusConfig,
+  name: string,
+): { job: PrometheusConfig['scrapeConfigs'][number]; place: JobPlace } {
+  const job = config.scrapeConfigs.find(({ jobName }) => jobName === name);
+  const place = config.jobPlaces.get(name);
+  if (job !== undefined && place !== undefined) return { job, place };
+  throw new CodedError('bad_data', `error retrieving scrape config: scrape pool ${quoteGo(name)} not found`);
+}
+
+function ruleView({
+  sourceLabels,
+  separator,
+  regex,
+  modulus,
+  targetLabel,
+  replacement,
+  action,
+}: RelabelConfig): object {
+  return {
+    ...(sourceLabels.length > 0 && { source_labels: sourceLabels }),
+    separator,
+    regex,
+    ...(modulus > 0 && { modulus }),
+    ...(targetLabel !== '' && { target_label: targetLabel }),
+    replacement,
+    action,
+  };
+}
+
+/** The labels after each rule. From the rule that drops the target on, steps have no labels. */
+export function relabelSteps(
+  config: PrometheusConfig,
+  pool: string,
+  discovered: Labels,
+): { rule: object; output: object; keep: boolean }[] {
+  const { job } = findPool(config, pool);
+  let labels: Labels | undefined = discovered;
+  return job.relabelConfigs.map((rule) => {
+    labels &&= new Relabeler([rule], job.metricNameValidationScheme).relabel(labels);
+    return { rule: ruleView(rule), output: labels?.toRecord() ?? {}, keep: labels !== undefined };
+  });
+}
+
+/** The job as written, without secrets, with aliases resolved and the main defaults filled in. */
+export function scrapePoolYaml(config: PrometheusConfig, pool: string): string {
+  const { job, place } = findPool(config, pool);
+  // The file passed validation when it was loaded. The failsafe schema keeps scalars such as 1.10 as written.
+  const file = parse(place.shownYaml, {
+    schema: 'failsafe',
+    customTags: ['null'],
+    merge: true,
+    uniqueKeys: false,
+    maxAliasCount: -1,
+    logLevel: 'silent',
+  }) as { scrape_configs: object[] };
+  const shown = {
+    job_name: job.jobName,
+    scrape_interval: formatDuration(job.scrapeIntervalMs),
+    scrape_timeout: formatDuration(job.scrapeTimeoutMs),
+    metrics_path: job.metricsPath,
+    scheme: job.scheme,
+    ...file.scrape_configs[place.index],
+  };
+  return stringify(shown, {
+    schema: 'failsafe',
+    customTags: ['null'],
+    aliasDuplicateObjects: false,
+    lineWidth: 0,
+  });
+}
