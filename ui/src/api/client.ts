@@ -1,0 +1,66 @@
+/** Requests to the public HTTP API, relative to the path that the page was loaded from. */
+export const basePath = location.pathname.replace(/\/[^/]*$/, '');
+
+/** True on the Alertmanager port, which has no Prometheus API. */
+export const isAlertmanagerOnly = document.documentElement.dataset['api'] === 'alertmanager';
+export const alertmanagerPath = isAlertmanagerOnly ? 'api/v2' : 'alertmanager/api/v2';
+
+export type Params = Record<string, string | number | string[] | undefined>;
+
+export interface Envelope<T> {
+  data: T;
+  warnings?: string[];
+  infos?: string[];
+}
+
+export function encodeParams(params: Params): URLSearchParams {
+  return new URLSearchParams(
+    Object.entries(params).flatMap(([name, value]) =>
+      [value ?? []].flat().map((item) => [name, String(item)]),
+    ),
+  );
+}
+
+/** Absolute, because fetch refuses relative URLs on a page whose own URL contains credentials. */
+export const baseUrl = location.origin + basePath;
+
+/** Resolves with the JSON body, or null without one. Rejects with the server's error message. */
+export async function request<T>(path: string, init: RequestInit = {}, timeoutMs = 30_000): Promise<T> {
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const signal = init.signal ? AbortSignal.any([init.signal, timeout]) : timeout;
+  const response = await fetch(`${baseUrl}/${path}`, { ...init, signal }).catch((cause: unknown) => {
+    const reason = timeout.aborted ? `did not respond within ${timeoutMs / 1000} s` : 'is unreachable';
+    throw new Error(`${location.host} ${reason}. Every node serves this UI, so you can try another one.`, {
+      cause,
+    });
+  });
+  const text = await response.text();
+  if (response.headers.get('content-type')?.includes('html')) {
+    throw new Error(
+      `Received a web page (HTTP ${response.status}) instead of API data. A proxy may have failed, or your login may have expired.`,
+    );
+  }
+  if (!response.ok) throw new Error(errorMessage(text) || `HTTP ${response.status}`);
+  return JSON.parse(text || 'null');
+}
+
+function errorMessage(text: string): string {
+  try {
+    const body = JSON.parse(text);
+    return typeof body === 'string' ? body : (body.error ?? body.message ?? text);
+  } catch {
+    return text;
+  }
+}
+
+/** Only a backstop: the server enforces --query.timeout. */
+const queryTimeoutMs = 30 * 60_000;
+
+export function post<T>(endpoint: string, params: Params, signal?: AbortSignal): Promise<Envelope<T>> {
+  const init = { method: 'POST', body: encodeParams(params), signal };
+  return request(`api/v1/${endpoint}`, init, endpoint.startsWith('query') ? queryTimeoutMs : undefined);
+}
+
+export function get<T>(endpoint: string, params: Params, signal?: AbortSignal): Promise<Envelope<T>> {
+  return request(`api/v1/${endpoint}?${encodeParams(params)}`, { signal });
+}

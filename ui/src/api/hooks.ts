@@ -1,0 +1,59 @@
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import {
+  alertmanagerPath,
+  type Envelope,
+  encodeParams,
+  get,
+  isAlertmanagerOnly,
+  type Params,
+  request,
+} from './client.ts';
+import type { Cluster } from './types.ts';
+
+interface Options {
+  refreshMs?: number;
+  enabled?: boolean;
+  /** Keeps the last response on screen while one with other parameters loads. */
+  keepPrevious?: boolean;
+}
+
+/** A GET request to the Prometheus API. */
+export function useApi<T>(
+  endpoint: string,
+  params: Params = {},
+  { refreshMs, enabled = true }: Options = {},
+) {
+  return useQuery({
+    queryKey: ['prometheus', endpoint, params],
+    queryFn: ({ signal }) => get<T>(endpoint, params, signal),
+    refetchInterval: refreshMs,
+    enabled: enabled && !isAlertmanagerOnly,
+  });
+}
+
+/** A GET request to the Alertmanager API, wrapped in Prometheus' envelope. */
+export function useAlertmanager<T>(
+  endpoint: string,
+  params: Params = {},
+  { refreshMs = 5_000, enabled, keepPrevious }: Options = {},
+) {
+  return useQuery({
+    queryKey: ['alertmanager', endpoint, params],
+    queryFn: async ({ signal }): Promise<Envelope<T>> => ({
+      data: await request<T>(`${alertmanagerPath}/${endpoint}?${encodeParams(params)}`, { signal }),
+    }),
+    refetchInterval: refreshMs,
+    placeholderData: keepPrevious ? keepPreviousData : undefined,
+    enabled,
+  });
+}
+
+export const useFlags = () => useApi<Record<string, string>>('status/flags');
+export const useCluster = (refreshMs = 10_000) => useApi<Cluster>('cluster', {}, { refreshMs });
+
+/** Whether the built-in Alertmanager is configured; undefined until the flags have loaded. */
+export function useHasAlertmanager(): boolean | undefined {
+  const { data, isFetched } = useFlags();
+  if (data) return data.data['alertmanager.config.file'] !== '';
+  return isAlertmanagerOnly || isFetched ? true : undefined;
+}

@@ -1,0 +1,172 @@
+/** The response fields that several pages read. docs/http-api.md describes them. */
+export type Labels = Record<string, string>;
+
+export interface Histogram {
+  count: string;
+  sum: string;
+  buckets?: [boundaries: number, lower: string, upper: string, count: string][];
+}
+
+export interface Series {
+  metric: Labels;
+  value?: [number, string];
+  values?: [number, string][];
+  histogram?: [number, Histogram];
+  histograms?: [number, Histogram][];
+}
+
+export interface NodeStats {
+  node: string;
+  expr: string;
+  shardsAsked: number;
+  pushedDown: boolean;
+  series: number;
+  samples: number;
+  workMs: number;
+  bytes: number;
+  ms: number;
+}
+
+export type QueryData = (
+  | { resultType: 'vector' | 'matrix'; result: Series[] }
+  | { resultType: 'scalar' | 'string'; result: [number, string] }
+) & { explain?: string; stats?: { nodes?: NodeStats[] } };
+
+export interface DiscoveredTarget {
+  scrapePool: string;
+  discoveredLabels: Labels;
+  /** Absent when relabeling dropped the target. */
+  labels?: Labels;
+}
+
+export interface Target extends DiscoveredTarget {
+  labels: Labels;
+  scrapeUrl: string;
+  globalUrl: string;
+  health: 'up' | 'down' | 'unknown';
+  lastError: string;
+  lastScrape: string;
+  lastScrapeDuration: number;
+  scrapeInterval: string;
+  scrapeTimeout: string;
+  node: string;
+}
+
+export interface Targets {
+  activeTargets: Target[];
+  droppedTargets: DiscoveredTarget[];
+}
+
+export interface RuleAlert {
+  labels: Labels;
+  annotations: Labels;
+  state: 'pending' | 'firing';
+  activeAt: string;
+  value: string;
+}
+
+export interface Rule {
+  type: 'alerting' | 'recording';
+  name: string;
+  query: string;
+  labels?: Labels;
+  annotations?: Labels;
+  duration?: number;
+  state?: string;
+  alerts?: RuleAlert[] | null;
+  health: 'ok' | 'err' | 'unknown';
+  lastError?: string;
+  evaluationTime: number;
+}
+
+export interface RuleGroup {
+  name: string;
+  file: string;
+  node?: string;
+  interval: number;
+  evaluationTime: number;
+  lastEvaluation: string;
+  rules: Rule[];
+}
+
+export interface RoutedAlert {
+  fingerprint: string;
+  labels: Labels;
+  annotations: Labels;
+  startsAt: string;
+  generatorURL?: string;
+  receivers: { name: string }[];
+  status: { silencedBy: string[]; inhibitedBy: string[] };
+}
+
+export interface Delivery {
+  receiver: string;
+  integration?: string;
+  index?: number;
+  groupKey: string;
+  state: string;
+  message: string;
+  lastNotifiedAt?: string;
+  nextAttemptAt?: string;
+  error?: string;
+}
+
+export interface Matcher {
+  name: string;
+  value: string;
+  isRegex: boolean;
+  isEqual: boolean;
+}
+
+export interface Silence {
+  id: string;
+  status: { state: 'active' | 'pending' | 'expired' };
+  matchers: Matcher[];
+  startsAt: string;
+  endsAt: string;
+  createdBy: string;
+  comment: string;
+}
+
+export interface Member {
+  id: string;
+  state: 'alive' | 'suspect' | 'dead' | 'left';
+  status: 'active' | 'draining' | 'drained' | 'forgotten';
+  since: string;
+  role: string;
+  zone: string;
+  shards: number;
+  httpAddress: string;
+  version: string;
+  configHash: string;
+}
+
+export interface Shard {
+  shard: number;
+  owner: string;
+  holders: string[];
+  replicas: string[];
+  inSync: string[];
+}
+
+export interface Movement {
+  shard: number;
+  from: string;
+  to: string;
+  handover: boolean;
+  waiting: boolean;
+  progress: { bytesDone: number; bytesTotal: number | null; secondsLeft: number | null } | null;
+}
+
+export interface Cluster {
+  name: string;
+  self: string;
+  leader: string | null;
+  notifier: string | null;
+  frozen: boolean;
+  members: Member[];
+  controlGroup: { term: number; voters: string[] } | null;
+  shards: Shard[];
+  movements: Movement[];
+  problems?: { node: string; code: string; severity: string; message: string }[];
+}

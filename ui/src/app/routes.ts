@@ -1,0 +1,97 @@
+import {
+  Activity,
+  Bell,
+  BellOff,
+  ChartBar,
+  ChartLine,
+  Crosshair,
+  FileCode,
+  Flag,
+  GitFork,
+  Inbox,
+  Info,
+  ListChecks,
+  type LucideIcon,
+  Megaphone,
+  Radar,
+  Send,
+  Server,
+} from 'lucide-react';
+import { type ComponentType, lazy } from 'react';
+import { isAlertmanagerOnly } from '../api/client.ts';
+import { AlertsPage } from '../pages/alerts/alerts_page.tsx';
+import { NotificationsPage } from '../pages/alerts/notifications_page.tsx';
+import { RoutingPage } from '../pages/alerts/routing_page.tsx';
+import { RulesPage } from '../pages/alerts/rules_page.tsx';
+import { SilencesPage } from '../pages/alerts/silences_page.tsx';
+import { ClusterPage } from '../pages/cluster/cluster_page.tsx';
+import { CardinalityPage } from '../pages/status/cardinality_page.tsx';
+import { QueryActivityPage } from '../pages/status/query_activity_page.tsx';
+import { AlertmanagersPage, ConfigPage, FlagsPage, StatusPage } from '../pages/status/status_pages.tsx';
+import { DiscoveryPage } from '../pages/targets/discovery_page.tsx';
+import { PushGroupsPage } from '../pages/targets/push_groups_page.tsx';
+import { TargetsPage } from '../pages/targets/targets_page.tsx';
+
+export interface PageRoute {
+  /** A single segment, so that relative URLs resolve alike on every page. Also listed in src/web/ui_routes.ts. */
+  path: string;
+  title: string;
+  icon: LucideIcon;
+  page: ComponentType;
+  /** The page works with the Alertmanager API alone. */
+  alertmanager?: boolean;
+  /** The navigation lists the page only when this flag is true. */
+  flag?: string;
+}
+
+// The editor and the graph are half of the code.
+const QueryPage = lazy(() => import('../pages/query/query_page.tsx'));
+
+const routes: Record<string, PageRoute[]> = {
+  Explore: [
+    { path: '/query', title: 'Query', icon: ChartLine, page: QueryPage },
+    { path: '/tsdb-status', title: 'Cardinality', icon: ChartBar, page: CardinalityPage },
+    { path: '/query-activity', title: 'Query activity', icon: Activity, page: QueryActivityPage },
+  ],
+  Alerting: [
+    { path: '/alerts', title: 'Alerts', icon: Bell, page: AlertsPage, alertmanager: true },
+    { path: '/silences', title: 'Silences', icon: BellOff, page: SilencesPage, alertmanager: true },
+    {
+      path: '/notifications',
+      title: 'Notifications',
+      icon: Send,
+      page: NotificationsPage,
+      alertmanager: true,
+    },
+    { path: '/routing', title: 'Routing', icon: GitFork, page: RoutingPage, alertmanager: true },
+    { path: '/rules', title: 'Rules', icon: ListChecks, page: RulesPage },
+  ],
+  Ingestion: [
+    { path: '/targets', title: 'Targets', icon: Crosshair, page: TargetsPage },
+    { path: '/service-discovery', title: 'Discovery', icon: Radar, page: DiscoveryPage },
+    {
+      path: '/push-groups',
+      title: 'Pushgateway',
+      icon: Inbox,
+      page: PushGroupsPage,
+      flag: 'web.enable-pushgateway',
+    },
+  ],
+  System: [
+    { path: '/cluster', title: 'Cluster', icon: Server, page: ClusterPage },
+    { path: '/status', title: 'Status', icon: Info, page: StatusPage },
+    { path: '/config', title: 'Configuration', icon: FileCode, page: ConfigPage },
+    { path: '/flags', title: 'Flags', icon: Flag, page: FlagsPage },
+    {
+      path: '/alertmanager-discovery',
+      title: 'Alertmanagers',
+      icon: Megaphone,
+      page: AlertmanagersPage,
+      alertmanager: true,
+    },
+  ],
+};
+
+export const sections = Object.entries(routes)
+  .map(([name, pages]) => ({ name, pages: pages.filter((page) => page.alertmanager || !isAlertmanagerOnly) }))
+  .filter(({ pages }) => pages.length > 0);

@@ -1,0 +1,112 @@
+import './shell.css';
+import { Burger, useComputedColorScheme, useMantineColorScheme } from '@mantine/core';
+import { useDocumentTitle, useHotkeys } from '@mantine/hooks';
+import { Moon, Sun } from 'lucide-react';
+import { Suspense, useState } from 'react';
+import { Link, useLocation } from 'wouter';
+import { isAlertmanagerOnly } from '../api/client.ts';
+import { useApi, useCluster, useFlags } from '../api/hooks.ts';
+import { IconButton } from '../components/controls.tsx';
+import { Empty, ErrorBoundary, Loading, Notice, Status } from '../components/feedback.tsx';
+import { clusterProblems } from '../pages/cluster/health.ts';
+import logo from './logo.svg';
+import { sections } from './routes.ts';
+
+export function Shell() {
+  const [path] = useLocation();
+  const route = sections.flatMap(({ pages }) => pages).find((page) => page.path === path);
+  useDocumentTitle(`${route?.title ?? 'Not found'} · Torchring`);
+  useHotkeys([
+    ['/', () => document.querySelector<HTMLElement>('main :is(.cm-content, [type=search])')?.focus()],
+  ]);
+  return (
+    <>
+      <a className="skip-link" href="#content">
+        Skip to content
+      </a>
+      <Sidebar path={path} />
+      <main className="content" id="content" tabIndex={-1}>
+        {!isAlertmanagerOnly && <NodeNotices />}
+        <ErrorBoundary key={path}>
+          <Suspense fallback={<Loading />}>
+            {route ? (
+              <route.page />
+            ) : (
+              <Empty title="Page not found">Choose a page from the navigation.</Empty>
+            )}
+          </Suspense>
+        </ErrorBoundary>
+      </main>
+    </>
+  );
+}
+
+function NodeNotices() {
+  const { data } = useApi<{ text: string; active: boolean }[]>('notifications', {}, { refreshMs: 10_000 });
+  return data?.data
+    ?.filter(({ active }) => active)
+    .map(({ text }) => <Notice key={text} tone="warn" title={text} />);
+}
+
+function Sidebar({ path }: { path: string }) {
+  const [isOpen, setOpen] = useState(false);
+  const { toggleColorScheme } = useMantineColorScheme();
+  const isDark = useComputedColorScheme() === 'dark';
+  const flags = useFlags().data?.data;
+  const { data, isError } = useCluster();
+  const problems = data ? clusterProblems(data.data) : [];
+  const onNavigate = () => {
+    setOpen(false);
+    scrollTo(0, 0);
+  };
+  return (
+    <header className="sidebar" data-open={isOpen}>
+      <div className="brand">
+        <img src={logo} alt="" width={26} height={26} />
+        <span style={{ flex: 1 }}>Torchring</span>
+        <IconButton
+          label={isDark ? 'Use light theme' : 'Use dark theme'}
+          icon={isDark ? Sun : Moon}
+          onClick={toggleColorScheme}
+        />
+        <Burger
+          hiddenFrom="md"
+          size="sm"
+          opened={isOpen}
+          aria-label="Menu"
+          aria-expanded={isOpen}
+          onClick={() => setOpen(!isOpen)}
+        />
+      </div>
+      <nav className="navigation">
+        {sections.map(({ name, pages }) => (
+          <div key={name}>
+            <div className="nav-section">{name}</div>
+            {pages
+              .filter(({ flag }) => !flag || flags?.[flag] === 'true')
+              .map((page) => (
+                <Link
+                  key={page.path}
+                  href={page.path}
+                  className="nav-link"
+                  aria-current={page.path === path ? 'page' : undefined}
+                  onClick={onNavigate}
+                >
+                  <page.icon />
+                  {page.title}
+                  {page.path === '/cluster' && problems[0] && (
+                    <Status tone={problems[0].tone}>{problems.length}</Status>
+                  )}
+                </Link>
+              ))}
+          </div>
+        ))}
+      </nav>
+      {data && (
+        <div className="connected-node">
+          {isError ? 'Lost connection to' : 'Connected to'} <b>{data.data.self}</b>
+        </div>
+      )}
+    </header>
+  );
+}

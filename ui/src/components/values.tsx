@@ -1,0 +1,104 @@
+import { Link } from 'wouter';
+import type { Labels } from '../api/types.ts';
+import { httpUrl } from '../lib/format.ts';
+import { formatRelative, formatTime } from '../lib/time.ts';
+import { queryLink, useTimeZone } from '../lib/url_state.ts';
+
+export function LabelChips({
+  labels,
+  onPick,
+}: {
+  labels: Labels;
+  onPick?: (name: string, value: string) => void;
+}) {
+  return (
+    <span className="chips">
+      {Object.entries(labels).map(([name, value]) => {
+        const text = (
+          <>
+            <span className="muted">{name}=</span>
+            {value}
+          </>
+        );
+        return onPick ? (
+          <button
+            key={name}
+            type="button"
+            className="chip"
+            title="Filter by this label"
+            onClick={() => onPick(name, value)}
+          >
+            {text}
+          </button>
+        ) : (
+          <span key={name} className="chip">
+            {text}
+          </span>
+        );
+      })}
+    </span>
+  );
+}
+
+export function Chips({ texts }: { texts: string[] }) {
+  return (
+    <span className="chips">
+      {[...new Set(texts)].map((text) => (
+        <span key={text} className="chip">
+          {text}
+        </span>
+      ))}
+    </span>
+  );
+}
+
+export function RelativeTime({ time }: { time: string | number }) {
+  const [zone] = useTimeZone();
+  const ms = new Date(time).getTime();
+  if (!(ms > 0)) return 'never';
+  return (
+    <time dateTime={new Date(ms).toISOString()} title={`${formatTime(ms, zone)} ${zone}`}>
+      {formatRelative(ms, Date.now())}
+    </time>
+  );
+}
+
+/** A link if the text is an HTTP URL, otherwise plain text. */
+export function MaybeLink({ text }: { text: string }) {
+  const href = httpUrl(text);
+  return href ? (
+    <a href={href} target="_blank" rel="noreferrer">
+      {text}
+    </a>
+  ) : (
+    text
+  );
+}
+
+export function ExpressionLink({ expr, tab }: { expr: string; tab?: string }) {
+  return (
+    <Link href={queryLink(expr, tab)}>
+      <code>{expr}</code>
+    </Link>
+  );
+}
+
+const highlightedLengthMax = 200_000;
+
+export function Yaml({ text }: { text: string }) {
+  // Splitting on a capture group puts the keys at the odd positions.
+  const parts = text.length > highlightedLengthMax ? [text] : text.split(/(?<=^[ -]*)(\w+)(?=:\s)/m);
+  return (
+    <pre>
+      {parts.map((part, i) =>
+        i % 2 ? (
+          <span key={i} className="toned" data-tone="info">
+            {part}
+          </span>
+        ) : (
+          part
+        ),
+      )}
+    </pre>
+  );
+}

@@ -1,0 +1,32 @@
+const integer = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
+
+export const formatCount = (count: number) => integer.format(count);
+
+export const plural = (count: number, one: string, many = `${one}s`) =>
+  `${formatCount(count)} ${count === 1 ? one : many}`;
+
+const rounded = (value: number, digits: number) => Number(value.toPrecision(digits));
+
+/** With an SI suffix from 1,000 on. */
+export function formatValue(value: number, digits = 4): string {
+  if (!Number.isFinite(value)) return String(value).replace('Infinity', value > 0 ? '+Inf' : 'Inf');
+  const power = Math.floor(Math.log10(Math.abs(value)) / 3);
+  const suffix = 'kMGTPE'[power - 1];
+  return suffix ? rounded(value / 1000 ** power, digits) + suffix : String(rounded(value, digits));
+}
+
+export function formatBytes(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${rounded(bytes / 1024 ** power, 3)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
+}
+
+export function formatSeconds(seconds: number): string {
+  return seconds < 1
+    ? `${Number((seconds * 1000).toFixed(seconds < 0.01 ? 1 : 0))} ms`
+    : `${rounded(seconds, 3)} s`;
+}
+
+/** The URL if it is safe to link to. Annotations and generator URLs come from users. */
+export function httpUrl(text: string): string | undefined {
+  return /^https?:\/\/\S+$/i.test(text) && URL.canParse(text) ? text : undefined;
+}

@@ -1,0 +1,96 @@
+import type { Labels, Matcher } from '../api/types.ts';
+
+export const quoteName = (name: string) => (/^[a-zA-Z_]\w*$/.test(name) ? name : quote(name));
+
+/** Uses only the escapes that PromQL and Alertmanager have in common. */
+const quote = (text: string) => `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+
+function unquote(text: string): string {
+  if (!/^["']/.test(text)) return text;
+  return text.slice(1, -1).replace(/\\(["'\\n])/g, (_, char) => (char === 'n' ? '\n' : char));
+}
+
+export const equals = (name: string, value: string): Matcher => ({
+  name,
+  value,
+  isEqual: true,
+  isRegex: false,
+});
+export const matchersOf = (labels: Labels) =>
+  Object.entries(labels).map(([name, value]) => equals(name, value));
+
+export function formatMatcher({ name, value, isEqual, isRegex }: Matcher): string {
+  const [positive, negative] = isRegex ? ['=~', '!~'] : ['=', '!='];
+  return quoteName(name) + (isEqual ? positive : negative) + quote(value);
+}
+
+export const formatMatchers = (matchers: Matcher[]) => matchers.map(formatMatcher).join(', ');
+
+/** The series as a valid PromQL selector. */
+export function seriesName({ __name__: name, ...labels }: Labels): string {
+  const pairs = formatMatchers(matchersOf(labels));
+  if (name === undefined) return `{${pairs}}`;
+  if (/^[a-zA-Z_:][\w:]*$/.test(name)) return pairs ? `${name}{${pairs}}` : name;
+  return `{${quote(name)}${pairs && `, ${pairs}`}}`;
+}
+
+const quoted = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`;
+const token = new RegExp(
+  String.raw`(${quoted}|[^\s,{}=!~"']+)\s*(=~|!~|!=|=)\s*(${quoted}|[^\s,{}"'~=][^\s,{}"=]*)|[^\s,{}]+`,
+  'gs',
+);
+
+/** Splits text into label matchers and the words that are not matchers. Braces, commas and quotes are optional. */
+export function parseFilter(text: string): { matchers: Matcher[]; words: string[] } {
+  const matchers: Matcher[] = [];
+  const words: string[] = [];
+  for (const [word, name, operator = '', value = ''] of text.matchAll(token)) {
+    if (name === undefined) words.push(word);
+    else
+      matchers.push({
+        name: unquote(name),
+        value: unquote(value),
+        isEqual: operator[0] === '=',
+        isRegex: operator[1] === '~',
+      });
+  }
+  return { matchers, words };
+}
+
+/** A fully anchored pattern, or undefined if it is invalid. */
+export function anchoredRegex(pattern: string): RegExp | undefined {
+  const body = pattern.replace(/^\(\?i\)/, '');
+  try {
+    return new RegExp(`^(?:${body})$`, body === pattern ? 's' : 'si');
+  } catch {
+    return undefined;
+  }
+}
+
+export const labelValue = (labels: Labels, name: string) =>
+  Object.hasOwn(labels, name) ? (labels[name] ?? '') : '';
+
+/** Every matcher must hold for the labels, and every word must occur in the labels or the extra text. */
+export function compileFilter(text: string): (labels: Labels, extra?: string) => boolean {
+  const { matchers, words } = parseFilter(text);
+  const needles = words.map((word) => word.toLowerCase());
+  const tests = matchers.map(({ name, value, isEqual, isRegex }) => {
+    const regex = isRegex ? anchoredRegex(value) : undefined;
+    return (labels: Labels) =>
+      (regex?.test(labelValue(labels, name)) ?? labelValue(labels, name) === value) === isEqual;
+  });
+  return (labels, extra = '') => {
+    if (!tests.every((test) => test(labels))) return false;
+    if (needles.length === 0) return true;
+    const haystack = `${Object.entries(labels)
+      .map(([name, value]) => `${name}=${value}`)
+      .join(' ')} ${extra}`.toLowerCase();
+    return needles.every((needle) => haystack.includes(needle));
+  };
+}
+
+export function withMatcher(filter: string, name: string, value: string): string {
+  const matcher = formatMatcher(equals(name, value));
+  const isPresent = parseFilter(filter).matchers.map(formatMatcher).includes(matcher);
+  return isPresent ? filter : `${filter} ${matcher}`.trim();
+}

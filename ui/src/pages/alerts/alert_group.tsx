@@ -1,0 +1,96 @@
+import { Button } from '@mantine/core';
+import { useHasAlertmanager } from '../../api/hooks.ts';
+import type { Delivery, Labels } from '../../api/types.ts';
+import { Status } from '../../components/feedback.tsx';
+import { Card, ShowMore } from '../../components/layout.tsx';
+import { LabelChips, RelativeTime } from '../../components/values.tsx';
+import { plural } from '../../lib/format.ts';
+import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
+import { useParam } from '../../lib/url_state.ts';
+import { deliveryTone } from './alert_details.tsx';
+import { type Alert, alertTones, commonLabels } from './merge_alerts.ts';
+
+interface Props {
+  title: string;
+  groupBy: string;
+  alerts: Alert[];
+  deliveriesOf: (alert: Alert) => Delivery[];
+  onPickLabel: (name: string, value: string) => void;
+}
+
+const without = (labels: Labels, names: string[]) =>
+  Object.fromEntries(Object.entries(labels).filter(([name]) => !names.includes(name)));
+
+/** Labels that all alerts share appear once, in the heading. */
+export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }: Props) {
+  const [, openAlert] = useParam('alert');
+  const common = commonLabels(alerts);
+  return (
+    <Card
+      title={
+        <>
+          {title} <LabelChips labels={without(common, [groupBy])} onPick={onPickLabel} />
+        </>
+      }
+      aside={
+        alerts.length > 1 && (
+          <>
+            {plural(alerts.length, 'alert')} <SilenceButton label="Silence all" labels={common} />
+          </>
+        )
+      }
+    >
+      <ShowMore items={alerts} first={5}>
+        {(alert) => (
+          <div key={alert.id + alert.rule?.query} className="list-row">
+            <div style={{ width: 80 }}>
+              <Status tone={alertTones[alert.state]}>{alert.state}</Status>
+            </div>
+            <div className="list-main">
+              <p>
+                {alert.annotations['summary'] ??
+                  alert.annotations['description'] ??
+                  alert.labels['alertname']}{' '}
+                <span className="muted">
+                  · <RelativeTime time={alert.since} />
+                </span>
+              </p>
+              {alerts.length > 1 && (
+                <LabelChips labels={without(alert.labels, Object.keys(common))} onPick={onPickLabel} />
+              )}
+            </div>
+            <div className="toolbar">
+              {alert.state === 'firing' && <DeliverySummary deliveries={deliveriesOf(alert)} />}
+              <Button size="compact-sm" onClick={() => openAlert(alert.id)}>
+                Details
+              </Button>
+              <SilenceButton label="Silence" labels={alert.labels} />
+            </div>
+          </div>
+        )}
+      </ShowMore>
+    </Card>
+  );
+}
+
+function DeliverySummary({ deliveries }: { deliveries: Delivery[] }) {
+  const distinct = new Map(
+    deliveries.map(({ receiver, state }) => [`${receiver}: ${state.replace('_', ' ')}`, state]),
+  );
+  return [...distinct].map(([text, state]) => (
+    <Status key={text} tone={deliveryTone(state)}>
+      {text}
+    </Status>
+  ));
+}
+
+function SilenceButton({ label, labels }: { label: string; labels: Labels }) {
+  const [, openForm] = useParam('new');
+  return (
+    useHasAlertmanager() && (
+      <Button size="compact-sm" onClick={() => openForm(`{${formatMatchers(matchersOf(labels))}}`)}>
+        {label}
+      </Button>
+    )
+  );
+}

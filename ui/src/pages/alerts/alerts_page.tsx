@@ -1,0 +1,152 @@
+import { Drawer, NativeSelect } from '@mantine/core';
+import { CircleCheck } from 'lucide-react';
+import { useMemo } from 'react';
+import { Link } from 'wouter';
+import { useAlertmanager, useApi, useHasAlertmanager } from '../../api/hooks.ts';
+import type { Delivery, RoutedAlert, RuleGroup } from '../../api/types.ts';
+import { FilterInput, StateFilter } from '../../components/controls.tsx';
+import { Empty, Loading, NoMatches, Notice, RequestNotices } from '../../components/feedback.tsx';
+import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
+import { plural } from '../../lib/format.ts';
+import { anchoredRegex, compileFilter, labelValue, withMatcher } from '../../lib/matchers.ts';
+import { useParam } from '../../lib/url_state.ts';
+import { AlertDetails } from './alert_details.tsx';
+import { AlertGroup } from './alert_group.tsx';
+import { type Alert, alertStates, mergeAlerts } from './merge_alerts.ts';
+import { SilenceDrawer } from './silence_form.tsx';
+
+export function AlertsPage() {
+  const hasAlertmanager = useHasAlertmanager();
+  const enabled = hasAlertmanager === true;
+  const rules = useApi<{ groups: RuleGroup[] }>('rules', { type: 'alert' }, { refreshMs: 5_000 });
+  const routed = useAlertmanager<RoutedAlert[]>('alerts', {}, { enabled });
+  const delivery = useAlertmanager<{ fingerprint: string; deliveries: Delivery[] }[]>(
+    'alerts/delivery',
+    {},
+    { enabled },
+  );
+  const groups = rules.data?.data.groups;
+  const alerts = useMemo(() => mergeAlerts(groups ?? [], routed.data?.data ?? []), [groups, routed.data]);
+  const deliveries = new Map(delivery.data?.data.map((entry) => [entry.fingerprint, entry.deliveries]));
+  const deliveriesOf = (alert: Alert) => deliveries.get(alert.routed?.fingerprint ?? '') ?? [];
+  const [openId, setOpenId] = useParam('alert');
+  const open = alerts.find(({ id }) => id === openId);
+  const failing =
+    groups?.flatMap((group) => group.rules).filter(({ health }) => health === 'err').length ?? 0;
+  const sources = [rules, routed].filter(({ isEnabled }) => isEnabled);
+  const isLoading = hasAlertmanager === undefined || sources.some(({ isFetched }) => !isFetched);
+  return (
+    <>
+      <PageHeader title="Alerts" description="Active alerts, and whether their receivers were notified." />
+      <RequestNotices query={rules} what="alerting rules" />
+      <RequestNotices query={routed} what="the Alertmanager's alerts" />
+      {routed.isSuccess && <RequestNotices query={delivery} what="the notification state" />}
+      {failing > 0 && (
+        <Notice
+          tone="warn"
+          title={`${plural(failing, 'alerting rule')} failed to evaluate`}
+          action={<Link href="/rules?state=failing">View errors</Link>}
+        />
+      )}
+      {alerts.length > 0 && <AlertList alerts={alerts} deliveriesOf={deliveriesOf} />}
+      {alerts.length === 0 && isLoading && <Loading />}
+      {alerts.length === 0 && !isLoading && sources.every(({ isSuccess }) => isSuccess) && (
+        <Card>
+          <Empty icon={CircleCheck} title="No active alerts">
+            {groups?.length === 0
+              ? 'No alerting rules are configured. Add them with rule_files.'
+              : 'No alert is firing or pending.'}
+          </Empty>
+        </Card>
+      )}
+      <Drawer
+        opened={openId !== '' && !isLoading}
+        onClose={() => setOpenId('')}
+        title={open?.labels['alertname'] ?? 'Alert'}
+      >
+        {open ? (
+          <AlertDetails alert={open} alerts={alerts} deliveries={deliveriesOf(open)} />
+        ) : (
+          openId && <Empty title="This alert is not among the active alerts">{openId}</Empty>
+        )}
+      </Drawer>
+      <SilenceDrawer />
+    </>
+  );
+}
+
+const receiversOf = ({ routed }: Alert) => routed?.receivers.map(({ name }) => name) ?? [];
+
+function AlertList({
+  alerts,
+  deliveriesOf,
+}: {
+  alerts: Alert[];
+  deliveriesOf: (alert: Alert) => Delivery[];
+}) {
+  const [filter, setFilter] = useParam('filter');
+  const [state, setState] = useParam('state');
+  const [receiver, setReceiver] = useParam('receiver');
+  const [groupBy, setGroupBy] = useParam('group', 'alertname');
+  const matches = compileFilter(filter);
+  // Alertmanager's links give the receiver as a name or as a pattern.
+  const pattern = anchoredRegex(receiver);
+  const matching = alerts
+    .filter((alert) => matches(alert.labels, Object.values(alert.annotations).join(' ')))
+    .filter(
+      (alert) => !receiver || receiversOf(alert).some((name) => name === receiver || pattern?.test(name)),
+    );
+  const groups = Map.groupBy(
+    matching.filter((alert) => !state || alert.state === state),
+    ({ labels }) => labelValue(labels, groupBy),
+  );
+  const receivers = [...new Set(['', receiver, ...alerts.flatMap(receiversOf)])].sort();
+  const labelNames = [...new Set([groupBy, ...alerts.flatMap(({ labels }) => Object.keys(labels))])].sort();
+  return (
+    <>
+      <div className="toolbar">
+        <FilterInput
+          label="Filter alerts"
+          example={'severity="critical"'}
+          value={filter}
+          onChange={setFilter}
+        />
+        <NativeSelect
+          aria-label="Receiver"
+          data={receivers.map((value) => ({ value, label: value || 'All receivers' }))}
+          value={receiver}
+          onChange={(event) => setReceiver(event.target.value)}
+        />
+        <NativeSelect
+          aria-label="Group by"
+          data={labelNames.map((value) => ({ value, label: `Group by ${value}` }))}
+          value={groupBy}
+          onChange={(event) => setGroupBy(event.target.value)}
+        />
+        <StateFilter
+          states={alertStates}
+          itemStates={matching.map((alert) => alert.state)}
+          value={state}
+          onChange={setState}
+        />
+      </div>
+      {groups.size === 0 && (
+        <Card>
+          <NoMatches />
+        </Card>
+      )}
+      <ShowMore items={[...groups]} first={30}>
+        {([key, members]) => (
+          <AlertGroup
+            key={key}
+            title={key || `No ${groupBy}`}
+            groupBy={groupBy}
+            alerts={members}
+            deliveriesOf={deliveriesOf}
+            onPickLabel={(name, value) => setFilter(withMatcher(filter, name, value))}
+          />
+        )}
+      </ShowMore>
+    </>
+  );
+}

@@ -1,0 +1,91 @@
+/** Joins what the rules say about an alert with what the Alertmanager says. */
+import type { Labels, RoutedAlert, Rule, RuleGroup } from '../../api/types.ts';
+import { labelValue, seriesName } from '../../lib/matchers.ts';
+
+export const alertStates = ['firing', 'pending', 'silenced', 'inhibited'] as const;
+export const alertTones = {
+  firing: 'bad',
+  pending: 'warn',
+  silenced: 'neutral',
+  inhibited: 'neutral',
+} as const;
+
+export interface Alert {
+  /** Stays the same when a pending alert starts to fire. */
+  id: string;
+  state: (typeof alertStates)[number];
+  labels: Labels;
+  annotations: Labels;
+  since: string;
+  value?: string;
+  /** Absent for alerts posted by other programs. */
+  rule?: Rule;
+  /** Absent until the built-in Alertmanager has received the alert. */
+  routed?: RoutedAlert;
+}
+
+function routedState({ status }: RoutedAlert): Alert['state'] {
+  if (status.silencedBy.length > 0) return 'silenced';
+  return status.inhibitedBy.length > 0 ? 'inhibited' : 'firing';
+}
+
+/** External labels are added on the way to the Alertmanager, so a match may have more labels. The closest one wins. */
+function supersetFinder(alerts: RoutedAlert[]): (labels: Labels) => RoutedAlert | undefined {
+  const largestFirst = alerts.toSorted((a, b) => Object.keys(b.labels).length - Object.keys(a.labels).length);
+  const indexes = new Map<string, Map<string, RoutedAlert>>();
+  return (labels) => {
+    const names = Object.keys(labels);
+    const key = (set: Labels) => JSON.stringify(names.map((name) => labelValue(set, name)));
+    const index =
+      indexes.get(JSON.stringify(names)) ?? new Map(largestFirst.map((alert) => [key(alert.labels), alert]));
+    indexes.set(JSON.stringify(names), index);
+    return index.get(key(labels));
+  };
+}
+
+/** Ordered by state, with critical alerts first. */
+export function mergeAlerts(groups: RuleGroup[], routedAlerts: RoutedAlert[]): Alert[] {
+  const find = supersetFinder(routedAlerts);
+  const ofRules = groups
+    .flatMap(({ rules }) => rules)
+    .flatMap((rule) =>
+      (rule.alerts ?? []).map(({ labels, annotations, state, activeAt, value }): Alert => {
+        const routed = state === 'firing' ? find(labels) : undefined;
+        return {
+          id: seriesName(labels),
+          state: routed ? routedState(routed) : state,
+          labels: routed?.labels ?? labels,
+          annotations,
+          since: activeAt,
+          value,
+          rule,
+          routed,
+        };
+      }),
+    );
+  const joined = new Set(ofRules.map(({ routed }) => routed));
+  const others = routedAlerts
+    .filter((routed) => !joined.has(routed))
+    .map((routed): Alert => {
+      const { labels, annotations, startsAt } = routed;
+      return {
+        id: seriesName(labels),
+        state: routedState(routed),
+        labels,
+        annotations,
+        since: startsAt,
+        routed,
+      };
+    });
+  const rank = ({ state, labels }: Alert) =>
+    2 * alertStates.indexOf(state) + Number(labels['severity'] !== 'critical');
+  return [...ofRules, ...others].sort((a, b) => rank(a) - rank(b) || a.id.localeCompare(b.id));
+}
+
+export function commonLabels(alerts: Alert[]): Labels {
+  return Object.fromEntries(
+    Object.entries(alerts[0]?.labels ?? {}).filter(([name, value]) =>
+      alerts.every(({ labels }) => labels[name] === value),
+    ),
+  );
+}

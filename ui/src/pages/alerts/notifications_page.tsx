@@ -1,0 +1,118 @@
+import { Send } from 'lucide-react';
+import { useAlertmanager } from '../../api/hooks.ts';
+import type { Labels } from '../../api/types.ts';
+import { FilterInput, StateFilter } from '../../components/controls.tsx';
+import { Empty, ErrorText, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
+import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
+import { LabelChips, RelativeTime } from '../../components/values.tsx';
+import { formatCount } from '../../lib/format.ts';
+import { compileFilter } from '../../lib/matchers.ts';
+import { useParam } from '../../lib/url_state.ts';
+import { AlertmanagerRequired } from './alertmanager_required.tsx';
+
+interface Notification {
+  id: string;
+  time: string;
+  receiver: string;
+  integration: string;
+  groupLabels: Labels;
+  reason: string;
+  outcome: 'delivered' | 'failed';
+  error?: string;
+  node: string;
+  firing: number;
+  resolved: number;
+  alerts: { labels: Labels }[];
+}
+
+const limit = 1_000;
+const noneYet = (
+  <Empty icon={Send} title="No notifications yet">
+    Deliveries and failed attempts will appear here.
+  </Empty>
+);
+
+export function NotificationsPage() {
+  return (
+    <>
+      <PageHeader
+        title="Notifications"
+        description={`Up to ${formatCount(limit)} recent deliveries and failed attempts, newest first.`}
+      />
+      <AlertmanagerRequired>
+        <History />
+      </AlertmanagerRequired>
+    </>
+  );
+}
+
+function History() {
+  const query = useAlertmanager<Notification[]>('notifications', { limit }, { refreshMs: 10_000 });
+  const [filter, setFilter] = useParam('filter');
+  const [state, setState] = useParam('state');
+  const matches = compileFilter(filter);
+  const matching = (query.data?.data ?? []).filter(({ receiver, integration, groupLabels, alerts, error }) =>
+    alerts.some(({ labels }) => matches({ receiver, integration, ...groupLabels, ...labels }, error)),
+  );
+  const shown = matching.filter(({ outcome }) => !state || outcome === state);
+  return (
+    <>
+      <div className="toolbar">
+        <FilterInput
+          label="Filter notifications"
+          example={'receiver="on-call"'}
+          value={filter}
+          onChange={setFilter}
+        />
+        <StateFilter
+          states={['delivered', 'failed']}
+          itemStates={matching.map(({ outcome }) => outcome)}
+          value={state}
+          onChange={setState}
+        />
+      </div>
+      <Loaded query={query} what="the notification history">
+        {(all) => <Card>{all.length === 0 ? noneYet : <Rows notifications={shown} />}</Card>}
+      </Loaded>
+    </>
+  );
+}
+
+export function AlertNotifications({ fingerprint }: { fingerprint: string }) {
+  const query = useAlertmanager<Notification[]>('notifications', { fingerprint });
+  return (
+    <Loaded query={query} what="the notification history">
+      {(all) => (
+        <Card title="Notification history">{all.length === 0 ? noneYet : <Rows notifications={all} />}</Card>
+      )}
+    </Loaded>
+  );
+}
+
+function Rows({ notifications }: { notifications: Notification[] }) {
+  if (notifications.length === 0) return <NoMatches />;
+  return (
+    <ShowMore items={notifications} first={30}>
+      {(entry) => (
+        <div key={entry.id} className="list-row">
+          <div style={{ width: 84 }}>
+            <Status tone={entry.outcome === 'delivered' ? 'good' : 'bad'}>{entry.outcome}</Status>
+          </div>
+          <div className="list-main">
+            <p className="toolbar">
+              <b>{entry.receiver}</b> <LabelChips labels={entry.groupLabels} />
+            </p>
+            <p className="muted">
+              {entry.firing} firing, {entry.resolved} resolved · {entry.reason} · {entry.integration} from{' '}
+              {entry.node}
+            </p>
+            <ErrorText>{entry.error}</ErrorText>
+          </div>
+          <span className="muted">
+            <RelativeTime time={entry.time} />
+          </span>
+        </div>
+      )}
+    </ShowMore>
+  );
+}

@@ -1,0 +1,130 @@
+import { ListChecks } from 'lucide-react';
+import { Link } from 'wouter';
+import { useApi } from '../../api/hooks.ts';
+import type { Rule, RuleGroup } from '../../api/types.ts';
+import { FilterInput, StateFilter } from '../../components/controls.tsx';
+import { Empty, ErrorText, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
+import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
+import { ExpressionLink, LabelChips, RelativeTime } from '../../components/values.tsx';
+import { formatSeconds } from '../../lib/format.ts';
+import { compileFilter, withMatcher } from '../../lib/matchers.ts';
+import { formatDuration } from '../../lib/time.ts';
+import { pageLink, useParam } from '../../lib/url_state.ts';
+import { alertTones } from './merge_alerts.ts';
+
+const healthNames = { ok: 'healthy', err: 'failing', unknown: 'unknown' };
+const healthTones = { ok: 'good', err: 'bad', unknown: 'neutral' } as const;
+
+export function RulesPage() {
+  const query = useApi<{ groups: RuleGroup[] }>('rules', { exclude_alerts: 'true' }, { refreshMs: 10_000 });
+  const [filter, setFilter] = useParam('filter');
+  const [state, setState] = useParam('state');
+  const matches = compileFilter(filter);
+  const matching = (query.data?.data.groups ?? [])
+    .flatMap((group) => group.rules.map((rule) => ({ group, rule, health: healthNames[rule.health] })))
+    .filter(({ group, rule }) =>
+      matches(
+        rule.labels ?? {},
+        [rule.name, rule.query, rule.type, group.name, group.file, group.node].join(' '),
+      ),
+    );
+  const shown = Map.groupBy(
+    matching.filter(({ health }) => !state || health === state),
+    ({ group }) => group,
+  );
+  return (
+    <>
+      <PageHeader title="Rules" description="Recording and alerting rules. One node evaluates each group." />
+      <div className="toolbar">
+        <FilterInput
+          label="Filter rules"
+          example={'severity="critical"'}
+          value={filter}
+          onChange={setFilter}
+        />
+        <StateFilter
+          states={Object.values(healthNames)}
+          itemStates={matching.map(({ health }) => health)}
+          value={state}
+          onChange={setState}
+        />
+      </div>
+      <Loaded query={query} what="rules">
+        {({ groups }) =>
+          shown.size === 0 && (
+            <Card>
+              {groups.length > 0 ? (
+                <NoMatches />
+              ) : (
+                <Empty icon={ListChecks} title="No rules">
+                  List rule files under <code>rule_files</code> in the configuration.
+                </Empty>
+              )}
+            </Card>
+          )
+        }
+      </Loaded>
+      <ShowMore items={[...shown]} first={20}>
+        {([group, entries]) => (
+          <Card
+            key={`${group.file};${group.name}`}
+            title={
+              <>
+                {group.name} <span className="chip muted">{group.file}</span>
+              </>
+            }
+            aside={<Evaluation group={group} />}
+          >
+            <ShowMore items={entries} first={20}>
+              {({ rule }, position) => <RuleRow key={position} rule={rule} />}
+            </ShowMore>
+          </Card>
+        )}
+      </ShowMore>
+    </>
+  );
+}
+
+function Evaluation({ group: { node, interval, evaluationTime, lastEvaluation } }: { group: RuleGroup }) {
+  return (
+    <>
+      {evaluationTime > interval && <Status tone="warn">slower than its interval</Status>}
+      <span>
+        Every {formatDuration(interval * 1000)}
+        {node && ` on ${node}`} · last run <RelativeTime time={lastEvaluation} /> ·{' '}
+        {formatSeconds(evaluationTime)}
+      </span>
+    </>
+  );
+}
+
+function RuleRow({ rule }: { rule: Rule }) {
+  const { name, state, duration } = rule;
+  return (
+    <div className="list-row">
+      <div style={{ width: 82 }}>
+        <Status tone={healthTones[rule.health]}>{healthNames[rule.health]}</Status>
+      </div>
+      <div className="list-main">
+        <div className="toolbar">
+          <b>{name}</b>
+          <span className="muted">
+            {rule.type}
+            {duration ? `, for ${formatDuration(duration * 1000)}` : ''}
+          </span>
+          <LabelChips labels={rule.labels ?? {}} />
+        </div>
+        <ExpressionLink expr={rule.query} />
+        <ErrorText>{rule.lastError}</ErrorText>
+      </div>
+      {(state === 'firing' || state === 'pending') && (
+        <Link href={pageLink('/alerts', { filter: withMatcher('', 'alertname', name) })}>
+          <Status tone={alertTones[state]}>{state}</Status>
+        </Link>
+      )}
+      <span className="muted" style={{ minWidth: 48, textAlign: 'right' }}>
+        {formatSeconds(rule.evaluationTime)}
+      </span>
+    </div>
+  );
+}

@@ -1,0 +1,107 @@
+import './cluster.css';
+import { Progress, Stack } from '@mantine/core';
+import { Server } from 'lucide-react';
+import { useApi, useCluster } from '../../api/hooks.ts';
+import type { Cluster, Movement } from '../../api/types.ts';
+import { type Column, DataTable, numberColumn, textColumn } from '../../components/data_table.tsx';
+import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
+import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
+import { nodeColor } from '../../lib/colors.ts';
+import { formatBytes, plural } from '../../lib/format.ts';
+import { formatDuration } from '../../lib/time.ts';
+import { clusterProblems, currentMembers, isUp } from './health.ts';
+import { NodeCard, type NodeUsage } from './node_card.tsx';
+import { ShardMap } from './shard_map.tsx';
+
+const moveColumns: Column<Movement>[] = [
+  numberColumn('Shard', ({ shard }) => shard, String, 50),
+  textColumn('Transfer', ({ from, to }) => `${from} → ${to}`),
+  textColumn('Purpose', ({ handover }) => (handover ? 'Handoff' : 'Replica'), 90),
+  { title: 'Progress', width: '2fr', cell: (move) => <MoveProgress move={move} /> },
+];
+
+function summary(cluster: Cluster): string {
+  const members = currentMembers(cluster);
+  return `${cluster.name} · ${members.filter(isUp).length} of ${plural(members.length, 'node')} up · ${cluster.notifier ?? 'no node'} sends notifications`;
+}
+
+export function ClusterPage() {
+  const query = useCluster(1_500);
+  return (
+    <>
+      <PageHeader title="Cluster" description={query.data && summary(query.data.data)} />
+      <Loaded query={query} what="the cluster state">
+        {(cluster) => <Overview cluster={cluster} isCurrent={!query.isError} />}
+      </Loaded>
+    </>
+  );
+}
+
+function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean }) {
+  const usage = useApi<NodeUsage[]>('status/nodes', {}, { refreshMs: 5_000 }).data?.data;
+  const members = currentMembers(cluster);
+  const problems = clusterProblems(cluster);
+  const { shards, movements } = cluster;
+  return (
+    <>
+      <Stack gap={8}>
+        {problems.length === 0 && isCurrent && (
+          <Notice tone="good" title="No problems">
+            The cluster has a quorum, and every replica is in sync.
+          </Notice>
+        )}
+        <ShowMore items={problems} first={5}>
+          {({ tone, title, detail }) => (
+            <Notice key={title + detail} tone={tone} title={title}>
+              {detail}
+            </Notice>
+          )}
+        </ShowMore>
+      </Stack>
+      <div className="node-cards">
+        {members.map((member, index) => (
+          <NodeCard
+            key={member.id}
+            member={member}
+            cluster={cluster}
+            color={nodeColor(index)}
+            usage={usage?.find(({ node }) => node === member.id && isUp(member))}
+          />
+        ))}
+      </div>
+      <Card title="Shards" aside={movements.length === 0 && 'No shard is moving'}>
+        {shards.length > 0 ? (
+          <ShardMap shards={shards} members={members} />
+        ) : (
+          <Empty icon={Server} title="No shards placed yet">
+            Shards are placed once the expected nodes have joined.
+          </Empty>
+        )}
+      </Card>
+      {movements.length > 0 && (
+        <Card title="Moves" aside={plural(movements.length, 'transfer')}>
+          <DataTable label="Moves" rows={movements} columns={moveColumns} maxHeight={320} />
+        </Card>
+      )}
+    </>
+  );
+}
+
+function MoveProgress({ move: { shard, waiting, progress } }: { move: Movement }) {
+  if (waiting || !progress)
+    return <span className="muted">{waiting ? 'Waiting for a node that is down' : 'Queued'}</span>;
+  const { bytesDone, bytesTotal, secondsLeft } = progress;
+  return (
+    <div className="toolbar">
+      {bytesTotal ? (
+        <Progress
+          w={160}
+          aria-label={`Shard ${shard}`}
+          value={Math.min(100, (100 * bytesDone) / bytesTotal)}
+        />
+      ) : null}
+      {formatBytes(bytesDone)} {bytesTotal ? `of about ${formatBytes(bytesTotal)}` : 'sent'}
+      {secondsLeft !== null && `, ${formatDuration(Math.ceil(secondsLeft) * 1000, 2)} left`}
+    </div>
+  );
+}

@@ -1,0 +1,103 @@
+import { Group } from '@mantine/core';
+import { post } from '../../api/client.ts';
+import type { Cluster, Member } from '../../api/types.ts';
+import { ConfirmButton } from '../../components/controls.tsx';
+import { Status } from '../../components/feedback.tsx';
+import { Stats } from '../../components/layout.tsx';
+import { RelativeTime } from '../../components/values.tsx';
+import { formatBytes, formatValue } from '../../lib/format.ts';
+import { isUp } from './health.ts';
+
+export interface NodeUsage {
+  node: string;
+  series: number;
+  memoryBytes: number;
+}
+
+const states = {
+  alive: ['good', 'up', 'Started'],
+  suspect: ['warn', 'suspect', 'Suspected'],
+  dead: ['bad', 'down', 'Went down'],
+  left: ['neutral', 'stopped', 'Stopped'],
+} as const;
+
+export function NodeCard({
+  member,
+  cluster,
+  color,
+  usage,
+}: {
+  member: Member;
+  cluster: Cluster;
+  color: string;
+  usage?: NodeUsage;
+}) {
+  const { id, role, zone, status } = member;
+  const [tone, state, event] = states[member.state];
+  const details = [
+    zone,
+    role === 'witness' ? role : 'data node',
+    cluster.controlGroup?.voters.includes(id) && 'voter',
+    `v${member.version}`,
+  ];
+  return (
+    <section className="card node-card" aria-label={id} data-down={!isUp(member)}>
+      <div>
+        <Group gap={8} mb={2}>
+          <span className="swatch" style={{ background: color }} />
+          <h2 style={{ flex: 1 }}>{id}</h2>
+          {cluster.leader === id && <Status tone="info">leader</Status>}
+          {status !== 'active' && <Status tone="warn">{status}</Status>}
+          <Status tone={tone}>{state}</Status>
+        </Group>
+        <p className="muted">{details.filter(Boolean).join(' · ')}</p>
+      </div>
+      <Stats
+        values={{
+          'Owned shards': member.shards,
+          'Series held': usage ? formatValue(usage.series, 3) : '–',
+          Memory: usage ? formatBytes(usage.memoryBytes) : '–',
+        }}
+      />
+      <Group justify="space-between" gap={8} mt="auto" fz="xs" wrap="nowrap">
+        <span className="muted">
+          {member.httpAddress} · {event} <RelativeTime time={member.since} />
+        </span>
+        <div>
+          <NodeAction member={member} />
+        </div>
+      </Group>
+    </section>
+  );
+}
+
+/** The keys close an open dialog when the node's state changes, instead of turning it into another action's. */
+function NodeAction({ member }: { member: Member }) {
+  const { id } = member;
+  const props = (label: string) => ({
+    label,
+    title: `${label} ${id}?`,
+    action: () => post(`cluster/${label.toLowerCase()}`, { id }),
+  });
+  if (!isUp(member)) {
+    return (
+      <ConfirmButton key="forget" {...props('Forget')}>
+        The cluster stops waiting for {id} and restores its replicas on other nodes. Samples that only {id}{' '}
+        stores are lost. Do this only if the node will not come back.
+      </ConfirmButton>
+    );
+  }
+  if (member.role === 'witness') return null;
+  if (member.status !== 'active')
+    return (
+      <ConfirmButton key="undrain" {...props('Undrain')}>
+        {id} takes shards again, and their data is copied to it.
+      </ConfirmButton>
+    );
+  return (
+    <ConfirmButton key="drain" {...props('Drain')}>
+      {id} moves its shards and their data to the other nodes. Once it shows as drained, you can stop it
+      safely.
+    </ConfirmButton>
+  );
+}

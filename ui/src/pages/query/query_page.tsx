@@ -1,0 +1,81 @@
+import 'uplot/dist/uPlot.min.css';
+import './query.css';
+import { Button, NativeSelect } from '@mantine/core';
+import { Globe, Plus, RefreshCw } from 'lucide-react';
+import { useMemo, useState } from 'react';
+import { PageHeader } from '../../components/layout.tsx';
+import { parseDuration } from '../../lib/time.ts';
+import { browserTimeZone, updateUrl, useParam, useTimeZone, useUrlParams } from '../../lib/url_state.ts';
+import { emptyPanel, type Panel, readPanels, writePanels } from './panel_state.ts';
+import { QueryPanel } from './query_panel.tsx';
+
+const refreshOptions = [
+  { value: '', label: 'No refresh' },
+  ...['5s', '15s', '1m', '5m'].map((value) => ({ value, label: `Every ${value}` })),
+];
+const timeZones = [browserTimeZone, 'UTC', ...Intl.supportedValuesOf('timeZone')];
+
+function changePanels(change: (panels: Panel[]) => Panel[], push = true) {
+  updateUrl((params) => writePanels(params, change(readPanels(params))), push);
+}
+
+export default function QueryPage() {
+  const params = useUrlParams();
+  const panels = useMemo(() => readPanels(params), [params]);
+  const [zone, setZone] = useTimeZone();
+  const [refresh, setRefresh] = useParam('refresh');
+  const refreshMs = refreshOptions.some(({ value }) => value === refresh)
+    ? parseDuration(refresh)
+    : undefined;
+  // Keys skip those of removed panels, so that the others keep the text that was typed but not run.
+  const [removedKeys, setRemovedKeys] = useState<number[]>([]);
+  const keys = [...new Array(panels.length + removedKeys.length).keys()].filter(
+    (key) => !removedKeys.includes(key),
+  );
+  const remove = (index: number) => {
+    setRemovedKeys([...removedKeys, keys[index] ?? index]);
+    changePanels((all) => all.toSpliced(index, 1));
+  };
+  return (
+    <>
+      <PageHeader title="Query">
+        <NativeSelect
+          size="xs"
+          w={160}
+          aria-label="Time zone"
+          leftSection={<Globe />}
+          data={[...new Set([...timeZones, zone])]}
+          value={zone}
+          onChange={(event) => setZone(event.target.value)}
+        />
+        <NativeSelect
+          size="xs"
+          aria-label="Auto-refresh"
+          leftSection={<RefreshCw />}
+          data={refreshOptions}
+          value={refresh}
+          onChange={(event) => setRefresh(event.target.value)}
+        />
+      </PageHeader>
+      {panels.map((panel, index) => (
+        <QueryPanel
+          key={keys[index]}
+          panel={panel}
+          refreshMs={refreshMs}
+          onChange={(change) =>
+            changePanels(
+              (all) => all.with(index, { ...panel, ...all[index], ...change }),
+              change.filter === undefined,
+            )
+          }
+          onRemove={panels.length > 1 ? () => remove(index) : undefined}
+        />
+      ))}
+      <div>
+        <Button leftSection={<Plus />} onClick={() => changePanels((all) => [...all, emptyPanel])}>
+          Add panel
+        </Button>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,150 @@
+import { Button, Group, Loader, SegmentedControl } from '@mantine/core';
+import { useMutation } from '@tanstack/react-query';
+import { Download, History, ListTree, Play, WandSparkles, X } from 'lucide-react';
+import { useDeferredValue, useMemo, useRef, useState } from 'react';
+import { post } from '../../api/client.ts';
+import type { Series } from '../../api/types.ts';
+import { FilterInput, IconButton } from '../../components/controls.tsx';
+import { Empty, Loading, Notice, Warnings } from '../../components/feedback.tsx';
+import { formatCount, formatSeconds } from '../../lib/format.ts';
+import { compileFilter } from '../../lib/matchers.ts';
+import { toCsv } from './csv.ts';
+import { Editor, type EditorHandle } from './editor.tsx';
+import { Examples } from './examples.tsx';
+import { Explain } from './explain.tsx';
+import { Graph, GraphOptions } from './graph.tsx';
+import { HistoryDrawer, useHistory } from './history.tsx';
+import { MetricsExplorer } from './metrics_explorer.tsx';
+import type { Panel } from './panel_state.ts';
+import { ResultTable } from './result_table.tsx';
+import { TimeControls } from './time_controls.tsx';
+import { type PanelProps, type PanelResult, usePanelQuery } from './use_panel_query.ts';
+
+const tabs: { value: Panel['tab']; label: string }[] = [
+  { value: 'table', label: 'Table' },
+  { value: 'graph', label: 'Graph' },
+  { value: 'explain', label: 'Explain' },
+];
+
+export function QueryPanel({
+  panel,
+  onChange,
+  onRemove,
+  refreshMs,
+}: PanelProps & { onRemove?: () => void; refreshMs?: number }) {
+  const editor = useRef<EditorHandle>(null);
+  const [drawer, setDrawer] = useState<'metrics' | 'history'>();
+  const history = useHistory();
+  const { query, cancel } = usePanelQuery(panel, refreshMs);
+  const typed = () => editor.current?.text() ?? '';
+  const format = useMutation({
+    mutationFn: () => post<string>('format_query', { query: typed() }),
+    onSuccess: ({ data }) => editor.current?.replace(data),
+  });
+  const run = (expr: string, tab = panel.tab) => {
+    setDrawer(undefined);
+    format.reset();
+    editor.current?.replace(expr);
+    history.add(expr);
+    if (expr !== panel.expr) onChange({ expr, tab, selected: [] });
+    else if (tab !== panel.tab) onChange({ tab });
+    else if (query.isEnabled) void query.refetch();
+  };
+  return (
+    <section className="card query-panel">
+      <Group gap={8} align="start">
+        <Editor ref={editor} expr={panel.expr} onRun={() => run(typed())} />
+        <Group gap={4} ml="auto">
+          <IconButton label="Explore metrics" icon={ListTree} onClick={() => setDrawer('metrics')} />
+          <IconButton label="Query history" icon={History} onClick={() => setDrawer('history')} />
+          <IconButton label="Format expression" icon={WandSparkles} onClick={format.mutate} />
+          {onRemove && <IconButton label="Remove panel" icon={X} onClick={onRemove} />}
+          <Button variant="filled" ml={4} leftSection={<Play />} onClick={() => run(typed())}>
+            Run
+          </Button>
+        </Group>
+      </Group>
+      <Group gap={8} justify="space-between">
+        <div className="toolbar">
+          <SegmentedControl
+            aria-label="View"
+            data={tabs}
+            value={panel.tab}
+            onChange={(tab) => run(typed(), tab)}
+          />
+          {query.isFetching && (
+            <Button size="xs" leftSection={<Loader size={12} />} onClick={cancel}>
+              Cancel
+            </Button>
+          )}
+        </div>
+        <TimeControls panel={panel} onChange={onChange} />
+      </Group>
+      {format.error && (
+        <Notice tone="bad" title="Failed to format the expression">
+          {format.error.message}
+        </Notice>
+      )}
+      {query.error && (
+        <Notice tone="bad" title={query.data ? 'Query failed; showing the previous result' : 'Query failed'}>
+          {query.error.message}
+        </Notice>
+      )}
+      {!query.isEnabled && <Examples onPick={(expr) => run(expr, 'graph')} />}
+      {query.isLoading && <Loading />}
+      <Warnings {...query.data} />
+      {query.data &&
+        (panel.tab === 'explain' ? (
+          <Explain data={query.data.data} />
+        ) : (
+          <Result panel={panel} onChange={onChange} result={query.data} />
+        ))}
+      <MetricsExplorer opened={drawer === 'metrics'} onClose={() => setDrawer(undefined)} onPick={run} />
+      <HistoryDrawer opened={drawer === 'history'} onClose={() => setDrawer(undefined)} onPick={run} />
+    </section>
+  );
+}
+
+function downloadCsv(series: Series[]) {
+  const href = URL.createObjectURL(new Blob([toCsv(series)], { type: 'text/csv' }));
+  Object.assign(document.createElement('a'), { href, download: 'query.csv' }).click();
+  URL.revokeObjectURL(href);
+}
+
+function Result({ panel, onChange, result }: PanelProps & { result: PanelResult }) {
+  const filter = useDeferredValue(panel.filter);
+  const series = useMemo(() => {
+    const matches = compileFilter(filter);
+    return result.series.filter(({ metric }) => matches(metric));
+  }, [result, filter]);
+  if (result.series.length === 0) {
+    return (
+      <Empty title="No data">
+        The query returned no series. Check the metric name, the label matchers and the time.
+      </Empty>
+    );
+  }
+  return (
+    <>
+      <Group gap="8px 14px" fz="sm">
+        <FilterInput
+          label="Filter series"
+          example={'job="node"'}
+          value={panel.filter}
+          onChange={(text) => onChange({ filter: text })}
+        />
+        {panel.tab === 'graph' && <GraphOptions panel={panel} onChange={onChange} />}
+        <span className="muted" role="status">
+          {filter && `${formatCount(series.length)} of `}
+          {formatCount(result.series.length)} series · {formatSeconds(result.seconds)}
+        </span>
+        <IconButton label="Export CSV" icon={Download} onClick={() => downloadCsv(series)} />
+      </Group>
+      {panel.tab === 'graph' ? (
+        <Graph panel={panel} onChange={onChange} series={series} result={result} />
+      ) : (
+        <ResultTable series={series} />
+      )}
+    </>
+  );
+}

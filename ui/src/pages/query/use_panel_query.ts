@@ -1,0 +1,72 @@
+import { useQuery, useQueryClient } from '@tanstack/react-query';
+import { post } from '../../api/client.ts';
+import type { Labels, QueryData, Series } from '../../api/types.ts';
+import type { Exemplar } from './chart_data.ts';
+import { type Panel, type TimeGrid, timeGrid } from './panel_state.ts';
+
+export interface PanelProps {
+  panel: Panel;
+  onChange: (change: Partial<Panel>) => void;
+}
+
+export type PanelResult = Awaited<ReturnType<typeof execute>>;
+
+function seriesOf(data: QueryData): Series[] {
+  switch (data.resultType) {
+    case 'scalar':
+    case 'string':
+      return [{ metric: { __name__: data.resultType }, value: data.result }];
+    default:
+      return data.result;
+  }
+}
+
+async function fetchExemplars(
+  query: string,
+  { start, end }: TimeGrid,
+  signal: AbortSignal,
+): Promise<Exemplar[]> {
+  type Found = { seriesLabels: Labels; exemplars: Omit<Exemplar, 'seriesLabels'>[] }[];
+  // The response has no body when the expression has no selector.
+  const response = await post<Found>('query_exemplars', { query, start, end }, signal);
+  return (response?.data ?? []).flatMap(({ seriesLabels, exemplars }) =>
+    exemplars.map((exemplar) => ({ ...exemplar, seriesLabels })),
+  );
+}
+
+async function execute(panel: Panel, signal: AbortSignal) {
+  const { expr: query, tab, endMs } = panel;
+  const startedMs = performance.now();
+  const grid = timeGrid(panel, Date.now());
+  const explain = tab === 'explain' ? { explain: 'true', stats: 'true' } : {};
+  const [response, exemplars] = await Promise.all([
+    tab === 'table'
+      ? post<QueryData>('query', { query, time: endMs && endMs / 1000 }, signal)
+      : post<QueryData>('query_range', { query, ...grid, ...explain }, signal),
+    tab === 'graph' && panel.showExemplars ? fetchExemplars(query, grid, signal) : [],
+  ]);
+  return {
+    ...response,
+    query,
+    tab,
+    grid,
+    exemplars,
+    series: seriesOf(response.data),
+    seconds: (performance.now() - startedMs) / 1000,
+  };
+}
+
+export function usePanelQuery(panel: Panel, refreshMs?: number) {
+  const { expr, tab, rangeMs, endMs, stepMs, showExemplars } = panel;
+  const client = useQueryClient();
+  const queryKey = ['panel', expr, tab, rangeMs, endMs, stepMs, showExemplars];
+  const query = useQuery<PanelResult>({
+    queryKey,
+    queryFn: ({ signal }) => execute(panel, signal),
+    enabled: expr.trim() !== '',
+    refetchInterval: refreshMs,
+    gcTime: 0,
+    placeholderData: (previous) => (previous?.query === expr && previous.tab === tab ? previous : undefined),
+  });
+  return { query, cancel: () => client.cancelQueries({ queryKey }) };
+}

@@ -1,0 +1,119 @@
+import { Button, CloseButton } from '@mantine/core';
+import { Search } from 'lucide-react';
+import { Link } from 'wouter';
+import { useApi } from '../../api/hooks.ts';
+import { CommitInput } from '../../components/controls.tsx';
+import { Loaded } from '../../components/feedback.tsx';
+import { PageHeader, Stats } from '../../components/layout.tsx';
+import { RelativeTime } from '../../components/values.tsx';
+import { formatBytes, formatCount } from '../../lib/format.ts';
+import { useParam } from '../../lib/url_state.ts';
+import { Drilldown, labelLink, selectorOf, valueLink } from './drilldown.tsx';
+import { type Count, Ranking } from './ranking.tsx';
+
+interface TsdbStatus {
+  headStats: { numSeries: number; numLabelPairs: number; minTime: number; maxTime: number };
+  seriesCountByMetricName: Count[];
+  labelValueCountByLabelName: Count[];
+  memoryInBytesByLabelName: Count[];
+  seriesCountByLabelValuePair: Count[];
+}
+
+export function CardinalityPage() {
+  const [match, setMatch] = useParam('match', '', { push: true });
+  const [label] = useParam('label');
+  const selector = selectorOf(match, label);
+  const commit = (text: string) => {
+    if (text && !selectorOf(text, '')) return 'Enter a metric name, label matchers, or both';
+    setMatch(text);
+    return undefined;
+  };
+  return (
+    <>
+      <PageHeader
+        title="Cardinality"
+        description="Where the cluster's series come from. Select a name to drill down."
+      >
+        {selector && (
+          <Button component={Link} href="/tsdb-status">
+            Back to overview
+          </Button>
+        )}
+      </PageHeader>
+      <CommitInput
+        type="search"
+        aria-label="Series selector"
+        placeholder={'Series selector, such as http_requests_total{job="api"}'}
+        leftSection={<Search />}
+        spellCheck={false}
+        value={match}
+        onCommit={commit}
+        rightSection={match && <CloseButton aria-label="Clear selector" onClick={() => setMatch('')} />}
+      />
+      {selector ? <Drilldown selector={selector} match={match} label={label} /> : <Overview />}
+    </>
+  );
+}
+
+function pairLink(pair: string): string {
+  const separator = pair.indexOf('=');
+  return valueLink('', pair.slice(0, separator), pair.slice(separator + 1));
+}
+
+const jobsOf = (pairs: Count[]) =>
+  pairs.flatMap(({ name, value }) =>
+    name.startsWith('job=') ? { name: name.slice('job='.length), value } : [],
+  );
+
+function Overview() {
+  const query = useApi<TsdbStatus>('status/tsdb', { limit: 500 });
+  return (
+    <Loaded query={query} what="cardinality statistics">
+      {({ headStats: head, ...top }) => (
+        <>
+          <Stats
+            values={{
+              'Series in the head': formatCount(head.numSeries),
+              'Label pairs': formatCount(head.numLabelPairs),
+              'Oldest head sample': <RelativeTime time={head.minTime} />,
+              'Newest sample': <RelativeTime time={head.maxTime} />,
+            }}
+          />
+          <div className="columns">
+            <Ranking
+              title="Top metrics"
+              unit="Series"
+              counts={top.seriesCountByMetricName}
+              link={(name) => valueLink('', '__name__', name)}
+            />
+            <Ranking
+              title="Top jobs"
+              unit="Series"
+              counts={jobsOf(top.seriesCountByLabelValuePair)}
+              link={(name) => valueLink('', 'job', name)}
+            />
+            <Ranking
+              title="Top labels"
+              unit="Values"
+              counts={top.labelValueCountByLabelName}
+              link={(name) => labelLink('', name)}
+            />
+            <Ranking
+              title="Top label pairs"
+              unit="Series"
+              counts={top.seriesCountByLabelValuePair}
+              link={pairLink}
+            />
+          </div>
+          <Ranking
+            title="Labels by size of their values"
+            unit="Size"
+            format={formatBytes}
+            counts={top.memoryInBytesByLabelName}
+            link={(name) => labelLink('', name)}
+          />
+        </>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,57 @@
+import { Progress } from '@mantine/core';
+import { ChartBar } from 'lucide-react';
+import { Link } from 'wouter';
+import { type Column, DataTable, numberColumn } from '../../components/data_table.tsx';
+import { Empty } from '../../components/feedback.tsx';
+import { Card } from '../../components/layout.tsx';
+import { formatCount } from '../../lib/format.ts';
+
+export interface Count {
+  name: string;
+  value: number;
+}
+
+interface Props {
+  title: string;
+  unit: string;
+  counts: Count[];
+  link: (name: string) => string;
+  format?: (value: number) => string;
+}
+
+/** The largest counts first, each with a bar and a link that drills down. */
+export function Ranking({ title, unit, counts, link, format = formatCount }: Props) {
+  const rows = counts.toSorted((a, b) => b.value - a.value || a.name.localeCompare(b.name));
+  const columns: Column<Count>[] = [
+    {
+      title: 'Name',
+      cell: ({ name, value }) => (
+        <>
+          <Link href={link(name)} style={{ textDecoration: 'none' }} onClick={() => scrollTo(0, 0)}>
+            <code>{name || '(not set)'}</code>
+          </Link>
+          <Progress
+            aria-hidden
+            size={3}
+            mt={2}
+            color="ember.5"
+            bg="none"
+            value={(100 * value) / (rows[0]?.value || 1)}
+          />
+        </>
+      ),
+    },
+    numberColumn(unit, ({ value }) => value, format),
+  ];
+  return (
+    <Card title={title}>
+      <DataTable
+        label={title}
+        rows={rows}
+        columns={columns}
+        maxHeight={345}
+        empty={<Empty icon={ChartBar} title="No active series" />}
+      />
+    </Card>
+  );
+}

@@ -1,0 +1,108 @@
+import { Crosshair } from 'lucide-react';
+import { useMemo } from 'react';
+import { Link } from 'wouter';
+import { useApi } from '../../api/hooks.ts';
+import type { Target, Targets } from '../../api/types.ts';
+import { FilterInput, StateFilter } from '../../components/controls.tsx';
+import { type Column, DataTable, numberColumn, textColumn } from '../../components/data_table.tsx';
+import { Empty, ErrorText, Loaded, Status } from '../../components/feedback.tsx';
+import { Card, PageHeader } from '../../components/layout.tsx';
+import { LabelChips, MaybeLink, RelativeTime } from '../../components/values.tsx';
+import { formatSeconds } from '../../lib/format.ts';
+import { compileFilter, withMatcher } from '../../lib/matchers.ts';
+import { updateUrl, useParam } from '../../lib/url_state.ts';
+import { PoolSelect } from './pool_select.tsx';
+import { RelabelingButton, RelabelingDrawer } from './relabeling.tsx';
+
+const tones = { up: 'good', down: 'bad', unknown: 'neutral' } as const;
+
+function filterByLabel(name: string, value: string) {
+  updateUrl((params) => params.set('search', withMatcher(params.get('search') ?? '', name, value)));
+}
+
+const columns: Column<Target>[] = [
+  {
+    ...textColumn<Target>('Health', ({ health }) => health, 76),
+    cell: ({ health }) => <Status tone={tones[health]}>{health}</Status>,
+  },
+  {
+    title: 'Endpoint',
+    sortBy: ({ scrapeUrl }) => scrapeUrl,
+    cell: ({ globalUrl, labels, lastError }) => (
+      <div className="list-main">
+        <MaybeLink text={globalUrl} />
+        <LabelChips labels={labels} onPick={filterByLabel} />
+        <ErrorText>{lastError}</ErrorText>
+      </div>
+    ),
+  },
+  textColumn('Scraped by', ({ node }) => node, 100),
+  numberColumn(
+    'Last scrape',
+    ({ lastScrape }) => Date.parse(lastScrape),
+    (time) => <RelativeTime time={time} />,
+  ),
+  numberColumn('Duration', ({ lastScrapeDuration }) => lastScrapeDuration, formatSeconds, 70),
+  { title: 'Details', width: 76, cell: (target) => <RelabelingButton target={target} /> },
+];
+
+export function TargetsPage() {
+  const [pool] = useParam('pool');
+  const [filter, setFilter] = useParam('search');
+  const [health, setHealth] = useParam('health');
+  const query = useApi<Targets>(
+    'targets',
+    { state: 'active', scrapePool: pool || undefined },
+    { refreshMs: 15_000 },
+  );
+  const targets = query.data?.data.activeTargets;
+  const matching = useMemo(() => {
+    const matches = compileFilter(filter);
+    return (targets ?? [])
+      .filter(({ labels, scrapeUrl, node, lastError }) =>
+        matches(labels, `${scrapeUrl} ${node} ${lastError}`),
+      )
+      .sort((a, b) => Number(b.health === 'down') - Number(a.health === 'down'));
+  }, [targets, filter]);
+  const none = (
+    <Empty icon={Crosshair} title="No active targets">
+      Add a job under <code>scrape_configs</code>, or see whether{' '}
+      <Link href="/service-discovery">discovered targets</Link> were dropped.
+    </Empty>
+  );
+  return (
+    <>
+      <PageHeader
+        title="Targets"
+        description="Everything that the cluster scrapes. Targets that are down come first."
+      />
+      <div className="toolbar">
+        <FilterInput label="Filter targets" example={'job="node"'} value={filter} onChange={setFilter} />
+        <PoolSelect />
+        <StateFilter
+          states={Object.keys(tones)}
+          itemStates={matching.map((target) => target.health)}
+          value={health}
+          onChange={setHealth}
+        />
+      </div>
+      <Loaded query={query} what="targets">
+        {({ activeTargets }) => (
+          <Card>
+            {activeTargets.length === 0 ? (
+              none
+            ) : (
+              <DataTable
+                label="Targets"
+                rows={matching.filter((target) => !health || target.health === health)}
+                columns={columns}
+                rowHeight={61}
+              />
+            )}
+          </Card>
+        )}
+      </Loaded>
+      <RelabelingDrawer targets={targets} />
+    </>
+  );
+}
