@@ -135,7 +135,7 @@ export function decodeYaml<T>(
       context.problems.toSorted((a, b) => a.line - b.line),
     );
   }
-  return { value, shownYaml: hideSecrets(text, context.secrets) };
+  return { value, shownYaml: hideSecrets(tree.text, context.secrets) };
 }
 
 function hideSecrets(text: string, secrets: readonly ScalarNode[]): string {

@@ -1,9 +1,10 @@
 // YAML text to a small tree of nodes that know their line: the first document of the text, aliases resolved,
 // merge keys applied. The `yaml` package parses; what a plain scalar means is decided in scalar_value.ts, by
 // the rules of the YAML library that Prometheus reads its files with, not by YAML 1.2.
-import { createRequire } from 'node:module';
 import type { Alias, Document, LineCounter, ParsedNode, Scalar, YAMLMap, YAMLSeq } from 'yaml';
 import type { ConfigProblem } from './errors.ts';
+import { normalizeYamlText } from './file_text.ts';
+import { loadYaml, parseFirstDocument, scalarText, type Yaml } from './yaml_syntax.ts';
 
 export interface ScalarNode {
   readonly kind: 'scalar';
@@ -40,6 +41,8 @@ export interface ListNode {
 export type YamlNode = ScalarNode | MapNode | ListNode;
 
 export interface YamlTree {
+  /** The normalized text, to which the nodes' offsets refer. */
+  readonly text: string;
   /** undefined: the text holds no document. */
   readonly root: YamlNode | undefined;
   readonly problems: readonly ConfigProblem[];
@@ -55,50 +58,28 @@ const mergedEntriesMax = 400_000;
 
 const tagPrefix = 'tag:yaml.org,2002:';
 
-type Yaml = typeof import('yaml');
-
-/** Loaded at the first use: shard workers share this room, and never read a configuration. */
-const loadYaml = (): Yaml => createRequire(import.meta.url)('yaml') as Yaml;
-
 /** Parses the first document. Never throws: what is wrong comes back as problems. */
-export function parseYaml(text: string): YamlTree {
-  const yaml = loadYaml();
-  const { LineCounter, parseAllDocuments } = yaml;
-  const lineCounter = new LineCounter();
-  const documents = parseAllDocuments(text.startsWith('\uFEFF') ? text.slice(1) : text, {
-    lineCounter,
-    schema: 'failsafe',
-    version: '1.1',
-    merge: false,
-    uniqueKeys: false,
-    strict: false,
-    prettyErrors: false,
-    logLevel: 'silent',
-  });
-  const first = Array.isArray(documents) ? documents[0] : undefined;
-  if (first === undefined) return { root: undefined, problems: [], nodes: 0 };
-  const builder = new TreeBuilder(yaml, lineCounter);
-  for (const error of first.errors) builder.problem(error.pos[0], parserMessage(error.message));
-  const root = first.errors.length === 0 ? builder.root(first) : undefined;
-  return { root, problems: builder.problems, nodes: builder.nodes };
-}
-
-/** The parser recurses, and reports nesting beyond its stack in the engine's words, once per level. */
-function parserMessage(message: string): string {
-  return /call stack|regular expression/.test(message) ? 'nested too deeply to be read' : message;
+export function parseYaml(written: string): YamlTree {
+  const text = normalizeYamlText(written);
+  const { document, lines, errors } = parseFirstDocument(text);
+  const builder = new TreeBuilder(text, lines);
+  for (const { offset, message } of errors) builder.problem(offset, message);
+  const root = document !== undefined && errors.length === 0 ? builder.root(document) : undefined;
+  return { text, root, problems: builder.problems, nodes: builder.nodes };
 }
 
 class TreeBuilder {
   readonly problems: ConfigProblem[] = [];
   nodes = 0;
   #mergedEntries = 0;
-  readonly #yaml: Yaml;
+  readonly #yaml: Yaml = loadYaml();
+  readonly #text: string;
   readonly #lineCounter: LineCounter;
   readonly #anchors = new Map<string, YamlNode>();
   readonly #open = new Set<string>();
 
-  constructor(yaml: Yaml, lineCounter: LineCounter) {
-    this.#yaml = yaml;
+  constructor(text: string, lineCounter: LineCounter) {
+    this.#text = text;
     this.#lineCounter = lineCounter;
   }
 
@@ -158,7 +139,7 @@ class TreeBuilder {
     return {
       kind: 'scalar',
       ...this.#place(start),
-      text: String(source.source ?? source.value ?? ''),
+      text: scalarText(source, this.#text),
       plain,
       tag: shortTag(source.tag),
       range: [start, end],

@@ -10,6 +10,7 @@ export {
 } from './decoder.ts';
 export { findPlace, type MapNode, type ScalarNode, type YamlNode } from './document.ts';
 export { ConfigError, type ConfigProblem, formatProblem } from './errors.ts';
+export { decodeFileText } from './file_text.ts';
 export { type GoUrl, parseGoUrl } from './go_url.ts';
 export { hasAuthentication, httpClient, httpHeaders, sigv4, tlsConfig } from './http_client.ts';
 export type {

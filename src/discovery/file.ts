@@ -7,6 +7,7 @@ import { type FSWatcher, watch } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { basename, dirname, extname } from 'node:path';
 import { errorText } from '../base/index.ts';
+import { decodeFileText } from '../config/index.ts';
 import { Labels } from '../model/index.ts';
 import type { FileSdConfig } from './config/static_types.ts';
 import { BadTargetsError } from './errors.ts';
@@ -90,7 +91,7 @@ class FileDiscovery {
     try {
       const { size, mtimeMs } = await stat(path);
       if (size > fileBytesMax) throw new BadTargetsError(`${size} bytes, at most ${fileBytesMax} are read`);
-      const text = await readFile(path, 'utf8');
+      const text = decodeFileText(await readFile(path));
       const listed = parseGroupList(text, extname(path).toLowerCase() === '.json' ? 'json' : 'yaml');
       metrics.fileMtime.set({ filename: path }, mtimeMs / 1000);
       return listed.map(({ targets, labels }, index) => ({

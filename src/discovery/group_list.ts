@@ -3,8 +3,9 @@
  * YAML (prometheus.io/docs/prometheus/latest/configuration/configuration/#file_sd_config). Unknown fields are
  * refused, so that a typing error doesn't silently lose targets.
  */
-import { isScalar, LineCounter, parseDocument, visit } from 'yaml';
 import { errorText } from '../base/index.ts';
+import { ConfigError, decodeYaml } from '../config/index.ts';
+import { staticGroups } from './config/basic.ts';
 import { isValidLabelName, Labels } from '../model/index.ts';
 import { BadTargetsError } from './errors.ts';
 import { addressLabel } from './target_group.ts';
@@ -16,17 +17,17 @@ export interface ListedGroup {
 
 /** Throws BadTargetsError. */
 export function parseGroupList(text: string, syntax: 'json' | 'yaml'): ListedGroup[] {
+  if (syntax === 'yaml') return parseYamlGroups(text);
   let content: unknown;
   try {
-    content = syntax === 'json' ? JSON.parse(text) : parseYamlText(text);
+    content = JSON.parse(text);
   } catch (cause) {
-    if (cause instanceof BadTargetsError) throw cause;
     throw new BadTargetsError(errorText(cause), { cause });
   }
-  if (content === null || content === undefined || content === '') return [];
+  if (content === null || content === '') return [];
   if (!Array.isArray(content)) throw new BadTargetsError('a list of target groups was expected');
   return content.map((group, index) =>
-    decodeGroup(syntax === 'json' ? withLowerCaseKeys(group) : group, index),
+    decodeGroup(withLowerCaseKeys(group), index),
   );
 }
 
@@ -36,34 +37,17 @@ function withLowerCaseKeys(group: unknown): unknown {
   return Object.fromEntries(Object.entries(group).map(([field, value]) => [field.toLowerCase(), value]));
 }
 
-/**
- * Every scalar is taken as it is written: a label value 1.10 stays "1.10". Keys that occur twice are found here,
- * as the parser's own search takes time with the square of their number.
- */
-function parseYamlText(text: string): unknown {
-  const lineCounter = new LineCounter();
-  const document = parseDocument(text, {
-    schema: 'failsafe',
-    uniqueKeys: false,
-    logLevel: 'error',
-    lineCounter,
-  });
-  const [error] = document.errors;
-  if (error !== undefined) throw error;
-  visit(document, {
-    Map(_, { items }) {
-      const keys = new Set<unknown>();
-      for (const { key } of items) {
-        if (!isScalar(key)) continue;
-        if (keys.has(key.value)) {
-          const { line } = lineCounter.linePos(key.range?.[0] ?? 0);
-          throw new BadTargetsError(`line ${line}: key ${JSON.stringify(key.value)} is given twice`);
-        }
-        keys.add(key.value);
-      }
-    },
-  });
-  return document.toJS();
+function parseYamlGroups(text: string): ListedGroup[] {
+  try {
+    return decodeYaml(text, staticGroups, { file: '' }).value.map(({ targets, labels }) => ({
+      targets: targets.map((address) => Labels.fromRecord({ [addressLabel]: address })),
+      labels,
+    }));
+  } catch (cause) {
+    if (!(cause instanceof ConfigError)) throw cause;
+    const key = cause.field === '' ? '' : `key ${cause.field}: `;
+    throw new BadTargetsError(`line ${cause.line}: ${key}${cause.problems[0]?.message}`, { cause });
+  }
 }
 
 function decodeGroup(value: unknown, index: number): ListedGroup {
@@ -99,7 +83,6 @@ function decodeLabels(labels: Record<string, unknown>, where: string): Record<st
   return Object.fromEntries(decoded);
 }
 
-/** A field without a value; YAML's is an empty text here, where every scalar is taken as it is written. */
 const isNothing = (value: unknown): boolean => value === undefined || value === null || value === '';
 
 const isRecord = (value: unknown): value is Record<string, unknown> =>
