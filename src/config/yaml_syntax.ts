@@ -81,7 +81,8 @@ export function scalarText(scalar: Scalar.Parsed, text: string): string {
   const [start, end] = scalar.range;
   if (scalar.type === 'QUOTE_DOUBLE' && value.includes("\\'")) {
     const source = text.slice(start, end).replace(/\\./gs, (pair) => (pair === "\\'" ? "'" : pair));
-    return loadYaml().CST.resolveAsScalar({ type: 'double-quoted-scalar', offset: 0, indent: 0, source }).value;
+    return loadYaml().CST.resolveAsScalar({ type: 'double-quoted-scalar', offset: 0, indent: 0, source })
+      .value;
   }
   // A block that ends the file without a line feed does not gain one.
   const isBlock = scalar.type === 'BLOCK_LITERAL' || scalar.type === 'BLOCK_FOLDED';
@@ -91,7 +92,11 @@ export function scalarText(scalar: Scalar.Parsed, text: string): string {
 
 const tooDeep = 'nested too deeply to be read';
 
-function explain(errors: readonly YAMLError[], document: Document.Parsed, text: string): ParsedDocument['errors'] {
+function explain(
+  errors: readonly YAMLError[],
+  document: Document.Parsed,
+  text: string,
+): ParsedDocument['errors'] {
   // The parser recurses, and reports nesting beyond its stack in the engine's words, once per level.
   const overflow = errors.find(({ message }) => /call stack|regular expression/.test(message));
   if (overflow !== undefined) return [{ offset: overflow.pos[0], message: tooDeep }];

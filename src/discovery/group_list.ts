@@ -5,8 +5,8 @@
  */
 import { errorText } from '../base/index.ts';
 import { ConfigError, decodeYaml } from '../config/index.ts';
-import { staticGroups } from './config/basic.ts';
 import { isValidLabelName, Labels } from '../model/index.ts';
+import { staticGroups } from './config/basic.ts';
 import { BadTargetsError } from './errors.ts';
 import { addressLabel } from './target_group.ts';
 
@@ -26,9 +26,7 @@ export function parseGroupList(text: string, syntax: 'json' | 'yaml'): ListedGro
   }
   if (content === null || content === '') return [];
   if (!Array.isArray(content)) throw new BadTargetsError('a list of target groups was expected');
-  return content.map((group, index) =>
-    decodeGroup(withLowerCaseKeys(group), index),
-  );
+  return content.map((group, index) => decodeGroup(withLowerCaseKeys(group), index));
 }
 
 /** Fields of JSON are known whatever their case, as Go knows them. */

@@ -163,7 +163,7 @@ test('failures are told in the words of Go', async (context) => {
   }
 });
 
-test('servers that are careless with HTTP are read all the same, by one connection when they are known', async (context) => {
+test('servers that are careless with HTTP are read all the same, with one request each', async (context) => {
   const type = 'Content-Type: text/plain';
   const answers: Readonly<Record<string, string>> = {
     '/newlines': `HTTP/1.1 200 OK\n${type}\nContent-Length: 4\n\na 1\n`,
@@ -174,7 +174,7 @@ test('servers that are careless with HTTP are read all the same, by one connecti
   let asked = 0;
   const server = createTcpServer((socket) => {
     socket.on('error', () => socket.destroy());
-    socket.on('data', (request) => {
+    socket.once('data', (request) => {
       asked++;
       socket.end(answers[/^GET (\S+)/.exec(request.toString())?.[1] ?? ''] ?? '');
     });
@@ -183,9 +183,9 @@ test('servers that are careless with HTTP are read all the same, by one connecti
   await once(server, 'listening');
   context.after(() => server.close());
   for (const [path, counts] of Object.entries({
-    '/newlines': [2, 3, 4],
-    '/folded': [2],
-    '/interim': [2],
+    '/newlines': [1, 2, 3],
+    '/folded': [1],
+    '/interim': [1],
     '/large': [1],
   })) {
     const opened = await openDispatcher(defaults, connections);

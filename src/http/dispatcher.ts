@@ -1,18 +1,21 @@
 /**
- * Connections as an HTTP section of the configuration asks for them: TLS with its files, and a proxy, fixed or from the
- * environment. One per section: its users share connections.
+ * The connection pool of one HTTP section of the configuration. As in Go, a request never waits for another one: it
+ * takes a connection that is available, or opens one.
  */
+import type { Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import type { buildConnector, Dispatcher } from 'undici';
+import { systemClock } from '../base/index.ts';
 import type { ProxyConfig, TlsConfig } from '../config/index.ts';
-import { exchangeLeniently, headerBytesMax, isCareless } from './careless.ts';
-import { type Answer, type ExchangeOptions, exchange } from './exchange.ts';
-import { createLookup } from './lookup.ts';
+import { Dialer, isForwarded, type ProxyServer } from './dialer.ts';
+import { type Answer, type Connection, type ExchangeOptions, RetryableError } from './exchange.ts';
+import { Http1Connection } from './http1.ts';
+import { Http2Connection } from './http2.ts';
 import { type ProxyRules, proxyFor, proxyRules } from './proxy.ts';
-import { SteadyConnection, UnusualAnswerError } from './steady_connection.ts';
-import { hasTlsFiles, type TlsOptions, tlsOptions } from './tls.ts';
+import { basicAuthOf } from './request_url.ts';
+import { hasTlsFiles, readTlsConfig, type TlsOptions } from './tls.ts';
 
 export interface Connections {
+  /** Connections to one origin that are kept for reuse. Further ones are closed after their request. */
   readonly perOriginMax: number;
   /** How long an unused connection stays open. */
   readonly idleMs: number;
@@ -25,191 +28,126 @@ export interface ConnectionConfig extends ProxyConfig {
   readonly enableHttp2: boolean;
 }
 
-/** One for the thread: it knows the servers, and no names. */
-const lookup = createLookup();
-
-const carelessMax = 10_000;
-const steadyMax = 20_000;
-
-interface Agents {
-  readonly direct: Dispatcher;
-  /** By the proxy's URL, made when first needed; a section has two at most. */
-  readonly proxied: Map<string, Dispatcher>;
-}
+const attemptsMax = 4;
 
 /** Reads the TLS files; rejects with an Error that names the first missing one. To be destroyed by the caller. */
 export async function openDispatcher(
   config: ConnectionConfig,
   connections: Connections,
 ): Promise<HttpConnections> {
-  const tls = await tlsOptions(config.tlsConfig);
-  return new HttpConnections(config, connections, tls, await import('./undici.ts'));
+  return new HttpConnections(config, connections, await readTlsConfig(config.tlsConfig));
 }
 
 export class HttpConnections {
   readonly #config: ConnectionConfig;
-  readonly #connections: Connections;
-  readonly #undici: typeof import('./undici.ts');
+  readonly #limits: Connections;
   readonly #rules: ProxyRules | undefined;
-  /** Origins whose last answer only a lenient reader could take. */
-  readonly #careless = new Set<string>();
-  /** By origin: a connection to each server that has answered well; undefined where its answers are no plain ones. */
-  readonly #steady = new Map<string, SteadyConnection | undefined>();
-  #tls: TlsOptions;
-  #agents: Agents;
+  /** By origin, oldest first. The oldest is preferred, so that surplus connections go idle and close. */
+  readonly #open = new Map<string, Set<Connection>>();
+  readonly #dials = new Set<AbortController>();
+  #dialer: Dialer;
+  #closedBy: Error | undefined;
 
-  constructor(
-    config: ConnectionConfig,
-    connections: Connections,
-    tls: TlsOptions,
-    undici: typeof import('./undici.ts'),
-  ) {
+  constructor(config: ConnectionConfig, limits: Connections, tls: TlsOptions) {
     this.#config = config;
-    this.#connections = connections;
-    this.#undici = undici;
+    this.#limits = limits;
     this.#rules = proxyRules(config, process.env);
-    this.#tls = tls;
-    this.#agents = this.#open();
+    this.#dialer = new Dialer(tls, config.enableHttp2);
   }
 
-  /** What to send a request to this URL with. Changed TLS files take effect; rejects when one can't be read. */
-  async dispatcher(url: URL): Promise<Dispatcher> {
-    if (hasTlsFiles(this.#config.tlsConfig)) await this.#renew();
-    const proxy = this.#rules === undefined ? '' : proxyFor(url, this.#rules);
-    if (proxy === '') return this.#agents.direct;
-    let agent = this.#agents.proxied.get(proxy);
-    if (agent === undefined) {
-      agent = this.#openProxied(proxy);
-      this.#agents.proxied.set(proxy, agent);
-    }
-    return agent;
-  }
-
-  /**
-   * One exchange over these connections; with a server that is careless with HTTP over one of its own, at once when it is known
-   * for that: some serve a single connection after the other.
-   */
+  /** One request and its response. Changed TLS files take effect; rejects when one can't be read. */
   async exchange(url: URL, options: ExchangeOptions): Promise<Answer> {
-    const steady = this.#steady.get(options.origin);
-    if (steady?.takes(options) !== true) return this.#exchange(url, options);
-    try {
-      return await exchange(steady, options);
-    } catch (error) {
-      if (!(error instanceof UnusualAnswerError)) throw error;
-      this.#steady.set(options.origin, undefined);
-      return this.#exchange(url, options);
+    if (hasTlsFiles(this.#config.tlsConfig)) await this.#reloadTls();
+    for (let attempt = 1; ; attempt++) {
+      options.signal.throwIfAborted();
+      if (this.#closedBy !== undefined) throw this.#closedBy;
+      // A server that dropped one connection has probably dropped the others too.
+      const connection = attempt === 1 ? this.#available(options.origin) : undefined;
+      try {
+        return await (connection?.exchange(url, options) ?? this.#exchangeOnNew(url, options));
+      } catch (error) {
+        if (!(error instanceof RetryableError)) throw error;
+        if (attempt === attemptsMax) throw error.cause;
+      }
     }
   }
 
-  async #exchange(url: URL, options: ExchangeOptions): Promise<Answer> {
-    const dispatcher = await this.dispatcher(url);
-    if (dispatcher !== this.#agents.direct) return exchange(dispatcher, options);
-    if (this.#careless.delete(url.origin)) return this.#exchangeLeniently(url, options);
-    let isAnswered = false;
-    const receive = (answer: Answer): ReturnType<ExchangeOptions['receive']> => {
-      isAnswered = true;
-      return options.receive(answer);
-    };
+  /** Requests in progress fail. */
+  destroy(): Promise<void> {
+    this.#closedBy = new Error('the connection was closed on this side');
+    for (const dial of this.#dials) dial.abort(this.#closedBy);
+    for (const connection of this.#all()) connection.destroy(this.#closedBy);
+    return Promise.resolve();
+  }
+
+  #all(): Connection[] {
+    return [...this.#open.values()].flatMap((connections) => [...connections]);
+  }
+
+  #available(origin: string): Connection | undefined {
+    for (const connection of this.#open.get(origin) ?? []) if (connection.isAvailable) return connection;
+    return undefined;
+  }
+
+  async #exchangeOnNew(url: URL, options: ExchangeOptions): Promise<Answer> {
+    const { origin, signal } = options;
+    const { idleMs, perOriginMax } = this.#limits;
+    const dialer = this.#dialer;
+    const proxy = this.#proxyFor(url);
+    const socket = await this.#dial(url, proxy, signal);
+    const connection =
+      'alpnProtocol' in socket && socket.alpnProtocol === 'h2'
+        ? new Http2Connection(socket, idleMs, origin)
+        : new Http1Connection(socket, idleMs, proxy && isForwarded(url, proxy) ? proxy : undefined);
+    const siblings = this.#open.get(origin) ?? new Set();
+    this.#open.set(origin, siblings.add(connection));
+    socket.once('close', () => {
+      siblings.delete(connection);
+      if (siblings.size === 0) this.#open.delete(origin);
+    });
+    let isKept = false;
     try {
-      const answer = await exchange(dispatcher, { ...options, receive });
-      if (answer.status === 200 && options.method === 'GET') this.#expectMore(url);
+      const answer = await connection.exchange(url, options);
+      isKept = siblings.size <= perOriginMax && dialer === this.#dialer;
       return answer;
-    } catch (error) {
-      if (options.method !== 'GET' || isAnswered || options.signal.aborted || !isCareless(error)) throw error;
-      return await this.#exchangeLeniently(url, options).catch(() => {
-        throw error;
-      });
+    } finally {
+      if (!isKept) connection.retire();
     }
   }
 
-  /** Who has answered once is mostly asked again and again. */
-  #expectMore(url: URL): void {
-    const { origin } = url;
-    if (url.protocol !== 'http:' || this.#steady.has(origin)) return;
-    if (this.#steady.size >= steadyMax) this.#forgetClosed();
-    if (this.#steady.size >= steadyMax) return;
-    const onClosed = (): void => {
-      if (this.#steady.get(origin) === connection) this.#steady.delete(origin);
-    };
-    const connection = new SteadyConnection(url, { lookup, idleMs: this.#connections.idleMs, onClosed });
-    this.#steady.set(origin, connection);
+  async #dial(url: URL, proxy: ProxyServer | undefined, signal: AbortSignal): Promise<Socket> {
+    const dial = new AbortController();
+    const abort = (): void => dial.abort(signal.reason);
+    const timer = systemClock.after(this.#limits.connectTimeoutMs, () =>
+      dial.abort(new Error('dial tcp: i/o timeout')),
+    );
+    signal.addEventListener('abort', abort);
+    this.#dials.add(dial);
+    try {
+      return await this.#dialer.dial(url, proxy, dial.signal);
+    } finally {
+      timer.cancel();
+      signal.removeEventListener('abort', abort);
+      this.#dials.delete(dial);
+    }
   }
 
-  /** Targets come and go. */
-  #forgetClosed(): void {
-    for (const [origin, connection] of this.#steady)
-      if (connection?.isOpen !== true) this.#steady.delete(origin);
-  }
-
-  async #exchangeLeniently(url: URL, options: ExchangeOptions): Promise<Answer> {
-    const answer = await exchangeLeniently(options, { ...this.#tls, lookup });
-    if (this.#careless.size < carelessMax) this.#careless.add(url.origin);
-    return answer;
-  }
-
-  async destroy(): Promise<void> {
-    for (const connection of [...this.#steady.values()]) connection?.destroy();
-    await Promise.all(allOf(this.#agents).map((agent) => agent.destroy()));
-  }
-
-  async #renew(): Promise<void> {
-    const tls = await tlsOptions(this.#config.tlsConfig);
-    if (isDeepStrictEqual(tls, this.#tls)) return;
-    const outdated = this.#agents;
-    this.#tls = tls;
-    this.#agents = this.#open();
-    // What is under way on the old connections comes to its end; nobody waits for that.
-    for (const agent of allOf(outdated)) agent.close().catch(() => agent.destroy());
-  }
-
-  #open(): Agents {
-    const { common, connect } = this.#options();
-    const allowH2 = this.#config.enableHttp2;
-    const open = this.#undici.buildConnector({ ...connect, allowH2, lookup });
-    return { direct: new this.#undici.Agent({ ...common, connect: endingFailed(open) }), proxied: new Map() };
-  }
-
-  /** Plain HTTP is asked of the proxy by whole URL, as Go does and PushProx needs; only HTTPS is tunnelled. */
-  #openProxied(proxy: string): Dispatcher {
-    const { common, connect } = this.#options();
+  #proxyFor(target: URL): ProxyServer | undefined {
+    const address = this.#rules === undefined ? '' : proxyFor(target, this.#rules);
+    if (address === '') return undefined;
+    const url = new URL(address.includes('://') ? address : `http://${address}`);
     const headers = Object.fromEntries(
       Object.entries(this.#config.proxyConnectHeader).map(([name, values]) => [name, values.join(', ')]),
     );
-    // Names are looked up by the proxy in any case.
-    const asked = proxy.replace(/^socks5h:/, 'socks5:');
-    const target = { httpProxy: asked, httpsProxy: asked, noProxy: '' };
-    const proxied = { ...common, ...target, headers, proxyTunnel: false, connect, requestTls: connect };
-    return new this.#undici.EnvHttpProxyAgent(proxied);
+    const authorization = basicAuthOf(url);
+    if (authorization !== undefined) headers['Proxy-Authorization'] = authorization;
+    return { url, headers };
   }
 
-  #options(): { common: object; connect: TlsOptions & { timeout: number } } {
-    const { perOriginMax, idleMs, connectTimeoutMs } = this.#connections;
-    return {
-      // Deadlines are the callers', over the whole exchange.
-      common: {
-        connections: perOriginMax,
-        keepAliveTimeout: idleMs,
-        bodyTimeout: 0,
-        headersTimeout: 0,
-        maxHeaderSize: headerBytesMax,
-        allowH2: this.#config.enableHttp2,
-      },
-      connect: { ...this.#tls, timeout: connectTimeoutMs },
-    };
+  async #reloadTls(): Promise<void> {
+    const tls = await readTlsConfig(this.#config.tlsConfig);
+    if (isDeepStrictEqual(tls, this.#dialer.tls)) return;
+    this.#dialer = new Dialer(tls, this.#config.enableHttp2);
+    for (const connection of this.#all()) connection.retire();
   }
 }
-
-/**
- * After a TLS alert the platform leaves the socket open, and undici would take its ended HTTP/2 session for a connection for
- * ever: a target that refused a certificate once would never be asked again.
- */
-const endingFailed =
-  (open: buildConnector.connector): buildConnector.connector =>
-  (options, callback) =>
-    open(options, (...opened) => {
-      const [, socket] = opened;
-      socket?.once('error', () => socket.destroy());
-      callback(...opened);
-    });
-
-const allOf = ({ direct, proxied }: Agents): Dispatcher[] => [direct, ...proxied.values()];

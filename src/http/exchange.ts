@@ -1,9 +1,6 @@
-/**
- * One request and its answer by undici's lowest interface: the streams and iterators above it cost a steady target more than
- * its exposition does.
- */
-import type { Dispatcher } from 'undici';
+/** One request and its response, whatever the HTTP version. */
 
+export const headerBytesMax: number = 1024 * 1024;
 /** Of a body that nobody wants so much is read, to keep the connection. */
 const unwantedBytesMax = 128 * 1024;
 
@@ -15,24 +12,44 @@ export interface Answer {
 /** Takes a piece of the body, which is its own from then on; false when the rest is not wanted. What it throws ends all. */
 export type TakeChunk = (chunk: Uint8Array) => boolean;
 
-export interface ExchangeOptions extends Dispatcher.DispatchOptions {
+export interface ExchangeOptions {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly origin: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string | Uint8Array | undefined;
   readonly signal: AbortSignal;
   /** Called when the answer has begun; who takes its body, undefined when nobody wants it. */
   readonly receive: (answer: Answer) => TakeChunk | undefined;
 }
 
-/**
- * Resolves when the body has been taken. Rejects with what the connection failed with, with what `receive` or the taking
- * threw, or with the signal's reason as soon as that is aborted.
- */
-export function exchange(
-  dispatcher: { dispatch(options: ExchangeOptions, reader: AnswerReader): unknown },
-  options: ExchangeOptions,
-): Promise<Answer> {
-  return new Promise((resolve, reject) => {
-    dispatcher.dispatch(options, new AnswerReader(options, resolve, reject));
-  });
+export interface Connection {
+  /** Whether a request would be sent at once. */
+  readonly isAvailable: boolean;
+  /**
+   * Resolves when the body has been taken. Rejects with the connection's error, with what `receive` or the taker threw,
+   * or with the signal's reason.
+   */
+  exchange(url: URL, options: ExchangeOptions): Promise<Answer>;
+  /** Closes the connection once the requests in progress have ended. */
+  retire(): void;
+  destroy(reason: Error): void;
+}
+
+/** The server closed the connection before the response was complete. */
+export class ConnectionClosedError extends Error {
+  readonly code = 'EOF';
+
+  constructor() {
+    super('EOF');
+  }
+}
+
+/** The request can safely be sent again: the server refused it unread, or dropped a reused connection on a GET. */
+export class RetryableError extends Error {
+  constructor(cause: Error) {
+    super(cause.message, { cause });
+  }
 }
 
 /** Takes a body up to a size. */
@@ -61,77 +78,67 @@ export class BodyBeginning {
   }
 }
 
-/** Whoever answers; hears of it when the answer is not wanted any more. */
-type Controller = Pick<Dispatcher.DispatchController, 'abort'>;
-
-/** Is told of an answer as it comes. */
-export class AnswerReader implements Dispatcher.DispatchHandler {
+/** Hands a response to the caller as it arrives, and settles once. */
+export class ResponseReader {
+  readonly #outcome = Promise.withResolvers<Answer>();
+  readonly result: Promise<Answer> = this.#outcome.promise;
+  isSettled = false;
   readonly #options: ExchangeOptions;
-  readonly #resolve: (answer: Answer) => void;
-  readonly #reject: (reason: unknown) => void;
-  #controller: Controller | undefined;
+  readonly #cancel: () => void;
   #answer: Answer = { status: 0, headers: {} };
   #take: TakeChunk | undefined;
   #unwantedBytes = 0;
 
-  constructor(
-    options: ExchangeOptions,
-    resolve: (answer: Answer) => void,
-    reject: (reason: unknown) => void,
-  ) {
+  /** `cancel` stops the transfer. */
+  constructor(options: ExchangeOptions, cancel: () => void) {
     this.#options = options;
-    this.#resolve = resolve;
-    this.#reject = reject;
-    options.signal.addEventListener('abort', this.#abort);
+    this.#cancel = cancel;
+    if (options.signal.aborted) this.#abort();
+    else options.signal.addEventListener('abort', this.#abort);
   }
 
-  readonly #abort = (): void => this.#fail(this.#options.signal.reason);
+  readonly #abort = (): void => this.fail(this.#options.signal.reason);
 
-  #fail(reason: unknown): void {
-    this.#options.signal.removeEventListener('abort', this.#abort);
-    this.#reject(reason);
-    // A request that waits for its connection can't be called back: it ends when it begins.
-    this.#controller?.abort(reason as Error);
-  }
-
-  onRequestStart(controller: Controller): void {
-    this.#controller = controller;
-    if (this.#options.signal.aborted) this.#abort();
-  }
-
-  onResponseStart(_: Controller, status: number, headers: Answer['headers']): void {
-    // Those below come before the answer.
-    if (status < 200) return;
-    this.#answer = { status, headers };
-    this.#take = this.#options.receive(this.#answer);
-  }
-
-  onResponseData(controller: Controller, chunk: Uint8Array): void {
-    if (this.#isWanted(chunk)) return;
-    this.onResponseEnd();
-    controller.abort(new Error('the rest is not wanted'));
-  }
-
-  #isWanted(chunk: Uint8Array): boolean {
-    if (this.#take === undefined) {
-      this.#unwantedBytes += chunk.length;
-      return this.#unwantedBytes <= unwantedBytesMax;
-    }
+  start(answer: Answer): void {
+    if (this.isSettled) return;
+    this.#answer = answer;
     try {
-      return this.#take(chunk);
+      this.#take = this.#options.receive(answer);
     } catch (error) {
-      this.#fail(error);
-      return true;
+      this.fail(error);
     }
   }
 
-  onResponseEnd(): void {
-    this.#options.signal.removeEventListener('abort', this.#abort);
-    this.#resolve(this.#answer);
+  readonly data = (chunk: Uint8Array): void => {
+    try {
+      if (this.isSettled || this.#isMoreWanted(chunk)) return;
+      this.end();
+      this.#cancel();
+    } catch (error) {
+      this.fail(error);
+    }
+  };
+
+  #isMoreWanted(chunk: Uint8Array): boolean {
+    if (this.#take !== undefined) return this.#take(chunk);
+    this.#unwantedBytes += chunk.length;
+    return this.#unwantedBytes <= unwantedBytesMax;
   }
 
-  onResponseError(_: Controller, error: Error): void {
+  end(): void {
+    this.#settle();
+    this.#outcome.resolve(this.#answer);
+  }
+
+  fail(reason: unknown): void {
+    if (this.isSettled) return;
+    this.#settle();
+    this.#outcome.reject(reason);
+    this.#cancel();
+  }
+
+  #settle(): void {
+    this.isSettled = true;
     this.#options.signal.removeEventListener('abort', this.#abort);
-    this.#reject(error);
   }
 }

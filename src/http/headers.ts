@@ -39,7 +39,10 @@ export async function secretHeaders(
     const password = await secretOr(basicAuth.passwordFile, basicAuth.password, 'basic auth password');
     headers.set('authorization', `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`);
   }
-  return Object.fromEntries(headers);
+  // Node.js writes each character as one byte, and Go sends UTF-8.
+  return Object.fromEntries(
+    [...headers].map(([name, value]) => [name, Buffer.from(value).toString('latin1')]),
+  );
 }
 
 const secretOr = (file: string, inline: string, what: string): Promise<string> =>

@@ -6,7 +6,8 @@ import { createPrivateKey, randomUUID, sign } from 'node:crypto';
 import { type Clock, errorText, systemClock } from '../base/index.ts';
 import type { OAuth2Config } from '../config/index.ts';
 import { openDispatcher } from './dispatcher.ts';
-import { BodyBeginning, exchange } from './exchange.ts';
+import { BodyBeginning } from './exchange.ts';
+import { sendAndFollow } from './redirects.ts';
 import { requestErrorText } from './request_error.ts';
 import { readSecret } from './secret.ts';
 import { statusText } from './status.ts';
@@ -17,6 +18,7 @@ const expiryMarginMs = 10_000;
 const assertionSeconds = 600;
 const tokenBytesMax = 1 << 20;
 const connections = { perOriginMax: 1, idleMs: 10_000, connectTimeoutMs: 10_000 };
+const tokenTypes = ['Bearer', 'MAC', 'Basic'];
 const shownBytesMax = 1000;
 
 interface Token {
@@ -28,6 +30,7 @@ interface Token {
 
 interface Answer {
   readonly status: number;
+  readonly contentType: string;
   readonly text: string;
 }
 
@@ -164,17 +167,18 @@ export class TokenSource {
     const opened = await openDispatcher({ ...this.#config, enableHttp2: true }, connections);
     try {
       const body = new BodyBeginning(tokenBytesMax);
-      const { status } = await exchange(await opened.dispatcher(url), {
+      const request = {
         method: 'POST',
-        origin: url.origin,
-        path: url.pathname + url.search,
+        url: url.href,
         headers: { ...headers, 'content-type': 'application/x-www-form-urlencoded' },
         body: form.toString(),
         signal,
         receive: () => body.take,
-      });
+      } as const;
+      const response = await sendAndFollow(request, opened, { followRedirects: true });
       if (body.isCut) throw new Error('the answer is too long');
-      return { status, text: body.bytes.toString() };
+      const contentType = String(response.headers['content-type'] ?? '');
+      return { status: response.status, contentType, text: body.bytes.toString() };
     } catch (cause) {
       throw new Error(`Post "${url}": ${requestErrorText(cause)}`, { cause });
     } finally {
@@ -186,18 +190,16 @@ export class TokenSource {
     if (!isSuccess(answer)) {
       const status = statusText(answer.status);
       const shown = answer.text.slice(0, shownBytesMax);
-      throw new Error(
-        refusalText(answer.text) ?? `oauth2: cannot fetch token: ${status}\nResponse: ${shown}`,
-      );
+      throw new Error(refusalText(answer) ?? `oauth2: cannot fetch token: ${status}\nResponse: ${shown}`);
     }
-    const { access_token, token_type, expires_in } = parsedToken(answer.text);
+    const { access_token, token_type, expires_in } = parsedToken(answer);
     if (typeof access_token !== 'string' || access_token === '') {
       throw new Error('oauth2: server response missing access_token');
     }
     const type = typeof token_type === 'string' && token_type !== '' ? token_type : 'Bearer';
     const seconds = Number(expires_in ?? 0);
     return {
-      header: `${type.toLowerCase() === 'bearer' ? 'Bearer' : type} ${access_token}`,
+      header: `${tokenTypes.find((known) => known.toLowerCase() === type.toLowerCase()) ?? type} ${access_token}`,
       expiresMs: seconds > 0 ? this.#clock.monotonicMs() + seconds * 1000 : Number.POSITIVE_INFINITY,
     };
   }
@@ -207,9 +209,9 @@ export class TokenSource {
 const formEncoded = (text: string): string => new URLSearchParams([['', text]]).toString().slice(1);
 
 /** What a server says that refuses by the standard (RFC 6749, section 5.2). */
-function refusalText(text: string): string | undefined {
+function refusalText(answer: Answer): string | undefined {
   try {
-    const { error, error_description, error_uri } = parsedToken(text);
+    const { error, error_description, error_uri } = parsedToken(answer);
     const said = [error, error_description, error_uri].filter(
       (part) => typeof part === 'string' && part !== '',
     );
@@ -221,9 +223,14 @@ function refusalText(text: string): string | undefined {
   }
 }
 
-const isSuccess = ({ status }: Answer): boolean => status >= 200 && status < 300;
+/** Some servers report an error with status 200. */
+const isSuccess = (answer: Answer): boolean =>
+  answer.status >= 200 && answer.status < 300 && refusalText(answer) === undefined;
 
-function parsedToken(text: string): Readonly<Record<string, unknown>> {
+function parsedToken({ contentType, text }: Answer): Readonly<Record<string, unknown>> {
+  const isForm = /^(application\/x-www-form-urlencoded|text\/plain)\b/i.test(contentType);
+  if (isForm && !text.trimStart().startsWith('{'))
+    return Object.fromEntries(new URLSearchParams(text.trim()));
   try {
     const parsed: unknown = JSON.parse(text);
     if (typeof parsed === 'object' && parsed !== null) return parsed as Record<string, unknown>;

@@ -8,6 +8,7 @@ import { type HttpConnections, openDispatcher } from './dispatcher.ts';
 import { send, shownUrl } from './send.ts';
 
 interface Seen {
+  readonly method: string | undefined;
   readonly path: string;
   readonly body: string;
   readonly headers: IncomingMessage['headers'];
@@ -26,7 +27,12 @@ async function serve(context: TestContext, moved = '/end'): Promise<{ url: strin
     request.on('data', (chunk: Buffer) => chunks.push(chunk));
     request.on('end', () => {
       const path = request.url ?? '';
-      seen.push({ path, body: Buffer.concat(chunks).toString(), headers: request.headers });
+      seen.push({
+        method: request.method,
+        path,
+        body: Buffer.concat(chunks).toString(),
+        headers: request.headers,
+      });
       const status = Number(path.slice(1));
       if (status > 0) response.writeHead(status, { location: moved });
       response.end();
@@ -64,12 +70,15 @@ async function status(url: string, dispatcher: HttpConnections, method: 'GET' | 
   return (await send(request, config, dispatcher)).status;
 }
 
-test('a GET follows every redirect, a POST those that ask for it again, with its body', async (context) => {
+test('redirects are followed, and a POST keeps its body only after 307 and 308', async (context) => {
   const { url, seen } = await serve(context);
   const dispatcher = await open(context);
   for (const code of [301, 302, 303, 307, 308])
     assert.equal(await status(`${url}/${code}`, dispatcher, 'GET'), 200);
-  for (const code of [301, 302, 303]) assert.equal(await status(`${url}/${code}`, dispatcher, 'POST'), code);
+  for (const code of [301, 302, 303]) {
+    assert.equal(await status(`${url}/${code}`, dispatcher, 'POST'), 200);
+    assert.deepEqual([seen.at(-1)?.method, seen.at(-1)?.body], ['GET', '']);
+  }
   seen.length = 0;
   for (const code of [307, 308]) assert.equal(await status(`${url}/${code}`, dispatcher, 'POST'), 200);
   assert.deepEqual(

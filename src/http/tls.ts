@@ -1,6 +1,8 @@
 /** `tls_config` as the platform's TLS wants it. Its files may change at any time; what they hold is compared by content. */
+import type { SecureContextOptions } from 'node:tls';
 import type { TlsConfig, TlsVersion } from '../config/index.ts';
 import { readSecret } from './secret.ts';
+import { trustSystemRoots } from './system_roots.ts';
 
 const tlsVersionName: Readonly<Record<TlsVersion, 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3'>> = {
   TLS10: 'TLSv1',
@@ -22,8 +24,35 @@ export interface TlsOptions {
 export const hasTlsFiles = (tls: TlsConfig): boolean =>
   tls.caFile !== '' || tls.certFile !== '' || tls.keyFile !== '';
 
+type ClientTlsOptions = TlsOptions &
+  Pick<SecureContextOptions, 'allowPartialTrustChain' | 'ciphers' | 'secureOptions'>;
+
+/** Options for `tls.connect` and for libraries that pass them on. Rejects as `readTlsConfig` does. */
+export async function tlsOptions(tls: TlsConfig): Promise<ClientTlsOptions> {
+  return withGoDefaults(await readTlsConfig(tls));
+}
+
+/** Makes OpenSSL accept the servers that Go's crypto/tls accepts. */
+export function withGoDefaults(options: TlsOptions): ClientTlsOptions {
+  if (options.ca === undefined && options.rejectUnauthorized) trustSystemRoots();
+  const { constants } = process.getBuiltinModule('node:crypto');
+  // Level 1 allows RSA keys of 1024 bits. OpenSSL speaks versions before TLS 1.2 only at level 0.
+  const level = options.minVersion === 'TLSv1' || options.minVersion === 'TLSv1.1' ? 0 : 1;
+  return {
+    ...options,
+    // Every configured certificate is a trust anchor, an intermediate or the server's own included.
+    allowPartialTrustChain: true,
+    ciphers: `${constants.defaultCipherList}:@SECLEVEL=${level}`,
+    // Servers without secure renegotiation (RFC 5746) are accepted. That is safe only if we never renegotiate.
+    secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT | noRenegotiation,
+  };
+}
+
+/** OpenSSL's SSL_OP_NO_RENEGOTIATION. */
+const noRenegotiation = 1 << 30;
+
 /** Rejects with an Error that names the first file that can't be read. */
-export async function tlsOptions(tls: TlsConfig): Promise<TlsOptions> {
+export async function readTlsConfig(tls: TlsConfig): Promise<TlsOptions> {
   const options: TlsOptions = { rejectUnauthorized: !tls.insecureSkipVerify };
   for (const [name, file, inline, what] of [
     ['ca', tls.caFile, tls.ca, 'CA cert'],

@@ -18,7 +18,7 @@ import { type BodyRoom, ReceivedBody, unpackBody } from './body.ts';
 import { ScrapeError } from './errors.ts';
 
 /** The deadline of the scrape cuts off connecting too; the bound here only ends what nobody waits for. */
-const connections = { perOriginMax: 2, idleMs: 5 * 60_000, connectTimeoutMs: 60_000 };
+const connections = { perOriginMax: 1_000, idleMs: 5 * 60_000, connectTimeoutMs: 60_000 };
 
 export interface HttpGet {
   readonly url: string;
@@ -134,7 +134,7 @@ class Deadline {
 /** A body that ends early, on the wire or in its compressed form. */
 function bodyErrorText(cause: unknown): string {
   const code = cause instanceof Error && 'code' in cause ? cause.code : '';
-  if (code === 'UND_ERR_SOCKET' || code === 'Z_BUF_ERROR') return 'unexpected EOF';
+  if (code === 'EOF' || code === 'Z_BUF_ERROR') return 'unexpected EOF';
   const text = requestErrorText(cause);
   return text === 'incorrect header check' ? 'gzip: invalid header' : text;
 }

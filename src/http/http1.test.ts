@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { httpClient } from '../config/index.ts';
-import { ChunkedBody } from './chunked_body.ts';
 import { openDispatcher } from './dispatcher.ts';
 import { BodyBeginning } from './exchange.ts';
 import { send } from './send.ts';
@@ -78,17 +77,16 @@ test('a server that has answered is asked again over one connection, however its
     ['HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nd\n'],
   ]);
   assert.deepEqual(bodies, ['a\n', 'b 1\n', 'c 1\n0123456789', '', '', 'd\n']);
-  assert.equal(connections, 2);
-  assert.match(requests[1] ?? '', /^GET \/metrics\?a=b HTTP\/1\.1\r\nhost: 127\.0\.0\.1:\d+\r\n/);
-  assert.match(requests[1] ?? '', /\r\naccept: text\/plain\r\n\r\n$/);
+  assert.equal(connections, 1);
+  assert.match(requests[1] ?? '', /^GET \/metrics\?a=b HTTP\/1\.1\r\nHost: 127\.0\.0\.1:\d+\r\n/);
+  assert.match(requests[1] ?? '', /\r\nAccept: text\/plain\r\nConnection: keep-alive\r\n\r\n$/);
   assert.equal(new Set(requests.slice(1)).size, 1);
 });
 
-test('an answer that is not plain is asked for again by other means, one that breaks off fails', async (context) => {
+test('a body may end with the connection, but one that is cut short fails', async (context) => {
   const untilEnd = ['HTTP/1.1 200 OK\r\n\r\nb\n', 'end'];
   const odd = await ask(context, [first, untilEnd, untilEnd, untilEnd], 3);
-  // The second request is sent twice; from then on the server is known.
-  assert.equal(odd.requests.length, 4);
+  assert.equal(odd.requests.length, 3);
   assert.deepEqual(odd.bodies, ['a\n', 'b\n', 'b\n']);
   const broken = await ask(context, [
     first,
@@ -96,7 +94,7 @@ test('an answer that is not plain is asked for again by other means, one that br
     first,
     [`HTTP/1.1 200 OK\r\n${chunked}\r\n\r\n4\r\nb`, 'end'],
   ]);
-  assert.deepEqual(broken.bodies, ['a\n', 'UND_ERR_SOCKET', 'a\n', 'UND_ERR_SOCKET']);
+  assert.deepEqual(broken.bodies, ['a\n', 'EOF', 'a\n', 'EOF']);
 });
 
 test('a request under way fails when its connections are destroyed', async (context) => {
@@ -119,13 +117,15 @@ test('a request under way fails when its connections are destroyed', async (cont
   await assert.rejects(send(request, config, opened), /closed on this side/);
 });
 
-test('what is no chunked body is refused', () => {
-  for (const text of ['\r\n', 'x\r\n', '-1\r\n', ';a\r\n', '1\r\nab\r\n', `${'0'.repeat(13)}\r\n`]) {
-    const body = new ChunkedBody();
-    assert.equal(
-      body.read(Buffer.from(text), 0, () => true),
-      -1,
-      text,
-    );
-  }
+test('malformed chunks and conflicting lengths are rejected', async (context) => {
+  const chunks = ['\r\n', 'x\r\n', '-1\r\n', ';a\r\n', '1\r\naz\r\n', `${'f'.repeat(17)}\r\n`];
+  const rests = [
+    ...chunks.map((text) => `${chunked}\r\n\r\n${text}`),
+    'Content-Length: 1\r\nContent-Length: 2\r\n\r\nab',
+  ];
+  const { bodies } = await ask(
+    context,
+    rests.map((rest) => [`HTTP/1.1 200 OK\r\n${rest}`]),
+  );
+  for (const [index, rest] of rests.entries()) assert.match(bodies[index] ?? '', /^HPE_/, rest);
 });

@@ -1,0 +1,64 @@
+/** Follows redirects by the rules of Go's HTTP client. */
+import { isIP } from 'node:net';
+import type { HttpConnections } from './dispatcher.ts';
+import type { Answer, ExchangeOptions } from './exchange.ts';
+import { placeAt, placeOf, urlOf } from './request_url.ts';
+
+type Headers = ExchangeOptions['headers'];
+
+const redirectsMax = 10;
+const redirectStatuses: readonly number[] = [301, 302, 303, 307, 308];
+/** These ask for the same method and body again. The others turn the request into a GET. */
+const repeatStatuses: readonly number[] = [307, 308];
+const credentialHeader = /^(authorization|cookie)$/i;
+const bodyHeader = /^content-(type|length|encoding)$/i;
+
+export interface OutgoingRequest {
+  readonly method: ExchangeOptions['method'];
+  readonly url: string;
+  readonly headers: Headers;
+  readonly body?: string | Uint8Array;
+  readonly signal: AbortSignal;
+  /** Called when the final response, after redirects, has begun. */
+  readonly receive: ExchangeOptions['receive'];
+}
+
+/** Credentials serve the host that they were configured for, with any scheme and port, and its subdomains. */
+const isHostOrBelow = (host: string, first: string): boolean =>
+  host === first || (isIP(host.replace(/^\[|\]$/g, '')) === 0 && host.endsWith(`.${first}`));
+
+const without = (headers: Headers, names: RegExp): Headers =>
+  Object.fromEntries(Object.entries(headers).filter(([name]) => !names.test(name)));
+
+/** Resolves with the first response that is not followed. `secrets` are headers that no other host may see. */
+export async function sendAndFollow(
+  request: OutgoingRequest,
+  connections: HttpConnections,
+  options: { readonly followRedirects: boolean; readonly secrets?: Headers | undefined },
+): Promise<Answer> {
+  const { signal } = request;
+  let { method, body, headers: own } = request;
+  let { secrets } = options;
+  const isRedirect = ({ status, headers }: Answer): boolean =>
+    options.followRedirects && redirectStatuses.includes(status) && typeof headers['location'] === 'string';
+  const receive: ExchangeOptions['receive'] = (answer) =>
+    isRedirect(answer) ? undefined : request.receive(answer);
+  const first = placeOf(request.url);
+  for (let place = first, redirects = 0; ; redirects++) {
+    const { url, origin, path, credentials } = place;
+    const headers = (credentials ?? secrets) === undefined ? own : { ...credentials, ...own, ...secrets };
+    const answer = await connections.exchange(url, { method, origin, path, headers, body, signal, receive });
+    if (!isRedirect(answer)) return answer;
+    if (redirects === redirectsMax) throw new Error(`stopped after ${redirectsMax} redirects`);
+    place = placeAt(urlOf(Buffer.from(String(answer.headers['location']), 'latin1').toString(), url));
+    if (!isHostOrBelow(place.url.hostname, first.url.hostname)) {
+      secrets = undefined;
+      own = without(own, credentialHeader);
+    }
+    if (!repeatStatuses.includes(answer.status)) {
+      method = 'GET';
+      body = undefined;
+      own = without(own, bodyHeader);
+    }
+  }
+}

@@ -1,0 +1,48 @@
+/** URLs of outgoing requests, taken apart once. */
+const portMax = 65_535;
+
+/** The value of an authorization header for the credentials in a URL, if it has any. */
+export function basicAuthOf({ username, password }: URL): string | undefined {
+  if (username === '' && password === '') return undefined;
+  const credentials = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
+  return `Basic ${Buffer.from(credentials).toString('base64')}`;
+}
+
+/** A URL as a request needs it. */
+interface Place {
+  readonly url: URL;
+  readonly origin: string;
+  readonly path: string;
+  readonly credentials: Readonly<Record<string, string>> | undefined;
+}
+
+export function placeAt(url: URL): Place {
+  const authorization = basicAuthOf(url);
+  const credentials = authorization === undefined ? undefined : { authorization };
+  return { url, origin: url.origin, path: url.pathname + url.search, credentials };
+}
+
+/** Those that were asked, by their texts: taking one apart again and again would cost as much as the request. */
+const places = new Map<string, Place>();
+const placesMax = 20_000;
+
+export function placeOf(text: string): Place {
+  let place = places.get(text);
+  if (place === undefined) {
+    place = placeAt(urlOf(text));
+    if (places.size >= placesMax) places.clear();
+    places.set(text, place);
+  }
+  return place;
+}
+
+/** Throws in Go's words for what can't be asked. */
+export function urlOf(text: string, base?: URL): URL {
+  const url = URL.parse(text, base?.href);
+  if (url?.protocol === 'http:' || url?.protocol === 'https:') return url;
+  if (url !== null || !/^\w+:/.test(text)) {
+    throw new Error(`unsupported protocol scheme "${url?.protocol.slice(0, -1) ?? ''}"`);
+  }
+  const port = /:(\d+)(?:\/|$)/.exec(text)?.[1];
+  throw new Error(Number(port) > portMax ? `dial tcp: address ${port}: invalid port` : 'invalid URL');
+}

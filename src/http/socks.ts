@@ -1,0 +1,2 @@
+/** Imported with `import()`, when a SOCKS proxy is configured. */
+export { SocksClient } from 'socks';
