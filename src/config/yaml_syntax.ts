@@ -50,6 +50,8 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
 interface LexerInternals {
   /** The least indentation of a line that continues the current value. */
   indentNext: number;
+  peek(length: number): string;
+  charAt(offset: number): string;
   parseFlowCollection(): Generator<string, unknown>;
   parseQuotedScalar(): Generator<string, unknown>;
 }
@@ -68,10 +70,14 @@ function tolerantLexer(): Lexer {
       return next;
     };
   }
+  // In `{separator: -}` the dash is text, not the start of a list item.
+  const charAt = internals.charAt.bind(lexer);
+  internals.charAt = (offset) => (offset === 0 && /^-[,\]}]/.test(internals.peek(2)) ? 'x' : charAt(offset));
   return lexer;
 }
 
-function isTolerated({ code, pos: [offset] }: YAMLError, text: string): boolean {
+function isTolerated({ code, message, pos: [offset] }: YAMLError, text: string): boolean {
+  if (code === 'MISSING_CHAR') return message.startsWith('Comments must be separated');
   return code === 'BAD_DQ_ESCAPE' && text.startsWith("\\'", offset);
 }
 

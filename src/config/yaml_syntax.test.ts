@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { decode, decodeFileText, decodeYaml } from './index.ts';
+
+const read = (text: string): unknown => JSON.parse(JSON.stringify(decodeYaml(text, decode.anyValue, { file: 'a.yml' }).value));
+
+test('indentation has no meaning between brackets or quotes', () => {
+  const lineBreak = fc.stringMatching(/^[ \t]{0,8}$/).map((indent) => `\n${indent}`);
+  const property = fc.property(fc.infiniteStream(lineBreak), (breaks) => {
+    const template = `a:\n  - b: [~"c~d",~{e:~f},~g~h,~]\n    i: 'j~k'\n    l: m\n  - o\n`;
+    assert.deepEqual(read(template.replaceAll('~', () => breaks.next().value)), {
+      a: [{ b: ['c d', { e: 'f' }, 'g h'], i: 'j k', l: 'm' }, 'o'],
+    });
+  });
+  fc.assert(property, { seed: 1, numRuns: 200 });
+});
+
+test('scalars and comments are read as go-yaml reads them', () => {
+  for (const [text, value] of [
+    [String.raw`a: "b\'s \\' \t"`, "b's \\' \t"],
+    ['a: [b,# comment\n c]', ['b', 'c']],
+    ['a: {b: -, c: -}', { b: '-', c: '-' }],
+    ['a: |\n  b', 'b'],
+    ['a: |\n  b\n', 'b\n'],
+    ['a: b\n---\n[', 'b'],
+  ] as const) assert.deepEqual(read(text), { a: value }, text);
+  assert.throws(() => read(String.raw`a: "\d"`), /a\.yml:1: Invalid escape/);
+});
+
+test('every encoding and line end gives the same values, and secrets stay hidden', () => {
+  for (const lineEnd of ['\n', '\r\n', '\r']) {
+    const text = `\uFEFFa: ü${lineEnd}b: hunter2${lineEnd}`;
+    const files = [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()];
+    for (const written of [text, ...files.map(decodeFileText)]) {
+      assert.deepEqual(decodeYaml(written, decode.map(decode.secret), { file: 'a.yml' }), {
+        value: { a: 'ü', b: 'hunter2' },
+        shownYaml: 'a: <secret>\nb: <secret>\n',
+      });
+    }
+  }
+});
+
+test('a forgotten bracket or quote is reported at the line where it opens', () => {
+  for (const value of ['[c', '{c: d', '"c', "'c", '["c]']) {
+    assert.throws(() => read(`a:\n  b: ${value}\n  e: f\n  g: "h"\ni: [j]\n`), { line: 2 }, value);
+  }
+});
