@@ -16,10 +16,20 @@ export async function sendAnswer(reply: FastifyReply, { data, warnings, infos }:
     return;
   }
   const notes: string[] = [];
-  if (warnings.length > 0) notes.push(`,"warnings":${goJson(warnings)}`);
-  if (infos.length > 0) notes.push(`,"infos":${goJson(infos)}`);
+  if (warnings.length > 0) notes.push(`,"warnings":${goJson(limitAnnotations(warnings, 'warning'))}`);
+  if (infos.length > 0) notes.push(`,"infos":${goJson(limitAnnotations(infos, 'info'))}`);
   const tail = encoder.encode(`${notes.join('')}}`);
   await sendParts(reply.header('content-type', 'application/json'), [head, data, tail]);
+}
+
+const annotationsShownMax = 10;
+
+/** Ten PromQL annotations and a count of the rest, as in Prometheus. Others, such as `incomplete answer:`, all stay. */
+function limitAnnotations(texts: readonly string[], kind: 'warning' | 'info'): string[] {
+  let count = 0;
+  const shown = texts.filter((text) => !text.startsWith('PromQL ') || ++count <= annotationsShownMax);
+  const omitted = texts.length - shown.length;
+  return omitted === 0 ? shown : [...shown, `${omitted} more ${kind} annotations omitted`];
 }
 
 /** For data that the control thread has at hand. */

@@ -1,7 +1,7 @@
 /** How commands ask a running node over its HTTP API, with the credentials and the TLS that it wants. */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { decodeYaml, type HttpClientConfig, httpClient } from '../config/index.ts';
+import { decodeFileText, decodeYaml, type HttpClientConfig, httpClient } from '../config/index.ts';
 import {
   BodyBeginning,
   type HttpConnections,
@@ -83,7 +83,7 @@ export class ApiClient {
 function read(file: string): HttpClientConfig {
   const decoder = httpClient();
   const options = { file, directory: dirname(file) };
-  return decodeYaml(readFileSync(file, 'utf8'), decoder, options, decoder.initial()).value;
+  return decodeYaml(decodeFileText(readFileSync(file)), decoder, options, decoder.initial()).value;
 }
 
 function parsed(text: string): unknown {

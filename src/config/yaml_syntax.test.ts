@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { decode, decodeFileText, decodeYaml } from './index.ts';
 
-const read = (text: string): unknown => JSON.parse(JSON.stringify(decodeYaml(text, decode.anyValue, { file: 'a.yml' }).value));
+const read = (text: string): unknown =>
+  JSON.parse(JSON.stringify(decodeYaml(text, decode.anyValue, { file: 'a.yml' }).value));
 
 test('indentation has no meaning between brackets or quotes', () => {
   const lineBreak = fc.stringMatching(/^[ \t]{0,8}$/).map((indent) => `\n${indent}`);
@@ -24,7 +25,8 @@ test('scalars and comments are read as go-yaml reads them', () => {
     ['a: |\n  b', 'b'],
     ['a: |\n  b\n', 'b\n'],
     ['a: b\n---\n[', 'b'],
-  ] as const) assert.deepEqual(read(text), { a: value }, text);
+  ] as const)
+    assert.deepEqual(read(text), { a: value }, text);
   assert.throws(() => read(String.raw`a: "\d"`), /a\.yml:1: Invalid escape/);
 });
 

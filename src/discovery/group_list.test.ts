@@ -32,6 +32,7 @@ test('the time for many labels grows with their number, not its square', () => {
 });
 
 test('merge keys, nulls and a trailing document marker mean what they mean in prometheus.yml', () => {
-  const text = '- labels: &shared {v: 1.10}\n- targets: [a]\n  labels: {<<: *shared, x: null, y: "null"}\n---\n';
+  const text =
+    '- labels: &shared {v: 1.10}\n- targets: [a]\n  labels: {<<: *shared, x: null, y: "null"}\n---\n';
   assert.deepEqual(parseGroupList(text, 'yaml')[1]?.labels, { v: '1.10', x: '', y: 'null' });
 });

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../base/index.ts';
 import type { Labels } from '../model/index.ts';
-import { exprToJson, parseExpr, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
+import { type Engine, exprToJson, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
 import {
   findExemplars,
   findSeries,
@@ -26,8 +26,15 @@ const encoder = new TextEncoder();
 export class Lookups {
   readonly #replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas;
   readonly #clock: Clock;
+  /** Parses with the features that are enabled. */
+  readonly #engine: Pick<Engine, 'parse'>;
 
-  constructor(replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas, clock: Clock) {
+  constructor(
+    replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas,
+    clock: Clock,
+    engine: Pick<Engine, 'parse'>,
+  ) {
+    this.#engine = engine;
     this.#replicasFor = replicasFor;
     this.#clock = clock;
   }
@@ -37,9 +44,9 @@ export class Lookups {
     const [text = ''] = spec.selectors;
     switch (spec.what) {
       case 'format':
-        return answerOf(JSON.stringify(prettyExpr(parseExpr(text))));
+        return answerOf(JSON.stringify(prettyExpr(this.#engine.parse(text))));
       case 'tree':
-        return answerOf(JSON.stringify(exprToJson(parseExpr(text))));
+        return answerOf(JSON.stringify(exprToJson(this.#engine.parse(text))));
       case 'valueCounts':
         return this.#valueCounts(spec, signal);
       case 'exemplars':
@@ -66,7 +73,7 @@ export class Lookups {
 
   async #exemplars(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
     const { selectors, fromMs, toMs } = spec;
-    const anyOf = selectorsOf(parseExpr(selectors[0] ?? '')).map(({ matchers }) => matchers);
+    const anyOf = selectorsOf(this.#engine.parse(selectors[0] ?? '')).map(({ matchers }) => matchers);
     if (anyOf.length === 0) return answerOf('');
     const request = { anyOf, fromMs, toMs };
     const { series, warnings } = await findExemplars(this.#replicasFor(deadlineMs, spec), request, signal);

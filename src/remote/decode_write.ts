@@ -4,8 +4,10 @@
  * is refused whole. One decoder serves all senders of a thread and remembers their series: in the steady state a series
  * costs a comparison of its bytes, and requests that repeat themselves get the same arrays with the store's references.
  */
+
 import { systemRandom } from '../base/index.ts';
 import { exemplarLabels, Labels, TextCache, type WriteBatch } from '../model/index.ts';
+import { knownFields } from './known_fields.ts';
 import { ProtoReader } from './proto_reader.ts';
 import { readExemplar, readMetadata } from './read_extras.ts';
 import { snappyUncompress } from './snappy.ts';
@@ -65,7 +67,7 @@ export class RemoteWriteDecoder {
       const tag = reader.tag(end);
       if (tag === requestSeries) this.#readSeries(reader.window(end));
       else if (tag === requestMetadata) this.#readMetadata(reader.window(end));
-      else reader.skip(tag, end);
+      else reader.skipUnknown(tag, end, knownFields.writeRequest);
     }
     return this.#assembly.finish();
   }
@@ -106,7 +108,7 @@ export class RemoteWriteDecoder {
         reader.skip(tag, end);
       } else if (tag === seriesHistogram) assembly.readHistogram(reader, reader.window(end));
       else if (tag === seriesExemplar) this.#readSeriesExemplar(reader.window(end));
-      else reader.skip(tag, end);
+      else reader.skipUnknown(tag, end, knownFields.series);
     }
     if (series >= 0 && isWhole) this.#assembly.keepSeries(series, firstSample);
     else this.#keepNew(start, isWhole ? labelsEnd : -1, end, firstSample);
@@ -161,7 +163,7 @@ export class RemoteWriteDecoder {
       const tag = reader.tag(end);
       if (tag === labelName) name = this.#text(reader.window(end));
       else if (tag === labelValue) value = this.#text(reader.window(end));
-      else reader.skip(tag, end);
+      else reader.skipUnknown(tag, end, knownFields.label);
     }
     if (name === undefined || value === undefined) this.#fault ??= 'a label is not valid UTF-8';
     else if (name === '') this.#fault ??= 'a label name is empty';

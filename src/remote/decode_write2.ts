@@ -4,8 +4,10 @@
  * steady state no text is made, though every request has a symbol table of its own. A series that breaks the rules is
  * refused with its samples and the rest is kept; a body that can't be read is refused whole.
  */
+
 import { exemplarLabels, Labels, metricNameLabel, type WriteBatch } from '../model/index.ts';
 import type { RemoteWriteOptions } from './decode_write.ts';
+import { knownFields } from './known_fields.ts';
 import { ProtoReader } from './proto_reader.ts';
 import { metricTypes } from './read_extras.ts';
 import { snappyUncompress } from './snappy.ts';
@@ -99,12 +101,13 @@ export class RemoteWrite2Decoder {
   }
 
   #eachField(wanted: number, read: (end: number) => void): void {
+    const known = [wanted >>> 3];
     const reader = this.#reader;
     const end = reader.length;
     while (reader.at < end) {
       const tag = reader.tag(end);
       if (tag === wanted) read(reader.window(end));
-      else reader.skip(tag, end);
+      else reader.skipUnknown(tag, end, known);
     }
   }
 
@@ -130,7 +133,8 @@ export class RemoteWrite2Decoder {
         createdMs = 0;
       } else if (tag === seriesExemplar) this.#readExemplar(reader.window(end));
       else if (tag === seriesMetadata) this.#readMetadata(reader.window(end));
-      else reader.skip(tag, end);
+      else if (tag === seriesCreated) reader.skip(tag, end);
+      else reader.skipUnknown(tag, end, knownFields.series2);
     }
     this.#finishSeries(firstSample);
   }
@@ -254,7 +258,7 @@ export class RemoteWrite2Decoder {
       else if (tag === exemplarLabelRef) add(end);
       else if (tag === exemplarValue) value = reader.float(end);
       else if (tag === exemplarTimestamp) timestampMs = reader.integer(end);
-      else reader.skip(tag, end);
+      else reader.skipUnknown(tag, end, knownFields.exemplar);
     }
     if (numbers.includes(-1)) return;
     const { flat, fault } = this.#labelsOf(Int32Array.from(numbers), undefined);
@@ -272,7 +276,7 @@ export class RemoteWrite2Decoder {
       if (tag === metadataType) type = reader.unsigned(end);
       else if (tag === metadataHelp) help = reader.unsigned(end);
       else if (tag === metadataUnit) unit = reader.unsigned(end);
-      else reader.skip(tag, end);
+      else reader.skipUnknown(tag, end, knownFields.metadata2);
     }
     this.#metadataMark = metadataMark(type, this.#symbols.number(help), this.#symbols.number(unit));
   }

@@ -2,7 +2,9 @@
  * The fields of `prometheus.Histogram`, which remote write 2.0 has alike, as tags: number * 8 + wire type. And those of its
  * spans, which all protobuf histograms of Prometheus share.
  */
+
 import type { Span } from '../model/index.ts';
+import { knownFields } from './known_fields.ts';
 import type { ProtoReader } from './proto_reader.ts';
 import type { ProtoWriter } from './proto_writer.ts';
 
@@ -37,7 +39,7 @@ export function readSpan(reader: ProtoReader, end: number): Span {
     const tag = reader.tag(end);
     if (tag === spanOffset) offset = reader.signed(end);
     else if (tag === spanLength) length = reader.unsigned(end);
-    else reader.skip(tag, end);
+    else reader.skipUnknown(tag, end, knownFields.span);
   }
   return { offset, length };
 }

@@ -135,6 +135,12 @@ export class ProtoReader {
     }
   }
 
+  /** As `skip`, for a tag that the caller did not recognize: if its field is one of `known`, its wire type is wrong. */
+  skipUnknown(tag: number, end: number, known: readonly number[]): void {
+    if (known.includes(tag >>> 3)) throw this.#malformed(`wrong wire type ${tag & 7} for field ${tag >>> 3}`);
+    this.skip(tag, end);
+  }
+
   /** Steps over the value of a field that nobody asked for. */
   skip(tag: number, end: number): void {
     const type = tag & 7;

@@ -1,5 +1,7 @@
 /** `prometheus.Exemplar` and `prometheus.MetricMetadata` of a remote write request. */
+
 import type { BatchMetadata } from '../model/index.ts';
+import { knownFields } from './known_fields.ts';
 import type { ProtoReader } from './proto_reader.ts';
 
 const exemplarLabel = 0x0a;
@@ -43,7 +45,7 @@ export function readExemplar(reader: ProtoReader, end: number): ReadExemplar {
     if (tag === exemplarLabel) isText = readPair(reader, reader.window(end), pairs) && isText;
     else if (tag === exemplarValue) value = reader.float(end);
     else if (tag === exemplarTimestamp) timestampMs = reader.integer(end);
-    else reader.skip(tag, end);
+    else reader.skipUnknown(tag, end, knownFields.exemplar);
   }
   return { pairs: isText ? pairs : undefined, value, timestampMs };
 }
@@ -55,7 +57,7 @@ function readPair(reader: ProtoReader, end: number, pairs: string[]): boolean {
     const tag = reader.tag(end);
     if (tag === labelName) name = reader.text(reader.window(end));
     else if (tag === labelValue) value = reader.text(reader.window(end));
-    else reader.skip(tag, end);
+    else reader.skipUnknown(tag, end, knownFields.label);
   }
   if (name === undefined || value === undefined) return false;
   pairs.push(name, value);
@@ -74,7 +76,7 @@ export function readMetadata(reader: ProtoReader, end: number): BatchMetadata | 
     else if (tag === metadataFamily) metric = reader.text(reader.window(end));
     else if (tag === metadataHelp) help = reader.text(reader.window(end));
     else if (tag === metadataUnit) unit = reader.text(reader.window(end));
-    else reader.skip(tag, end);
+    else reader.skipUnknown(tag, end, knownFields.metadata);
   }
   if (metric === undefined || metric === '' || help === undefined || unit === undefined) return undefined;
   return { metric, type: metricTypes[type] ?? 'unknown', unit, help };

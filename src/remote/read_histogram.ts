@@ -3,6 +3,7 @@
  * counts as they are, custom bounds beside the schema -53. What contradicts itself is refused by the model's rules, and
  * a reserved schema that is finer than those supported is read at the finest supported one, as Prometheus does.
  */
+
 import {
   CounterResetHint,
   countsFromDeltas,
@@ -13,6 +14,7 @@ import {
   staleNaNWords,
 } from '../model/index.ts';
 import { histogramTags, readSpan } from './histogram_fields.ts';
+import { knownFields } from './known_fields.ts';
 import type { ProtoReader } from './proto_reader.ts';
 
 /** Of one side, and of spans and custom bounds; far above what any client library makes. */
@@ -143,7 +145,7 @@ function readList(reader: ProtoReader, tag: number, end: number, draft: Draft): 
   const { list, isFloat } = listOf(tag - type + packedType, draft);
   const single = isFloat ? fixedType : varintType;
   if (list === undefined || (type !== packedType && type !== single)) {
-    reader.skip(tag, end);
+    reader.skipUnknown(tag, end, knownFields.histogram);
     return;
   }
   const listEnd = type === packedType ? reader.window(end) : reader.at + 1;

@@ -3,6 +3,7 @@
  * are those that senders have named before wherever possible, what breaks the rules is counted and the first of it told.
  * The memory of what was named belongs to one spelling, so each protocol's decoder has an assembly of its own.
  */
+
 import {
   BatchColumns,
   type BatchExemplar,
@@ -20,6 +21,7 @@ import {
   type WriteBatch,
 } from '../model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from './errors.ts';
+import { knownFields } from './known_fields.ts';
 import { KnownSeries } from './known_series.ts';
 import type { ProtoReader } from './proto_reader.ts';
 import { readRemoteHistogram } from './read_histogram.ts';
@@ -211,7 +213,7 @@ export class WriteAssembly {
         reader.varint64(end);
         timeLow = reader.low;
         timeHigh = reader.high;
-      } else reader.skip(tag, end);
+      } else reader.skipUnknown(tag, end, knownFields.sample);
     }
     const timestampMs = timeHigh * 0x1_0000_0000 + timeLow;
     if (!Number.isSafeInteger(timestampMs)) this.refuse(`timestamp ${timestampMs} is out of bounds`);

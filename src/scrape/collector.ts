@@ -43,7 +43,7 @@ export interface ScrapeCounts {
   seriesAdded: number;
   /** Samples that repeat a series of the same exposition. */
   duplicates: number;
-  /** Samples too far in the future, or before all time. */
+  /** Samples too far in the future, or too old for the store. */
   outOfBounds: number;
 }
 
@@ -56,10 +56,12 @@ export class ScrapeCollector implements ExpositionSink {
   readonly #texts: TextCache;
   readonly #timestampMs: number;
   readonly #timestampMsMax: number;
+  readonly #oldestMs: number;
   readonly #batches: ScrapeBatches;
   #exemplars: BatchExemplar[] = [];
   /** Where the batch has the series of the last sample, and when that was; -1 when the sample was not taken. */
   #lastPlace = -1;
+  #lastSeries = -1;
   #lastTimestampMs = 0;
   /** Samples that sample_limit counts: no histograms. */
   #limited = 0;
@@ -79,6 +81,7 @@ export class ScrapeCollector implements ExpositionSink {
     texts: TextCache;
     timestampMs: number;
     nowMs: number;
+    sampleAgeMsMax: number;
   }) {
     this.#cache = deps.cache;
     this.#config = deps.config;
@@ -87,6 +90,7 @@ export class ScrapeCollector implements ExpositionSink {
     this.#texts = deps.texts;
     this.#timestampMs = deps.timestampMs;
     this.#timestampMsMax = deps.nowMs + aheadMsMax;
+    this.#oldestMs = Math.max(timestampMsMin, deps.timestampMs - deps.sampleAgeMsMax);
     this.#batches = deps.batches;
     this.#batches.begin();
   }
@@ -165,9 +169,13 @@ export class ScrapeCollector implements ExpositionSink {
       return;
     }
     this.#limited++;
-    if (this.isOverSampleLimit) return;
+    if (this.isOverSampleLimit) {
+      this.#cache.reject(entry, standing);
+      return;
+    }
     const timestampMs = isExplicit ? (numbers[SampleNumber.timestampMs] as number) : this.#timestampMs;
-    if (timestampMs > this.#timestampMsMax || timestampMs < timestampMsMin) {
+    if (timestampMs > this.#timestampMsMax || timestampMs < this.#oldestMs) {
+      this.#cache.reject(entry, standing);
       this.counts.outOfBounds++;
       return;
     }
@@ -202,13 +210,15 @@ export class ScrapeCollector implements ExpositionSink {
       return;
     }
     const timestampMs = isExplicit ? (numbers[SampleNumber.timestampMs] as number) : this.#timestampMs;
-    if (timestampMs > this.#timestampMsMax || timestampMs < timestampMsMin) {
+    if (timestampMs > this.#timestampMsMax || timestampMs < this.#oldestMs) {
+      this.#cache.reject(entry, standing);
       this.counts.outOfBounds++;
       return;
     }
     const schemaMax = schemaOfFactor(nativeHistogramMinBucketFactor);
     const histogram = limitedHistogram(source.build(), nativeHistogramBucketLimit, schemaMax);
     if (histogram === undefined) {
+      this.#cache.reject(entry, standing);
       this.#isOverBucketLimit = true;
       return;
     }
@@ -233,6 +243,7 @@ export class ScrapeCollector implements ExpositionSink {
     if (isNew && !this.#isOverBucketLimit) this.counts.seriesAdded++;
     if (!isExplicit || this.#config.trackTimestampsStaleness) this.#cache.track(series);
     this.#lastPlace = this.#batches.placeOf(series);
+    this.#lastSeries = series;
     this.#lastTimestampMs = timestampMs;
     return this.#lastPlace;
   }
@@ -256,7 +267,16 @@ export class ScrapeCollector implements ExpositionSink {
     if (this.#lastPlace < 0 || !(timestampMs >= timestampMsMin && timestampMs <= this.#timestampMsMax))
       return;
     const labels = exemplarLabels(pairs);
-    if (labels !== undefined) this.#exemplars.push({ ref: this.#lastPlace, labels, value, timestampMs });
+    if (labels === undefined) return;
+    const exemplar = { ref: this.#lastPlace, labels, value, timestampMs };
+    const untimed = this.#cache.untimedExemplars;
+    if (Number.isNaN(exposedTimestampMs)) {
+      // Repeated without a time, it is the same exemplar. With its first time the store knows it as a duplicate.
+      const last = untimed.get(this.#lastSeries);
+      if (last?.value === value && last.labels.equals(labels)) exemplar.timestampMs = last.timestampMs;
+      else untimed.set(this.#lastSeries, exemplar);
+    } else untimed.delete(this.#lastSeries);
+    this.#exemplars.push(exemplar);
   }
 
   toldEnd(body: Uint8Array, at: number): number {

@@ -48,6 +48,8 @@ export interface ScrapeLoopDeps {
   readonly logFailure?: (target: string, message: string) => void;
   /** Whether that predecessor has written report series, which end with the target as well. */
   readonly hasReported?: boolean;
+  /** How much older than the scrape a sample may be for the store to accept it. A reload can change that. */
+  readonly sampleAgeMsMax?: () => number;
 }
 
 type Reader = new (body: Uint8Array, sink: ExpositionSink, options: ExpositionOptions) => ExpositionReader;
@@ -290,7 +292,7 @@ export class ScrapeLoop {
     const { format } = this.#format;
     const dialect = dialects[format];
     this.#cache.speak(dialect);
-    this.metadata.begin(dialect);
+    this.metadata.begin(dialect, format === 'openmetrics');
     const numbering = this.#batches.numbering * dialectsEnd + dialect;
     const sink = this.#customBuckets?.begin(collector, numbering) ?? collector;
     try {
@@ -371,6 +373,7 @@ export class ScrapeLoop {
       texts: this.#texts,
       timestampMs,
       nowMs: this.#deps.clock.nowMs(),
+      sampleAgeMsMax: this.#deps.sampleAgeMsMax?.() ?? Number.POSITIVE_INFINITY,
     });
   }
 

@@ -54,6 +54,8 @@ export class MetadataStore {
   readonly #types = [''];
   #scrape = 0;
   #dialect = 1;
+  /** OpenMetrics escapes quotes in help texts; the text format does not. */
+  #escapesQuotes = false;
   /** The line that is guessed to come next. */
   #expected = 0;
   /** See ExpositionSink. */
@@ -82,7 +84,8 @@ export class MetadataStore {
   }
 
   /** Starts an exposition; its format is a bit: what is well written in one may be a fault in another. */
-  begin(dialect: number): void {
+  begin(dialect: number, escapesQuotes = false): void {
+    this.#escapesQuotes = escapesQuotes;
     this.#dialect = dialect;
     this.#expected = 0;
   }
@@ -238,7 +241,7 @@ export class MetadataStore {
     return {
       family: unescapeValue(decoder.decode(this.#names.key(id))),
       type: type === '' || type === 'untyped' ? 'unknown' : type,
-      help: unescapeHelp(this.#text(id, Family.help)),
+      help: (this.#escapesQuotes ? unescapeValue : unescapeHelp)(this.#text(id, Family.help)),
       unit: this.#text(id, Family.unit),
     };
   }

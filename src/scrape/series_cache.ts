@@ -3,7 +3,7 @@
  * mean one label set (series). It guesses the next series from the order of the last scrape, tells new from
  * known, and knows which series the last good scrape held, so that a vanished one gets its staleness marker.
  */
-import { LabelSetTable, type Labels, PieceTable } from '../model/index.ts';
+import { type BatchExemplar, LabelSetTable, type Labels, PieceTable } from '../model/index.ts';
 
 /** How many more entries than the last good scrape had are tolerated: this factor, and this many besides. */
 const growthFactorMax = 2;
@@ -13,7 +13,11 @@ const dropped = -1;
 const never = -1;
 const nothing = new Uint8Array(0);
 
+type Standing = 'new' | 'known' | 'repeated';
+
 export class SeriesCache {
+  /** By series: its newest exemplar, if that was exposed without a timestamp. */
+  untimedExemplars: Map<number, Omit<BatchExemplar, 'ref'>> = new Map();
   readonly #seed: number;
   #keys: PieceTable;
   /** Per entry: index of its series, or `dropped`. */
@@ -182,7 +186,7 @@ export class SeriesCache {
   }
 
   /** Notes that the running scrape holds the entry, and tells how it stood before. */
-  touch(entry: number): 'new' | 'known' | 'repeated' {
+  touch(entry: number): Standing {
     if (this.#cursor < 0) this.#firstEntry = entry;
     else this.#follower[this.#cursor] = entry;
     this.#cursor = entry;
@@ -190,6 +194,11 @@ export class SeriesCache {
     this.#lastScrape[entry] = this.#scrape;
     if (last === this.#scrape) return 'repeated';
     return last < this.#lastGoodScrape || last === never ? 'new' : 'known';
+  }
+
+  /** The sample for which `touch` returned `standing` is not stored. As in Prometheus, a new series then stays new. */
+  reject(entry: number, standing: Standing): void {
+    if (standing === 'new') this.#lastScrape[entry] = never;
   }
 
   /** Staleness applies to the series in the running scrape. */
@@ -273,7 +282,9 @@ export class SeriesCache {
       storeRef: this.#storeRef,
       isHistogram: this.#isHistogram,
       newestMs: this.#newestMs,
+      untimedExemplars: this.untimedExemplars,
     };
+    this.untimedExemplars = new Map();
     const kept: number[] = [];
     this.#keys = this.#keys.retain((entry) => {
       const isKept = old.lastScrape[entry] === this.#scrape - 1;
@@ -306,6 +317,8 @@ export class SeriesCache {
       this.#tracked[series] = old.tracked[oldSeries] as number;
       this.#storeRef[series] = old.storeRef[oldSeries] as number;
       this.#isHistogram[series] = old.isHistogram[oldSeries] as number;
+      const exemplar = old.untimedExemplars.get(oldSeries);
+      if (exemplar !== undefined) this.untimedExemplars.set(series, exemplar);
       const newestMs = old.newestMs[oldSeries] ?? 0;
       if (newestMs > 0) this.setNewestMs(series, newestMs);
     }

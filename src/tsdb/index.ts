@@ -1,3 +1,4 @@
+export { lagMaxMs } from './shard/admission.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
 export type {
   EngineCapabilities,

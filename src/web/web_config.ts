@@ -7,7 +7,14 @@ import { dirname } from 'node:path';
 import type { SecureContextOptions, SecureVersion } from 'node:tls';
 import { createSecureContext } from 'node:tls';
 import { errorText } from '../base/index.ts';
-import { ConfigError, type Decoder, decode, decodeYaml, type Report } from '../config/index.ts';
+import {
+  ConfigError,
+  type Decoder,
+  decode,
+  decodeFileText,
+  decodeYaml,
+  type Report,
+} from '../config/index.ts';
 import { quoteGo } from '../model/index.ts';
 import { opensslCiphers, opensslCurves } from './web_ciphers.ts';
 
@@ -149,7 +156,7 @@ export function loadWebConfig(file: string): LoadedWebConfig {
   };
   const read = (path: string, what: string): string => {
     try {
-      return readFileSync(path, 'utf8');
+      return decodeFileText(readFileSync(path));
     } catch (error) {
       return refuse(`failed to read ${what} (${path})`, error);
     }

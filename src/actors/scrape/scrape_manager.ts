@@ -31,6 +31,7 @@ import {
   timestampToleranceMsDefault,
 } from '../../scrape/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
+import { lagMaxMs } from '../../tsdb/index.ts';
 import type { GroupMessage, ScrapeSettings } from '../worker/messages.ts';
 import { ScrapePool } from './scrape_pool.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
@@ -86,6 +87,7 @@ export class ScrapeManager {
   #isConfigured = false;
   #configuring: Promise<void> = Promise.resolve();
   #actorsStarted = 0;
+  #sampleAgeMsMax = lagMaxMs;
   #timestampToleranceMs = timestampToleranceMsDefault;
 
   constructor(view: ClusterView, hosted: HostedShards, router: Router, deps: Deps) {
@@ -104,7 +106,8 @@ export class ScrapeManager {
    * be made: nothing changes then. Only the first set is taken all the same, since there is no older one that could go on: the
    * scrapes of such a job fail until its files are there.
    */
-  configure(settings: Omit<ScrapeSettings, 'storage'>): Promise<void> {
+  configure(settings: Omit<ScrapeSettings, 'storage'> & Partial<ScrapeSettings>): Promise<void> {
+    this.#sampleAgeMsMax = Math.max(lagMaxMs, settings.storage?.outOfOrderWindowMs ?? 0);
     const { configs, timestampToleranceMs = timestampToleranceMsDefault } = settings;
     // The flags of a process: the same every time.
     this.#timestampToleranceMs = timestampToleranceMs;
@@ -285,6 +288,7 @@ export class ScrapeManager {
       version,
       inherited: predecessor?.trackedSeries() ?? [],
       hasReported: predecessor?.hasReported === true,
+      sampleAgeMsMax: () => this.#sampleAgeMsMax,
       texts: this.#texts,
       columns: this.#columns,
       logFailure: (url, message) => pool.failureLog?.write(job, url, message),
@@ -358,7 +362,7 @@ export class ScrapeManager {
     }));
   }
 
-  /** Targets that relabeling dropped, the same on every worker of every node. */
+  /** Targets that relabeling dropped, the same on every worker of every node. An item with `omitted` counts those beyond the limit. */
   droppedTargets(): object[] {
     const dropped: object[] = [];
     for (const [job, pool] of this.#pools) {
@@ -368,6 +372,8 @@ export class ScrapeManager {
       for (const other of limit > 0 ? others.slice(0, limit) : others) {
         dropped.push({ discoveredLabels: other.discoveredLabels.toRecord(), scrapePool: job });
       }
+      if (limit > 0 && others.length > limit)
+        dropped.push({ scrapePool: job, omitted: others.length - limit });
     }
     return dropped;
   }

@@ -222,13 +222,12 @@ export class NodeBackend implements PrometheusBackend {
     if (state === 'active') {
       return answerOf({ activeTargets, droppedTargets: [], droppedTargetCounts: null }, active.warnings);
     }
-    const dropped = await reports.here('droppedTargets');
+    const dropped = (await reports.here('droppedTargets')) as { scrapePool: string; omitted?: number }[];
     const droppedTargetCounts = Object.fromEntries(this.scrapePools().map((pool) => [pool, 0]));
-    for (const item of dropped) {
-      const pool = (item as ActiveTarget).scrapePool;
-      droppedTargetCounts[pool] = (droppedTargetCounts[pool] ?? 0) + 1;
+    for (const { scrapePool: pool, omitted } of dropped) {
+      droppedTargetCounts[pool] = (droppedTargetCounts[pool] ?? 0) + (omitted ?? 1);
     }
-    const droppedTargets = dropped.filter(inPool);
+    const droppedTargets = dropped.filter((item) => item.omitted === undefined && inPool(item));
     return answerOf({ activeTargets, droppedTargets, droppedTargetCounts }, active.warnings);
   }
 

@@ -2,6 +2,7 @@
 // configuration needs.
 import { glob, readFile, stat } from 'node:fs/promises';
 import { errorText } from '../../base/index.ts';
+import { decodeFileText } from '../../config/index.ts';
 import { parseExpr } from '../../promql/language.ts';
 import type { RuleFileChecks } from '../../rules/index.ts';
 import {
@@ -28,7 +29,7 @@ export const diskFiles: FileReader = {
     try {
       const { size } = await stat(path);
       if (size > fileBytesMax) throw new Error(`larger than ${fileBytesMax} bytes`);
-      return await readFile(path, 'utf8');
+      return decodeFileText(await readFile(path));
     } catch (cause) {
       throw new Error(`open ${path}: ${fileProblem(cause)}`, { cause });
     }

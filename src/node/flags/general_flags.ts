@@ -17,7 +17,7 @@ export const generalFlags: FlagsOf<GeneralFlags> = {
     help: 'Minimum severity of logged messages.',
     value: logLevels.join('|'),
     initial: 'info',
-    parse: oneOf(logLevels),
+    parse: (text) => oneOf(logLevels)(text.toLowerCase()),
   },
   logFormat: {
     name: 'log.format',

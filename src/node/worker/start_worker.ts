@@ -126,7 +126,7 @@ export async function startWorker(
       clock,
       cache: createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry }),
     }),
-    lookups: new Lookups(replicasFor, clock),
+    lookups: new Lookups(replicasFor, clock, engine),
     executions: new Executions({ engine, hosted, view, clock, log }),
     remote: new RemoteDoor({ router, replicasFor, memoryMax, registry, clock, log }),
     ...shared,

@@ -1,6 +1,8 @@
 /** A remote read request: a snappy block of `prometheus.ReadRequest`, with all that an answer needs. */
+
 import { compareBytes, Matcher, MatchType } from '../../model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
+import { knownFields } from '../known_fields.ts';
 import { ProtoReader } from '../proto_reader.ts';
 import { snappyUncompress } from '../snappy.ts';
 
@@ -61,7 +63,7 @@ export function decodeReadRequest(
     } else if (tag === requestType) accept(end);
     else if (tag === requestTypes)
       for (const listEnd = reader.window(end); reader.at < listEnd; ) accept(listEnd);
-    else reader.skip(tag, end);
+    else reader.skipUnknown(tag, end, knownFields.readRequest);
   }
   return { queries, responseType: negotiated(accepted) };
 }
@@ -89,7 +91,7 @@ function readQuery(
     else if (tag === queryMatcher) {
       if (matchers.length >= matchersMax) throw tooMany(matchersMax, 'matchers in a query');
       matchers.push(readMatcher(reader, reader.window(end), externalLabels));
-    } else reader.skip(tag, end);
+    } else reader.skipUnknown(tag, end, knownFields.query);
   }
   return { fromMs, toMs, matchers };
 }
@@ -107,7 +109,7 @@ function readMatcher(
     if (tag === matcherType) number = reader.unsigned(end);
     else if (tag === matcherName) name = reader.text(reader.window(end));
     else if (tag === matcherValue) value = reader.text(reader.window(end));
-    else reader.skip(tag, end);
+    else reader.skipUnknown(tag, end, knownFields.matcher);
   }
   const type = matchTypes[number];
   if (type === undefined) throw malformed('invalid matcher type');

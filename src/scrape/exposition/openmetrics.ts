@@ -118,6 +118,8 @@ export class OpenMetricsReader implements ExpositionReader {
     numbers[1] = Number.NaN;
     if (body[next] === space && body[next + 1] !== hash) {
       next = tokenEnd(body, next);
+      // Prometheus counts a sample that is followed by a stray blank, and fails only afterwards.
+      if (next === valueEnd + 1 && id !== startTimeId) this.#sink.sample(id, numbers);
       this.#timestamp(valueEnd, next, numbers);
     }
     const hasExemplar = body[next] === space;
