@@ -14,6 +14,7 @@ import {
   ResponseReader,
   RetryableError,
 } from './exchange.ts';
+import { HeadRepair } from './head_repair.ts';
 
 const http = process.getBuiltinModule('node:http');
 
@@ -24,7 +25,8 @@ export class Http1Connection implements Connection {
   readonly #proxy: ProxyServer | undefined;
   #isBusy = false;
   #isReused = false;
-  #hasResponseBytes = false;
+  /** Set from the first byte of a response on. */
+  #head: HeadRepair | undefined;
 
   /** `proxy` is given when the socket leads to a proxy that forwards the requests. */
   constructor(socket: Socket, idleMs: number, proxy: ProxyServer | undefined) {
@@ -39,8 +41,8 @@ export class Http1Connection implements Connection {
     socket.on('data', (bytes: Buffer) => {
       // Bytes that nobody requested, such as a 408 before the server hangs up, must not become the next response.
       if (!this.#isBusy) socket.destroy();
-      else if (!this.#hasResponseBytes) hideRepeatedLength(bytes);
-      this.#hasResponseBytes = true;
+      this.#head ??= new HeadRepair();
+      this.#head.apply(bytes);
     });
   }
 
@@ -59,7 +61,7 @@ export class Http1Connection implements Connection {
       maxHeaderSize: headerBytesMax,
     });
     this.#isBusy = true;
-    this.#hasResponseBytes = false;
+    this.#head = undefined;
     const reader = new ResponseReader(options, () => this.#socket.destroy());
     let response: IncomingMessage | undefined;
     const fail = (error: Error): void => {
@@ -86,7 +88,7 @@ export class Http1Connection implements Connection {
     // Node.js reports an orderly close as a reset too, but without a system call.
     const cause =
       error.code === 'ECONNRESET' && error.syscall === undefined ? new ConnectionClosedError() : error;
-    return this.#isReused && !this.#hasResponseBytes && method === 'GET' ? new RetryableError(cause) : cause;
+    return this.#isReused && this.#head === undefined && method === 'GET' ? new RetryableError(cause) : cause;
   }
 
   retire(): void {
@@ -113,15 +115,4 @@ function canonicalHeaders(headers: Headers): Headers {
     canonical.set(headers, found);
   }
   return found;
-}
-
-/**
- * Go accepts a Content-Length that is repeated with the same value (RFC 9110, 8.6), and Node's parser cannot be told to.
- * Renames the repetitions in place, before the parser sees the bytes.
- */
-function hideRepeatedLength(bytes: Buffer): void {
-  const head = bytes.toString('latin1', 0, Math.max(0, bytes.indexOf('\r\n\r\n')));
-  if (head.includes('\n\n')) return;
-  const [first, ...others] = head.matchAll(/^content-length: *(\d+) *$/gim);
-  for (const other of others) if (other[1] === first?.[1]) bytes.write('x', other.index);
 }
