@@ -21,7 +21,10 @@ test('a head is repaired whether it arrives whole or line by line', () => {
 test('the body is never changed, wherever the reads end', () => {
   for (const text of [head + body, head.replaceAll('\r', '') + body]) {
     for (let cut = 0; cut < text.length; cut++) {
-      assert.ok(repaired([text.slice(0, cut), text.charAt(cut), text.slice(cut + 1)]).endsWith(body), `at ${cut}`);
+      assert.ok(
+        repaired([text.slice(0, cut), text.charAt(cut), text.slice(cut + 1)]).endsWith(body),
+        `at ${cut}`,
+      );
     }
   }
 });

@@ -1,4 +1,3 @@
-export { lagMaxMs } from './shard/admission.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
 export type {
   EngineCapabilities,
@@ -16,6 +15,7 @@ export { formatRange, type Incident, type Loss, type TimeRange } from './integri
 export type { CheckScope } from './integrity/store_check.ts';
 export type { StoreFiles } from './integrity/store_files.ts';
 export { StoreIntegrity } from './integrity/store_integrity.ts';
+export { lagMaxMs } from './shard/admission.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { ReplicaBatches } from './shard/replica_batches.ts';
 export { SentRecords } from './shard/sent_records.ts';
