@@ -79,6 +79,17 @@ export class SeparateNetworks implements NodePlaces {
     ip(`link set peers${index} master peers`);
   }
 
+  /** A deaf node can send but not receive: its peers address its packets to a network card that does not exist. */
+  setDeaf(index: number, isDeaf: boolean): void {
+    const neighbour = `${addressOf('peers', index)} dev node-peers`;
+    const input = isDeaf
+      ? `neigh replace ${neighbour} lladdr 02:00:00:00:00:01\n`
+      : `neigh del ${neighbour}\n`;
+    for (const { pid } of this.#keepers.toSpliced(index, 1)) {
+      execFileSync('nsenter', [`--net=/proc/${pid}/ns/net`, 'ip', '-batch', '-'], { input });
+    }
+  }
+
   close(): void {
     for (const keeper of this.#keepers) keeper.kill();
   }

@@ -50,6 +50,8 @@ export interface ProcessClusterOptions {
   readonly places?: NodePlaces;
   /** Of every node, beside those that it needs. */
   readonly flags?: readonly string[];
+  /** In place of the scenario's configuration, by file name. Each node gets a copy in a directory of its own. */
+  readonly files?: Readonly<Record<string, string>>;
 }
 
 export class ProcessNode implements ScenarioNode {
@@ -233,6 +235,7 @@ export class ProcessCluster implements ScenarioCluster {
     const url = `http://${this.#addressesOf(index)[0]}`;
     const data = join(this.#path, id);
     mkdirSync(data);
+    this.writeFiles(id, this.#options.files ?? {});
     const words = [program, 'node', ...this.#nodeArguments(index, id, data)];
     const { within } = this.#places.at(index);
     const child = new Child(id, words, join(this.#path, `${id}.log`), within);
@@ -243,6 +246,15 @@ export class ProcessCluster implements ScenarioCluster {
     return node;
   }
 
+  #configPath(id: string): string {
+    return this.#options.files === undefined ? this.#path : join(this.#path, `${id}-config`);
+  }
+
+  writeFiles(id: string, files: Readonly<Record<string, string>>): void {
+    mkdirSync(this.#configPath(id), { recursive: true });
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(this.#configPath(id), name), text);
+  }
+
   #nodeArguments(index: number, id: string, data: string): string[] {
     const seeds = Array.from({ length: this.#birthNodes }, (_, seed) => seed).filter(
       (seed) => seed !== index,
@@ -251,8 +263,8 @@ export class ProcessCluster implements ScenarioCluster {
     const isWitness = this.#options.hasWitness === true && index === this.#birthNodes - 1;
     return [
       `--node.id=${id}`,
-      `--config.file=${join(this.#path, 'prometheus.yml')}`,
-      `--alertmanager.config.file=${join(this.#path, 'alertmanager.yml')}`,
+      `--config.file=${join(this.#configPath(id), 'prometheus.yml')}`,
+      `--alertmanager.config.file=${join(this.#configPath(id), 'alertmanager.yml')}`,
       `--storage.tsdb.path=${data}`,
       `--web.listen-address=${web}`,
       `--alertmanager.listen-address=${alertmanager}`,

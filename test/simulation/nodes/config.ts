@@ -1,4 +1,5 @@
 /** The flags and configuration files of a simulated node, read by the product's own parsers. */
+import type { NotifyRequest } from '../../../src/alertmanager/index.ts';
 import type { ClusterOptions } from '../../../src/cluster/index.ts';
 import { type LoadedConfig, loadConfig } from '../../../src/node/config/load_config.ts';
 import { type ParsedNodeFlags, resolveNodeFlags } from '../../../src/node/index.ts';
@@ -11,6 +12,8 @@ export interface VirtualConfig {
   readonly rules?: string;
   /** The text of alertmanager.yml. */
   readonly alertmanager?: string;
+  /** Stands for every receiver. */
+  readonly onNotification?: (nodeId: string, request: NotifyRequest) => void;
 }
 
 export function virtualFlags({ shards }: ClusterOptions, { flags }: VirtualConfig): ParsedNodeFlags {

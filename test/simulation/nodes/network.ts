@@ -14,6 +14,7 @@ export class VirtualNetwork {
   readonly #world: World;
   /** By node that is cut off: those that it still reaches. */
   readonly #cut = new Map<string, readonly string[]>();
+  readonly #deaf = new Set<string>();
   #held: (() => void)[] = [];
 
   constructor(world: World) {
@@ -21,7 +22,7 @@ export class VirtualNetwork {
   }
 
   get isWhole(): boolean {
-    return this.#cut.size === 0;
+    return this.#cut.size + this.#deaf.size === 0;
   }
 
   /** From now on the node reaches nobody but these. */
@@ -29,14 +30,20 @@ export class VirtualNetwork {
     this.#cut.set(node, but);
   }
 
+  /** From now on the node can send but not receive. */
+  deafen(node: string): void {
+    this.#deaf.add(node);
+  }
+
   mend(node: string): void {
+    this.#deaf.delete(node);
     this.#cut.delete(node);
     for (const send of this.#held.splice(0)) send();
   }
 
   #connects(a: string, b: string): boolean {
     const passes = (from: string, to: string): boolean => this.#cut.get(from)?.includes(to) !== false;
-    return a === b || (passes(a, b) && passes(b, a));
+    return a === b || (passes(a, b) && passes(b, a) && !this.#deaf.has(b));
   }
 
   /** `arrive` runs at the receiver's machine, whatever has become of its process. One may overtake another. */

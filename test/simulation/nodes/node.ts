@@ -140,6 +140,12 @@ export class VirtualNode {
       cluster,
       moves,
       externalUrl: `http://${this.id}:9090`,
+      notify: async (request) => {
+        await delay(clock, world.between(1, 20));
+        this.#config.onNotification?.(this.id, request);
+        await delay(clock, world.between(1, 200));
+        return undefined;
+      },
       web: { scheme: 'http' },
     });
     const stopObserving = this.#observe(cluster);

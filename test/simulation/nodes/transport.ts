@@ -154,7 +154,7 @@ class VirtualCalls implements Calls {
       peer.serving.delete(refuse);
     };
     this.#network.send(host, peer, () => {
-      if (!peer.isOpen) return refuse();
+      if (!peer.isOpen) return back(() => fail(unavailable, 'connect ECONNREFUSED'));
       peer.serving.add(refuse);
       peer.process.enter(() => void answer());
     });
