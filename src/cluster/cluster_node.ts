@@ -10,6 +10,7 @@ import type { ControlChange } from './control/control_state.ts';
 import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
 import { ControlGroup, type ControlGroupHooks } from './control_group.ts';
 import { DiskReporter } from './disk_reporter.ts';
+import { DiskState, withRoom } from './disk_state.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import { Expiry } from './expiry.ts';
 import { defaultGossipOptions } from './gossip/options.ts';
@@ -30,7 +31,8 @@ import { defaultRaftOptions } from './raft/options.ts';
 import type { PlacementRule } from './ring/placement.ts';
 import { provisionalTable } from './ring/provisional.ts';
 import type { ShardTable } from './ring/shard_table.ts';
-import { type ClusterStorage, LevelStorage } from './storage/level_storage.ts';
+import type { ClusterStorage } from './storage/level_storage.ts';
+import { openClusterStorage } from './storage/recovery.ts';
 import { Subscribers } from './subscribers.ts';
 import { TakeOverTimer } from './take_over.ts';
 import { askToNote, UnlistedData } from './unlisted_data.ts';
@@ -73,6 +75,7 @@ export class ClusterNode {
   readonly nodeId: string;
   /** The control thread's problems. */
   readonly problems: Problems;
+  readonly diskState: DiskState;
   readonly #options: ClusterOptions;
   readonly #deps: ClusterDeps;
   readonly #metrics: ClusterMetrics;
@@ -100,6 +103,8 @@ export class ClusterNode {
     this.nodeId = options.nodeId;
     this.#options = options;
     this.#deps = deps;
+    const announce = (isDiskFull: boolean): void => this.#parts?.membership.setMeta({ isDiskFull });
+    this.diskState = new DiskState({ ...deps, announce });
     this.#subscribers = new Subscribers(deps.log);
     this.problems = Problems.of(deps.registry);
     this.#voterChanges = new VoterChanges(this, deps);
@@ -357,6 +362,7 @@ export class ClusterNode {
     this.#stopped = true;
     this.#setLeads(false);
     this.#expiry.stop();
+    this.diskState.stop();
     this.#takeOverTimer.stop();
     this.#placement.stop();
     const parts = this.#parts;
@@ -382,7 +388,7 @@ export class ClusterNode {
     const { pool, server } = await openTransport(this.#options, handlers, this.#deps, admission);
     let { storage } = this.#deps;
     try {
-      storage ??= await LevelStorage.open(this.#options.dataPath);
+      storage ??= await openClusterStorage(this.#options.dataPath, this.#deps);
       const disk = await DiskReporter.open(this.#options, {
         log,
         storage,
@@ -423,6 +429,7 @@ export class ClusterNode {
     this.#parts.group.start();
     this.#membersChanged();
     this.#expiry.start();
+    this.diskState.watch(storage);
   }
 
   #openGroup(storage: ClusterStorage, pool: Calls, unlisted: UnlistedData): Promise<ControlGroup> {
@@ -478,7 +485,7 @@ export class ClusterNode {
     // Who has just come back scrapes nothing until there is a majority, or it goes on without one, too.
     const works = (id: string): boolean =>
       !this.#isTakingOver || this.#side.includes(id) || this.member(id)?.meta.hasUnlistedData === true;
-    const side = this.#reachable().filter(works);
+    const side = withRoom(this.#reachable().filter(works), members);
     const isOther = side.join() !== this.#side.join();
     this.#side = side;
     this.#planTakeOver();
@@ -515,7 +522,7 @@ export class ClusterNode {
     if (this.#stopped || !this.isFrozen) return;
     this.#deps.log.warn('No quorum: taking over the shards of unreachable nodes');
     this.#isTakingOver = true;
-    this.#side = this.#reachable();
+    this.#side = withRoom(this.#reachable(), this.members());
     this.#logged = disk.isFresh ? undefined : group.node.loggedTable();
     this.#provisional = undefined;
     this.#tableChanged();

@@ -223,7 +223,8 @@ export class ControlGroup {
     const { hooks, outbox, log } = this.#deps;
     switch (effect.kind) {
       case 'send':
-        outbox.add(effect.message);
+        if (this.#deps.storage.writer?.failure === undefined || promisesNothing(effect.message))
+          outbox.add(effect.message);
         break;
       case 'sendBirth':
         outbox.sendBirth(effect.message);
@@ -266,4 +267,9 @@ export class ControlGroup {
     }
     for (const waiter of this.#appliedWaiters) if (waiter.index <= applied.index) waiter.done();
   }
+}
+
+/** The only message that may be sent while the log is in memory only: it tells a new leader where to continue. */
+function promisesNothing({ body }: RaftMessage): boolean {
+  return body.kind === 'appendResponse' && body.rejected;
 }

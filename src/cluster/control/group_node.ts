@@ -45,6 +45,7 @@ export interface GroupPeer {
   /** Empty when its operator named none. */
   readonly zone: string;
   readonly role: NodeRole;
+  readonly isDiskFull?: boolean;
   /** Two members at one address: the older is gone, and gossip has not noticed yet. */
   readonly advertiseAddress: string;
   readonly startedAtMs: number;

@@ -23,9 +23,11 @@ export interface KeeperOptions {
   readonly replaceTicks: number;
 }
 
+type LiveMember = MemberFacts & { readonly isDiskFull?: boolean };
+
 export class TableKeeper {
   readonly #options: KeeperOptions;
-  #alive: readonly MemberFacts[] = [];
+  #alive: readonly LiveMember[] = [];
   #stillTicks = 0;
   #leadingTicks = 0;
   #proposedVersion = 0;
@@ -42,12 +44,17 @@ export class TableKeeper {
   }
 
   /** Who is there, by id. */
-  setAlive(alive: readonly MemberFacts[]): void {
+  setAlive(alive: readonly LiveMember[]): void {
     const isSame =
       alive.length === this.#alive.length &&
-      alive.every(({ id, zone, role }, i) => {
+      alive.every(({ id, zone, role, isDiskFull }, i) => {
         const before = this.#alive[i];
-        return id === before?.id && zone === before.zone && role === before.role;
+        return (
+          id === before?.id &&
+          zone === before.zone &&
+          role === before.role &&
+          isDiskFull === before.isDiskFull
+        );
       });
     if (isSame) return;
     this.#alive = alive;
@@ -121,9 +128,17 @@ export class TableKeeper {
     );
   }
 
+  /** Where every disk is full, nothing is gained by moving shards. */
+  #isShortOfSpace(id: string): boolean {
+    const nodes = this.#alive.filter(({ role }) => role === 'node');
+    return nodes.some((node) => node.id === id && node.isDiskFull) && nodes.some((node) => !node.isDiskFull);
+  }
+
   #standing({ id, status }: ControlMember): Standing {
     if (this.#alive.some((alive) => alive.id === id)) {
       this.#awaySince.delete(id);
+      // It keeps its replicas: moving them would fill the other disks too.
+      if (this.#isShortOfSpace(id)) return status === 'active' ? 'expected' : 'lost';
       return status === 'active' ? 'present' : 'leaving';
     }
     const since = this.#awaySince.get(id) ?? this.#leadingTicks;

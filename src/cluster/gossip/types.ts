@@ -30,6 +30,8 @@ export interface MemberMeta {
   readonly protocolMax: number;
   /** It may have data of shards that the table does not know of: written without a majority and not declared yet. */
   readonly hasUnlistedData: boolean;
+  /** Its disk is full or refuses writes: it serves reads, but should own no shard. */
+  readonly isDiskFull?: boolean;
   /** For each of its stores the port at which the worker that has it takes lines of other workers; empty: at none. */
   readonly linePorts: readonly number[];
   /** Fixed for the life of the process. Empty for release 0.1.0, which also drops them from the claims that it relays. */

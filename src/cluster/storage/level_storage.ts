@@ -3,7 +3,7 @@
  * record. Every `persist` is one synced batch, so that it is there whole or not at all. It says where the log ends: what lies
  * beyond was cut short and never answered for, and what is missing or damaged before was lost.
  */
-import type { AbstractBatchOperation, AbstractLevel } from 'abstract-level';
+
 import { ClassicLevel } from 'classic-level';
 import { ClusterFormatError } from '../../rpc/index.ts';
 import type { BirthStorage } from '../raft/birth_storage.ts';
@@ -21,6 +21,8 @@ import {
   encodeSnapshot,
 } from '../raft/record_codec.ts';
 import { type Entry, emptyRaft, type Persist, type RaftStorage, type StoredRaft } from '../raft/types.ts';
+import { ControlWriter, type Operation, type Store } from './control_writer.ts';
+import { type RaftMembership, readMembership, showsPeers, writeMembership } from './membership_file.ts';
 
 const hardStateKey = 'term';
 const snapshotKey = 'snapshot';
@@ -31,8 +33,10 @@ const entryPrefix = 'entry/';
 const entriesEnd = `${entryPrefix}~`;
 const entryKey = (index: number): string => `${entryPrefix}${index.toString(16).padStart(14, '0')}`;
 
-type Store = AbstractLevel<string | Buffer | Uint8Array, string, Uint8Array>;
-type Operation = AbstractBatchOperation<Store, string, Uint8Array>;
+export interface SalvagedRaft {
+  readonly birth: BirthRecord | undefined;
+  readonly log: Persist;
+}
 
 /**
  * What a node has to remember until the control group knows it. `freshDisk`: whatever the shard table says that this node has
@@ -41,6 +45,8 @@ type Operation = AbstractBatchOperation<Store, string, Uint8Array>;
 export type Note = 'freshDisk' | 'lostPower' | 'unlistedData';
 
 export interface ClusterStorage extends RaftStorage, BirthStorage {
+  /** Where present, `persist` resolves even if the disk refuses, and nothing may be promised to a peer while `failure` is set. */
+  readonly writer?: Pick<ControlWriter, 'failure' | 'retry'>;
   hasNote(note: Note): Promise<boolean>;
   /** Resolves when it is on disk. */
   setNote(note: Note, holds: boolean): Promise<void>;
@@ -48,12 +54,17 @@ export interface ClusterStorage extends RaftStorage, BirthStorage {
 }
 
 export class LevelStorage implements ClusterStorage {
+  readonly writer: ControlWriter;
   readonly #store: Store;
+  #membership: RaftMembership | undefined;
   /** Indexes of the stored entries: [first, last], empty when last < first. */
   #first = 1;
   #last = 0;
+  #isMembershipSaved = true;
 
-  constructor(store: Store) {
+  private constructor(store: Store, writer: ControlWriter, membership: RaftMembership | undefined) {
+    this.writer = writer;
+    this.#membership = membership;
     this.#store = store;
   }
 
@@ -61,7 +72,12 @@ export class LevelStorage implements ClusterStorage {
   static async open(path: string): Promise<LevelStorage> {
     const store: Store = new ClassicLevel<string, Uint8Array>(path, { valueEncoding: 'view' });
     await store.open();
-    return new LevelStorage(store);
+    try {
+      return new LevelStorage(store, await ControlWriter.open(store), await readMembership(path));
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
   }
 
   /** Rejects with ClusterFormatError when something is damaged that this node may have answered for. */
@@ -72,11 +88,45 @@ export class LevelStorage implements ClusterStorage {
     this.#first = (snapshot?.lastIndex ?? 0) + 1;
     const entries = await this.#loadEntries(this.#first);
     this.#last = this.#first + entries.length - 1;
-    return {
+    const stored = {
       hardState: hardState === undefined ? emptyRaft.hardState : decodeHardState(hardState),
       snapshot,
       entries,
     };
+    await this.#keepMembership(this.#membership?.birth ?? (await this.loadBirth()), stored);
+    return stored;
+  }
+
+  /** Every record that can be read, with the entries renumbered to close the gaps. */
+  async salvage(): Promise<SalvagedRaft> {
+    const records = new Map(await this.#store.iterator().all());
+    const snapshot = readable(records.get(snapshotKey), decodeSnapshot);
+    const first = (snapshot?.lastIndex ?? 0) + 1;
+    const entries = [...records]
+      .flatMap(([key, bytes]) => (key.startsWith(entryPrefix) && readable(bytes, decodeEntry)) || [])
+      .filter(({ index }) => index >= first)
+      .map((entry, i) => ({ ...entry, index: first + i }));
+    const hardState = { term: entries.at(-1)?.term ?? snapshot?.lastTerm ?? 0, vote: '' };
+    const log = { hardState, entries, ...(snapshot === undefined ? {} : { snapshot }) };
+    return { birth: readable(records.get(birthKey), decodeBirth), log };
+  }
+
+  /** The copy is written again with the next change if the disk refuses it now. */
+  async #keepMembership(birth: BirthRecord | undefined, log: Persist | StoredRaft): Promise<void> {
+    if (birth?.group === undefined) return;
+    const known = this.#membership;
+    const hasPeers = known?.hasPeers === true || showsPeers(birth, log);
+    if (this.#isMembershipSaved && known?.birth === birth && known.hasPeers === hasPeers) return;
+    this.#membership = { birth, hasPeers };
+    this.#isMembershipSaved = await writeMembership(this.#store.location, this.#membership).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  async #writeDurably(operation: Operation): Promise<void> {
+    await this.writer.write([operation]);
+    if (this.writer.failure !== undefined) throw new Error(this.writer.failure);
   }
 
   async #loadEntries(first: number): Promise<Entry[]> {
@@ -103,7 +153,8 @@ export class LevelStorage implements ClusterStorage {
     return entries;
   }
 
-  async persist({ hardState, snapshot, truncateFrom, entries }: Persist): Promise<void> {
+  async persist(change: Persist): Promise<void> {
+    const { hardState, snapshot, truncateFrom, entries } = change;
     const operations: Operation[] = [];
     const put = (key: string, value: Uint8Array): void => {
       operations.push({ type: 'put', key, value });
@@ -128,7 +179,8 @@ export class LevelStorage implements ClusterStorage {
       this.#last = entry.index;
     }
     put(lastKey, encodeLastIndex(this.#last));
-    await this.#store.batch(operations, { sync: true } as object);
+    await this.writer.write(operations);
+    await this.#keepMembership(this.#membership?.birth, change);
   }
 
   async loadBirth(): Promise<BirthRecord | undefined> {
@@ -137,7 +189,8 @@ export class LevelStorage implements ClusterStorage {
   }
 
   async saveBirth(record: BirthRecord): Promise<void> {
-    await this.#store.put(birthKey, encodeBirth(record), { sync: true } as object);
+    await this.#writeDurably({ type: 'put', key: birthKey, value: encodeBirth(record) });
+    await this.#keepMembership(record, { entries: [] });
   }
 
   async hasNote(note: Note): Promise<boolean> {
@@ -147,10 +200,19 @@ export class LevelStorage implements ClusterStorage {
   async setNote(note: Note, holds: boolean): Promise<void> {
     const key = notePrefix + note;
     const operation: Operation = holds ? { type: 'put', key, value: new Uint8Array() } : { type: 'del', key };
-    await this.#store.batch([operation], { sync: true } as object);
+    await this.#writeDurably(operation);
   }
 
   async close(): Promise<void> {
-    await this.#store.close();
+    await this.writer.close();
+  }
+}
+
+function readable<T>(bytes: Uint8Array | undefined, decode: (bytes: Uint8Array) => T): T | undefined {
+  try {
+    return bytes === undefined ? undefined : decode(bytes);
+  } catch (error) {
+    if (error instanceof ClusterFormatError) return undefined;
+    throw error;
   }
 }

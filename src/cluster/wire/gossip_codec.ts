@@ -60,6 +60,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     role,
     startedAtMs: BigInt(meta.startedAtMs),
     linePorts: [...meta.linePorts],
+    isDiskFull: meta.isDiskFull === true,
     capabilities: [...meta.capabilities],
   };
 }
@@ -166,6 +167,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     role,
     ...protocol,
     hasUnlistedData,
+    ...(wire.isDiskFull ? { isDiskFull: true } : {}),
     linePorts,
     capabilities,
   };
