@@ -6,6 +6,8 @@ export interface FlagSpec<T> {
   /** What stands for the value in help; none for a switch. */
   readonly value?: string;
   readonly initial: T;
+  /** Replaces `initial` with a default that depends on the flags before this one in the table. */
+  readonly derived?: (earlier: Readonly<Record<string, unknown>>) => T;
   readonly parse: (text: string) => T;
   /** Given again, it adds to a list; in the environment its values stand between commas. */
   readonly repeatable?: boolean;

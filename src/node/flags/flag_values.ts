@@ -32,7 +32,8 @@ export function resolveNodeFlags(
   const missing: string[] = [];
   let hasClusterFlags = false;
   for (const [key, spec] of Object.entries(flagTable) as [keyof NodeFlags, FlagSpec<unknown>][]) {
-    const { value, given: isGiven } = resolve(spec, given, environment);
+    const initial = spec.derived?.(values) ?? spec.initial;
+    const { value, given: isGiven } = resolve({ ...spec, initial }, given, environment);
     if (spec.isFile === true && typeof value === 'string' && value !== '' && !isReadable(value)) {
       missing.push(`--${spec.name}: cannot read ${value}${isGiven ? '' : ' (the default; give another)'}`);
     }

@@ -1,5 +1,6 @@
 import { parseByteSize } from '../../config/index.ts';
 import { parseDuration } from '../../model/index.ts';
+import { defaultBudgets } from '../memory_budgets.ts';
 import { parseSwitch, wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
@@ -7,6 +8,8 @@ const minuteMs = 60_000;
 const lookbackDefaultMs = 5 * minuteMs;
 
 export interface QueryFlags {
+  /** 0: the cgroup's limit, or the machine's memory. */
+  readonly memoryLimitBytes: number;
   readonly queryTimeoutMs: number;
   readonly queryMaxSamples: number;
   readonly queryMemoryMaxBytes: number;
@@ -33,7 +36,16 @@ export const queryFlags: FlagsOf<QueryFlags> = {
     initial: 50_000_000,
     parse: wholeNumber(1, Number.MAX_SAFE_INTEGER),
   },
+  memoryLimitBytes: {
+    name: 'memory.limit',
+    group: 'Queries',
+    help: "Memory available to the node, with a unit (MB, GB). Near it, heavy queries and new series are refused. 0 uses the cgroup's limit, or else the machine's memory.",
+    value: 'size',
+    initial: 0,
+    parse: parseByteSize,
+  },
   queryMemoryMaxBytes: {
+    derived: ({ memoryLimitBytes }) => defaultBudgets(Number(memoryLimitBytes)).queryMemoryMaxBytes,
     name: 'query.max-memory',
     group: 'Queries',
     help: 'Maximum memory per worker for the data or result of a query, such as 512MB. 0 means no limit.',
@@ -42,6 +54,7 @@ export const queryFlags: FlagsOf<QueryFlags> = {
     parse: parseByteSize,
   },
   queryCacheBytes: {
+    derived: ({ memoryLimitBytes }) => defaultBudgets(Number(memoryLimitBytes)).queryCacheBytes,
     name: 'query.cache-size',
     group: 'Queries',
     help: 'Size of the range query result cache, such as 64MB. 0 disables it.',

@@ -37,6 +37,7 @@ import {
   type OpenEngine,
   type StoreSettings,
 } from '../../tsdb/index.ts';
+import { guardMemory } from './memory_guard.ts';
 
 /** What a worker has to know from its birth; survives a structured clone. */
 export interface WorkerSettings {
@@ -54,6 +55,9 @@ export interface WorkerSettings {
   readonly limits: QueryLimits;
   /** For steps of range queries that were computed before; default 0: none are remembered. */
   readonly queryCacheBytes?: number;
+  readonly blockCacheBytes?: number;
+  /** Of the whole process. Default: none. */
+  readonly memoryLimitBytes?: number;
   /** Where the worker takes lines of other nodes' workers; absent: it has none. */
   readonly door?: DoorOptions;
   readonly features: EngineFeatures;
@@ -85,9 +89,10 @@ export async function startWorker(
   const registry = new Registry();
   const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}` });
   const control = connectThread(system, link, 'control').remoteRef<ControlMessage>(`/${controlName}`);
-  const { dataPath, layout, storage, fsync, nodeId, clusterName, version, limits, features } = settings;
+  const { layout, nodeId, clusterName, version, limits, features } = settings;
+  const { hasRoom, isMemoryLow } = guardMemory(index, settings.memoryLimitBytes, { clock, log, registry });
   const hosted = await HostedShards.open(
-    { dataPath, layout, workerIndex: index, storage, fsync, openEngine },
+    { ...settings, workerIndex: index, isMemoryLow, openEngine },
     { system, clock, log, registry },
   );
   const shared = { control, clock, log, registry };
@@ -100,7 +105,7 @@ export async function startWorker(
   });
   const peers = new PeerChannel(control, clock, neighbours);
   const router = new Router(view, hosted, peers, clock, settings.minInSync);
-  const engine = new Engine({ limits, features, clock });
+  const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
   const handOver = new HandOver(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs });
