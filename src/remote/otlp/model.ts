@@ -94,8 +94,12 @@ export interface OtlpResource {
   readonly scopes: readonly OtlpScope[];
 }
 
-/** Values of attributes nest; below this depth the request is refused. */
-export const valueDepthMax = 64;
+export function malformed(reason: string): RemoteRequestError {
+  return new RemoteRequestError(remoteErrorCodes.message, `invalid OTLP request: ${reason}`);
+}
+
+/** Limits the nesting of messages; enough for attribute values that nest 64 deep. */
+export const messageDepthMax = 202;
 /** Data points, exemplars, buckets and attributes of one request together; each is an object or a number in memory. */
 const partsMax = 5_000_000;
 
@@ -110,74 +114,3 @@ export class PartCounter {
     throw new RemoteRequestError(remoteErrorCodes.tooLarge, message);
   }
 }
-
-/** A value of an attribute while it is read. Integers may be beyond what a number holds, so they are texts already. */
-export type AnyValue =
-  | undefined
-  | string
-  | boolean
-  | { readonly integer: string }
-  | { readonly double: number }
-  | { readonly bytes: Uint8Array }
-  | { readonly list: readonly AnyValue[] }
-  | { readonly fields: readonly (readonly [string, AnyValue])[] };
-
-/** As the collector's `AsString` gives it: scalars as they are, lists and maps as JSON, bytes as base64. */
-export function valueText(value: AnyValue): string {
-  if (value === undefined) return '';
-  if (typeof value === 'string') return value;
-  if (typeof value === 'boolean') return String(value);
-  if ('integer' in value) return value.integer;
-  if ('double' in value) return doubleText(value.double);
-  if ('bytes' in value) return Buffer.from(value.bytes).toString('base64');
-  return jsonText(value);
-}
-
-/** As encoding/json writes it. */
-function doubleText(value: number): string {
-  if (!Number.isFinite(value)) {
-    const text = Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf';
-    return `json: unsupported value: ${text}`;
-  }
-  // JavaScript's own form differs in a plus sign before the exponent alone, and in -0.
-  return Object.is(value, -0) ? '-0' : String(value);
-}
-
-const htmlChars: Readonly<Record<string, string>> = {
-  '<': '\\u003c',
-  '>': '\\u003e',
-  '&': '\\u0026',
-  '\u2028': '\\u2028',
-  '\u2029': '\\u2029',
-};
-
-function jsonString(text: string): string {
-  return JSON.stringify(text).replace(/[<>&\u2028\u2029]/g, (char) => htmlChars[char] as string);
-}
-
-function jsonText(value: AnyValue): string {
-  if (value === undefined) return 'null';
-  if (typeof value === 'string') return jsonString(value);
-  if (typeof value === 'boolean') return String(value);
-  if ('list' in value) return `[${value.list.map(jsonText).join(',')}]`;
-  if ('fields' in value) {
-    // A later field of the same name wins, and names are in order.
-    const fields = [...new Map(value.fields)].sort(([a], [b]) => (a < b ? -1 : 1));
-    return `{${fields.map(([key, item]) => `${jsonString(key)}:${jsonText(item)}`).join(',')}}`;
-  }
-  if ('bytes' in value) return jsonString(valueText(value));
-  return valueText(value);
-}
-
-const nanosPerMs = 1_000_000;
-/** 2^32 ns are so many milliseconds and so many nanoseconds. */
-const highMs = 4_294;
-const highRestNanos = 967_296;
-
-/** Nanoseconds since the epoch, given by their words, as whole milliseconds. */
-export function millisOf(low: number, high: number): number {
-  return (high >>> 0) * highMs + Math.floor(((high >>> 0) * highRestNanos + low) / nanosPerMs);
-}
-
-/** OTLP's flag that a point has no value. */
-export const noRecordedValue = 1;

@@ -335,3 +335,25 @@ test('arbitrary and damaged bytes give metrics or a coded error', () => {
     { numRuns: 1000, seed: 3 },
   );
 });
+
+test('a request with too many parts is refused before it is decoded', () => {
+  const emptyResources = Buffer.alloc(2 * 5_000_001, Uint8Array.of(0x0a, 0));
+  assert.throws(() => readOtlpProtobuf(emptyResources), { code: 'request_too_large' });
+  assert.throws(
+    () => readOtlpProtobuf(Uint8Array.of(0x08, 0)),
+    /wrong wireType = 0 for field resource_metrics/,
+  );
+});
+
+test('JSON may give integers as numbers, enums by name, and unknown fields', () => {
+  const dataPoints = [
+    { timeUnixNano: 1.7e18, asInt: 7, future: [{}] },
+    { timeUnixNano, asDouble: 'NaN' },
+  ];
+  const sum = { dataPoints, aggregationTemporality: 'AGGREGATION_TEMPORALITY_CUMULATIVE' };
+  const resources = readOtlpJson(Buffer.from(JSON.stringify(request([{ name: 'm', sum }]))));
+  assert.deepEqual(rowsOf(translateOtlp(resources, rules).batch), [
+    'm 7 1700000000000',
+    'm NaN 1700000000123',
+  ]);
+});
