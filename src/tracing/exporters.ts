@@ -5,32 +5,24 @@ import { Client, compressionAlgorithms, credentials, Metadata } from '@grpc/grpc
 import { httpClient } from '../config/index.ts';
 import { BodyBeginning, openDispatcher, send, tlsOptions } from '../http/index.ts';
 import type { TracingConfig } from './config.ts';
-import { encodeSpans } from './encode_spans.ts';
-import type { SpanAttributes } from './tracer.ts';
-import type { SpanExporter } from './tracing.ts';
+import type { SpanExporter } from './tracer.ts';
 
 const timeoutMsDefault = 10_000;
 const connections = { perOriginMax: 2, idleMs: 30_000, connectTimeoutMs: 10_000 };
 const answerBytesMax = 1_000;
 const grpcPath = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
 
-export interface Sender {
-  readonly resource: SpanAttributes;
-  readonly version: string;
+export function openExporter(config: TracingConfig): Promise<SpanExporter> {
+  return config.clientType === 'grpc' ? openGrpc(config) : openHttp(config);
 }
 
-export function openExporter(config: TracingConfig, sender: Sender): Promise<SpanExporter> {
-  return config.clientType === 'grpc' ? openGrpc(config, sender) : openHttp(config, sender);
-}
-
-async function openHttp(config: TracingConfig, { resource, version }: Sender): Promise<SpanExporter> {
+async function openHttp(config: TracingConfig): Promise<SpanExporter> {
   const section = { ...httpClient().initial(), tlsConfig: config.tlsConfig };
   const dispatcher = await openDispatcher(section, connections);
   const url = `${config.insecure ? 'http' : 'https'}://${config.endpoint}/v1/traces`;
   const isPacked = config.compression === 'gzip';
   return {
-    async send(spans) {
-      const bytes = encodeSpans(spans, resource, version);
+    async send(bytes) {
       const answer = new BodyBeginning(answerBytesMax);
       const request = {
         method: 'POST',
@@ -51,7 +43,7 @@ async function openHttp(config: TracingConfig, { resource, version }: Sender): P
   };
 }
 
-async function openGrpc(config: TracingConfig, { resource, version }: Sender): Promise<SpanExporter> {
+async function openGrpc(config: TracingConfig): Promise<SpanExporter> {
   const { ca, key, cert, rejectUnauthorized, servername } = await tlsOptions(config.tlsConfig);
   const bufferOf = (pem: string | undefined): Buffer | null => (pem === undefined ? null : Buffer.from(pem));
   const secured = credentials.createSsl(bufferOf(ca), bufferOf(key), bufferOf(cert), { rejectUnauthorized });
@@ -64,10 +56,9 @@ async function openGrpc(config: TracingConfig, { resource, version }: Sender): P
   for (const [name, value] of Object.entries(config.headers)) metadata.set(name, value);
   const bytesOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
   return {
-    send: (spans) =>
+    send: (bytes) =>
       new Promise((resolve, reject) => {
         const deadline = Date.now() + (config.timeoutMs || timeoutMsDefault);
-        const bytes = encodeSpans(spans, resource, version);
         client.makeUnaryRequest(grpcPath, bytesOf, bytesOf, bytes, metadata, { deadline }, (error) => {
           if (error === null) resolve();
           else reject(error);

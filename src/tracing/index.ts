@@ -1,3 +1,3 @@
 export type { TracingConfig } from './config.ts';
 export { noTracer, type Span, type Tracer, traced } from './tracer.ts';
-export { type SpanExporter, Tracing } from './tracing.ts';
+export { Tracing } from './tracing.ts';

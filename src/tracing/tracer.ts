@@ -21,6 +21,13 @@ export interface Tracer {
   ): Span | undefined;
 }
 
+/** A connection to a collector. */
+export interface SpanExporter {
+  /** Sends an OTLP export request. Rejects if the collector does not accept it. */
+  send(request: Uint8Array): Promise<void>;
+  close(): void;
+}
+
 export const noTracer: Tracer = { beginRequest: () => undefined, beginPart: () => undefined };
 
 /** Runs `work` as a span. */

@@ -7,27 +7,25 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { Registry } from 'prom-client';
 import { type TraceExport, TraceExportSchema } from '../../proto/gen/torchring/v1/trace_pb.ts';
-import { seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
+import { silentLogger } from '../../src/base/index.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import { decodeYaml } from '../../src/config/index.ts';
 import { tracingConfig } from '../../src/node/index.ts';
-import { openExporter } from '../../src/tracing/exporters.ts';
-import { parseTraceparent } from '../../src/tracing/span_texts.ts';
-import { type SpanExporter, Tracing } from '../../src/tracing/tracing.ts';
+import { Tracing, type TracingConfig } from '../../src/tracing/index.ts';
 
-const sender = { resource: { 'service.name': 'torchring' }, version: '1' };
+const closedEndpoint = `endpoint: 127.0.0.1:${(await freePorts(1))[0]}`;
 const caller = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
 
-const configOf = (lines: readonly string[]): Parameters<typeof openExporter>[0] =>
+const configOf = (lines: readonly string[]): TracingConfig =>
   decodeYaml(lines.join('\n'), tracingConfig, { file: 'a.yml', directory: '.' }, tracingConfig.initial())
     .value;
 
-function newTracing(open: (config: Parameters<typeof openExporter>[0]) => Promise<SpanExporter>): Tracing {
-  const parts = { clock: systemClock, random: seededRandom(1), log: silentLogger, registry: new Registry() };
-  return new Tracing({ ...parts, open });
+function newTracing(registry = new Registry()): Tracing {
+  return new Tracing({ log: silentLogger, registry, nodeId: 'a', version: '1' });
 }
 
 async function traceOne(lines: readonly string[]): Promise<void> {
-  const tracing = newTracing((config) => openExporter(config, sender));
+  const tracing = newTracing();
   await tracing.configure(
     configOf([...lines, 'sampling_fraction: 0', 'insecure: true', 'headers: {x-tenant: a}']),
   );
@@ -42,8 +40,8 @@ async function traceOne(lines: readonly string[]): Promise<void> {
 function assertOneTrace({ resourceSpans: [resource] }: TraceExport): void {
   const [part, query] = resource?.scopeSpans[0]?.spans ?? [];
   const hex = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString('hex');
-  assert.equal(hex(query?.traceId), parseTraceparent(caller)?.traceId);
-  assert.equal(hex(query?.parentSpanId), parseTraceparent(caller)?.spanId);
+  assert.equal(hex(query?.traceId), caller.split('-')[1]);
+  assert.equal(hex(query?.parentSpanId), caller.split('-')[2]);
   assert.equal(hex(part?.parentSpanId), hex(query?.spanId));
   assert.deepEqual([part?.name, part?.status?.message, query?.name], ['ask b', 'away', 'promql query']);
   assert.ok((query?.endTimeUnixNano ?? 0n) >= (query?.startTimeUnixNano ?? 0n));
@@ -108,30 +106,34 @@ test('a collector gets traces over gRPC', async () => {
 });
 
 test('without a configuration nothing is traced, and a collector that is away costs nothing but spans', async () => {
-  let sent = 0;
-  const tracing = newTracing(async () => ({
-    send: () => {
-      sent++;
-      return Promise.reject(new Error('away'));
-    },
-    close: () => undefined,
-  }));
+  const registry = new Registry();
+  const tracing = newTracing(registry);
   assert.equal(tracing.beginRequest('q', caller, {}), undefined);
-  await tracing.configure(configOf(['endpoint: a:1', 'sampling_fraction: 1']));
+  await tracing.configure(configOf([closedEndpoint, 'sampling_fraction: 1']));
   tracing.beginRequest('q', undefined, {})?.end();
   assert.equal(
     tracing.beginRequest('q', caller.replace(/01$/, '00'), {}),
     undefined,
     'whoever asks has decided',
   );
-  await tracing.flush();
-  assert.equal(sent, 1);
   await tracing.configure(undefined);
   assert.equal(tracing.beginPart('p', 'server', caller, {}), undefined);
   await tracing.stop();
+  assert.match(await registry.metrics(), /^torchring_trace_spans_total\{result="lost"\} 1$/m);
 });
 
-test('headers that are none are ignored', () => {
+test('spans beyond the queue limit are counted as lost', async () => {
+  const registry = new Registry();
+  const tracing = newTracing(registry);
+  await tracing.configure(configOf([closedEndpoint]));
+  for (let i = 0; i < 8_200; i++) tracing.beginRequest('q', caller, {})?.end();
+  assert.match(await registry.metrics(), /"lost"\} 8$/m);
+  await tracing.stop();
+});
+
+test('headers that are none are ignored', async () => {
+  const tracing = newTracing();
+  await tracing.configure(configOf([closedEndpoint, 'sampling_fraction: 1']));
   const wrong = [
     '',
     'x',
@@ -139,6 +141,7 @@ test('headers that are none are ignored', () => {
     caller.replace(/0af7[^-]*/, '0'.repeat(32)),
     caller.slice(3),
   ];
-  for (const text of wrong) assert.equal(parseTraceparent(text), undefined, text);
-  assert.equal(parseTraceparent(`${caller.replace(/^00/, '01')}-more`)?.isSampled, true);
+  for (const text of wrong) assert.equal(tracing.beginPart('p', 'server', text, {}), undefined, text);
+  assert.ok(tracing.beginPart('p', 'server', `${caller.replace(/^00/, '01')}-more`, {}));
+  await tracing.stop();
 });

@@ -51,7 +51,6 @@ export const sideDoors: readonly string[] = [
   'src/promql/language.ts',
   'src/remote/settings.ts',
   'src/scrape/settings.ts',
-  'src/tracing/export.ts',
 ];
 
 /** Folders whose code is a function of its arguments: no I/O, clock, timers or randomness of their own. */

@@ -7,7 +7,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 import { QueryMetrics } from '../../reads/index.ts';
 import type { MoveBudget } from '../../replication/index.ts';
 import { ActorSystem, type NodeLink } from '../../runtime/index.ts';
-import { type SpanExporter, Tracing, type TracingConfig } from '../../tracing/index.ts';
+import { Tracing } from '../../tracing/index.ts';
 import type { WebSettings } from '../../web/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { QueryLog } from '../query_log.ts';
@@ -57,12 +57,6 @@ export function createContext(environment: Environment): NodeContext {
     workers: new LocalWorkers(settings.layout),
     queryMetrics,
     queryLog: new QueryLog({ ...deps, metrics: queryMetrics }),
-    tracing: new Tracing({ ...deps, open: (config) => loadExporter(config, settings.nodeId) }),
+    tracing: new Tracing({ log, registry, version, nodeId: settings.nodeId }),
   };
-}
-
-async function loadExporter(config: TracingConfig, nodeId: string): Promise<SpanExporter> {
-  const { openExporter } = await import('../../tracing/export.ts');
-  const resource = { 'service.name': 'torchring', 'service.version': version, 'service.instance.id': nodeId };
-  return openExporter(config, { resource, version });
 }

@@ -1,1 +1,0 @@
-export { openExporter } from './exporters.ts';
