@@ -1,17 +1,11 @@
 import assert from 'node:assert/strict';
-import { createRequire } from 'node:module';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { uncompress } from 'snappyjs';
 import { seededRandom } from '../base/index.ts';
 import { RemoteRequestError } from './errors.ts';
 import { snappyUncompress } from './snappy.ts';
 import { snappyCompress } from './snappy_compress.ts';
-
-// Another implementation, which has no types of its own.
-const require = createRequire(import.meta.url);
-const { uncompress } = require('snappyjs') as {
-  uncompress(bytes: Uint8Array): Uint8Array;
-};
 
 const sizeMax = 1 << 20;
 

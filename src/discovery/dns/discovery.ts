@@ -11,7 +11,6 @@ import type { DnsSdConfig } from '../config/basic.ts';
 import { DnsError } from '../errors.ts';
 import { type DiscoveryDeps, runRefreshLoop } from '../refresh.ts';
 import { addressLabel, type Discovery, type TargetGroup } from '../target_group.ts';
-import { lookUp } from './lookup.ts';
 import type { DnsRecord } from './message.ts';
 
 const nameLabel = '__meta_dns_name';
@@ -83,6 +82,7 @@ class DnsLookups {
       // Read anew each time: a container's resolver may change under it.
       const config = await this.#readConfig();
       const deps = { clock, random, log, signal, port: this.#resolver.port };
+      const { lookUp } = await import('./lookup.ts');
       this.#known.set(name, this.#group(name, await lookUp(name, type, config, deps)));
     } catch (error) {
       if (signal.aborted) return;

@@ -1,23 +1,19 @@
 /**
- * DNS messages (RFC 1035, section 4): a question written, an answer read. Read by hand because what discovery tells
- * apart (an unknown name from a failing server, a name's rooted form) is lost in the platform's resolver, which also
- * answers from a cache of its own.
+ * DNS queries and responses. Discovery does not use the platform's resolver, which has its own cache and hides the difference
+ * between an unknown name and a failing server.
  */
+import { isIPv4 } from 'node:net';
+import { type Answer, decode, encode, RECURSION_DESIRED } from 'dns-packet';
+import { errorText } from '../../base/index.ts';
 import { DnsError } from '../errors.ts';
 
 export type RecordType = 'A' | 'NS' | 'MX' | 'AAAA' | 'SRV';
 
-const typeCodes: Readonly<Record<RecordType, number>> = { A: 1, NS: 2, MX: 15, AAAA: 28, SRV: 33 };
-const cnameCode = 5;
-const optCode = 41;
-const internetClass = 1;
 /** What a server may send in one datagram when it knows EDNS (RFC 6891). */
 const datagramBytesMax = 4096;
 export const headerBytes = 12;
 const labelBytesMax = 63;
 const nameBytesMax = 255;
-/** More pointers than labels fit into a name. */
-const pointersMax = 126;
 
 export const responseCodes = { success: 0, nameError: 3 } as const;
 
@@ -27,7 +23,7 @@ export type DnsRecord =
   | { readonly type: 'SRV'; readonly target: string; readonly port: number }
   | { readonly type: 'MX' | 'NS'; readonly target: string }
   | { readonly type: 'CNAME' }
-  | { readonly type: 'other'; readonly code: number };
+  | { readonly type: 'other'; readonly code: string };
 
 export interface DnsHeader {
   readonly id: number;
@@ -38,22 +34,16 @@ export interface DnsHeader {
 
 /** A recursive question; `edns` invites answers beyond 512 bytes. Throws DnsError when `name` is no name. */
 export function encodeQuery(id: number, name: string, type: RecordType, edns: boolean): Buffer {
-  const header = Buffer.alloc(headerBytes);
-  header.writeUInt16BE(id, 0);
-  header.writeUInt16BE(0x0100, 2);
-  header.writeUInt16BE(1, 4);
-  header.writeUInt16BE(edns ? 1 : 0, 10);
-  const question = Buffer.alloc(4);
-  question.writeUInt16BE(typeCodes[type], 0);
-  question.writeUInt16BE(internetClass, 2);
-  const parts = [header, encodeName(name), question];
-  if (edns) {
-    const option = Buffer.alloc(11);
-    option.writeUInt16BE(optCode, 1);
-    option.writeUInt16BE(datagramBytesMax, 3);
-    parts.push(option);
-  }
-  return Buffer.concat(parts);
+  const option = { type: 'OPT', name: '.', udpPayloadSize: datagramBytesMax } as Answer;
+  const query = encode({
+    id,
+    type: 'query',
+    flags: RECURSION_DESIRED,
+    questions: [{ type, name: '.' }],
+    additionals: edns ? [option] : [],
+  });
+  // dns-packet neither validates names nor reads escapes, so the name replaces the one-byte root name.
+  return Buffer.concat([query.subarray(0, headerBytes), encodeName(name), query.subarray(headerBytes + 1)]);
 }
 
 /** Labels of a name in its zone-file form, where `\.` and `\065` stand for bytes. */
@@ -77,7 +67,7 @@ function encodeName(name: string): Buffer {
   return Buffer.from([...bytes, 0]);
 }
 
-/** Throws DnsError. */
+/** Also reads the header of a truncated response, which cannot be decoded whole. Throws DnsError. */
 export function decodeHeader(message: Buffer): DnsHeader {
   if (message.length < headerBytes) throw new DnsError('the answer is shorter than its header');
   const flags = message.readUInt16BE(2);
@@ -92,78 +82,46 @@ export function decodeHeader(message: Buffer): DnsHeader {
 /** The records of the answer section. Throws DnsError. */
 export function decodeAnswers(message: Buffer): DnsRecord[] {
   try {
-    return readAnswers(message);
+    // Zeroes the counts of the authority and additional sections: a bad record there must not fail the lookup.
+    return (decode(Buffer.from(message).fill(0, 8, headerBytes)).answers ?? []).map(recordOf);
   } catch (cause) {
-    // A length or a pointer that leads beyond the end.
-    if (cause instanceof RangeError) throw new DnsError('the answer is cut off', { cause });
-    throw cause;
+    throw new DnsError(`invalid DNS response: ${errorText(cause)}`, { cause });
   }
 }
 
-function readAnswers(message: Buffer): DnsRecord[] {
-  let at = headerBytes;
-  for (let left = message.readUInt16BE(4); left > 0; left--) at = readName(message, at).end + 4;
-  const records: DnsRecord[] = [];
-  for (let left = message.readUInt16BE(6); left > 0; left--) {
-    const { end } = readName(message, at);
-    const length = message.readUInt16BE(end + 8);
-    const from = end + 10;
-    if (from + length > message.length) throw new DnsError('the answer is cut off');
-    records.push(readRecord(message, message.readUInt16BE(end), from, length));
-    at = from + length;
-  }
-  return records;
-}
-
-function readRecord(message: Buffer, code: number, at: number, length: number): DnsRecord {
-  switch (code) {
-    case typeCodes.A:
-      if (length !== 4) throw new DnsError('an address of IPv4 has not 4 bytes');
-      return { type: 'A', address: message.subarray(at, at + 4).join('.') };
-    case typeCodes.AAAA:
-      if (length !== 16) throw new DnsError('an address of IPv6 has not 16 bytes');
-      return { type: 'AAAA', address: ipv6Text(message.subarray(at, at + 16)) };
-    case typeCodes.SRV:
-      return { type: 'SRV', target: readName(message, at + 6).name, port: message.readUInt16BE(at + 4) };
-    case typeCodes.MX:
-      return { type: 'MX', target: readName(message, at + 2).name };
-    case typeCodes.NS:
-      return { type: 'NS', target: readName(message, at).name };
+function recordOf(answer: Answer): DnsRecord {
+  switch (answer.type) {
+    case 'A':
+      if (!isIPv4(answer.data)) throw new Error('truncated A record');
+      return { type: 'A', address: answer.data };
+    case 'AAAA':
+      return { type: 'AAAA', address: ipv6Text(answer.data) };
+    case 'SRV':
+      return { type: 'SRV', target: rooted(answer.data.target), port: answer.data.port };
+    case 'MX':
+      return { type: 'MX', target: rooted(answer.data.exchange) };
+    case 'NS':
+      return { type: 'NS', target: rooted(answer.data) };
+    case 'CNAME':
+      return { type: 'CNAME' };
     default:
-      return code === cnameCode ? { type: 'CNAME' } : { type: 'other', code };
+      return { type: 'other', code: answer.type };
   }
 }
 
-/** RFC 5952; an address of IPv4 in an envelope is shown without it, as Go does. */
-function ipv6Text(bytes: Buffer): string {
-  if (bytes.subarray(0, 10).every((byte) => byte === 0) && bytes.readUInt16BE(10) === 0xffff)
-    return bytes.subarray(12).join('.');
-  const words = Array.from({ length: 8 }, (_, i) => bytes.readUInt16BE(2 * i).toString(16));
-  return new URL(`http://[${words.join(':')}]`).hostname.slice(1, -1);
+/** RFC 5952; an IPv4-mapped address is shown as IPv4, as Go does. */
+function ipv6Text(address: string): string {
+  const text = new URL(`http://[${address}]`).hostname.slice(1, -1);
+  const mapped = /^::ffff:(\w+):(\w+)$/.exec(text)?.slice(1);
+  return mapped?.flatMap((word) => [...Buffer.from(word.padStart(4, '0'), 'hex')]).join('.') ?? text;
 }
 
-/** A name, perhaps with pointers to earlier ones, and where it ends. */
-function readName(message: Buffer, start: number): { name: string; end: number } {
-  let name = '';
-  let nameBytes = 1;
-  let end = -1;
-  let at = start;
-  for (let pointers = 0; ; ) {
-    const length = message.readUInt8(at);
-    if (length === 0) break;
-    if (length >= 0xc0) {
-      if (end < 0) end = at + 2;
-      if (++pointers > pointersMax) throw new DnsError('a name goes round in circles');
-      at = message.readUInt16BE(at) & 0x3fff;
-      continue;
-    }
-    nameBytes += 1 + length;
-    if (length > labelBytesMax || nameBytes > nameBytesMax) throw new DnsError('a name is too long');
-    if (at + 1 + length > message.length) throw new DnsError('the answer is cut off');
-    name += `${escapeLabel(message.subarray(at + 1, at + 1 + length))}.`;
-    at += 1 + length;
-  }
-  return { name: name === '' ? '.' : name, end: end < 0 ? at + 1 : end };
+function rooted(name: string): string {
+  if (name === '.') return name;
+  return name
+    .split('.')
+    .map((label) => `${escapeLabel(Buffer.from(label))}.`)
+    .join('');
 }
 
 const specials = new Set(Buffer.from('. \'@;()"\\'));
