@@ -2,7 +2,7 @@
 
 import { LocalWorkers } from '../../actors/index.ts';
 import type { Notifiers } from '../../alertmanager/index.ts';
-import type { Clock, Logger, Random, Registry } from '../../base/index.ts';
+import { type Clock, type Logger, NodeClock, type Random, type Registry } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { QueryMetrics } from '../../reads/index.ts';
 import type { MoveBudget } from '../../replication/index.ts';
@@ -25,6 +25,7 @@ interface Environment {
 
 /** Available from the start of the process. */
 export interface NodeContext extends Environment {
+  readonly clock: NodeClock;
   readonly system: ActorSystem;
   readonly workers: LocalWorkers;
   readonly queryMetrics: QueryMetrics;
@@ -48,11 +49,13 @@ export interface ClusterContext extends NodeContext {
 }
 
 export function createContext(environment: Environment): NodeContext {
-  const { flags, settings, clock, random, log, registry } = environment;
+  const { flags, settings, random, log, registry } = environment;
+  const clock = new NodeClock(environment.clock);
   const deps = { clock, random, log, registry };
   const queryMetrics = new QueryMetrics(registry, flags.queryMaxConcurrency);
   return {
     ...environment,
+    clock,
     system: new ActorSystem({ ...deps, name: 'control' }),
     workers: new LocalWorkers(settings.layout),
     queryMetrics,
