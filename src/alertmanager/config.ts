@@ -4,7 +4,8 @@ export {
   type LoadedAlertmanagerConfig,
   parseAlertmanagerConfig,
 } from './config_decoders.ts';
-export type { NotifierConfigs, WebhookConfig } from './config_receivers.ts';
+export type { WebhookConfig } from './notifiers/webhook.ts';
+export type { NotifierConfigs } from './receivers.ts';
 export type {
   AlertmanagerConfig,
   AlertmanagerGlobalConfig,

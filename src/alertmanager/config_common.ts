@@ -9,7 +9,6 @@ import {
   parseGoUrl,
   type Report,
 } from '../config/index.ts';
-import type { NotifierConfig } from './config_receivers.ts';
 import type { AlertmanagerGlobalConfig } from './config_types.ts';
 
 const { field, bool } = decode;
@@ -64,6 +63,14 @@ export function withSlash(url: string): string {
   return url === '' || url.endsWith('/') ? url : `${url}/`;
 }
 
+export interface NotifierConfig {
+  readonly sendResolved: boolean;
+  readonly httpConfig: HttpClientConfig;
+}
+
+/** Returns the syntax error of a template, if it has one. */
+export type ValidateTemplate = (text: string) => string | undefined;
+
 /** Something that must still inherit from `global`. Problems are reported at its own lines. */
 export interface Pending<T> {
   readonly resolve: (global: AlertmanagerGlobalConfig) => T;
@@ -116,4 +123,20 @@ export function atMostOne(a: string, b: string, names: string, report: Report): 
 export function exactlyOne(a: string, b: string, aName: string, bName: string, report: Report): void {
   if (a === '' && b === '') report(`one of ${aName} or ${bName} must be configured`);
   atMostOne(a, b, `${aName} & ${bName}`, report);
+}
+
+/** `host:port`, IPv6 addresses in brackets. */
+export const hostPort: Decoder<string> = decode.fromText('', (text) => {
+  if (text === '') return text;
+  const bracketed = /^\[[^[\]]*\]:([^:[\]]*)$/.exec(text);
+  const plain = /^[^:[\]]*:([^:[\]]*)$/.exec(text);
+  const port = (bracketed ?? plain)?.[1];
+  if (port === undefined) throw new Error(`address ${text}: missing port or too many colons in address`);
+  if (port === '') throw new Error(`address "${text}": port cannot be empty`);
+  return text;
+});
+
+/** `{{ template "slack.default.title" . }}` and the like. */
+export function named(name: string): string {
+  return `{{ template "${name}" . }}`;
 }

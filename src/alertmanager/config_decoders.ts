@@ -6,6 +6,7 @@ import {
   type Decoder,
   decode,
   decodeYaml,
+  type Fields,
   type HttpClientConfig,
   httpClient,
   httpHeaders,
@@ -13,32 +14,10 @@ import {
   type Report,
   tlsConfig,
 } from '../config/index.ts';
-import {
-  discordConfig,
-  mattermostConfig,
-  msTeamsConfig,
-  msTeamsV2Config,
-  rocketchatConfig,
-  slackConfig,
-  telegramConfig,
-  webexConfig,
-  wechatConfig,
-} from './config_chat.ts';
 import { type Pending, secretUrl } from './config_common.ts';
 import { globalConfig } from './config_global.ts';
 import { namedIntervals } from './config_intervals.ts';
-import {
-  emailConfig,
-  incidentioConfig,
-  jiraConfig,
-  opsGenieConfig,
-  pagerdutyConfig,
-  pushoverConfig,
-  snsConfig,
-  victorOpsConfig,
-  webhookConfig,
-} from './config_paging.ts';
-import type { NotifierConfigs, OtherNotifierConfigs } from './config_receivers.ts';
+import { type NotifierConfigs, notifiersByName } from './receivers.ts';
 import { inhibitRule, type PlacedRoute, route } from './config_routes.ts';
 import type {
   AlertmanagerConfig,
@@ -58,8 +37,11 @@ export interface AlertmanagerOptions extends DecodeOptions {
 export interface LoadedAlertmanagerConfig extends AlertmanagerConfig {
   /** The file's text with every secret replaced by `<secret>`. */
   readonly shownYaml: string;
+  /** Top-level sections that are present and valid, but not implemented. */
+  readonly ignoredSections: readonly string[];
 }
 
+type DecodedConfig = Omit<LoadedAlertmanagerConfig, 'shownYaml'>;
 type AllNotifiers = Required<NotifierConfigs>;
 type PendingLists = {
   readonly [K in keyof AllNotifiers]: readonly Pending<AllNotifiers[K][number]>[];
@@ -82,28 +64,12 @@ function listOf<T>(what: string, decoder: Decoder<T>): Decoder<readonly T[]> {
 }
 
 function receiver(validateTemplate: (text: string) => string | undefined): ObjectDecoder<PendingReceiver> {
+  const lists = [...notifiersByName].map(([name, notifier]) => [`${name}Configs`, field(`${name}_configs`, listOf(name, notifier.decoder(validateTemplate)))]);
   return decode.section<RawReceiver, PendingReceiver>(
     {
       name: field('name', string),
       labels: field('labels', map(string)),
-      discordConfigs: field('discord_configs', listOf('discord', discordConfig)),
-      emailConfigs: field('email_configs', listOf('email', emailConfig)),
-      incidentioConfigs: field('incidentio_configs', listOf('incidentio', incidentioConfig)),
-      jiraConfigs: field('jira_configs', listOf('jira', jiraConfig)),
-      mattermostConfigs: field('mattermost_configs', listOf('mattermost', mattermostConfig)),
-      msteamsConfigs: field('msteams_configs', listOf('msteams', msTeamsConfig)),
-      msteamsv2Configs: field('msteamsv2_configs', listOf('msteamsv2', msTeamsV2Config)),
-      opsgenieConfigs: field('opsgenie_configs', listOf('opsgenie', opsGenieConfig(validateTemplate))),
-      pagerdutyConfigs: field('pagerduty_configs', listOf('pagerduty', pagerdutyConfig)),
-      pushoverConfigs: field('pushover_configs', listOf('pushover', pushoverConfig)),
-      rocketchatConfigs: field('rocketchat_configs', listOf('rocketchat', rocketchatConfig)),
-      slackConfigs: field('slack_configs', listOf('slack', slackConfig)),
-      snsConfigs: field('sns_configs', listOf('sns', snsConfig)),
-      telegramConfigs: field('telegram_configs', listOf('telegram', telegramConfig)),
-      victoropsConfigs: field('victorops_configs', listOf('victorops', victorOpsConfig)),
-      webexConfigs: field('webex_configs', listOf('webex', webexConfig)),
-      webhookConfigs: field('webhook_configs', listOf('webhook', webhookConfig(validateTemplate))),
-      wechatConfigs: field('wechat_configs', listOf('wechat', wechatConfig)),
+      ...(Object.fromEntries(lists) as unknown as Fields<PendingLists>),
     },
     finishReceiver,
   );
@@ -129,7 +95,7 @@ function resolveLists(lists: PendingLists, global: AlertmanagerGlobalConfig): Al
     (pending as readonly Pending<unknown>[]).map(({ resolve }) => resolve(global)),
   ]);
   // Each list keeps its key, and each Pending resolves to that key's element.
-  return Object.fromEntries(resolved) as AllNotifiers & OtherNotifierConfigs;
+  return Object.fromEntries(resolved) as AllNotifiers;
 }
 
 interface RawConfig {
@@ -152,8 +118,8 @@ const globalOrDefaults: Decoder<AlertmanagerGlobalConfig> = {
 
 function mainConfig(
   validateTemplate: (text: string) => string | undefined,
-): ObjectDecoder<AlertmanagerConfig> {
-  return decode.section<RawConfig, AlertmanagerConfig>(
+): ObjectDecoder<DecodedConfig> {
+  return decode.section<RawConfig, DecodedConfig>(
     {
       global: field('global', globalOrDefaults),
       route: field('route', optional(route)),
@@ -172,7 +138,7 @@ function mainConfig(
   );
 }
 
-function finishConfig(raw: RawConfig, report: Report): AlertmanagerConfig {
+function finishConfig(raw: RawConfig, report: Report): DecodedConfig {
   const names = new Set<string>();
   const receivers = raw.receivers.map((pending) => {
     if (names.has(pending.name)) {
@@ -190,6 +156,7 @@ function finishConfig(raw: RawConfig, report: Report): AlertmanagerConfig {
     inhibitRules: raw.inhibitRules,
     receivers,
     templates: raw.templates,
+    ignoredSections: [...(raw.tracing === undefined ? [] : ['tracing']), ...(raw.eventRecorder === undefined ? [] : ['event_recorder'])],
     timeIntervals: [...raw.muteTimeIntervals, ...raw.timeIntervals],
   };
 }

@@ -7,8 +7,7 @@ import {
   type Report,
   tlsConfig,
 } from '../config/index.ts';
-import { httpUrl, secretUrl } from './config_common.ts';
-import { hostPort } from './config_paging.ts';
+import { hostPort, httpUrl, secretUrl } from './config_common.ts';
 import type { AlertmanagerGlobalConfig } from './config_types.ts';
 
 const { field, string, secret, bool, duration, optional } = decode;

@@ -1,7 +1,7 @@
 // What alertmanager.yml says once defaults are filled in and receivers have inherited from `global`. Plain
 // data that survives a structured clone.
 import type { HttpClientConfig, TlsConfig } from '../config/index.ts';
-import type { NotifierConfigs } from './config_receivers.ts';
+import type { NotifierConfigs } from './receivers.ts';
 
 export interface MatcherConfig {
   readonly name: string;
@@ -121,6 +121,11 @@ export interface AlertmanagerGlobalConfig {
   readonly jiraApiUrl: string;
 }
 
+export interface TemplateFile {
+  readonly path: string;
+  readonly text: string;
+}
+
 export interface AlertmanagerConfig {
   readonly global: AlertmanagerGlobalConfig;
   readonly route: Route;
@@ -128,6 +133,8 @@ export interface AlertmanagerConfig {
   readonly receivers: readonly Receiver[];
   /** Template file globs, joined with the configuration file's directory. */
   readonly templates: readonly string[];
+  /** The files that `templates` matched, in the order in which they override each other. */
+  readonly templateFiles?: readonly TemplateFile[];
   /** `time_intervals` and the older `mute_time_intervals` together; names are unique. */
   readonly timeIntervals: readonly NamedTimeInterval[];
 }

@@ -1,38 +1,38 @@
-/** Which integrations a receiver has, and which of them can't be served yet. */
-import type { AlertmanagerConfig, Receiver } from './config.ts';
+/** The integrations of a receiver, derived from the notifier registry. */
+import type { CommonConfig, Notifier } from './notifiers/notifier.ts';
+import * as registry from './notifiers/registry.ts';
+
+type Registry = typeof registry;
+type ConfigLists = {
+  readonly [Name in keyof Registry as `${Name}Configs`]: readonly Parameters<Registry[Name]['send']>[0][];
+};
+
+/** A receiver's integrations: `slackConfigs`, `emailConfigs` and so on. */
+export type NotifierConfigs = Partial<ConfigLists>;
+
+export const notifiersByName: ReadonlyMap<string, Notifier<CommonConfig>> = new Map(Object.entries(registry));
 
 export interface Integration {
   readonly receiver: string;
-  readonly integration: 'webhook';
+  readonly integration: string;
   readonly index: number;
   readonly sendResolved: boolean;
 }
 
-export function integrationsOf(receiver: Receiver): Integration[] {
-  return receiver.webhookConfigs.map((config, index) => ({
-    receiver: receiver.name,
-    integration: 'webhook',
-    index,
-    sendResolved: config.sendResolved,
-  }));
+export interface ConfiguredNotifier {
+  readonly integration: string;
+  readonly index: number;
+  readonly notifier: Notifier<CommonConfig>;
+  readonly config: CommonConfig;
 }
 
-/** `pagerdutyConfigs` → `pagerduty_configs`. */
-function yamlName(field: string): string {
-  return field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+export function notifiersOf(receiver: NotifierConfigs): ConfiguredNotifier[] {
+  return [...notifiersByName].flatMap(([integration, notifier]) => {
+    const configs: readonly CommonConfig[] = receiver[`${integration}Configs` as keyof ConfigLists] ?? [];
+    return configs.map((config, index) => ({ integration, index, notifier, config }));
+  });
 }
 
-/** One line per configured integration that is ignored or can only fail, to be shown when the configuration is loaded. */
-export function unsupportedIntegrations(config: AlertmanagerConfig): string[] {
-  const lines: string[] = [];
-  for (const receiver of config.receivers) {
-    for (const [field, value] of Object.entries(receiver)) {
-      if (!field.endsWith('Configs') || field === 'webhookConfigs' || !Array.isArray(value)) continue;
-      if (value.length === 0) continue;
-      lines.push(
-        `receiver integration ${yamlName(field)} is not supported yet and is ignored (receiver ${JSON.stringify(receiver.name)})`,
-      );
-    }
-  }
-  return lines;
+export function integrationsOf(receiver: NotifierConfigs & { readonly name: string }): Integration[] {
+  return notifiersOf(receiver).map(({ integration, index, config }) => ({ receiver: receiver.name, integration, index, sendResolved: config.sendResolved }));
 }

@@ -2,6 +2,9 @@
  * Templates as users write them in rules and notification settings: compiled once, refused early, expanded
  * many times. A library holds the `define`d templates that template files share.
  */
+import { basename } from 'node:path';
+import { HtmlContext } from './html_context.ts';
+import { htmlFunctions } from './html_escape.ts';
 import { builtinFunctions } from './builtins.ts';
 import { defaultTemplateLimits, Evaluator, type TemplateLimits } from './evaluate.ts';
 import type { Block } from './nodes.ts';
@@ -23,12 +26,21 @@ export interface ExecuteOptions {
   readonly variables?: Readonly<Record<string, TemplateValue>>;
   readonly limits?: TemplateLimits;
   readonly signal?: AbortSignal;
+  /** Escapes values for their position in an HTML document. */
+  readonly html?: boolean;
   /** Replaces functions of the same name for this execution (time, query). */
   readonly functions?: TemplateFunctions;
 }
 
 function functionTable(functions: TemplateFunctions): Map<string, TemplateFunction> {
   return new Map([...Object.entries(builtinFunctions), ...Object.entries(functions)]);
+}
+
+function calledTemplates(block: Block): string[] {
+  return block.flatMap((node) => {
+    if (node.kind === 'template') return [node.name];
+    return 'body' in node ? calledTemplates([...node.body, ...node.otherwise]) : [];
+  });
 }
 
 export class CompiledTemplate {
@@ -49,18 +61,26 @@ export class CompiledTemplate {
     this.#definitions = new Map([...(library?.definitions ?? []), ...parsed.definitions]);
   }
 
+  /** Names that the template calls, directly or indirectly, and that have no definition. */
+  undefinedTemplates(): string[] {
+    const called = new Set(calledTemplates(this.#root));
+    for (const name of called) {
+      for (const next of calledTemplates(this.#definitions.get(name) ?? [])) called.add(next);
+    }
+    return [...called].filter((name) => !this.#definitions.has(name));
+  }
+
   /** Expands the template. Throws TemplateExecuteError: wrong data, a failing function, or a limit. */
   async execute(data: TemplateValue, options: ExecuteOptions = {}): Promise<string> {
-    const functions =
-      options.functions === undefined
-        ? this.#functions
-        : new Map([...this.#functions, ...Object.entries(options.functions)]);
+    const overrides = options.html ? { ...options.functions, ...htmlFunctions } : options.functions;
+    const functions = overrides === undefined ? this.#functions : new Map([...this.#functions, ...Object.entries(overrides)]);
     const evaluator = new Evaluator({
       name: this.name,
       functions,
       definitions: this.#definitions,
       limits: options.limits ?? defaultTemplateLimits,
       signal: options.signal,
+      html: options.html ? new HtmlContext() : undefined,
     });
     return evaluator.run(this.#root, data, options.variables ?? {});
   }
@@ -104,14 +124,17 @@ export class TemplateLibrary {
     return this.#definitions;
   }
 
-  /** Adds a file's definitions. Throws TemplateParseError. */
+  /** Adds a file's definitions, and the file itself under its base name. Throws TemplateParseError. */
   add(name: string, text: string): void {
     const parsed = parseTemplate(text, {
       name,
       isFunction: (candidate) => this.#functions.has(candidate),
       variables: [],
     });
-    for (const [defined, body] of parsed.definitions) this.#definitions.set(defined, body);
-    this.#definitions.set(name, parsed.root);
+    for (const [defined, body] of [...parsed.definitions, [basename(name), parsed.root] as const]) {
+      // As in Go, a blank definition does not replace an existing one.
+      const isBlank = body.every((node) => node.kind === 'text' && node.text.trim() === '');
+      if (!isBlank || !this.#definitions.has(defined)) this.#definitions.set(defined, body);
+    }
   }
 }

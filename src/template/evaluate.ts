@@ -3,9 +3,12 @@
  * text, so everything it can do is counted: nodes and function calls are charged against `workMax`, the output
  * and every intermediate text are bounded, nesting of templates too.
  */
+import { setImmediate } from 'node:timers/promises';
 import { errorText } from '../base/index.ts';
 import { TemplateExecuteError, TemplateValueError } from './errors.ts';
 import { BoundedText, formatOutput } from './format.ts';
+import type { HtmlContext } from './html_context.ts';
+import { escapeAction } from './html_escape.ts';
 import type { Block, Command, Operand, Pipe, TemplateNode } from './nodes.ts';
 import {
   type CallContext,
@@ -33,11 +36,16 @@ export const defaultTemplateLimits: TemplateLimits = {
   depthMax: 100,
 };
 
+/** Long loops yield to the event loop, which also serves Raft and gossip. */
+const workPerTurn = 20_000;
+
 export interface Environment {
   readonly name: string;
   readonly functions: ReadonlyMap<string, TemplateFunction>;
   readonly definitions: ReadonlyMap<string, Block>;
   readonly limits: TemplateLimits;
+  /** Set when the output is HTML. */
+  readonly html: HtmlContext | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -61,6 +69,7 @@ export class Evaluator implements CallContext {
   readonly textLengthMax: number;
   readonly signal: AbortSignal | undefined;
   #work = 0;
+  #yieldAtWork = workPerTurn;
   #line = 1;
 
   constructor(env: Environment) {
@@ -106,11 +115,13 @@ export class Evaluator implements CallContext {
   async #node(node: TemplateNode, dot: TemplateValue, frame: ExecutionFrame): Promise<Flow> {
     switch (node.kind) {
       case 'text':
-        this.#out.add(node.text);
+        this.#out.add(this.#env.html?.literal(node.text) ?? node.text);
         return 'next';
       case 'action': {
         const value = await this.#pipe(node.pipe, dot, frame);
-        if (node.pipe.variables.length === 0) this.#out.add(formatOutput(value, this.textLengthMax));
+        if (node.pipe.variables.length > 0) return 'next';
+ const { html } = this.#env;
+ this.#out.add(html === undefined ? formatOutput(value, this.textLengthMax) : escapeAction(html, node.pipe, value, this.textLengthMax));
         return 'next';
       }
       case 'if':
@@ -160,6 +171,10 @@ export class Evaluator implements CallContext {
     for (const [key, item] of rangeOver(value)) {
       any = true;
       this.charge(1);
+      if (this.#work >= this.#yieldAtWork) {
+ this.#yieldAtWork = this.#work + workPerTurn;
+ await setImmediate();
+ }
       const bound = variables.length > 1 ? [key, item] : [item];
       for (const [i, name] of variables.entries()) this.#bind(name, bound[i] ?? null, assign, frame);
       const flow = await this.#block(node.body, item, frame);

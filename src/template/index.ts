@@ -1,4 +1,5 @@
 export { alertmanagerFunctions, stringList } from './alertmanager_functions.ts';
+export { escapeQuery } from './builtins.ts';
 export {
   CompiledTemplate,
   type CompileOptions,

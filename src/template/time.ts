@@ -4,6 +4,7 @@
  */
 import { TemplateValueError } from './errors.ts';
 import { type Methods, stringArg, templateFunction } from './value.ts';
+import { systemZoneAbbreviation } from './zone_abbreviation.ts';
 
 const nsPerSecond = 1_000_000_000n;
 /** Durations are 64-bit integers. */
@@ -30,7 +31,11 @@ export class TemplateDuration {
   }
 
   get methods(): Methods {
+    const rounded = (mode: Rounding) => templateFunction(1, 1, (args) => new TemplateDuration(roundTo(this.ns, nanosecondsOf(args[0]), mode)));
     return {
+      Round: rounded('nearest'),
+      Truncate: rounded('down'),
+      Nanoseconds: templateFunction(0, 0, () => this.ns),
       Seconds: templateFunction(0, 0, () => this.seconds),
       Minutes: templateFunction(0, 0, () => this.seconds / 60),
       Hours: templateFunction(0, 0, () => this.seconds / 3600),
@@ -55,6 +60,21 @@ export class TemplateDuration {
     if (minutes < 60n) return `${sign}${minutes}m${seconds}`;
     return `${sign}${minutes / 60n}h${minutes % 60n}m${seconds}`;
   }
+}
+
+type Rounding = 'nearest' | 'down';
+
+function roundTo(ns: bigint, unit: bigint, mode: Rounding): bigint {
+  if (unit <= 0n) return ns;
+  if (ns < 0n) return -roundTo(-ns, unit, mode);
+  return ((mode === 'nearest' ? ns + unit / 2n : ns) / unit) * unit;
+}
+
+/** A duration, or a constant such as `28800e9`. */
+function nanosecondsOf(value: unknown): bigint {
+  if (value instanceof TemplateDuration) return value.ns;
+  if (typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value))) return BigInt(value);
+  throw new TemplateValueError('expected a duration');
 }
 
 function fraction(value: bigint, unit: bigint): string {
@@ -95,6 +115,7 @@ export class TemplateTime {
 
   /** Throws TemplateValueError for a zone that the platform doesn't know. */
   inZone(zone: string): TemplateTime {
+    if (zone === 'Local') return this.inZone(new Intl.DateTimeFormat().resolvedOptions().timeZone ?? 'UTC');
     if (zone === '' || zone === 'UTC') return new TemplateTime(this.epochMs);
     try {
       new Intl.DateTimeFormat('en-US', { timeZone: zone });
@@ -106,6 +127,11 @@ export class TemplateTime {
 
   get methods(): Methods {
     const part = (read: (wall: Wall) => bigint) => templateFunction(0, 0, () => read(this.#wall()));
+    const rounded = (mode: Rounding) =>
+      templateFunction(1, 1, (args) => {
+        const sinceZeroNs = BigInt(Math.floor(this.epochMs) - zeroTimeMs) * 1_000_000n;
+        return new TemplateTime(Number(roundTo(sinceZeroNs, nanosecondsOf(args[0]), mode) / 1_000_000n) + zeroTimeMs, this.zone);
+      });
     return {
       Unix: templateFunction(0, 0, () => BigInt(Math.floor(this.epochMs / 1000))),
       UnixMilli: templateFunction(0, 0, () => BigInt(Math.floor(this.epochMs))),
@@ -113,6 +139,10 @@ export class TemplateTime {
       Format: templateFunction(1, 1, (args) => this.format(stringArg(args, 0))),
       String: templateFunction(0, 0, () => this.toString()),
       UTC: templateFunction(0, 0, () => this.inZone('UTC')),
+      Local: templateFunction(0, 0, () => this.inZone('Local')),
+      Add: templateFunction(1, 1, (args) => new TemplateTime(this.epochMs + Number(nanosecondsOf(args[0])) / 1e6, this.zone)),
+      Round: rounded('nearest'),
+      Truncate: rounded('down'),
       IsZero: templateFunction(0, 0, () => this.epochMs === zeroTimeMs),
       Year: part((wall) => BigInt(wall.year)),
       Month: templateFunction(0, 0, () => monthNames[this.#wall().month - 1] ?? ''),
@@ -167,7 +197,7 @@ export class TemplateTime {
       yearDay: Math.floor((shifted.getTime() - yearStart.getTime()) / 86_400_000) + 1,
       nanosecond: Math.round((this.epochMs - secondStartMs) * 1e6),
       offsetSeconds,
-      zoneName: this.zone === 'UTC' ? 'UTC' : zoneAbbreviation(wholeMs, this.zone),
+      zoneName: this.zone === 'UTC' ? 'UTC' : (systemZoneAbbreviation(this.zone, wholeMs, offsetSeconds) ?? zoneAbbreviation(wholeMs, this.zone)),
     };
   }
 }

@@ -1,14 +1,15 @@
 /** POST to a receiver as its HTTP section asks; of the answer the status and what it begins with. */
 
 import type { HttpClientConfig } from '../../config/index.ts';
-import { BodyBeginning, type HttpConnections, openDispatcher, send } from '../../http/index.ts';
+import { BodyBeginning, type HttpConnections, type OutgoingRequest, openDispatcher, send } from '../../http/index.ts';
 
 /** Of an answer that is read into an error message. */
 const answerBytesMax = 1024;
-const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
+const connections = { perOriginMax: 64, idleMs: 5_000, connectTimeoutMs: 10_000 };
 
 export interface PostAnswer {
   readonly status: number;
+  readonly contentType: string;
   /** The beginning of the body. */
   readonly text: string;
 }
@@ -21,6 +22,8 @@ export interface PostClient {
     headers: Readonly<Record<string, string>>,
     signal: AbortSignal,
   ): Promise<PostAnswer>;
+  /** Like `post` with any method; reads at most `bytesMax` of the response. */
+  request(request: Omit<OutgoingRequest, 'receive'>, bytesMax: number): Promise<PostAnswer>;
   close(): Promise<void>;
 }
 
@@ -34,13 +37,14 @@ export function createPostClient(config: HttpClientConfig): PostClient {
     });
     return opened;
   };
+  const request: PostClient['request'] = async (outgoing, bytesMax) => {
+    const beginning = new BodyBeginning(bytesMax);
+    const { status, headers } = await send({ ...outgoing, receive: () => beginning.take }, config, await dispatcher());
+    return { status, contentType: String(headers['content-type'] ?? ''), text: beginning.bytes.toString('utf8').trim() };
+  };
   return {
-    async post(url, body, headers, signal) {
-      const beginning = new BodyBeginning(answerBytesMax);
-      const request = { method: 'POST', url, body, headers, signal, receive: () => beginning.take } as const;
-      const { status } = await send(request, config, await dispatcher());
-      return { status, text: beginning.bytes.toString('utf8').trim() };
-    },
+    request,
+    post: (url, body, headers, signal) => request({ method: 'POST', url, body, headers, signal }, answerBytesMax),
     async close() {
       // One that could not be opened has nothing to close.
       await (await opened?.catch(() => undefined))?.destroy();

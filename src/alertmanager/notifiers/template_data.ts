@@ -10,7 +10,7 @@ import {
   templateFunction,
   zeroTimeMs,
 } from '../../template/index.ts';
-import type { Intent, NotifiedAlert } from '../notification_log.ts';
+import type { NotifiedAlert } from '../notification_log.ts';
 import type { NotificationPayload } from '../payload.ts';
 
 type Pairs = readonly (readonly [string, string])[];
@@ -86,14 +86,12 @@ function alertStruct(alert: NotifiedAlert): TemplateStruct {
   );
 }
 
-function alertList(alerts: readonly NotifiedAlert[]): TemplateList {
-  const only = (firing: boolean) =>
-    templateFunction(0, 0, () =>
-      alertList(alerts.filter((alert) => (alert.endsAtMs === undefined) === firing)),
-    );
-  return new TemplateList(alerts.map(alertStruct), {
+function alertList(alerts: readonly TemplateStruct[]): TemplateList {
+  const only = (status: string) =>
+    templateFunction(0, 0, () => alertList(alerts.filter((alert) => alert.fields.get('Status') === status)));
+  return new TemplateList(alerts, {
     typeName: 'template.Alerts',
-    methods: { Firing: only(true), Resolved: only(false) },
+    methods: { Firing: only('firing'), Resolved: only('resolved') },
   });
 }
 
@@ -101,15 +99,14 @@ function alertList(alerts: readonly NotifiedAlert[]): TemplateList {
 export function templateData(
   payload: NotificationPayload,
   alerts: readonly NotifiedAlert[],
-  intent: Intent,
 ): TemplateStruct {
   return new TemplateStruct(
     '*template.Data',
     {
       Receiver: payload.receiver,
       Status: payload.status,
-      Alerts: alertList(alerts),
-      NotificationReason: intent.reason,
+      Alerts: alertList(alerts.map(alertStruct)),
+      NotificationReason: payload.notification_reason,
       GroupLabels: keyValues(payload.groupLabels),
       CommonLabels: keyValues(payload.commonLabels),
       CommonAnnotations: keyValues(payload.commonAnnotations),

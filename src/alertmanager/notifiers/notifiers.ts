@@ -1,0 +1,159 @@
+/**
+ * Carries out the dispatcher's `notify` effects: finds the integration, tries with growing pauses until the
+ * deadline, counts. Never rejects; how it ended goes back to the dispatcher.
+ */
+import { type Clock, delay, errorText, type Logger, type Random } from '../../base/index.ts';
+import type { AlertmanagerConfig } from '../config.ts';
+import type { NotifyFailure, NotifyRequest } from '../effects.ts';
+import { type FailureReason, NotifyError } from '../errors.ts';
+import type { AlertmanagerMetrics } from '../metrics.ts';
+import { createPostClient, type PostClient } from './post_client.ts';
+import { type ConfiguredNotifier, notifiersByName, notifiersOf } from '../receivers.ts';
+import { Notification } from './notification.ts';
+import { ServiceHttp } from './service_http.ts';
+import { NotificationTemplates } from './templates.ts';
+
+const backoffFirstMs = 500;
+const backoffFactor = 1.5;
+const backoffMaxMs = 60_000;
+/** Each pause is spread by this share to both sides. */
+const backoffSpread = 0.5;
+
+export interface NotifiersDeps {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly externalUrl: string;
+  readonly metrics?: AlertmanagerMetrics;
+}
+
+/** Each target has its own connections, so one that hangs delays no other. */
+interface Target extends ConfiguredNotifier {
+  readonly client: PostClient;
+}
+
+/** The integrations of one configuration; closed when it is replaced. */
+export class Notifiers {
+  readonly #deps: NotifiersDeps;
+  readonly #targets: ReadonlyMap<string, readonly Target[]>;
+  readonly #templates: NotificationTemplates;
+  readonly #closed = new AbortController();
+  #activeCount = 0;
+
+  constructor(config: AlertmanagerConfig, deps: NotifiersDeps) {
+    this.#deps = deps;
+    this.#templates = new NotificationTemplates(config.templateFiles ?? [], () => deps.clock.nowMs());
+    const target = (each: ConfiguredNotifier): Target => ({ ...each, client: createPostClient(each.config.httpConfig ?? config.global.httpConfig) });
+    this.#targets = new Map(config.receivers.map((receiver) => [receiver.name, notifiersOf(receiver).map(target)]));
+    if (deps.metrics !== undefined) initializeMetrics(deps.metrics);
+  }
+
+  /** Stops retries. Requests in flight finish first: the service may have accepted them, and would get them twice. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    if (this.#activeCount > 0) return;
+    await Promise.all([...this.#targets.values()].flat().map((target) => target.client.close()));
+  }
+
+  /** Undefined: delivered. An aborted signal (leadership lost, shutdown) ends it as `contextCanceled`. */
+  async notify(request: NotifyRequest, signal: AbortSignal, receiverData: Record<string, string> = {}): Promise<NotifyFailure | undefined> {
+    const { clock, metrics, log } = this.#deps;
+    const { integration, receiver, groupKey } = request.intent;
+    metrics?.notifications.inc({ integration });
+    const controller = new AbortController();
+    const timer = clock.after(request.deadlineMs - clock.nowMs(), () =>
+      controller.abort(new Error('deadline reached')),
+    );
+    let failure: NotifyFailure | undefined;
+    this.#activeCount++;
+    try {
+      const limited = AbortSignal.any([signal, controller.signal]);
+      failure = await this.#retry(this.#sender(request, limited, receiverData), limited, (attempt, error) =>
+        log.warn({ receiver, integration, groupKey, attempt, err: error.message }, 'notify attempt failed, will retry later'),
+      );
+    } finally {
+      timer.cancel();
+      this.#activeCount--;
+      if (this.#closed.signal.aborted) await this.close();
+    }
+    if (failure === undefined) return undefined;
+    const late = controller.signal.aborted && failure.reason === 'other';
+    const reason = signal.aborted ? 'contextCanceled' : late ? 'contextDeadlineExceeded' : failure.reason;
+    metrics?.notificationsFailed.inc({ integration, reason });
+    return { reason, message: `${integration}: ${failure.message}` };
+  }
+
+  async #retry(
+    send: () => Promise<void>,
+    signal: AbortSignal,
+    failed: (attempt: number, error: NotifyError) => void,
+  ): Promise<NotifyFailure | undefined> {
+    const { clock, random } = this.#deps;
+    let pauseMs = backoffFirstMs;
+    let last: NotifyError | undefined;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        signal.throwIfAborted();
+        await send();
+        return undefined;
+      } catch (error) {
+        // Cut off by the deadline: what the receiver answered before says more.
+        const problem = toNotifyError(error);
+        last = signal.aborted ? (last ?? problem) : problem;
+        if (!last.retry || signal.aborted) return { reason: last.reason, message: last.message };
+        failed(attempt, last);
+      }
+      const spread = 1 - backoffSpread + 2 * backoffSpread * random.next();
+      // Cut short by the deadline or by leaving; the loop's head sees it.
+      await delay(clock, pauseMs * spread, AbortSignal.any([signal, this.#closed.signal])).catch(() => undefined);
+      if (this.#closed.signal.aborted) return { reason: last.reason, message: last.message };
+      pauseMs = Math.min(backoffMaxMs, pauseMs * backoffFactor);
+    }
+  }
+
+  /** Returns the function that makes one attempt. */
+  #sender({ intent, alerts, omitted }: NotifyRequest, signal: AbortSignal, receiverData: Record<string, string>): () => Promise<void> {
+    const { clock, metrics } = this.#deps;
+    const { integration, receiver, index } = intent;
+    const target = this.#targets.get(receiver)?.find((each) => each.integration === integration && each.index === index);
+    if (target === undefined) {
+      return () => Promise.reject(new Error(`receiver ${JSON.stringify(receiver)} has no ${integration}[${index}]`));
+    }
+    const { notifier, config, client } = target;
+    const context = { ...this.#deps, templates: this.#templates, signal, receiverData };
+    const notification = new Notification({ ...intent, alerts, omitted }, config.maxAlerts ?? 0, context);
+    const http = new ServiceHttp(client, notification, config.timeoutMs ?? 0);
+    return async () => {
+      const startMs = clock.monotonicMs();
+      metrics?.requests.inc({ integration });
+      try {
+        await notifier.send(config, notification, http);
+      } catch (error) {
+        metrics?.requestsFailed.inc({ integration });
+        throw error;
+      } finally {
+        metrics?.latency.observe({ integration }, (clock.monotonicMs() - startMs) / 1000);
+      }
+    };
+  }
+}
+
+const failureReasons: readonly FailureReason[] = ['clientError', 'serverError', 'contextCanceled', 'contextDeadlineExceeded', 'other'];
+const initialized = new WeakSet<AlertmanagerMetrics>();
+
+/** The series start at zero, so that `rate()` sees the first failure. */
+function initializeMetrics(metrics: AlertmanagerMetrics): void {
+  if (initialized.has(metrics)) return;
+  initialized.add(metrics);
+  for (const integration of notifiersByName.keys()) {
+    for (const counter of [metrics.notifications, metrics.requests, metrics.requestsFailed]) counter.inc({ integration }, 0);
+    for (const reason of failureReasons) metrics.notificationsFailed.inc({ integration, reason }, 0);
+    metrics.latency.zero({ integration });
+  }
+}
+
+function toNotifyError(error: unknown): NotifyError {
+  return error instanceof NotifyError
+    ? error
+    : new NotifyError('other', false, errorText(error), { cause: error });
+}

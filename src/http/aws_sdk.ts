@@ -1,0 +1,92 @@
+/** The only module that imports the AWS libraries; see sigv4.ts. */
+import { addAbortListener } from 'node:events';
+import { fromNodeProviderChain, fromTemporaryCredentials } from '@aws-sdk/credential-providers';
+import { Sha256 } from '@smithy/core/checksum';
+import { loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS } from '@smithy/core/config';
+import { SignatureV4 } from '@smithy/signature-v4';
+import type { Clock } from '../base/index.ts';
+import type { SigV4Config } from '../config/index.ts';
+import type { AwsRequest, AwsSigner } from './sigv4.ts';
+
+type CredentialProvider = () => ReturnType<ReturnType<typeof fromNodeProviderChain>>;
+
+const renewalMarginMs = 5 * 60_000;
+const stsTimeouts = { connectionTimeout: 10_000, socketTimeout: 30_000 };
+
+const profileOf = ({ profile }: SigV4Config): { profile?: string } => (profile === '' ? {} : { profile });
+
+async function resolveRegion(config: SigV4Config): Promise<string> {
+  if (config.region !== '') return config.region;
+  const region = await loadConfig(
+    {
+      environmentVariableSelector: (env) => env['AWS_REGION'] || env['AWS_DEFAULT_REGION'] || undefined,
+      configFileSelector: (profile) => profile['region'],
+      default: '',
+    },
+    { ...NODE_REGION_CONFIG_FILE_OPTIONS, ...profileOf(config) },
+  )();
+  if (region === '') throw new Error('no AWS region is set in the configuration, in AWS_REGION or in the profile');
+  return region;
+}
+
+function credentialProvider(config: SigV4Config, region: string): CredentialProvider {
+  const clientConfig = { region, useFipsEndpoint: config.useFipsStsEndpoint, requestHandler: stsTimeouts };
+  const source: CredentialProvider =
+    config.accessKey === ''
+      ? fromNodeProviderChain({ ...profileOf(config), clientConfig })
+      : async () => ({ accessKeyId: config.accessKey, secretAccessKey: config.secretKey });
+  if (config.roleArn === '') return source;
+  const params = { RoleArn: config.roleArn, RoleSessionName: 'torchring', ExternalId: config.externalId || undefined };
+  return fromTemporaryCredentials({ masterCredentials: source, params, clientConfig });
+}
+
+/** Concurrent requests share one renewal; a failed one is not cached. */
+function cached(provider: CredentialProvider, clock: Clock): CredentialProvider {
+  let current: ReturnType<CredentialProvider> | undefined;
+  let renewAtMs = 0;
+  const renew: CredentialProvider = async () => {
+    renewAtMs = Number.POSITIVE_INFINITY;
+    try {
+      const credentials = await provider();
+      if (credentials.expiration) renewAtMs = credentials.expiration.getTime() - renewalMarginMs;
+      return credentials;
+    } catch (error) {
+      renewAtMs = 0;
+      throw error;
+    }
+  };
+  return () => {
+    if (current === undefined || clock.nowMs() >= renewAtMs) current = renew();
+    return current;
+  };
+}
+
+async function signedHeaders(signer: SignatureV4, request: AwsRequest, signingDate: Date): Promise<Record<string, string>> {
+  const { protocol, host, hostname, pathname, searchParams } = new URL(request.url);
+  const query = Object.fromEntries([...searchParams.keys()].map((name) => [name, searchParams.getAll(name)]));
+  const { method, body } = request;
+  const signed = await signer.sign({ method, body, protocol, hostname, path: pathname, query, headers: { ...request.headers, host } }, { signingDate });
+  // The HTTP client sets Host itself.
+  const { host: _, ...headers } = signed.headers;
+  return headers;
+}
+
+export async function openSigner(config: SigV4Config, service: string, clock: Clock): Promise<AwsSigner> {
+  const region = await resolveRegion(config);
+  const credentials = cached(credentialProvider(config, region), clock);
+  const isS3 = service === 's3';
+  const signer = new SignatureV4({ region, service, credentials, sha256: Sha256, applyChecksum: isS3, uriEscapePath: !isS3 });
+  return {
+    region,
+    endpoint:
+      process.env[`AWS_ENDPOINT_URL_${service.toUpperCase()}`] || process.env['AWS_ENDPOINT_URL'] ||
+      `https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
+    sign(request, signal) {
+      // Credential providers take no signal, so the caller only stops waiting for them.
+      const aborted = Promise.withResolvers<never>();
+      const listener = addAbortListener(signal, () => aborted.reject(signal.reason));
+      const headers = signedHeaders(signer, request, new Date(clock.nowMs()));
+      return Promise.race([headers, aborted.promise]).finally(() => listener[Symbol.dispose]());
+    },
+  };
+}

@@ -1,0 +1,25 @@
+/** AWS Signature Version 4 with the default credential chain. The AWS libraries are loaded at the first use. */
+import type { Clock } from '../base/index.ts';
+import type { SigV4Config } from '../config/index.ts';
+
+export interface AwsRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array;
+}
+
+export interface AwsSigner {
+  /** From the configuration, the environment or the profile. */
+  readonly region: string;
+  /** `AWS_ENDPOINT_URL_<SERVICE>`, `AWS_ENDPOINT_URL`, or the service's regional endpoint. */
+  readonly endpoint: string;
+  /** Returns the request's headers with the signature. Temporary credentials are cached and renewed before they expire. */
+  sign(request: AwsRequest, signal: AbortSignal): Promise<Record<string, string>>;
+}
+
+/** `service` is the signing name, such as `sns`, `ec2` or `aps`. Rejects when no region is configured. */
+export async function createAwsSigner(config: SigV4Config, service: string, clock: Clock): Promise<AwsSigner> {
+  const { openSigner } = await import('./aws_sdk.ts');
+  return openSigner(config, service, clock);
+}
