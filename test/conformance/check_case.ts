@@ -12,9 +12,9 @@ import {
 } from '../../src/promql/index.ts';
 import { withAt } from './at_every_selector.ts';
 import type { MemoryStorage } from './memory_storage.ts';
-import { sameHistogram } from './same_histogram.ts';
+import { sameHistogram } from '../../src/ruletest/same_histogram.ts';
 import type { EvalCommand, TextMatch } from './script.ts';
-import type { Point, SeriesLine } from './series_line.ts';
+import type { Point, SeriesLine } from '../../src/ruletest/series_line.ts';
 
 /** Why a case failed; undefined when it passed. */
 export type Verdict = undefined | { readonly reason: string };

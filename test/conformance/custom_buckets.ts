@@ -9,7 +9,7 @@ import {
   LabelsBuilder,
   parseFloatText,
 } from '../../src/model/index.ts';
-import { type Point, ScriptError, type SeriesLine } from './series_line.ts';
+import { type Point, ScriptError, type SeriesLine } from '../../src/ruletest/series_line.ts';
 
 interface ClassicSample {
   readonly buckets: Map<number, number>;

@@ -10,7 +10,7 @@ import {
   parseSeriesLine,
   ScriptError,
   type SeriesLine,
-} from './series_line.ts';
+} from '../../src/ruletest/series_line.ts';
 
 export interface TextMatch {
   readonly kind: 'any' | 'exact' | 'regex';

@@ -4,7 +4,7 @@
  * have chunks of their own. What starts a chunk is told by tsdb/chunkenc of Prometheus.
  */
 import { CounterResetHint, type FloatHistogram } from '../../src/model/index.ts';
-import type { Point } from './series_line.ts';
+import type { Point } from '../../src/ruletest/series_line.ts';
 
 const chunkRangeMs = 86_400_000;
 

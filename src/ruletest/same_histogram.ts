@@ -1,7 +1,7 @@
 /**
  * Compares histograms as Prometheus' runner does: after empty buckets are gone, counts and sums with a tolerance.
  */
-import type { FloatHistogram } from '../../src/model/index.ts';
+import type { FloatHistogram } from '../model/index.ts';
 
 /** `same` compares two floats. The hint counts only where the script names one. */
 export function sameHistogram(

@@ -7,7 +7,7 @@ import {
   Labels,
   parseFloatText,
   parseSignedDuration,
-} from '../../src/model/index.ts';
+} from '../model/index.ts';
 
 /** A float, a histogram, a staleness marker, or nothing at this place. */
 export type Point =
