@@ -1,12 +1,14 @@
 /** Silences as the control group remembers them: read at any node, changed by a proposal. */
 import { randomUUID } from 'node:crypto';
 import {
+  defaultSilenceLimits,
   expireSilence,
   parsePostedSilence,
   putSilence,
   type Silence,
   type SilenceChange,
-  silenceRetentionMs,
+  type SilenceLimits,
+  silenceForgettable,
   silenceState,
 } from '../alertmanager/index.ts';
 import { type Clock, CodedError } from '../base/index.ts';
@@ -19,8 +21,14 @@ const decoder = new TextDecoder();
 export class SilenceStore {
   readonly #cluster: Pick<ClusterNode, 'keyed' | 'propose'>;
   readonly #clock: Clock;
+  readonly #limits: SilenceLimits;
 
-  constructor(cluster: Pick<ClusterNode, 'keyed' | 'propose'>, clock: Clock) {
+  constructor(
+    cluster: Pick<ClusterNode, 'keyed' | 'propose'>,
+    clock: Clock,
+    limits: SilenceLimits = defaultSilenceLimits,
+  ) {
+    this.#limits = limits;
     this.#cluster = cluster;
     this.#clock = clock;
   }
@@ -39,7 +47,8 @@ export class SilenceStore {
       if (version !== formatVersion) {
         throw new CodedError('silence_format', `silence ${key} has format version ${version}`);
       }
-      silences.set(key, silence);
+      if (!silenceForgettable(silence, this.#clock.nowMs(), this.#limits.retentionMs))
+        silences.set(key, silence);
     }
     return silences;
   }
@@ -47,7 +56,7 @@ export class SilenceStore {
   /** A new silence, or an edit of an old one. Rejects with BadSilenceError, SilenceNotFoundError, ProposalError. */
   async put(posted: unknown): Promise<string> {
     const request = parsePostedSilence(posted);
-    return this.#commit(putSilence(this.#byId(), request, this.#clock.nowMs(), randomUUID));
+    return this.#commit(putSilence(this.#byId(), request, this.#clock.nowMs(), randomUUID, this.#limits));
   }
 
   /** One that has expired already stays as it is. Rejects with SilenceNotFoundError, ProposalError. */
@@ -60,7 +69,7 @@ export class SilenceStore {
   async #commit({ id, put }: SilenceChange): Promise<string> {
     for (const silence of put) {
       const payload = encoder.encode(JSON.stringify({ version: formatVersion, silence }));
-      const entry = { key: silence.id, payload, expiresAtMs: silence.endsAtMs + silenceRetentionMs };
+      const entry = { key: silence.id, payload, expiresAtMs: silence.endsAtMs + this.#limits.retentionMs };
       await this.#cluster.propose({ kind: 'setSilence', entry });
     }
     return id;

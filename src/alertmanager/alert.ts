@@ -54,7 +54,14 @@ export function compareAlerts(a: StoredAlert, b: StoredAlert): number {
   return compareLabelSets(a.labels, b.labels);
 }
 
-/** Fewer labels first, then pair by pair. */
+/** Fewer labels first, then pair by pair; a set that lacks a name sorts before one that has it. */
 export function compareLabelSets(a: Labels, b: Labels): number {
-  return a.size - b.size || a.compare(b);
+  if (a.size !== b.size) return a.size - b.size;
+  for (let i = 0; i < a.flat.length; i += 2) {
+    const order =
+      compareBytes(b.flat[i] as string, a.flat[i] as string) ||
+      compareBytes(a.flat[i + 1] as string, b.flat[i + 1] as string);
+    if (order !== 0) return order;
+  }
+  return 0;
 }

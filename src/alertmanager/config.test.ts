@@ -113,7 +113,7 @@ inhibit_rules:
   - {source_match: {s: v}, target_matchers: [t=~x], equal: [cluster]}
 `);
   assert.deepEqual(route.routes[0]?.matchers, [
-    { name: 'a', type: '=~', value: 'y|z' },
+    { name: 'a', type: '=~', value: '^(?:y|z)$' },
     { name: 'b', type: '=', value: 'x' },
     { name: 'c', type: '!=', value: 'd' },
     { name: 'e', type: '=', value: 'f' },

@@ -4,8 +4,6 @@ export {
   type LoadedAlertmanagerConfig,
   parseAlertmanagerConfig,
 } from './config_decoders.ts';
-export type { WebhookConfig } from './notifiers/webhook.ts';
-export type { NotifierConfigs } from './receivers.ts';
 export type {
   AlertmanagerConfig,
   AlertmanagerGlobalConfig,
@@ -17,3 +15,5 @@ export type {
   TimeInterval,
 } from './config_types.ts';
 export { parseMatchers } from './matcher_text.ts';
+export type { WebhookConfig } from './notifiers/webhook.ts';
+export type { NotifierConfigs } from './receivers.ts';

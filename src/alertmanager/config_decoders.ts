@@ -17,7 +17,6 @@ import {
 import { type Pending, secretUrl } from './config_common.ts';
 import { globalConfig } from './config_global.ts';
 import { namedIntervals } from './config_intervals.ts';
-import { type NotifierConfigs, notifiersByName } from './receivers.ts';
 import { inhibitRule, type PlacedRoute, route } from './config_routes.ts';
 import type {
   AlertmanagerConfig,
@@ -25,6 +24,7 @@ import type {
   NamedTimeInterval,
   Receiver,
 } from './config_types.ts';
+import { type NotifierConfigs, notifiersByName } from './receivers.ts';
 
 const { field, string, bool, int, float, duration, list, map, optional } = decode;
 
@@ -64,7 +64,10 @@ function listOf<T>(what: string, decoder: Decoder<T>): Decoder<readonly T[]> {
 }
 
 function receiver(validateTemplate: (text: string) => string | undefined): ObjectDecoder<PendingReceiver> {
-  const lists = [...notifiersByName].map(([name, notifier]) => [`${name}Configs`, field(`${name}_configs`, listOf(name, notifier.decoder(validateTemplate)))]);
+  const lists = [...notifiersByName].map(([name, notifier]) => [
+    `${name}Configs`,
+    field(`${name}_configs`, listOf(name, notifier.decoder(validateTemplate))),
+  ]);
   return decode.section<RawReceiver, PendingReceiver>(
     {
       name: field('name', string),
@@ -116,9 +119,7 @@ const globalOrDefaults: Decoder<AlertmanagerGlobalConfig> = {
   decode: (node, scope) => globalConfig.decode(node, scope),
 };
 
-function mainConfig(
-  validateTemplate: (text: string) => string | undefined,
-): ObjectDecoder<DecodedConfig> {
+function mainConfig(validateTemplate: (text: string) => string | undefined): ObjectDecoder<DecodedConfig> {
   return decode.section<RawConfig, DecodedConfig>(
     {
       global: field('global', globalOrDefaults),
@@ -156,7 +157,10 @@ function finishConfig(raw: RawConfig, report: Report): DecodedConfig {
     inhibitRules: raw.inhibitRules,
     receivers,
     templates: raw.templates,
-    ignoredSections: [...(raw.tracing === undefined ? [] : ['tracing']), ...(raw.eventRecorder === undefined ? [] : ['event_recorder'])],
+    ignoredSections: [
+      ...(raw.tracing === undefined ? [] : ['tracing']),
+      ...(raw.eventRecorder === undefined ? [] : ['event_recorder']),
+    ],
     timeIntervals: [...raw.muteTimeIntervals, ...raw.timeIntervals],
   };
 }

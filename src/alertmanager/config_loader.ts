@@ -1,6 +1,11 @@
 /** Loads alertmanager.yml with its template files, and finds the settings that have no effect. */
 import { dirname } from 'node:path';
-import { type AlertmanagerOptions, type LoadedAlertmanagerConfig, parseAlertmanagerConfig } from './config_decoders.ts';
+import { secretReferenceWarnings } from '../http/index.ts';
+import {
+  type AlertmanagerOptions,
+  type LoadedAlertmanagerConfig,
+  parseAlertmanagerConfig,
+} from './config_decoders.ts';
 import type { AlertmanagerConfig, Route, TemplateFile } from './config_types.ts';
 import { NotificationTemplates } from './notifiers/templates.ts';
 import { notifiersOf } from './receivers.ts';
@@ -17,16 +22,28 @@ export interface AlertmanagerSetup {
 }
 
 /** Rejects with ConfigError, TemplateParseError, or the error of an unreadable file. */
-export async function loadAlertmanagerConfig(options: AlertmanagerOptions, files: Files): Promise<AlertmanagerSetup> {
-  const config = parseAlertmanagerConfig(await files.readText(options.file), { directory: dirname(options.file), ...options });
-  const warnings = config.ignoredSections.map((name) => `section ${name} of the Alertmanager configuration has no effect yet`);
+export async function loadAlertmanagerConfig(
+  options: AlertmanagerOptions,
+  files: Files,
+): Promise<AlertmanagerSetup> {
+  const config = parseAlertmanagerConfig(await files.readText(options.file), {
+    directory: dirname(options.file),
+    ...options,
+  });
+  const warnings = config.ignoredSections.map(
+    (name) => `section ${name} of the Alertmanager configuration has no effect yet`,
+  );
   const templateFiles: TemplateFile[] = [];
   for (const pattern of config.templates) {
     const paths = await files.glob(pattern);
     if (paths.length === 0) warnings.push(`templates: ${pattern} matches no file`);
     for (const path of paths) templateFiles.push({ path, text: await files.readText(path) });
   }
-  warnings.push(...routingWarnings(config), ...new Set(receiverWarnings(config, new NotificationTemplates(templateFiles, () => 0))));
+  warnings.push(
+    ...secretReferenceWarnings(config),
+    ...routingWarnings(config),
+    ...new Set(receiverWarnings(config, new NotificationTemplates(templateFiles, () => 0))),
+  );
   return { config: { ...config, templateFiles }, warnings };
 }
 
@@ -37,7 +54,8 @@ function* routingWarnings(config: AlertmanagerConfig): Generator<string> {
     const catchAll = route.routes.findIndex((child) => child.matchers.length === 0 && !child.continue);
     for (const [index, child] of route.routes.entries()) {
       if (catchAll < 0 || index <= catchAll) yield* visit(child, `${path}.routes[${index}]`);
-      else yield `${path}.routes[${index}] has no effect: routes[${catchAll}] matches every alert and does not continue`;
+      else
+        yield `${path}.routes[${index}] has no effect: routes[${catchAll}] matches every alert and does not continue`;
     }
   }
   yield* visit(config.route, 'route');
@@ -46,7 +64,9 @@ function* routingWarnings(config: AlertmanagerConfig): Generator<string> {
     if (receivers.has(receiver.name) || notifiersOf(receiver).length === 0) continue;
     yield `receiver "${receiver.name}" has no effect: no route leads to it`;
   }
-  const intervals = new Set(reachable.flatMap((route) => [...route.muteTimeIntervals, ...route.activeTimeIntervals]));
+  const intervals = new Set(
+    reachable.flatMap((route) => [...route.muteTimeIntervals, ...route.activeTimeIntervals]),
+  );
   for (const { name } of config.timeIntervals) {
     if (!intervals.has(name)) yield `time interval "${name}" has no effect: no route uses it`;
   }
@@ -56,10 +76,12 @@ function* receiverWarnings(config: AlertmanagerConfig, templates: NotificationTe
   for (const receiver of config.receivers) {
     for (const { integration, index, notifier, config: settings } of notifiersOf(receiver)) {
       const place = `receiver "${receiver.name}": ${integration}_configs[${index}]`;
-      for (const [field, reason] of notifier.ignoredFields?.(settings) ?? []) yield `${place}.${field} has no effect: ${reason}`;
+      for (const [field, reason] of notifier.ignoredFields?.(settings) ?? [])
+        yield `${place}.${field} has no effect: ${reason}`;
       for (const template of templatesIn(settings)) {
         const problem = templates.problem(template);
-        if (problem !== undefined) yield `${place} has a broken template, so its notifications can fail: ${problem}`;
+        if (problem !== undefined)
+          yield `${place} has a broken template, so its notifications can fail: ${problem}`;
       }
     }
   }
@@ -70,5 +92,7 @@ const credentialField = /^(?:httpConfig|tlsConfig|sigv4)$|password|secret|token|
 
 function templatesIn(value: unknown): string[] {
   if (typeof value === 'string') return value.includes('{{') ? [value] : [];
-  return Object.entries(value ?? {}).flatMap(([name, item]) => (credentialField.test(name) ? [] : templatesIn(item)));
+  return Object.entries(value ?? {}).flatMap(([name, item]) =>
+    credentialField.test(name) ? [] : templatesIn(item),
+  );
 }

@@ -22,14 +22,14 @@ const pattern: Decoder<string | undefined> = decode.fromText<string | undefined>
   return text;
 });
 
-/** `match_re`: label to pattern; a null pattern is refused. */
+/** `match_re`: label to pattern; a null pattern is refused. Alertmanager adds the anchors, and they show in group keys. */
 const patterns: Decoder<readonly MatcherConfig[]> = decode.mapped(
   decode.checked(map(pattern, classicName), (labels) => {
     const missing = Object.keys(labels).find((name) => labels[name] === undefined);
     return missing === undefined ? undefined : `invalid regexp value for "${missing}"`;
   }),
   (labels) =>
-    Object.entries(labels).map(([name, value]) => ({ name, type: '=~' as const, value: value ?? '' })),
+    Object.entries(labels).map(([name, value]) => ({ name, type: '=~' as const, value: `^(?:${value})$` })),
 );
 
 /** `matchers`: a list of texts, each one or several matchers. */

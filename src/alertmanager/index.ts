@@ -18,6 +18,7 @@ export {
   parseAlertmanagerConfig,
   parseMatchers,
 } from './config.ts';
+export { loadAlertmanagerConfig } from './config_loader.ts';
 export { type Decision, decideNotification } from './dedup.ts';
 export { deliveryView } from './delivery_view.ts';
 export { Dispatcher, type DispatcherOptions, defaultStartDelayMs } from './dispatcher.ts';
@@ -30,6 +31,7 @@ export {
   SilenceNotFoundError,
 } from './errors.ts';
 export { fingerprint } from './fingerprint.ts';
+export { parseMatcher } from './matcher_text.ts';
 export { compileMatchers } from './matchers.ts';
 export { type AlertmanagerMetrics, createAlertmanagerMetrics } from './metrics.ts';
 export {
@@ -43,19 +45,21 @@ export {
   notificationLogVersion,
   type Outcome,
 } from './notification_log.ts';
-export { Notifiers, type NotifiersDeps } from './notify/notifiers.ts';
-export { createPostClient, type PostClient } from './notify/post_client.ts';
-export { idempotencyHeader } from './notify/webhook.ts';
+export { Notifiers, type NotifiersDeps } from './notifiers/notifiers.ts';
+export { createPostClient, type PostClient } from './notifiers/post_client.ts';
+export { sendTestNotification } from './notifiers/test_notification.ts';
+export { idempotencyHeader } from './notifiers/webhook.ts';
 export { type PostedAlertsOutcome, parsePostedAlerts } from './posted_alerts.ts';
 export { parsePostedSilence } from './posted_silence.ts';
-export { unsupportedIntegrations } from './receivers.ts';
 export { deliveredOutcome } from './requests.ts';
 export { RouteNode } from './route.ts';
 export {
+  defaultSilenceLimits,
   expireSilence,
   putSilence,
   type Silence,
   type SilenceChange,
+  type SilenceLimits,
   type SilenceMatcher,
   type SilenceRequest,
   silenceForgettable,

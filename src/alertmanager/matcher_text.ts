@@ -22,6 +22,20 @@ export function parseMatchers(text: string): readonly MatcherConfig[] {
   throw classic.error;
 }
 
+/** Exactly one matcher without braces, as in the API's `filter` parameter. */
+export function parseMatcher(text: string): MatcherConfig {
+  if (text.length > matcherTextMax) throw new MatcherSyntaxError(`matcher longer than ${matcherTextMax}`);
+  if (text.startsWith('{') || text.endsWith('}'))
+    throw new MatcherSyntaxError(`unexpected open or close brace: ${text}`);
+  try {
+    return parseClassicMatcher(text);
+  } catch (error) {
+    const [only, ...rest] = attempt(() => parseModern(text)).matchers ?? [];
+    if (only === undefined || rest.length > 0) throw error;
+    return only;
+  }
+}
+
 /** Alertmanager's order: by name, then value, then kind. */
 export function sortMatchers(matchers: readonly MatcherConfig[]): readonly MatcherConfig[] {
   const kinds: readonly MatcherConfig['type'][] = ['=', '!=', '=~', '!~'];

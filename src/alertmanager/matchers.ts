@@ -3,7 +3,7 @@ import { compareBytes, type Labels, Matcher, quoteGo } from '../model/index.ts';
 import type { MatcherConfig } from './config.ts';
 
 export function compileMatchers(configs: readonly MatcherConfig[]): Matcher[] {
-  return configs.map(({ type, name, value }) => Matcher.create(type, name, value));
+  return configs.map(({ type, name, value }) => Matcher.createSingleLine(type, name, value));
 }
 
 /** Characters that make Alertmanager quote a label's name. */

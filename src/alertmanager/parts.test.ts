@@ -10,10 +10,10 @@ import { Inhibitor } from './inhibit.ts';
 import { NotificationLog, type NotificationRecord } from './notification_log.ts';
 import { notificationPayload } from './payload.ts';
 import { parsePostedAlerts } from './posted_alerts.ts';
-import { unsupportedIntegrations } from './receivers.ts';
+import { integrationsOf } from './receivers.ts';
 import { RouteNode } from './route.ts';
 import { expireSilence, putSilence, type Silence, type SilenceRequest, silenceState } from './silence.ts';
-import { alertmanagerConfig, receiverConfig, routeConfig } from './testing/config.ts';
+import { receiverConfig, routeConfig } from './testing/config.ts';
 import { inTimeInterval } from './time_interval.ts';
 
 const labels = (record: Record<string, string>): Labels => Labels.fromRecord(record);
@@ -475,14 +475,14 @@ test('the webhook message: version 4, common labels, max_alerts with truncatedAl
   });
 });
 
-test('integrations that are not served are named', () => {
+test('every configured integration of a receiver is listed', () => {
   const pager = {
     ...receiverConfig('night'),
     pagerdutyConfigs: [{}],
     emailConfigs: [],
   } as unknown as Receiver;
   assert.deepEqual(
-    unsupportedIntegrations(alertmanagerConfig({ receivers: [receiverConfig('team'), pager] })),
-    ['receiver integration pagerduty_configs is not supported yet and is ignored (receiver "night")'],
+    integrationsOf(pager).map(({ integration }) => integration),
+    ['pagerduty', 'webhook'],
   );
 });

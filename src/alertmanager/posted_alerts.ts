@@ -14,7 +14,7 @@ export interface PostedAlertsOutcome {
   readonly errors: readonly string[];
 }
 
-function textRecord(value: unknown, what: string): [string, string][] {
+export function textRecord(value: unknown, what: string): [string, string][] {
   if (value === undefined || value === null) return [];
   if (typeof value !== 'object' || Array.isArray(value)) throw new BadAlertError(`${what} must be an object`);
   return Object.entries(value).map(([name, text]) => {

@@ -1,6 +1,6 @@
 /** The body of `POST /api/v2/silences`. */
 import { BadSilenceError } from './errors.ts';
-import { parseTime } from './posted_alerts.ts';
+import { parseTime, textRecord } from './posted_alerts.ts';
 import type { SilenceMatcher, SilenceRequest } from './silence.ts';
 
 function textField(body: Readonly<Record<string, unknown>>, name: string, required: boolean): string {
@@ -43,5 +43,6 @@ export function parsePostedSilence(value: unknown): SilenceRequest {
     endsAtMs: time(body, 'endsAt'),
     createdBy: textField(body, 'createdBy', true),
     comment: textField(body, 'comment', true),
+    annotations: Object.fromEntries(textRecord(body['annotations'], 'annotations')),
   };
 }

@@ -34,5 +34,10 @@ export function notifiersOf(receiver: NotifierConfigs): ConfiguredNotifier[] {
 }
 
 export function integrationsOf(receiver: NotifierConfigs & { readonly name: string }): Integration[] {
-  return notifiersOf(receiver).map(({ integration, index, config }) => ({ receiver: receiver.name, integration, index, sendResolved: config.sendResolved }));
+  return notifiersOf(receiver).map(({ integration, index, config }) => ({
+    receiver: receiver.name,
+    integration,
+    index,
+    sendResolved: config.sendResolved,
+  }));
 }

@@ -4,6 +4,7 @@
  */
 import { type Labels, Matcher, MatchType, matchesAll } from '../model/index.ts';
 import { BadSilenceError, SilenceNotFoundError } from './errors.ts';
+import { silenceSizeBytes } from './silence_size.ts';
 
 export interface SilenceMatcher {
   readonly name: string;
@@ -20,24 +21,44 @@ export interface Silence {
   readonly updatedAtMs: number;
   readonly createdBy: string;
   readonly comment: string;
+  /** Absent in silences stored by 0.1.0. */
+  readonly annotations?: Readonly<Record<string, string>>;
 }
 
 export type SilenceState = 'pending' | 'active' | 'expired';
 
 /** Expired silences are kept this long. */
 export const silenceRetentionMs: number = 120 * 3_600_000;
-const silencesMax = 10_000;
 const matchersMax = 100;
+/** Clients round the start to seconds, and a start of "now" is stored a moment later. */
+const startToleranceMs = 1000;
+
+export interface SilenceLimits {
+  /** Expired silences count too. 0: no limit. */
+  readonly countMax: number;
+  /** 0: no limit. */
+  readonly sizeBytesMax: number;
+  readonly retentionMs: number;
+}
+
+export const defaultSilenceLimits: SilenceLimits = {
+  countMax: 10_000,
+  sizeBytesMax: 0,
+  retentionMs: silenceRetentionMs,
+};
 
 export function silenceState(silence: Silence, nowMs: number): SilenceState {
   if (nowMs < silence.startsAtMs) return 'pending';
   return nowMs >= silence.endsAtMs ? 'expired' : 'active';
 }
 
+export function silenceMatchType({ isRegex, isEqual }: SilenceMatcher): MatchType {
+  if (isRegex) return isEqual ? MatchType.Regexp : MatchType.NotRegexp;
+  return isEqual ? MatchType.Equal : MatchType.NotEqual;
+}
+
 function compileSilenceMatcher(matcher: SilenceMatcher): Matcher {
-  const { isRegex, isEqual, name, value } = matcher;
-  if (isRegex) return Matcher.create(isEqual ? MatchType.Regexp : MatchType.NotRegexp, name, value);
-  return Matcher.create(isEqual ? MatchType.Equal : MatchType.NotEqual, name, value);
+  return Matcher.createSingleLine(silenceMatchType(matcher), matcher.name, matcher.value);
 }
 
 /** Answers which silences mute a label set. */
@@ -75,7 +96,7 @@ function checkRequest(request: SilenceRequest, nowMs: number): void {
   for (const matcher of request.matchers) {
     if (matcher.name === '') throw new BadSilenceError('invalid label name ""');
     try {
-      if (!compileSilenceMatcher(matcher).matches('')) allMatchEmpty = false;
+      if (!compileSilenceMatcher(matcher).matches('') || !matcher.isEqual) allMatchEmpty = false;
     } catch (cause) {
       throw new BadSilenceError(`invalid regular expression ${JSON.stringify(matcher.value)}`, { cause });
     }
@@ -87,7 +108,7 @@ function sameScope(a: Silence, b: SilenceRequest, nowMs: number): boolean {
   if (JSON.stringify(a.matchers) !== JSON.stringify(b.matchers)) return false;
   switch (silenceState(a, nowMs)) {
     case 'active':
-      return a.startsAtMs === b.startsAtMs && b.endsAtMs >= nowMs;
+      return Math.abs(a.startsAtMs - b.startsAtMs) < startToleranceMs && b.endsAtMs >= nowMs;
     case 'pending':
       return b.startsAtMs >= nowMs;
     case 'expired':
@@ -106,24 +127,33 @@ function expired(silence: Silence, nowMs: number): Silence {
   return { ...silence, startsAtMs, endsAtMs: nowMs, updatedAtMs: nowMs };
 }
 
+function withinSize(silence: Silence, bytesMax: number): Silence {
+  const bytes = silenceSizeBytes(silence);
+  if (bytesMax === 0 || bytes <= bytesMax) return silence;
+  throw new BadSilenceError(`silence exceeded maximum size: ${bytes} bytes (limit: ${bytesMax} bytes)`);
+}
+
 /** Creates or edits a silence. Throws BadSilenceError, SilenceNotFoundError. */
 export function putSilence(
   existing: ReadonlyMap<string, Silence>,
   request: SilenceRequest,
   nowMs: number,
   newId: () => string,
+  { countMax, sizeBytesMax }: SilenceLimits = defaultSilenceLimits,
 ): SilenceChange {
   checkRequest(request, nowMs);
   const before = request.id === '' ? undefined : existing.get(request.id);
   if (request.id !== '' && before === undefined) throw new SilenceNotFoundError(request.id);
   if (before !== undefined && sameScope(before, request, nowMs)) {
-    return { id: before.id, put: [{ ...request, id: before.id, updatedAtMs: nowMs }] };
+    const { startsAtMs } = silenceState(before, nowMs) === 'active' ? before : request;
+    return { id: before.id, put: [withinSize({ ...request, startsAtMs, updatedAtMs: nowMs }, sizeBytesMax)] };
   }
-  if (existing.size >= silencesMax)
-    throw new BadSilenceError(`exceeded maximum number of silences: ${silencesMax}`);
+  if (countMax > 0 && existing.size >= countMax) {
+    throw new BadSilenceError(`exceeded maximum number of silences: ${existing.size} (limit: ${countMax})`);
+  }
   const id = newId();
   const startsAtMs = Math.max(request.startsAtMs, nowMs);
-  const put: Silence[] = [{ ...request, id, startsAtMs, updatedAtMs: nowMs }];
+  const put: Silence[] = [withinSize({ ...request, id, startsAtMs, updatedAtMs: nowMs }, sizeBytesMax)];
   if (before !== undefined && silenceState(before, nowMs) !== 'expired') put.push(expired(before, nowMs));
   return { id, put };
 }
@@ -141,6 +171,10 @@ export function expireSilence(
 }
 
 /** Whether an expired silence may be dropped from the set. */
-export function silenceForgettable(silence: Silence, nowMs: number): boolean {
-  return silence.endsAtMs + silenceRetentionMs < nowMs;
+export function silenceForgettable(
+  silence: Silence,
+  nowMs: number,
+  retentionMs: number = silenceRetentionMs,
+): boolean {
+  return silence.endsAtMs + retentionMs < nowMs;
 }

@@ -9,8 +9,12 @@ const nested = (bytes: number): number => 1 + Math.ceil(bytes.toString(2).length
 const text = (value: string): number => (value === '' ? 0 : nested(Buffer.byteLength(value)));
 
 export function silenceSizeBytes({ id, createdBy, comment, matchers, annotations = {} }: Silence): number {
-  const matcherSizes = matchers.map(({ name, value, isEqual, isRegex }) => nested(text(name) + text(value) + (isEqual && !isRegex ? 0 : 2)));
-  const annotationSizes = Object.entries(annotations).map(([name, value]) => nested(text(name) + text(value)));
+  const matcherSizes = matchers.map(({ name, value, isEqual, isRegex }) =>
+    nested(text(name) + text(value) + (isEqual && !isRegex ? 0 : 2)),
+  );
+  const annotationSizes = Object.entries(annotations).map(([name, value]) =>
+    nested(text(name) + text(value)),
+  );
   const fields = [text(id), text(createdBy), text(comment), nested(sum(matcherSizes)), ...annotationSizes];
   return nested(sum(fields) + 3 * timestampBytes) + timestampBytes;
 }

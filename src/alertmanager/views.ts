@@ -7,7 +7,13 @@ import type { AggregationGroup } from './aggregation_group.ts';
 import { compareAlerts, compareLabelSets, isResolved, type StoredAlert } from './alert.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import { type Silence, type SilenceMatcher, type SilenceState, silenceState } from './silence.ts';
+import {
+  type Silence,
+  type SilenceMatcher,
+  type SilenceState,
+  silenceMatchType,
+  silenceState,
+} from './silence.ts';
 
 export interface AlertStatusView {
   readonly state: 'unprocessed' | 'active' | 'suppressed';
@@ -39,6 +45,7 @@ export interface GettableSilence {
   readonly id: string;
   readonly status: { readonly state: SilenceState };
   readonly updatedAt: string;
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly comment: string;
   readonly createdBy: string;
   readonly endsAt: string;
@@ -154,10 +161,16 @@ export function silenceView(silence: Silence, nowMs: number): GettableSilence {
     id: silence.id,
     status: { state: silenceState(silence, nowMs) },
     updatedAt: isoTime(silence.updatedAtMs),
+    ...(Object.keys(silence.annotations ?? {}).length > 0 ? { annotations: { ...silence.annotations } } : {}),
     comment: silence.comment,
     createdBy: silence.createdBy,
     endsAt: isoTime(silence.endsAtMs),
-    matchers: silence.matchers,
+    matchers: silence.matchers.map(({ isEqual, isRegex, name, value }) => ({
+      isEqual,
+      isRegex,
+      name,
+      value,
+    })),
     startsAt: isoTime(silence.startsAtMs),
   };
 }
@@ -173,7 +186,7 @@ function compareSilences(a: Silence, b: Silence, nowMs: number): number {
   return state === 'active' ? a.endsAtMs - b.endsAtMs : b.endsAtMs - a.endsAtMs;
 }
 
-/** `GET /api/v2/silences`: a filter's matcher holds for a silence that matches the same label value. */
+/** `GET /api/v2/silences`: a silence is listed if it contains every matcher of the filter literally. */
 export function silencesView(
   silences: Iterable<Silence>,
   filter: readonly Matcher[],
@@ -181,7 +194,10 @@ export function silencesView(
 ): GettableSilence[] {
   const matching = [...silences].filter((silence) =>
     filter.every((matcher) =>
-      silence.matchers.some((own) => own.name === matcher.name && matcher.matches(own.value)),
+      silence.matchers.some(
+        (own) =>
+          own.name === matcher.name && silenceMatchType(own) === matcher.type && own.value === matcher.value,
+      ),
     ),
   );
   return matching.sort((a, b) => compareSilences(a, b, nowMs)).map((silence) => silenceView(silence, nowMs));

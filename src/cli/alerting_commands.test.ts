@@ -23,8 +23,16 @@ async function expectRun(words: readonly string[], exitCode: number, ...patterns
 
 test("test-receiver prints each service's response, and can resolve its own incident", async (context) => {
   const services = await startServices(context);
-  const config = file('am.yml', `route: {receiver: ops}\nreceivers: [{name: ops, pagerduty_configs: [{url: ${services.url}, routing_key: k}]}]`);
-  const command = ['alertmanager', 'test-receiver', `--alertmanager.config.file=${config}`, '--label=team=db'];
+  const config = file(
+    'am.yml',
+    `route: {receiver: ops}\nreceivers: [{name: ops, pagerduty_configs: [{url: ${services.url}, routing_key: k}]}]`,
+  );
+  const command = [
+    'alertmanager',
+    'test-receiver',
+    `--alertmanager.config.file=${config}`,
+    '--label=team=db',
+  ];
   await expectRun([...command, 'ops'], 0, /pagerduty\[0\]: SUCCESS\n {2}200 OK: ok/);
   services.respond = () => [503, 'down'];
   await expectRun([...command, 'ops', '--resolved'], 1, /FAILED\n.*503: down/);
@@ -36,16 +44,34 @@ test("test-receiver prints each service's response, and can resolve its own inci
 });
 
 test('check names settings that have no effect', async () => {
-  const config = file('idle.yml', `templates: [none/*.tmpl]
+  const config = file(
+    'idle.yml',
+    `templates: [none/*.tmpl]
 tracing: {endpoint: 'collector.test:4317'}
 time_intervals: [{name: night}]
 route: {receiver: a, routes: [{receiver: a}, {receiver: b}]}
 receivers:
 - {name: a, pagerduty_configs: [{service_key: k, severity: info, description: '{{ template "typo" . }}'}]}
-- {name: b, webhook_configs: [{url: 'http://hook.test/{{ .Status | toUpper }}', http_config: {basic_auth: {username: u, password_ref: p}}}]}`);
-  await expectRun(['check', 'alertmanager', config], 0, /WARNING: section tracing/, /none\/\*.tmpl matches no file/, /routes\[1\] has no effect/, /"b" has no effect/, /"night" has no effect/, /severity has no effect/, /"typo" is not defined/, /password_ref has no effect/);
+- {name: b, webhook_configs: [{url: 'http://hook.test/{{ .Status | toUpper }}', http_config: {basic_auth: {username: u, password_ref: p}}}]}`,
+  );
+  await expectRun(
+    ['check', 'alertmanager', config],
+    0,
+    /WARNING: section tracing/,
+    /none\/\*.tmpl matches no file/,
+    /routes\[1\] has no effect/,
+    /"b" has no effect/,
+    /"night" has no effect/,
+    /severity has no effect/,
+    /"typo" is not defined/,
+    /password_ref has no effect/,
+  );
   const prometheus = file('p.yml', 'storage: {tsdb: {chunk_encoding: {floats: xor2}}}');
-  await expectRun(['check', 'config', '--compat=latest', prometheus], 0, /WARNING: .*chunk_encoding has no effect/);
+  await expectRun(
+    ['check', 'config', '--compat=latest', prometheus],
+    0,
+    /WARNING: .*chunk_encoding has no effect/,
+  );
 });
 
 test("the error for an Alertmanager flag names Torchring's", async () => {
@@ -53,11 +79,14 @@ test("the error for an Alertmanager flag names Torchring's", async () => {
   await expectRun(['node', '--storage.path', 'data'], 2, /use --storage\.tsdb\.path/);
 });
 
-file('rules.yml', `groups:
+file(
+  'rules.yml',
+  `groups:
 - name: alerts
   rules: [{alert: Down, expr: 'job:up == 0', for: 2m, annotations: {summary: '{{ $labels.job }} in {{ $externalLabels.zone }}'}}]
 - name: records
-  rules: [{record: 'job:up', expr: sum by (job) (up)}]`);
+  rules: [{record: 'job:up', expr: sum by (job) (up)}]`,
+);
 
 const ruleTests = `rule_files: [rules.yml]
 group_eval_order: [records, alerts]
@@ -85,7 +114,8 @@ test('test rules passes a correct file and explains each kind of failure', async
     ['sum:4', 'summ:4', /test.yml:15.*summ/],
     ['0x2', '0x99999999999', /test.yml:7.*more than/],
     ['expr: latency', 'expr: rate(latency)', /err: .*range vector/],
-  ] as const) await expectRun(['test', 'rules', file('test.yml', ruleTests.replace(from, to))], 1, message);
+  ] as const)
+    await expectRun(['test', 'rules', file('test.yml', ruleTests.replace(from, to))], 1, message);
 });
 
 test('test rules selects tests by name and writes JUnit XML', async () => {

@@ -1,15 +1,18 @@
 // `torchring check`: says of configuration files whether they are good, in promtool's manner, naming file, line
 // and field of everything that is not.
-import { type LoadedAlertmanagerConfig, parseAlertmanagerConfig } from '../alertmanager/index.ts';
+import {
+  type LoadedAlertmanagerConfig,
+  loadAlertmanagerConfig,
+  parseAlertmanagerConfig,
+} from '../alertmanager/index.ts';
 import { errorText } from '../base/index.ts';
 import { ConfigError, findPlace } from '../config/index.ts';
 import {
-  checkTemplates,
   directoryOf,
   diskFiles,
   findRuleFiles,
-  ignoredMechanisms,
   loadPrometheusConfig,
+  notYetEffective,
   type PrometheusConfig,
   parsePrometheusConfig,
   ruleFileChecks,
@@ -95,11 +98,9 @@ async function checkConfig(file: string, options: CheckOptions): Promise<Verdict
   const problems = [...missing, ...targets.problems];
   if (problems.length > 0) throw await placed(problems, config, file);
   const ruleFiles = syntaxOnly ? [] : await existingRuleFiles(config);
-  const lines = [...targets.warnings];
+  const lines = [...targets.warnings, ...notYetEffective(config).map(warningLine)];
   if (ruleFiles.length > 0) lines.push(`SUCCESS: ${ruleFiles.length} rule files found`);
   lines.push(`SUCCESS: ${file} is valid prometheus config file syntax`);
-  const ignored = ignoredMechanisms(config);
-  if (ignored.length > 0) lines.push(`NOTE: unsupported and ignored: ${ignored.join(', ')} discovery`);
   return { lines, ruleFiles };
 }
 
@@ -143,17 +144,20 @@ function fieldOf(path: readonly (string | number)[]): string {
 }
 
 async function checkAlertmanager(file: string, options: CheckOptions): Promise<Verdict> {
-  const config = parseAlertmanagerConfig(await diskFiles.readText(file), {
+  const settings = {
     file,
     directory: directoryOf(file),
     environment: process.env,
     compatibility: options.compatibility,
     validateTemplate: validateNotificationTemplate,
-  });
-  const lines = ['SUCCESS', ...found(config)];
-  if (!options.syntaxOnly) await checkTemplates(config.templates);
-  return { lines };
+  };
+  const { config, warnings } = options.syntaxOnly
+    ? { config: parseAlertmanagerConfig(await diskFiles.readText(file), settings), warnings: [] }
+    : await loadAlertmanagerConfig(settings, diskFiles);
+  return { lines: [...warnings.map(warningLine), 'SUCCESS', ...found(config)] };
 }
+
+const warningLine = (text: string): string => `WARNING: ${text}`;
 
 function found(config: LoadedAlertmanagerConfig): readonly string[] {
   return [

@@ -2,6 +2,7 @@
 import { Command, CommanderError } from 'commander';
 import { errorText } from '../base/index.ts';
 import { EarlyWorkers, FlagError, normalizeArguments } from '../node/index.ts';
+import { withAlertmanagerAdvice } from './alertmanager_flags.ts';
 import { type CliOutput, type CommandModule, usageExitCode } from './command.ts';
 import { addVersionOption } from './commands/version.ts';
 
@@ -12,6 +13,8 @@ const allCommands: Commands = {
   node: () => import('./commands/node.ts'),
   local: () => import('./commands/local.ts'),
   check: () => import('./commands/check.ts'),
+  test: () => import('./commands/test_rules.ts'),
+  alertmanager: () => import('./commands/alertmanager.ts'),
   query: () => import('./commands/query.ts'),
   cluster: () => import('./commands/cluster.ts'),
   version: () => import('./commands/version.ts'),
@@ -64,6 +67,6 @@ function explain(error: CommanderError, usage: string, output: CliOutput): numbe
     return usageExitCode;
   }
   const line = error.message.replaceAll(/\s*\n\s*/g, ' ').replace(/^error: /, '');
-  output.error(`torchring: ${line}\n`);
+  output.error(`torchring: ${withAlertmanagerAdvice(line)}\n`);
   return usageExitCode;
 }

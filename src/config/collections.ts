@@ -182,6 +182,7 @@ class SectionDecoder<Raw extends object, T> implements ObjectDecoder<T> {
     const newerAllowed = scope.context.compatibility === 'latest';
     for (const { key } of node.entries) {
       const at = scope.child(key.text);
+      if (scope.context.ignoreUnknownFields && !this.knows(key.text)) continue;
       if (!this.knows(key.text)) at.problem(key, `unknown field ${JSON.stringify(key.text)}`);
       else if (!newerAllowed && this.#byYaml.get(key.text)?.newer === true) {
         at.problem(key, `unknown field ${JSON.stringify(key.text)} (known to Prometheus after 3.5)`);

@@ -27,6 +27,7 @@ export interface DecodeOptions {
    * those of every 3.x.
    */
   readonly compatibility?: Compatibility;
+  readonly ignoreUnknownFields?: boolean;
 }
 
 export type Compatibility = '3.5' | 'latest';
@@ -49,12 +50,14 @@ export class DecodeContext {
   readonly directory: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly compatibility: Compatibility;
+  readonly ignoreUnknownFields: boolean;
   #visitsLeft: number;
 
   constructor(options: DecodeOptions, nodes: number) {
     this.directory = options.directory;
     this.environment = options.environment ?? {};
     this.compatibility = options.compatibility ?? 'latest';
+    this.ignoreUnknownFields = options.ignoreUnknownFields ?? false;
     this.#visitsLeft = Math.max(visitsAlwaysAllowed, nodes * visitsPerNodeMax);
   }
 

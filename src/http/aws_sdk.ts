@@ -7,6 +7,7 @@ import { SignatureV4 } from '@smithy/signature-v4';
 import type { Clock } from '../base/index.ts';
 import type { SigV4Config } from '../config/index.ts';
 import type { AwsRequest, AwsSigner } from './sigv4.ts';
+import { trustSystemRoots } from './system_roots.ts';
 
 type CredentialProvider = () => ReturnType<ReturnType<typeof fromNodeProviderChain>>;
 
@@ -25,7 +26,8 @@ async function resolveRegion(config: SigV4Config): Promise<string> {
     },
     { ...NODE_REGION_CONFIG_FILE_OPTIONS, ...profileOf(config) },
   )();
-  if (region === '') throw new Error('no AWS region is set in the configuration, in AWS_REGION or in the profile');
+  if (region === '')
+    throw new Error('no AWS region is set in the configuration, in AWS_REGION or in the profile');
   return region;
 }
 
@@ -36,7 +38,11 @@ function credentialProvider(config: SigV4Config, region: string): CredentialProv
       ? fromNodeProviderChain({ ...profileOf(config), clientConfig })
       : async () => ({ accessKeyId: config.accessKey, secretAccessKey: config.secretKey });
   if (config.roleArn === '') return source;
-  const params = { RoleArn: config.roleArn, RoleSessionName: 'torchring', ExternalId: config.externalId || undefined };
+  const params = {
+    RoleArn: config.roleArn,
+    RoleSessionName: 'torchring',
+    ExternalId: config.externalId || undefined,
+  };
   return fromTemporaryCredentials({ masterCredentials: source, params, clientConfig });
 }
 
@@ -61,25 +67,41 @@ function cached(provider: CredentialProvider, clock: Clock): CredentialProvider 
   };
 }
 
-async function signedHeaders(signer: SignatureV4, request: AwsRequest, signingDate: Date): Promise<Record<string, string>> {
+async function signedHeaders(
+  signer: SignatureV4,
+  request: AwsRequest,
+  signingDate: Date,
+): Promise<Record<string, string>> {
   const { protocol, host, hostname, pathname, searchParams } = new URL(request.url);
   const query = Object.fromEntries([...searchParams.keys()].map((name) => [name, searchParams.getAll(name)]));
   const { method, body } = request;
-  const signed = await signer.sign({ method, body, protocol, hostname, path: pathname, query, headers: { ...request.headers, host } }, { signingDate });
+  const signed = await signer.sign(
+    { method, body, protocol, hostname, path: pathname, query, headers: { ...request.headers, host } },
+    { signingDate },
+  );
   // The HTTP client sets Host itself.
   const { host: _, ...headers } = signed.headers;
   return headers;
 }
 
 export async function openSigner(config: SigV4Config, service: string, clock: Clock): Promise<AwsSigner> {
+  trustSystemRoots();
   const region = await resolveRegion(config);
   const credentials = cached(credentialProvider(config, region), clock);
   const isS3 = service === 's3';
-  const signer = new SignatureV4({ region, service, credentials, sha256: Sha256, applyChecksum: isS3, uriEscapePath: !isS3 });
+  const signer = new SignatureV4({
+    region,
+    service,
+    credentials,
+    sha256: Sha256,
+    applyChecksum: isS3,
+    uriEscapePath: !isS3,
+  });
   return {
     region,
     endpoint:
-      process.env[`AWS_ENDPOINT_URL_${service.toUpperCase()}`] || process.env['AWS_ENDPOINT_URL'] ||
+      process.env[`AWS_ENDPOINT_URL_${service.toUpperCase()}`] ||
+      process.env['AWS_ENDPOINT_URL'] ||
       `https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
     sign(request, signal) {
       // Credential providers take no signal, so the caller only stops waiting for them.

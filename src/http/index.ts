@@ -2,6 +2,9 @@ export { type Connections, type HttpConnections, openDispatcher } from './dispat
 export { type Answer, BodyBeginning, type TakeChunk } from './exchange.ts';
 export { requestErrorText } from './request_error.ts';
 export { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';
+export { readSecret } from './secret.ts';
+export { secretReferenceWarnings } from './secret_references.ts';
 export { type OutgoingRequest, send, shownUrl } from './send.ts';
+export { type AwsSigner, createAwsSigner } from './sigv4.ts';
 export { statusText } from './status.ts';
 export { tlsOptions } from './tls.ts';

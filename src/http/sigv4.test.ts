@@ -15,20 +15,38 @@ import { createAwsSigner } from './sigv4.ts';
 const directory = mkdtempSync(join(tmpdir(), 'torchring-aws-'));
 after(() => rmSync(directory, { recursive: true }));
 for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name];
-Object.assign(process.env, { AWS_EC2_METADATA_DISABLED: 'true', AWS_CONFIG_FILE: join(directory, 'config'), AWS_SHARED_CREDENTIALS_FILE: join(directory, 'none') });
-writeFileSync(join(directory, 'config'), '[profile ops]\nregion=eu-north-1\naws_access_key_id=PROFILE\naws_secret_access_key=s\n');
+Object.assign(process.env, {
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_CONFIG_FILE: join(directory, 'config'),
+  AWS_SHARED_CREDENTIALS_FILE: join(directory, 'none'),
+});
+writeFileSync(
+  join(directory, 'config'),
+  '[profile ops]\nregion=eu-north-1\naws_access_key_id=PROFILE\naws_secret_access_key=s\n',
+);
 
 let nowMs = Date.parse('2015-08-30T12:36:00Z');
 const clock = { ...systemClock, nowMs: () => nowMs };
 
 async function signer(part: Partial<SigV4Config>): Promise<() => Promise<Record<string, string>>> {
   const made = await createAwsSigner({ ...sigv4.initial(), ...part }, 'service', clock);
-  return () => made.sign({ method: 'GET', url: 'https://example.amazonaws.com/', headers: {} }, new AbortController().signal);
+  return () =>
+    made.sign(
+      { method: 'GET', url: 'https://example.amazonaws.com/', headers: {} },
+      new AbortController().signal,
+    );
 }
 
 test("signs the get-vanilla request of AWS's test suite", async () => {
-  const sign = await signer({ region: 'us-east-1', accessKey: 'AKIDEXAMPLE', secretKey: 'wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY' });
-  assert.match((await sign())['authorization'] ?? '', /Signature=5fa00fa31553b73ebf1942676e86291e8372ff2a2260956d9b8aae1d763fbf31$/);
+  const sign = await signer({
+    region: 'us-east-1',
+    accessKey: 'AKIDEXAMPLE',
+    secretKey: 'wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY',
+  });
+  assert.match(
+    (await sign())['authorization'] ?? '',
+    /Signature=5fa00fa31553b73ebf1942676e86291e8372ff2a2260956d9b8aae1d763fbf31$/,
+  );
 });
 
 test('takes the region and keys from a profile, and reports a missing region', async () => {

@@ -19,7 +19,11 @@ export interface AwsSigner {
 }
 
 /** `service` is the signing name, such as `sns`, `ec2` or `aps`. Rejects when no region is configured. */
-export async function createAwsSigner(config: SigV4Config, service: string, clock: Clock): Promise<AwsSigner> {
+export async function createAwsSigner(
+  config: SigV4Config,
+  service: string,
+  clock: Clock,
+): Promise<AwsSigner> {
   const { openSigner } = await import('./aws_sdk.ts');
   return openSigner(config, service, clock);
 }

@@ -18,6 +18,7 @@ export class Matcher {
   readonly setMatches: readonly string[] | undefined;
   readonly #regex: AnchoredRegex | undefined;
   #text: string | undefined;
+  #dotMatchesNewline = true;
 
   private constructor(type: MatchType, name: string, value: string, regex: AnchoredRegex | undefined) {
     this.type = type;
@@ -34,6 +35,20 @@ export class Matcher {
     return new Matcher(type, name, value, isRegex ? AnchoredRegex.compile(value) : undefined);
   }
 
+  /** Like `create`, but `.` does not match a newline, as in Alertmanager. */
+  static createSingleLine(type: MatchType, name: string, value: string): Matcher {
+    const matcher = Matcher.create(type, name, value);
+    matcher.#dotMatchesNewline = false;
+    return matcher;
+  }
+
+  /** Values without a newline keep the fast paths, which a flag in the pattern would disable. */
+  #regexFor(value: string): AnchoredRegex | undefined {
+    return this.#dotMatchesNewline || !value.includes('\n')
+      ? this.#regex
+      : AnchoredRegex.compile(`(?-s)${this.value}`);
+  }
+
   matches(value: string): boolean {
     switch (this.type) {
       case MatchType.Equal:
@@ -41,9 +56,9 @@ export class Matcher {
       case MatchType.NotEqual:
         return value !== this.value;
       case MatchType.Regexp:
-        return this.#regex?.test(value) === true;
+        return this.#regexFor(value)?.test(value) === true;
       case MatchType.NotRegexp:
-        return this.#regex?.test(value) === false;
+        return this.#regexFor(value)?.test(value) === false;
     }
   }
 

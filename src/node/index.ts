@@ -2,12 +2,10 @@ export { clusterView, type KnownCluster } from './backends/cluster_view.ts';
 export {
   directoryOf,
   findRuleFiles,
-  ignoredMechanisms,
   loadPrometheusConfig,
   parsePrometheusConfig,
 } from './config/config.ts';
 export {
-  checkTemplates,
   diskFiles,
   fileProblem,
   ruleFileChecks,
@@ -15,7 +13,8 @@ export {
 } from './config/config_files.ts';
 export { tracingConfig } from './config/config_sections.ts';
 export type { PrometheusConfig } from './config/config_types.ts';
-export { loadConfig } from './config/load_config.ts';
+export { loadConfig, notYetEffective } from './config/load_config.ts';
+export { engineFeatures } from './flags/features.ts';
 export type { FlagSpec } from './flags/flag_spec.ts';
 export { flagTable, flagText } from './flags/flag_table.ts';
 export { FlagError, type GivenFlags, normalizeArguments, resolveNodeFlags } from './flags/flag_values.ts';

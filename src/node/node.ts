@@ -14,6 +14,7 @@ import { ConfigAgreement } from './config/config_agreement.ts';
 import { diskFiles } from './config/config_files.ts';
 import { ConfigReloader } from './config/config_reloader.ts';
 import { ConfigSource } from './config/config_source.ts';
+import { reportIneffectiveSettings } from './config/ineffective_settings.ts';
 import type { LoadedConfig } from './config/load_config.ts';
 import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
@@ -71,6 +72,7 @@ export class TorchringNode {
       },
       ...deps,
     });
+    reportIneffectiveSettings(registry, flags, this.#reloader);
     const listenersMax = flags.webMaxNotificationsSubscribers;
     this.#notifications = new Notifications(listenersMax, () => clock.nowMs(), registry);
     this.#notifications.add(notificationTexts.starting);

@@ -92,6 +92,7 @@ export function parseRuleFile(
   text: string,
   file: string,
   checks: RuleFileChecks,
+  options: { readonly ignoreUnknownFields?: boolean } = {},
 ): readonly RuleGroupConfig[] {
   const decoder = decode.section<RawFile, readonly RuleGroupConfig[]>(
     { groups: field('groups', list(group)) },
@@ -105,7 +106,7 @@ export function parseRuleFile(
       }));
     },
   );
-  return decodeYaml(text, decoder, { file }, []).value;
+  return decodeYaml(text, decoder, { file, ...options }, []).value;
 }
 
 const isPolicy = (text: string): text is PartialDataPolicy => text === 'hold' || text === 'evaluate';

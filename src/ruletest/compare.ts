@@ -5,10 +5,16 @@ import { sameHistogram } from './same_histogram.ts';
 import type { AlertCase, ExpectedAlert, Sample } from './test_file.ts';
 
 function describe(expected: readonly string[], got: readonly string[], asDiff: boolean): string {
-  const lines = (prefix: string, items: readonly string[]): string => items.map((item) => `\n        ${prefix} ${item}`).join('');
-  const without = (items: readonly string[], others: readonly string[]) => items.filter((item) => !others.includes(item));
+  const lines = (prefix: string, items: readonly string[]): string =>
+    items.map((item) => `\n        ${prefix} ${item}`).join('');
+  const without = (items: readonly string[], others: readonly string[]) =>
+    items.filter((item) => !others.includes(item));
   const diff = asDiff ? lines('-', without(expected, got)) + lines('+', without(got, expected)) : '';
-  return diff || lines('exp:', expected.length > 0 ? expected : ['nothing']) + lines('got:', got.length > 0 ? got : ['nothing']);
+  return (
+    diff ||
+    lines('exp:', expected.length > 0 ? expected : ['nothing']) +
+      lines('got:', got.length > 0 ? got : ['nothing'])
+  );
 }
 
 function alertText({ labels, annotations }: ExpectedAlert): string {
@@ -17,9 +23,17 @@ function alertText({ labels, annotations }: ExpectedAlert): string {
   return `Labels:${Labels.fromRecord(labels)} Annotations:{${pairs.sort().join(', ')}}`;
 }
 
-export function alertMismatch({ alertname, alerts }: AlertCase, firing: readonly Alert[], asDiff: boolean): string | undefined {
-  const expected = alerts.map(({ labels, annotations }) => alertText({ labels: { ...labels, alertname }, annotations })).sort();
-  const got = firing.map(({ labels, annotations }) => alertText({ labels: labels.toRecord(), annotations })).sort();
+export function alertMismatch(
+  { alertname, alerts }: AlertCase,
+  firing: readonly Alert[],
+  asDiff: boolean,
+): string | undefined {
+  const expected = alerts
+    .map(({ labels, annotations }) => alertText({ labels: { ...labels, alertname }, annotations }))
+    .sort();
+  const got = firing
+    .map(({ labels, annotations }) => alertText({ labels: labels.toRecord(), annotations }))
+    .sort();
   return expected.join('\n') === got.join('\n') ? undefined : describe(expected, got, asDiff);
 }
 
@@ -34,14 +48,25 @@ function isAdjacent(a: number, b: number): boolean {
 function sameSample(a: Sample, b: Sample | undefined, fuzzy: boolean): boolean {
   if (b === undefined || a.labels.compare(b.labels) !== 0) return false;
   if (a.histogram && b.histogram) return sameHistogram(a.histogram, b.histogram, false, isEqual);
-  return a.histogram === b.histogram && (isEqual(a.value, b.value) || (fuzzy && isAdjacent(a.value, b.value)));
+  return (
+    a.histogram === b.histogram && (isEqual(a.value, b.value) || (fuzzy && isAdjacent(a.value, b.value)))
+  );
 }
 
-export function sampleMismatch(expectedSamples: readonly Sample[], gotSamples: readonly Sample[], options: { readonly fuzzy: boolean; readonly asDiff: boolean }): string | undefined {
+export function sampleMismatch(
+  expectedSamples: readonly Sample[],
+  gotSamples: readonly Sample[],
+  options: { readonly fuzzy: boolean; readonly asDiff: boolean },
+): string | undefined {
   const sorted = (samples: readonly Sample[]) => samples.toSorted((a, b) => a.labels.compare(b.labels));
   const expected = sorted(expectedSamples);
   const got = sorted(gotSamples);
-  if (expected.length === got.length && expected.every((sample, i) => sameSample(sample, got[i], options.fuzzy))) return undefined;
-  const text = ({ labels, value, histogram }: Sample): string => `${labels} ${histogram ?? formatFloat(value)}`;
+  if (
+    expected.length === got.length &&
+    expected.every((sample, i) => sameSample(sample, got[i], options.fuzzy))
+  )
+    return undefined;
+  const text = ({ labels, value, histogram }: Sample): string =>
+    `${labels} ${histogram ?? formatFloat(value)}`;
   return describe(expected.map(text), got.map(text), options.asDiff);
 }

@@ -8,7 +8,8 @@ export interface SuiteResult {
 }
 
 /** XML cannot represent most control characters. */
-const escapeXml = (text: string): string => text.replace(/[<>&"]/g, (char) => `&#${char.charCodeAt(0)};`).replace(/(?![\n\t])\p{Cc}/gu, '\ufffd');
+const escapeXml = (text: string): string =>
+  text.replace(/[<>&"]/g, (char) => `&#${char.charCodeAt(0)};`).replace(/(?![\n\t])\p{Cc}/gu, '\ufffd');
 
 function testCase(name: string, element: 'failure' | 'error', texts: readonly string[]): string {
   return `<testcase name="${escapeXml(name)}">${texts.map((text) => `<${element}>${escapeXml(text)}</${element}>`).join('')}</testcase>\n`;

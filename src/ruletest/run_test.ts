@@ -2,7 +2,13 @@
 import { errorText, silentLogger, systemClock } from '../base/index.ts';
 import { formatDuration, Labels, quoteGo } from '../model/index.ts';
 import { Engine, type EngineFeatures } from '../promql/index.ts';
-import { defaultResendDelayMs, defaultRestoreOptions, RuleGroup, type RuleGroupConfig, type VectorSample } from '../rules/index.ts';
+import {
+  defaultResendDelayMs,
+  defaultRestoreOptions,
+  RuleGroup,
+  type RuleGroupConfig,
+  type VectorSample,
+} from '../rules/index.ts';
 import { alertMismatch, sampleMismatch } from './compare.ts';
 import type { AlertCase, QueryCase, RuleTest, TestFile } from './test_file.ts';
 import { TestStorage } from './test_storage.ts';
@@ -37,7 +43,12 @@ class TestRun {
     const { file, features, groups } = options;
     this.#test = test;
     this.#options = options;
-    this.#engine = new Engine({ limits, features, subqueryStepMs: file.evaluationIntervalMs, clock: systemClock });
+    this.#engine = new Engine({
+      limits,
+      features,
+      subqueryStepMs: file.evaluationIntervalMs,
+      clock: systemClock,
+    });
     const rank = ({ name }: RuleGroupConfig): number => Math.max(0, file.groupOrder.indexOf(name));
     this.#groups = groups.toSorted((a, b) => rank(a) - rank(b)).map((config) => this.#createGroup(config));
   }
@@ -60,11 +71,19 @@ class TestRun {
         defaultQueryOffsetMs: 0,
         resendDelayMs: defaultResendDelayMs,
         partialData: 'evaluate',
-        outgoing: { externalLabels: Labels.fromRecord(externalLabels), externalUrl, relabel: (labels) => labels },
+        outgoing: {
+          externalLabels: Labels.fromRecord(externalLabels),
+          externalUrl,
+          relabel: (labels) => labels,
+        },
         restore: defaultRestoreOptions,
       },
       {
-        query: async (expr, timeMs) => ({ vector: await this.#query(expr, timeMs), incomplete: false, warnings: [] }),
+        query: async (expr, timeMs) => ({
+          vector: await this.#query(expr, timeMs),
+          incomplete: false,
+          warnings: [],
+        }),
         append: async (batch) => this.#storage.append(batch),
         sendAlerts: () => Promise.resolve(),
         clock: systemClock,
@@ -79,14 +98,20 @@ class TestRun {
     const stepMs = this.#options.file.evaluationIntervalMs;
     const endMs = Math.max(0, ...[...alertCases, ...queryCases].map(({ evalTimeMs }) => evalTimeMs));
     if (endMs / stepMs > evaluationsMax) {
-      throw new Error(`eval_time ${formatDuration(endMs)} needs more than ${evaluationsMax} evaluations; raise evaluation_interval`);
+      throw new Error(
+        `eval_time ${formatDuration(endMs)} needs more than ${evaluationsMax} evaluations; raise evaluation_interval`,
+      );
     }
     const casesByStep = Map.groupBy(alertCases, ({ evalTimeMs }) => evalTimeMs - (evalTimeMs % stepMs));
     for (let elapsedMs = 0; elapsedMs <= endMs; elapsedMs += stepMs) {
       this.#loadInput(elapsedMs);
-      for (const group of this.#groups) await group.evaluate(startMs + elapsedMs, new AbortController().signal);
-      const failed = this.#groups.flatMap(({ rules }) => rules).filter(({ status }) => status.health === 'err');
-      for (const { name, status } of failed) this.#fail(`rule: ${name}`, elapsedMs, ` err: ${status.lastError}`);
+      for (const group of this.#groups)
+        await group.evaluate(startMs + elapsedMs, new AbortController().signal);
+      const failed = this.#groups
+        .flatMap(({ rules }) => rules)
+        .filter(({ status }) => status.health === 'err');
+      for (const { name, status } of failed)
+        this.#fail(`rule: ${name}`, elapsedMs, ` err: ${status.lastError}`);
       if (failed.length > 0) return false;
       for (const alertCase of casesByStep.get(elapsedMs) ?? []) this.#checkAlerts(alertCase);
     }
@@ -106,10 +131,13 @@ class TestRun {
   }
 
   #checkAlerts(alertCase: AlertCase): void {
-    const rules = this.#groups.flatMap((group) => group.alertingRules).filter(({ name }) => name === alertCase.alertname);
+    const rules = this.#groups
+      .flatMap((group) => group.alertingRules)
+      .filter(({ name }) => name === alertCase.alertname);
     const firing = rules.flatMap(({ alerts }) => alerts).filter(({ state }) => state === 'firing');
     const mismatch = alertMismatch(alertCase, firing, this.#options.asDiff);
-    if (mismatch !== undefined) this.#fail(`alertname: ${alertCase.alertname}`, alertCase.evalTimeMs, mismatch);
+    if (mismatch !== undefined)
+      this.#fail(`alertname: ${alertCase.alertname}`, alertCase.evalTimeMs, mismatch);
   }
 
   async #checkQuery({ expr, evalTimeMs, samples }: QueryCase): Promise<void> {
@@ -127,9 +155,17 @@ class TestRun {
 
   async #query(expr: string, timeMs: number): Promise<readonly VectorSample[]> {
     const range = { startMs: timeMs, endMs: timeMs, stepMs: 1, instant: true };
-    const { value } = await this.#engine.evaluate(expr, range, { storage: this.#storage }, new AbortController().signal);
+    const { value } = await this.#engine.evaluate(
+      expr,
+      range,
+      { storage: this.#storage },
+      new AbortController().signal,
+    );
     if (value.type === 'scalar') return [{ labels: Labels.empty, value: value.value }];
     if (value.type !== 'vector') throw new Error('rule result is not a vector or scalar');
-    return value.samples;
+    return value.labels.map((labels, i) => {
+      const histogram = value.histograms?.[i];
+      return { labels, value: value.values[i] as number, ...(histogram ? { histogram } : {}) };
+    });
   }
 }

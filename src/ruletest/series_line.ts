@@ -107,13 +107,14 @@ function signedMs(text: string): number {
 
 /** Blank-separated, except inside `{{...}}`. */
 function tokens(text: string): string[] {
-  return text.match(/(?:\{\{.*?\}\}|[^\s{])+/g) ?? [];
+  return text.match(/(?:\{\{.*?\}\}|\S)+/g) ?? [];
 }
 
 const none: Point = { kind: 'none' };
 const stale: Point = { kind: 'stale' };
 
 function expand(token: string): Point[] {
+  if (Number(/x(\d+)$/.exec(token)?.[1]) > pointsMax) throw new ScriptError(`more than ${pointsMax} points`);
   const repeat = /^(_|stale)(?:x(\d+))?$/.exec(token);
   if (repeat !== null) {
     const count = repeat[2] === undefined ? 1 : Number(repeat[2]);
@@ -136,7 +137,7 @@ function expand(token: string): Point[] {
 
 function float(text: string): number {
   const value = parseFloatText(text);
-  if (value === undefined) throw new ScriptError(`"${text}" is no number`);
+  if (value === undefined) throw new ScriptError(`"${text}" is not a number`);
   return value;
 }
 
@@ -165,10 +166,15 @@ const hints: Readonly<Record<string, CounterResetHint>> = {
   gauge: CounterResetHint.Gauge,
 };
 
+const histogramField =
+  /\b(schema|count|sum|z_bucket(?:_w)?|(?:n_)?(?:buckets|offset)|custom_values|counter_reset_hint):\s*(\[[^\]]*\]|\S+)/g;
+
 /** The inside of `{{...}}`. */
 function parseHistogram(text: string): FloatHistogram {
   const fields = new Map<string, string>();
-  for (const [, key = '', value = ''] of text.matchAll(/([a-z_]+):(\[[^\]]*\]|\S+)/g)) fields.set(key, value);
+  const unknown = text.replace(histogramField, '').trim();
+  if (unknown !== '') throw new ScriptError(`unexpected "${unknown}" in a histogram`);
+  for (const [, key = '', value = ''] of text.matchAll(histogramField)) fields.set(key, value);
   const number = (key: string): number => float(fields.get(key) ?? '0');
   const list = (key: string): Float64Array => {
     const inner = (fields.get(key) ?? '[]').slice(1, -1).trim();

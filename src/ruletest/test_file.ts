@@ -71,18 +71,33 @@ const inputSeries = object<Pick<SeriesLine, 'labels' | 'points'>>(
   },
 );
 
-const expectedAlert = object<ExpectedAlert>({ labels: field('exp_labels', map(string)), annotations: field('exp_annotations', map(string)) });
+const expectedAlert = object<ExpectedAlert>({
+  labels: field('exp_labels', map(string)),
+  annotations: field('exp_annotations', map(string)),
+});
 
 const alertCase = object<AlertCase>(
-  { evalTimeMs: field('eval_time', duration), alertname: field('alertname', string), alerts: field('exp_alerts', list(expectedAlert)) },
+  {
+    evalTimeMs: field('eval_time', duration),
+    alertname: field('alertname', string),
+    alerts: field('exp_alerts', list(expectedAlert)),
+  },
   ({ alertname }, report) => {
     if (alertname === '') report('alertname is required', 'alertname');
   },
 );
 
-const sample = object<Required<Sample>>({ labels: field('labels', metric), value: field('value', float), histogram: field('histogram', histogram) });
+const sample = object<Required<Sample>>({
+  labels: field('labels', metric),
+  value: field('value', float),
+  histogram: field('histogram', histogram),
+});
 
-const queryCase = object<QueryCase>({ evalTimeMs: field('eval_time', duration), expr: field('expr', string), samples: field('exp_samples', list(sample)) });
+const queryCase = object<QueryCase>({
+  evalTimeMs: field('eval_time', duration),
+  expr: field('expr', string),
+  samples: field('exp_samples', list(sample)),
+});
 
 const ruleTest = object<RuleTest>({
   name: field('name', string),

@@ -1,5 +1,12 @@
 /** In-memory storage for the input series and rule results of one test. */
-import { isStaleNaN, type Labels, matchesAll, type SeriesColumns, setStaleNaN, type WriteBatch } from '../model/index.ts';
+import {
+  isStaleNaN,
+  type Labels,
+  matchesAll,
+  type SeriesColumns,
+  setStaleNaN,
+  type WriteBatch,
+} from '../model/index.ts';
 import type { SelectRequest, Storage } from '../promql/index.ts';
 import type { Point } from './series_line.ts';
 
@@ -23,7 +30,8 @@ export class TestStorage implements Storage {
   }
 
   append(batch: WriteBatch): void {
-    for (const [i, ref] of batch.refs.entries()) this.add(batch.series.at(ref), batch.timestamps[i] as number, pointOf(batch, i));
+    for (const [i, ref] of batch.refs.entries())
+      this.add(batch.series.at(ref) as Labels, batch.timestamps[i] as number, pointOf(batch, i));
   }
 
   async select({ matchers, fromMs, toMs }: SelectRequest): Promise<readonly SeriesColumns[]> {
@@ -36,9 +44,17 @@ export class TestStorage implements Storage {
 
   /** Every series with its samples, for `--debug`. */
   dump(): string {
-    const text = (point: Point): string => (point.kind === 'float' ? String(point.value) : point.kind === 'histogram' ? String(point.histogram) : point.kind);
+    const text = (point: Point): string =>
+      point.kind === 'float'
+        ? String(point.value)
+        : point.kind === 'histogram'
+          ? String(point.histogram)
+          : point.kind;
     return [...this.#series.values()]
-      .map(({ labels, times, points }) => `${labels} =>\n${points.map((point, i) => `${text(point)} @[${times[i]}]\n`).join('')}`)
+      .map(
+        ({ labels, times, points }) =>
+          `${labels} =>\n${points.map((point, i) => `${text(point)} @[${times[i]}]\n`).join('')}`,
+      )
       .join('');
   }
 }
@@ -60,5 +76,10 @@ function columnsOf({ labels, times, points }: Series, fromMs: number, toMs: numb
     else if (point.kind === 'stale') setStaleNaN(values, i);
   }
   const histograms = selected.map((point) => (point.kind === 'histogram' ? point.histogram : null));
-  return { labels, timestamps: new Float64Array(times.slice(start, end)), values, ...(histograms.some(Boolean) ? { histograms } : {}) };
+  return {
+    labels,
+    timestamps: new Float64Array(times.slice(start, end)),
+    values,
+    ...(histograms.some(Boolean) ? { histograms } : {}),
+  };
 }

@@ -3,10 +3,10 @@
  * many times. A library holds the `define`d templates that template files share.
  */
 import { basename } from 'node:path';
-import { HtmlContext } from './html_context.ts';
-import { htmlFunctions } from './html_escape.ts';
 import { builtinFunctions } from './builtins.ts';
 import { defaultTemplateLimits, Evaluator, type TemplateLimits } from './evaluate.ts';
+import { HtmlContext } from './html_context.ts';
+import { htmlFunctions } from './html_escape.ts';
 import type { Block } from './nodes.ts';
 import { type ParsedTemplate, parseTemplate } from './parser.ts';
 import type { TemplateFunction, TemplateValue } from './value.ts';
@@ -73,7 +73,8 @@ export class CompiledTemplate {
   /** Expands the template. Throws TemplateExecuteError: wrong data, a failing function, or a limit. */
   async execute(data: TemplateValue, options: ExecuteOptions = {}): Promise<string> {
     const overrides = options.html ? { ...options.functions, ...htmlFunctions } : options.functions;
-    const functions = overrides === undefined ? this.#functions : new Map([...this.#functions, ...Object.entries(overrides)]);
+    const functions =
+      overrides === undefined ? this.#functions : new Map([...this.#functions, ...Object.entries(overrides)]);
     const evaluator = new Evaluator({
       name: this.name,
       functions,

@@ -120,8 +120,12 @@ export class Evaluator implements CallContext {
       case 'action': {
         const value = await this.#pipe(node.pipe, dot, frame);
         if (node.pipe.variables.length > 0) return 'next';
- const { html } = this.#env;
- this.#out.add(html === undefined ? formatOutput(value, this.textLengthMax) : escapeAction(html, node.pipe, value, this.textLengthMax));
+        const { html } = this.#env;
+        this.#out.add(
+          html === undefined
+            ? formatOutput(value, this.textLengthMax)
+            : escapeAction(html, node.pipe, value, this.textLengthMax),
+        );
         return 'next';
       }
       case 'if':
@@ -172,9 +176,9 @@ export class Evaluator implements CallContext {
       any = true;
       this.charge(1);
       if (this.#work >= this.#yieldAtWork) {
- this.#yieldAtWork = this.#work + workPerTurn;
- await setImmediate();
- }
+        this.#yieldAtWork = this.#work + workPerTurn;
+        await setImmediate();
+      }
       const bound = variables.length > 1 ? [key, item] : [item];
       for (const [i, name] of variables.entries()) this.#bind(name, bound[i] ?? null, assign, frame);
       const flow = await this.#block(node.body, item, frame);

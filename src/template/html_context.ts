@@ -4,7 +4,8 @@ type State = 'text' | 'comment' | 'rawText' | 'tag' | 'beforeValue' | 'value';
 type Language = 'plain' | 'url' | 'css' | 'script';
 
 const rawTextElements: ReadonlySet<string> = new Set(['script', 'style', 'title', 'textarea']);
-const urlAttribute = /^(?:href|action|formaction|background|cite|data|poster|longdesc|usemap|xmlns)$|src|ur[il]/;
+const urlAttribute =
+  /^(?:href|action|formaction|background|cite|data|poster|longdesc|usemap|xmlns)$|src|ur[il]/;
 
 export class HtmlContext {
   state: State = 'text';
@@ -63,7 +64,9 @@ export class HtmlContext {
         this.#beginValue(/^["']/.exec(text)?.[0] ?? '');
         return [this.quote.length];
       case 'value':
-        return [this.#content(text, this.quote === '' ? text.search(/[\s>]/) : text.indexOf(this.quote), 'tag')];
+        return [
+          this.#content(text, this.quote === '' ? text.search(/[\s>]/) : text.indexOf(this.quote), 'tag'),
+        ];
     }
   }
 

@@ -3,10 +3,17 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { alertmanagerFunctions, compileTemplate } from './index.ts';
 
-const html = (text: string, value: string): Promise<string> => compileTemplate(text, alertmanagerFunctions(() => 0)).execute(value, { html: true });
+const html = (text: string, value: string): Promise<string> =>
+  compileTemplate(
+    text,
+    alertmanagerFunctions(() => 0),
+  ).execute(value, { html: true });
 
 test('a value is escaped for its position', async () => {
-  assert.equal(await html('{{ . }} {{ safeHtml . }} {{ html . }}<!-- {{ . }} -->', '<b>'), '&lt;b&gt; <b> &lt;b&gt;');
+  assert.equal(
+    await html('{{ . }} {{ safeHtml . }} {{ html . }}<!-- {{ . }} -->', '<b>'),
+    '&lt;b&gt; <b> &lt;b&gt;',
+  );
   assert.equal(await html('<a href="/{{ . }}?q={{ . }}">', 'a b/&'), '<a href="/a%20b/&amp;?q=a%20b%2f%26">');
   assert.equal(await html('<a href="{{ . }}" {{ . }}>', 'javascript:x'), '<a href="#ZgotmplZ" ZgotmplZ>');
 });

@@ -3,7 +3,15 @@ import { formatValue } from './format.ts';
 import type { HtmlContext } from './html_context.ts';
 import { toJson } from './json.ts';
 import type { Pipe } from './nodes.ts';
-import { type Methods, stringArg, type TemplateFunction, TemplateStruct, type TemplateValue, templateFunction, typeName } from './value.ts';
+import {
+  type Methods,
+  stringArg,
+  type TemplateFunction,
+  TemplateStruct,
+  type TemplateValue,
+  templateFunction,
+  typeName,
+} from './value.ts';
 
 /** Go's placeholder for a value that is unsafe in its position. */
 const unsafe = 'ZgotmplZ';
@@ -20,7 +28,12 @@ function trust(type: string): TemplateFunction {
 /** In HTML these mark their argument as trusted. */
 export const htmlFunctions: Methods = { safeHtml: trust(trustedHtml), safeUrl: trust(trustedUrl) };
 
-const namedEntities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '\0': '\ufffd' };
+const namedEntities: Readonly<Record<string, string>> = {
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  '\0': '\ufffd',
+};
 const entity = (char: string): string => namedEntities[char] ?? `&#${char.charCodeAt(0)};`;
 const percentEncode = (text: string): string => Buffer.from(text).toString('hex').replace(/../g, '%$&');
 
@@ -50,7 +63,12 @@ function lastFunction(pipe: Pipe): string {
   return operand?.kind === 'function' ? operand.name : '';
 }
 
-export function escapeAction(context: HtmlContext, pipe: Pipe, value: TemplateValue, lengthMax: number): string {
+export function escapeAction(
+  context: HtmlContext,
+  pipe: Pipe,
+  value: TemplateValue,
+  lengthMax: number,
+): string {
   context.beginAction();
   const { state, language, content } = context;
   let text = value === null ? '' : formatValue(value, lengthMax);

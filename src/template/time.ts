@@ -31,7 +31,8 @@ export class TemplateDuration {
   }
 
   get methods(): Methods {
-    const rounded = (mode: Rounding) => templateFunction(1, 1, (args) => new TemplateDuration(roundTo(this.ns, nanosecondsOf(args[0]), mode)));
+    const rounded = (mode: Rounding) =>
+      templateFunction(1, 1, (args) => new TemplateDuration(roundTo(this.ns, nanosecondsOf(args[0]), mode)));
     return {
       Round: rounded('nearest'),
       Truncate: rounded('down'),
@@ -73,7 +74,8 @@ function roundTo(ns: bigint, unit: bigint, mode: Rounding): bigint {
 /** A duration, or a constant such as `28800e9`. */
 function nanosecondsOf(value: unknown): bigint {
   if (value instanceof TemplateDuration) return value.ns;
-  if (typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value))) return BigInt(value);
+  if (typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value)))
+    return BigInt(value);
   throw new TemplateValueError('expected a duration');
 }
 
@@ -130,7 +132,10 @@ export class TemplateTime {
     const rounded = (mode: Rounding) =>
       templateFunction(1, 1, (args) => {
         const sinceZeroNs = BigInt(Math.floor(this.epochMs) - zeroTimeMs) * 1_000_000n;
-        return new TemplateTime(Number(roundTo(sinceZeroNs, nanosecondsOf(args[0]), mode) / 1_000_000n) + zeroTimeMs, this.zone);
+        return new TemplateTime(
+          Number(roundTo(sinceZeroNs, nanosecondsOf(args[0]), mode) / 1_000_000n) + zeroTimeMs,
+          this.zone,
+        );
       });
     return {
       Unix: templateFunction(0, 0, () => BigInt(Math.floor(this.epochMs / 1000))),
@@ -140,7 +145,11 @@ export class TemplateTime {
       String: templateFunction(0, 0, () => this.toString()),
       UTC: templateFunction(0, 0, () => this.inZone('UTC')),
       Local: templateFunction(0, 0, () => this.inZone('Local')),
-      Add: templateFunction(1, 1, (args) => new TemplateTime(this.epochMs + Number(nanosecondsOf(args[0])) / 1e6, this.zone)),
+      Add: templateFunction(
+        1,
+        1,
+        (args) => new TemplateTime(this.epochMs + Number(nanosecondsOf(args[0])) / 1e6, this.zone),
+      ),
       Round: rounded('nearest'),
       Truncate: rounded('down'),
       IsZero: templateFunction(0, 0, () => this.epochMs === zeroTimeMs),
@@ -197,7 +206,11 @@ export class TemplateTime {
       yearDay: Math.floor((shifted.getTime() - yearStart.getTime()) / 86_400_000) + 1,
       nanosecond: Math.round((this.epochMs - secondStartMs) * 1e6),
       offsetSeconds,
-      zoneName: this.zone === 'UTC' ? 'UTC' : (systemZoneAbbreviation(this.zone, wholeMs, offsetSeconds) ?? zoneAbbreviation(wholeMs, this.zone)),
+      zoneName:
+        this.zone === 'UTC'
+          ? 'UTC'
+          : (systemZoneAbbreviation(this.zone, wholeMs, offsetSeconds) ??
+            zoneAbbreviation(wholeMs, this.zone)),
     };
   }
 }

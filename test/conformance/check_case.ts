@@ -10,11 +10,11 @@ import {
   QueryError,
   type QueryResult,
 } from '../../src/promql/index.ts';
+import { sameHistogram } from '../../src/ruletest/same_histogram.ts';
+import type { Point, SeriesLine } from '../../src/ruletest/series_line.ts';
 import { withAt } from './at_every_selector.ts';
 import type { MemoryStorage } from './memory_storage.ts';
-import { sameHistogram } from '../../src/ruletest/same_histogram.ts';
 import type { EvalCommand, TextMatch } from './script.ts';
-import type { Point, SeriesLine } from '../../src/ruletest/series_line.ts';
 
 /** Why a case failed; undefined when it passed. */
 export type Verdict = undefined | { readonly reason: string };

@@ -4,9 +4,9 @@
 import { type Labels, matchesAll, type SeriesColumns, setStaleNaN } from '../../src/model/index.ts';
 import type { SelectRequest, Storage } from '../../src/promql/index.ts';
 import { thinned } from '../../src/promql/testing/thinned.ts';
+import type { Point } from '../../src/ruletest/series_line.ts';
 import { customBucketSeries } from './custom_buckets.ts';
 import type { LoadCommand } from './script.ts';
-import type { Point } from '../../src/ruletest/series_line.ts';
 import { storedHistograms } from './stored_hints.ts';
 
 interface StoredSeries {

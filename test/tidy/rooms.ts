@@ -17,6 +17,7 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/discovery': ['src/http'],
   'src/template': ['src/model'],
   'src/rules': ['src/config', 'src/template'],
+  'src/ruletest': ['src/promql', 'src/rules'],
   'src/alertmanager': ['src/http', 'src/template'],
   'src/pushgateway': ['src/model'],
   'src/remote': ['src/disk', 'src/config', 'proto/gen'],
@@ -40,7 +41,7 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/web': ['src/api', 'src/config'],
   'src/exporters': ['src/model'],
   'src/node': ['src/actors', 'src/pushgateway', 'src/web'],
-  'src/cli': ['src/node'],
+  'src/cli': ['src/node', 'src/ruletest'],
 };
 
 /**

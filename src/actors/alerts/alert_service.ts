@@ -221,8 +221,9 @@ export class AlertService {
       clock,
       log,
       history: this.history,
-      send: (request, signal) =>
-        this.#deps.notify?.(request, signal) ?? this.#configured().notifiers.notify(request, signal),
+      send: (request, signal, onRetry) =>
+        this.#deps.notify?.(request, signal) ??
+        this.#configured().notifiers.notify(request, signal, request.receiverData, onRetry),
       handOff: (outcomes, alerts) => this.#handoff.add(outcomes, alerts),
     });
     this.#term = term;

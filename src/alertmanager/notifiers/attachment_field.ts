@@ -1,7 +1,7 @@
 /** The title/value pairs in the attachments of Slack, Mattermost and Rocket.Chat. */
 import { type Decoder, decode } from '../../config/index.ts';
 import { omitEmpty } from './encoding.ts';
-import { type Notification } from './notification.ts';
+import type { Notification } from './notification.ts';
 
 const { field, string, bool, optional } = decode;
 
@@ -21,9 +21,15 @@ export function attachmentField(product: string): Decoder<AttachmentField> {
   );
 }
 
-export function expandFields(fields: readonly AttachmentField[], shortByDefault: boolean | undefined, notification: Notification): Promise<object[]> {
-  return Promise.all(fields.map(async ({ title, value, short }) => ({
-    ...omitEmpty(await notification.texts({ title, value })),
-    short: short ?? shortByDefault,
-  })));
+export function expandFields(
+  fields: readonly AttachmentField[],
+  shortByDefault: boolean | undefined,
+  notification: Notification,
+): Promise<object[]> {
+  return Promise.all(
+    fields.map(async ({ title, value, short }) => ({
+      ...omitEmpty(await notification.texts({ title, value })),
+      short: short ?? shortByDefault,
+    })),
+  );
 }

@@ -18,9 +18,11 @@ const section = (state: string, color: string): string => `{{ with .Alerts.${sta
 </div>
 {{ end }}{{ end }}`;
 
-const row = (value: string): string => `<tr><td valign="top" style="padding-right:12px;white-space:nowrap;${muted}">{{ .Name }}</td><td>${value}</td></tr>\n`;
+const row = (value: string): string =>
+  `<tr><td valign="top" style="padding-right:12px;white-space:nowrap;${muted}">{{ .Name }}</td><td>${value}</td></tr>\n`;
 
-const linkOrText = '{{ if match "^https?://[^ ]+$" .Value }}<a href="{{ .Value }}">{{ .Value }}</a>{{ else }}{{ .Value }}{{ end }}';
+const linkOrText =
+  '{{ if match "^https?://[^ ]+$" .Value }}<a href="{{ .Value }}">{{ .Value }}</a>{{ else }}{{ .Value }}{{ end }}';
 
 export const emailHtml: string = `<!DOCTYPE html>
 <html lang="en">

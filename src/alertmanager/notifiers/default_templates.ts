@@ -13,7 +13,8 @@ const color = '{{ if .Alerts.Firing }}danger{{ else }}good{{ end }}';
 const values = (labels: string): string => `{{ join " " ${labels}.Values }}`;
 const annotations = values('.CommonAnnotations');
 
-const pairs = (field: string, indent: string): string => `${field}:\n{{ range .${field}.SortedPairs }}${indent}- {{ .Name }} = {{ .Value }}\n{{ end }}`;
+const pairs = (field: string, indent: string): string =>
+  `${field}:\n{{ range .${field}.SortedPairs }}${indent}- {{ .Name }} = {{ .Value }}\n{{ end }}`;
 
 function alertList(indent: string, gap: string): string {
   const parts = [pairs('Labels', indent), pairs('Annotations', indent), 'Source: {{ .GeneratorURL }}\n'];
@@ -22,7 +23,8 @@ function alertList(indent: string, gap: string): string {
 
 /** The firing alerts and then the resolved ones, each under a heading. */
 function sections(list: string, headingPrefix: string, gap: string): string {
-  const section = (state: string): string => `\n{{ with .Alerts.${state} }}${gap}${headingPrefix}Alerts ${state}:\n${named(list)}${gap}{{ end }}`;
+  const section = (state: string): string =>
+    `\n{{ with .Alerts.${state} }}${gap}${headingPrefix}Alerts ${state}:\n${named(list)}${gap}{{ end }}`;
   return section('Firing') + section('Resolved') + gap;
 }
 
@@ -35,14 +37,18 @@ const jiraPriority = [
   '{{ $priority := "" }}',
   ...['Resolved', 'Firing'].flatMap((state) =>
     Object.entries({ info: 'Low', warning: 'Medium', critical: 'High' }).map(
-      ([severity, priority]) => `{{ range .Alerts.${state} }}{{ if eq .Labels.severity "${severity}" }}{{ $priority = "${priority}" }}{{ end }}{{ end }}`,
+      ([severity, priority]) =>
+        `{{ range .Alerts.${state} }}{{ if eq .Labels.severity "${severity}" }}{{ $priority = "${priority}" }}{{ end }}{{ end }}`,
     ),
   ),
   '{{ $priority }}',
 ].join('');
 
 const attachment = (service: string): Record<string, string> => ({
-  color, username: sender, title: subject, titlelink: link,
+  color,
+  username: sender,
+  title: subject,
+  titlelink: link,
   fallback: `${named(`${service}.default.title`)} | ${named(`${service}.default.titlelink`)}`,
 });
 
@@ -58,12 +64,30 @@ const services: Record<string, Record<string, string>> = {
   pagerduty: { description: subject, client: sender, clientURL: link, instances: named('__text_alert_list') },
   pushover: { title: subject, message: annotations + spacedText, url: link },
   rocketchat: { title: subject, alias: sender, titlelink: link, emoji: '', iconurl: '', text: '' },
-  slack: { ...attachment('slack'), callbackid: '', pretext: '', iconemoji: '', iconurl: '', text: '', footer: '' },
+  slack: {
+    ...attachment('slack'),
+    callbackid: '',
+    pretext: '',
+    iconemoji: '',
+    iconurl: '',
+    text: '',
+    footer: '',
+  },
   sns: { subject, message: annotations + spacedText },
   telegram: { message: spacedText },
-  victorops: { state_message: annotations + compactText, entity_display_name: subject, monitoring_tool: sender },
+  victorops: {
+    state_message: annotations + compactText,
+    entity_display_name: subject,
+    monitoring_tool: sender,
+  },
   webex: { message: annotations + spacedText },
-  wechat: { message: `${subject}\n${annotations}${compactText}\nAlertmanagerUrl:\n${link}`, to_user: '', to_party: '', to_tag: '', agent_id: '' },
+  wechat: {
+    message: `${subject}\n${annotations}${compactText}\nAlertmanagerUrl:\n${link}`,
+    to_user: '',
+    to_party: '',
+    to_tag: '',
+    agent_id: '',
+  },
 };
 
 export const defaultTemplates: Readonly<Record<string, string>> = {
@@ -77,5 +101,9 @@ export const defaultTemplates: Readonly<Record<string, string>> = {
   __description: '',
   __text_alert_list: alertList(' ', ''),
   __text_alert_list_markdown: alertList('  ', '\n'),
-  ...Object.fromEntries(Object.entries(services).flatMap(([service, fields]) => Object.entries(fields).map(([field, text]) => [`${service}.default.${field}`, text]))),
+  ...Object.fromEntries(
+    Object.entries(services).flatMap(([service, fields]) =>
+      Object.entries(fields).map(([field, text]) => [`${service}.default.${field}`, text]),
+    ),
+  ),
 };

@@ -1,6 +1,13 @@
 /** Discord: posts one embed to a webhook. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { exactlyOne, integration, type Pending, secretUrl, named, type NotifierConfig } from '../config_common.ts';
+import {
+  exactlyOne,
+  integration,
+  type NotifierConfig,
+  named,
+  type Pending,
+  secretUrl,
+} from '../config_common.ts';
 import { omitEmpty } from './encoding.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 

@@ -16,34 +16,51 @@ async function mailSetup(context: TestContext, settings: string, replies: Record
     let isInData = false;
     context.after(() => socket.destroy());
     socket.write('220 ready\r\n');
-    createInterface({ input: socket, crlfDelay: Number.POSITIVE_INFINITY }).on('error', () => socket.destroy()).on('line', (line) => {
-      lines.push(line);
-      if (isInData && line !== '.') return;
-      isInData = line === 'DATA';
-      const reply = script.find(([start]) => line.startsWith(start))?.[1] ?? '250 ok';
-      if (reply !== '') socket.write(`${reply}\r\n`);
-    });
+    createInterface({ input: socket, crlfDelay: Number.POSITIVE_INFINITY })
+      .on('error', () => socket.destroy())
+      .on('line', (line) => {
+        lines.push(line);
+        if (isInData && line !== '.') return;
+        isInData = line === 'DATA';
+        const reply = script.find(([start]) => line.startsWith(start))?.[1] ?? '250 ok';
+        if (reply !== '') socket.write(`${reply}\r\n`);
+      });
   };
-  const server = settings.includes('force_implicit_tls') ? createTlsServer(firstIdentity, serve) : createServer(serve);
+  const server = settings.includes('force_implicit_tls')
+    ? createTlsServer(firstIdentity, serve)
+    : createServer(serve);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   context.after(() => server.close());
   const smarthost = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const to = `'a@example.test{{ .CommonLabels.to }}'`;
-  return { lines, ...testReceiver(context, `email_configs: [{smarthost: '${smarthost}', from: f@example.test, to: ${to}, ${settings}}]`) };
+  return {
+    lines,
+    ...testReceiver(
+      context,
+      `email_configs: [{smarthost: '${smarthost}', from: f@example.test, to: ${to}, ${settings}}]`,
+    ),
+  };
 }
 
 const logins = {
   PLAIN: { [`AUTH PLAIN ${btoa('id\0tim\0pass')}`]: '235 ok' },
   LOGIN: { 'AUTH LOGIN': '334 user', [btoa('tim')]: '334 password', [btoa('pass')]: '235 ok' },
   // The example of RFC 2195.
-  'CRAM-MD5': { 'AUTH CRAM-MD5': `334 ${btoa('<1896.697170952@postoffice.reston.mci.net>')}`, [btoa('tim b913a602c7eda7a495b4e6e7334d3890')]: '235 ok' },
+  'CRAM-MD5': {
+    'AUTH CRAM-MD5': `334 ${btoa('<1896.697170952@postoffice.reston.mci.net>')}`,
+    [btoa('tim b913a602c7eda7a495b4e6e7334d3890')]: '235 ok',
+  },
 };
 
 for (const [mechanism, replies] of Object.entries(logins)) {
   test(`logs in with ${mechanism} over implicit TLS`, async (context) => {
-    const credentials = 'auth_username: tim, auth_identity: id, auth_password: pass, auth_secret: tanstaaftanstaaf';
+    const credentials =
+      'auth_username: tim, auth_identity: id, auth_password: pass, auth_secret: tanstaaftanstaaf';
     const settings = `force_implicit_tls: true, tls_config: {ca: ${JSON.stringify(firstIdentity.cert)}}, ${credentials}`;
-    const { notify, lines } = await mailSetup(context, settings, { EHLO: `250-hello\r\n250 AUTH ${mechanism}`, ...replies });
+    const { notify, lines } = await mailSetup(context, settings, {
+      EHLO: `250-hello\r\n250 AUTH ${mechanism}`,
+      ...replies,
+    });
     assert.equal(await notify('email'), undefined);
     assert.deepEqual(lines.slice(1, lines.indexOf('MAIL FROM:<f@example.test>')), Object.keys(replies));
   });
@@ -53,10 +70,16 @@ test('label values cannot add headers, recipients or markup', async (context) =>
   const { notify, lines } = await mailSetup(context, 'require_tls: false');
   assert.equal(await notify('email', { note: '<script>\r\nBcc: b@example.test\r\n.\r\nRSET' }), undefined);
   const bodyAt = lines.indexOf('');
-  assert.deepEqual(lines.slice(0, bodyAt).filter((line) => /^(RCPT|Bcc)/.test(line)), ['RCPT TO:<a@example.test>']);
+  assert.deepEqual(
+    lines.slice(0, bodyAt).filter((line) => /^(RCPT|Bcc)/.test(line)),
+    ['RCPT TO:<a@example.test>'],
+  );
   assert.equal(lines.filter((line) => line === '.').length, 1);
   assert.doesNotMatch(lines.slice(bodyAt).join(''), /<script/);
-  assert.match((await notify('email', { to: '\r\nBcc: b@example.test' }))?.message ?? '', /"to" is not a list/);
+  assert.match(
+    (await notify('email', { to: '\r\nBcc: b@example.test' }))?.message ?? '',
+    /"to" is not a list/,
+  );
 });
 
 test('a rejected recipient does not keep the mail from the others', async (context) => {
@@ -68,7 +91,7 @@ test('a rejected recipient does not keep the mail from the others', async (conte
 for (const [title, settings, replies, error] of [
   ['offers no STARTTLS', '', {}, /require_tls/],
   ['has an untrusted certificate', 'force_implicit_tls: true', {}, /certificate/],
-  ['hangs', 'require_tls: false', { MAIL: '' }, /aborted/],
+  ['hangs', 'require_tls: false', { MAIL: '' }, /context canceled/],
 ] as const) {
   test(`nothing is sent to a server that ${title}`, async (context) => {
     const { notify, lines, retried } = await mailSetup(context, settings, replies);

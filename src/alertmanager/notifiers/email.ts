@@ -1,9 +1,9 @@
 /** Email: expands the headers and bodies; smtp.ts composes and delivers the message. */
 import { type Decoder, decode, type Report, type TlsConfig, tlsConfig } from '../../config/index.ts';
-import { type Pending, hostPort, named } from '../config_common.ts';
-import { type AlertmanagerGlobalConfig } from '../config_types.ts';
-import { type Notification } from './notification.ts';
-import { type Notifier } from './notifier.ts';
+import { hostPort, named, type Pending } from '../config_common.ts';
+import type { AlertmanagerGlobalConfig } from '../config_types.ts';
+import type { Notification } from './notification.ts';
+import type { Notifier } from './notifier.ts';
 
 const { field, string, secret, bool, optional, map } = decode;
 
@@ -141,7 +141,8 @@ export const email: Notifier<EmailConfig> = {
     const { sendMail } = await import('./smtp.ts');
     const { response, refusals } = await sendMail(config, mail, notification.signal);
     // A retry would send duplicates to the recipients that were accepted.
-    for (const err of refusals) notification.warn('The SMTP server rejected a recipient; the other recipients got the mail', { err });
+    for (const err of refusals)
+      notification.warn('The SMTP server rejected a recipient; the other recipients got the mail', { err });
     notification.onResponse([response, ...refusals].join('\n'));
   },
 };

@@ -4,7 +4,9 @@ import { escapeQuery } from '../../template/index.ts';
 
 /** Drops empty strings and lists, `false` and `undefined`. */
 export function omitEmpty<T extends object>(fields: T): Partial<T> {
-  const present = Object.entries(fields).filter(([, value]) => (Array.isArray(value) ? value.length > 0 : value));
+  const present = Object.entries(fields).filter(([, value]) =>
+    Array.isArray(value) ? value.length > 0 : value,
+  );
   return Object.fromEntries(present) as Partial<T>;
 }
 
@@ -14,7 +16,10 @@ export function encodeJson(value: unknown): string {
 }
 
 export function encodeQuery(parameters: Readonly<Record<string, string>>): string {
-  return Object.entries(parameters).sort(([a], [b]) => compareBytes(a, b)).map(([name, value]) => `${escapeQuery(name)}=${escapeQuery(value)}`).join('&');
+  return Object.entries(parameters)
+    .sort(([a], [b]) => compareBytes(a, b))
+    .map(([name, value]) => `${escapeQuery(name)}=${escapeQuery(value)}`)
+    .join('&');
 }
 
 /** At most `lengthMax` code points, of which the last is an ellipsis if the text was cut. */

@@ -1,6 +1,13 @@
 /** incident.io: posts the webhook message to an alert source. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { atMostOne, exactlyOne, httpUrl, integration, type Pending, type NotifierConfig } from '../config_common.ts';
+import {
+  atMostOne,
+  exactlyOne,
+  httpUrl,
+  integration,
+  type NotifierConfig,
+  type Pending,
+} from '../config_common.ts';
 import { encodeJson } from './encoding.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 
@@ -56,7 +63,11 @@ export const incidentio: Notifier<IncidentioConfig> = {
       notification.warnTruncated(payloadBytesMax);
       json.alerts = json.alerts.slice(0, 1);
     }
-    const token = await secretValue(config.alertSourceToken, config.alertSourceTokenFile, 'alert_source_token_file');
+    const token = await secretValue(
+      config.alertSourceToken,
+      config.alertSourceTokenFile,
+      'alert_source_token_file',
+    );
     await http.request({
       url: await secretValue(config.url, config.urlFile, 'url_file'),
       json,

@@ -1,10 +1,10 @@
 /** Jira: keeps one issue per group, found by its `ALERT{hash}` label, and moves it through transitions. */
 import { type Decoder, decode, type Scope, type YamlNode } from '../../config/index.ts';
 import { compareBytes, quoteGo } from '../../model/index.ts';
-import { httpUrl, integration, type Pending, withSlash, type NotifierConfig } from '../config_common.ts';
+import { httpUrl, integration, type NotifierConfig, type Pending, withSlash } from '../config_common.ts';
 import { omitEmpty } from './encoding.ts';
-import { type Notification } from './notification.ts';
-import { type Notifier } from './notifier.ts';
+import type { Notification } from './notification.ts';
+import type { Notifier } from './notifier.ts';
 import { parseResponse } from './response.ts';
 import { expandValues } from './structured_value.ts';
 
@@ -105,7 +105,9 @@ async function searchQuery(config: JiraConfig, notification: Notification): Prom
   const reopenMinutes = Math.trunc(config.reopenDurationMs / 60_000);
   const mayReopen = notification.isFiring && config.reopenTransition !== '' && reopenMinutes > 0;
   const conditions = [
-    mayReopen ? `(resolutiondate is EMPTY OR resolutiondate >= -${reopenMinutes}m)` : 'statusCategory != Done',
+    mayReopen
+      ? `(resolutiondate is EMPTY OR resolutiondate >= -${reopenMinutes}m)`
+      : 'statusCategory != Done',
     `project=${quoteGo(await notification.text(config.project))}`,
     `labels=${quoteGo(groupLabel(notification))}`,
   ];
@@ -125,7 +127,11 @@ async function description(config: JiraConfig, notification: Notification): Prom
   }
 }
 
-async function issueFields(config: JiraConfig, notification: Notification, { isNew }: { isNew: boolean }): Promise<object> {
+async function issueFields(
+  config: JiraConfig,
+  notification: Notification,
+  { isNew }: { isNew: boolean },
+): Promise<object> {
   const labels = await Promise.all(config.labels.map((label) => notification.text(label)));
   const priority = await notification.text(config.priority);
   const summary = await notification.text(config.summary.template, summaryLengthMax);
@@ -133,7 +139,8 @@ async function issueFields(config: JiraConfig, notification: Notification, { isN
     project: { key: await notification.text(config.project) },
     issuetype: omitEmpty({ name: await notification.text(config.issueType) }),
     summary: isNew || config.summary.enableUpdate ? summary : undefined,
-    description: isNew || config.description.enableUpdate ? await description(config, notification) : undefined,
+    description:
+      isNew || config.description.enableUpdate ? await description(config, notification) : undefined,
     labels: [...labels, groupLabel(notification)].sort(compareBytes),
     priority: priority === '' ? undefined : { name: priority },
     ...(await expandValues(config.fields, notification)),
@@ -152,9 +159,11 @@ export const jira: Notifier<JiraConfig> = {
   decoder: () => jiraConfig,
   async send(config, notification, http) {
     const headers = { 'content-type': 'application/json', 'accept-language': 'en' };
-    const call = (method: 'GET' | 'POST' | 'PUT', url: string, json?: object) => http.request({ method, url, json, headers, retryStatuses: [429] });
+    const call = (method: 'GET' | 'POST' | 'PUT', url: string, json?: object) =>
+      http.request({ method, url, json, headers, retryStatuses: [429] });
     const search = { fields: ['status'], jql: await searchQuery(config, notification), maxResults: 2 };
-    const issue = parseResponse<{ issues: Issue[] }>(await call('POST', searchUrl(config), search)).issues?.[0];
+    const issue = parseResponse<{ issues: Issue[] }>(await call('POST', searchUrl(config), search))
+      .issues?.[0];
     const issuesUrl = `${withSlash(config.apiUrl)}issue`;
     const fields = await issueFields(config, notification, { isNew: issue === undefined });
     if (issue === undefined) {
@@ -165,7 +174,9 @@ export const jira: Notifier<JiraConfig> = {
     await call('PUT', issueUrl, { fields });
     const name = neededTransition(config, issue, notification.isFiring);
     if (name === '') return;
-    const { transitions } = parseResponse<{ transitions: { id: string; name: string }[] }>(await call('GET', `${issueUrl}/transitions`));
+    const { transitions } = parseResponse<{ transitions: { id: string; name: string }[] }>(
+      await call('GET', `${issueUrl}/transitions`),
+    );
     const id = transitions?.find((transition) => transition.name === name)?.id;
     if (id === undefined) throw new Error(`issue ${issue.key} has no transition "${name}"`);
     await call('POST', `${issueUrl}/transitions`, { transition: { id } });

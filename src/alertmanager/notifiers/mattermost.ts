@@ -1,9 +1,16 @@
 /** Mattermost: posts to an incoming webhook. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { atMostOne, integration, type Pending, secretUrl, named, type NotifierConfig } from '../config_common.ts';
+import {
+  atMostOne,
+  integration,
+  type NotifierConfig,
+  named,
+  type Pending,
+  secretUrl,
+} from '../config_common.ts';
 import { type AttachmentField, attachmentField, expandFields } from './attachment_field.ts';
 import { omitEmpty } from './encoding.ts';
-import { type Notification } from './notification.ts';
+import type { Notification } from './notification.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 
 const { field, string, bool, list, optional } = decode;
@@ -110,18 +117,34 @@ const mattermostConfig: Decoder<Pending<MattermostConfig>> = integration<Matterm
 
 const textLengthMax = 16_383;
 
-async function expandAttachment(attachment: MattermostAttachment, notification: Notification): Promise<object> {
+async function expandAttachment(
+  attachment: MattermostAttachment,
+  notification: Notification,
+): Promise<object> {
   const { fallback, color, pretext, text, title, footer } = attachment;
   const texts = await notification.texts({
-    fallback, color, pretext, text, title, footer,
-    author_name: attachment.authorName, author_link: attachment.authorLink, author_icon: attachment.authorIcon,
-    title_link: attachment.titleLink, thumb_url: attachment.thumbUrl, footer_icon: attachment.footerIcon, image_url: attachment.imageUrl,
+    fallback,
+    color,
+    pretext,
+    text,
+    title,
+    footer,
+    author_name: attachment.authorName,
+    author_link: attachment.authorLink,
+    author_icon: attachment.authorIcon,
+    title_link: attachment.titleLink,
+    thumb_url: attachment.thumbUrl,
+    footer_icon: attachment.footerIcon,
+    image_url: attachment.imageUrl,
   });
   return omitEmpty({ ...texts, fields: await expandFields(attachment.fields, undefined, notification) });
 }
 
 /** Drops the options that Mattermost does not allow at the priority. */
-async function expandPriority({ priority }: MattermostConfig, notification: Notification): Promise<object | undefined> {
+async function expandPriority(
+  { priority }: MattermostConfig,
+  notification: Notification,
+): Promise<object | undefined> {
   if (!priority?.priority) return undefined;
   const level = (await notification.text(priority.priority)).toLowerCase();
   const isRaised = level === 'urgent' || level === 'important';
@@ -143,7 +166,13 @@ export const mattermost: Notifier<MattermostConfig> = {
       url: await secretValue(config.webhookUrl, config.webhookUrlFile, 'webhook_url_file'),
       json: omitEmpty({
         text: hasAttachments ? await notification.text(config.text, textLengthMax) : '',
-        ...(await notification.texts({ channel, username, type, icon_url: config.iconUrl, icon_emoji: config.iconEmoji })),
+        ...(await notification.texts({
+          channel,
+          username,
+          type,
+          icon_url: config.iconUrl,
+          icon_emoji: config.iconEmoji,
+        })),
         attachments: await Promise.all(attachments.map((each) => expandAttachment(each, notification))),
         props: card ? omitEmpty(await notification.texts({ card })) : undefined,
         priority: await expandPriority(config, notification),

@@ -1,6 +1,13 @@
 /** Microsoft Teams workflows: posts an adaptive card. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { exactlyOne, integration, type Pending, secretUrl, named, type NotifierConfig } from '../config_common.ts';
+import {
+  exactlyOne,
+  integration,
+  type NotifierConfig,
+  named,
+  type Pending,
+  secretUrl,
+} from '../config_common.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 
 const { field, string } = decode;
@@ -28,18 +35,28 @@ const msTeamsV2Config: Decoder<Pending<MsTeamsV2Config>> = integration<MsTeamsV2
 export const msteamsv2: Notifier<MsTeamsV2Config> = {
   decoder: () => msTeamsV2Config,
   async send(config, notification, http) {
-    const block = async (template: string) => ({ type: 'TextBlock', text: await notification.text(template), wrap: true });
+    const block = async (template: string) => ({
+      type: 'TextBlock',
+      text: await notification.text(template),
+      wrap: true,
+    });
     const color = notification.isFiring ? 'Attention' : 'Good';
     const content = {
       $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
       type: 'AdaptiveCard',
       version: '1.2',
-      body: [{ ...(await block(config.title)), weight: 'Bolder', size: 'Medium', style: 'heading', color }, await block(config.text)],
+      body: [
+        { ...(await block(config.title)), weight: 'Bolder', size: 'Medium', style: 'heading', color },
+        await block(config.text),
+      ],
       msteams: { width: 'full' },
     };
     await http.request({
       url: await secretValue(config.webhookUrl, config.webhookUrlFile, 'webhook_url_file'),
-      json: { type: 'message', attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }] },
+      json: {
+        type: 'message',
+        attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }],
+      },
     });
   },
 };

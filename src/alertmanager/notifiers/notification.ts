@@ -56,13 +56,17 @@ export class Notification {
   }
 
   async text(template: string, lengthMax: number = Number.POSITIVE_INFINITY): Promise<string> {
-    return this.truncate(template.includes('{{') ? await this.#expand(template, 'text') : template, lengthMax);
+    return this.truncate(
+      template.includes('{{') ? await this.#expand(template, 'text') : template,
+      lengthMax,
+    );
   }
 
   /** Expands every value of a record. */
   async texts<Key extends string>(templates: Readonly<Record<Key, string>>): Promise<Record<Key, string>> {
     const entries: [string, string][] = [];
-    for (const [name, template] of Object.entries<string>(templates)) entries.push([name, await this.text(template)]);
+    for (const [name, template] of Object.entries<string>(templates))
+      entries.push([name, await this.text(template)]);
     return Object.fromEntries(entries) as Record<Key, string>;
   }
 
@@ -94,7 +98,9 @@ export class Notification {
   async #expand(template: string, format: 'text' | 'html'): Promise<string> {
     this.#data ??= templateData(this.payload, this.#input.alerts.slice(0, this.payload.alerts.length));
     const key = format + template;
-    const output = this.#expanded.get(key) ?? (await this.#context.templates.expand(template, format, this.#data, this.signal));
+    const output =
+      this.#expanded.get(key) ??
+      (await this.#context.templates.expand(template, format, this.#data, this.signal));
     this.#expanded.set(key, output);
     return output;
   }

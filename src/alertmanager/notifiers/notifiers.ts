@@ -7,9 +7,9 @@ import type { AlertmanagerConfig } from '../config.ts';
 import type { NotifyFailure, NotifyRequest } from '../effects.ts';
 import { type FailureReason, NotifyError } from '../errors.ts';
 import type { AlertmanagerMetrics } from '../metrics.ts';
-import { createPostClient, type PostClient } from './post_client.ts';
 import { type ConfiguredNotifier, notifiersByName, notifiersOf } from '../receivers.ts';
 import { Notification } from './notification.ts';
+import { createPostClient, type PostClient } from './post_client.ts';
 import { ServiceHttp } from './service_http.ts';
 import { NotificationTemplates } from './templates.ts';
 
@@ -43,8 +43,13 @@ export class Notifiers {
   constructor(config: AlertmanagerConfig, deps: NotifiersDeps) {
     this.#deps = deps;
     this.#templates = new NotificationTemplates(config.templateFiles ?? [], () => deps.clock.nowMs());
-    const target = (each: ConfiguredNotifier): Target => ({ ...each, client: createPostClient(each.config.httpConfig ?? config.global.httpConfig) });
-    this.#targets = new Map(config.receivers.map((receiver) => [receiver.name, notifiersOf(receiver).map(target)]));
+    const target = (each: ConfiguredNotifier): Target => ({
+      ...each,
+      client: createPostClient(each.config.httpConfig ?? config.global.httpConfig),
+    });
+    this.#targets = new Map(
+      config.receivers.map((receiver) => [receiver.name, notifiersOf(receiver).map(target)]),
+    );
     if (deps.metrics !== undefined) initializeMetrics(deps.metrics);
   }
 
@@ -56,7 +61,12 @@ export class Notifiers {
   }
 
   /** Undefined: delivered. An aborted signal (leadership lost, shutdown) ends it as `contextCanceled`. */
-  async notify(request: NotifyRequest, signal: AbortSignal, receiverData: Record<string, string> = {}): Promise<NotifyFailure | undefined> {
+  async notify(
+    request: NotifyRequest,
+    signal: AbortSignal,
+    receiverData: Record<string, string> = {},
+    onRetry?: (message: string) => void,
+  ): Promise<NotifyFailure | undefined> {
     const { clock, metrics, log } = this.#deps;
     const { integration, receiver, groupKey } = request.intent;
     metrics?.notifications.inc({ integration });
@@ -68,9 +78,13 @@ export class Notifiers {
     this.#activeCount++;
     try {
       const limited = AbortSignal.any([signal, controller.signal]);
-      failure = await this.#retry(this.#sender(request, limited, receiverData), limited, (attempt, error) =>
-        log.warn({ receiver, integration, groupKey, attempt, err: error.message }, 'notify attempt failed, will retry later'),
-      );
+      failure = await this.#retry(this.#sender(request, limited, receiverData), limited, (attempt, error) => {
+        log.warn(
+          { receiver, integration, groupKey, attempt, err: error.message },
+          'notify attempt failed, will retry later',
+        );
+        onRetry?.(`${integration}: ${error.message}`);
+      });
     } finally {
       timer.cancel();
       this.#activeCount--;
@@ -105,19 +119,28 @@ export class Notifiers {
       }
       const spread = 1 - backoffSpread + 2 * backoffSpread * random.next();
       // Cut short by the deadline or by leaving; the loop's head sees it.
-      await delay(clock, pauseMs * spread, AbortSignal.any([signal, this.#closed.signal])).catch(() => undefined);
+      await delay(clock, pauseMs * spread, AbortSignal.any([signal, this.#closed.signal])).catch(
+        () => undefined,
+      );
       if (this.#closed.signal.aborted) return { reason: last.reason, message: last.message };
       pauseMs = Math.min(backoffMaxMs, pauseMs * backoffFactor);
     }
   }
 
   /** Returns the function that makes one attempt. */
-  #sender({ intent, alerts, omitted }: NotifyRequest, signal: AbortSignal, receiverData: Record<string, string>): () => Promise<void> {
+  #sender(
+    { intent, alerts, omitted }: NotifyRequest,
+    signal: AbortSignal,
+    receiverData: Record<string, string>,
+  ): () => Promise<void> {
     const { clock, metrics } = this.#deps;
     const { integration, receiver, index } = intent;
-    const target = this.#targets.get(receiver)?.find((each) => each.integration === integration && each.index === index);
+    const target = this.#targets
+      .get(receiver)
+      ?.find((each) => each.integration === integration && each.index === index);
     if (target === undefined) {
-      return () => Promise.reject(new Error(`receiver ${JSON.stringify(receiver)} has no ${integration}[${index}]`));
+      return () =>
+        Promise.reject(new Error(`receiver ${JSON.stringify(receiver)} has no ${integration}[${index}]`));
     }
     const { notifier, config, client } = target;
     const context = { ...this.#deps, templates: this.#templates, signal, receiverData };
@@ -138,7 +161,13 @@ export class Notifiers {
   }
 }
 
-const failureReasons: readonly FailureReason[] = ['clientError', 'serverError', 'contextCanceled', 'contextDeadlineExceeded', 'other'];
+const failureReasons: readonly FailureReason[] = [
+  'clientError',
+  'serverError',
+  'contextCanceled',
+  'contextDeadlineExceeded',
+  'other',
+];
 const initialized = new WeakSet<AlertmanagerMetrics>();
 
 /** The series start at zero, so that `rate()` sees the first failure. */
@@ -146,7 +175,8 @@ function initializeMetrics(metrics: AlertmanagerMetrics): void {
   if (initialized.has(metrics)) return;
   initialized.add(metrics);
   for (const integration of notifiersByName.keys()) {
-    for (const counter of [metrics.notifications, metrics.requests, metrics.requestsFailed]) counter.inc({ integration }, 0);
+    for (const counter of [metrics.notifications, metrics.requests, metrics.requestsFailed])
+      counter.inc({ integration }, 0);
     for (const reason of failureReasons) metrics.notificationsFailed.inc({ integration, reason }, 0);
     metrics.latency.zero({ integration });
   }

@@ -1,8 +1,17 @@
 /** Opsgenie: creates, updates and closes one alert per group. */
 import { type Decoder, decode, type Report } from '../../config/index.ts';
-import { atMostOne, httpUrl, integration, isTemplated, type Pending, withSlash, type NotifierConfig, type ValidateTemplate } from '../config_common.ts';
+import {
+  atMostOne,
+  httpUrl,
+  integration,
+  isTemplated,
+  type NotifierConfig,
+  type Pending,
+  type ValidateTemplate,
+  withSlash,
+} from '../config_common.ts';
 import { omitEmpty } from './encoding.ts';
-import { type Notification } from './notification.ts';
+import type { Notification } from './notification.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 
 const { field, string, secret, bool, list, map } = decode;
@@ -99,7 +108,11 @@ function checkResponder(item: OpsGenieResponder, validateTemplate: ValidateTempl
 
 const messageLengthMax = 130;
 
-const splitList = (text: string): string[] => text.trim().split(',').filter((item) => item !== '');
+const splitList = (text: string): string[] =>
+  text
+    .trim()
+    .split(',')
+    .filter((item) => item !== '');
 
 async function responders(config: OpsGenieConfig, notification: Notification): Promise<object[]> {
   const expanded = await Promise.all(config.responders.map((item) => notification.texts(item)));
@@ -115,7 +128,13 @@ export const opsgenie: Notifier<OpsGenieConfig> = {
   async send(config, notification, http) {
     const key = await notification.text(await secretValue(config.apiKey, config.apiKeyFile, 'api_key_file'));
     const call = (method: 'POST' | 'PUT', path: string, json: object) =>
-      http.request({ method, url: `${config.apiUrl}v2/alerts${path}`, json, headers: { authorization: `GenieKey ${key}` }, retryStatuses: [429] });
+      http.request({
+        method,
+        url: `${config.apiUrl}v2/alerts${path}`,
+        json,
+        headers: { authorization: `GenieKey ${key}` },
+        retryStatuses: [429],
+      });
     const alias = notification.groupHash;
     const source = await notification.text(config.source);
     if (!notification.isFiring) {
@@ -125,14 +144,20 @@ export const opsgenie: Notifier<OpsGenieConfig> = {
     const message = await notification.text(config.message, messageLengthMax);
     const description = await notification.text(config.description);
     await call('POST', '', {
-      alias, message, source,
+      alias,
+      message,
+      source,
       details: { ...notification.payload.commonLabels, ...(await notification.texts(config.details)) },
       ...omitEmpty({
         description,
         responders: await responders(config, notification),
         tags: splitList(await notification.text(config.tags)),
         actions: splitList(await notification.text(config.actions)),
-        ...(await notification.texts({ note: config.note, priority: config.priority, entity: config.entity })),
+        ...(await notification.texts({
+          note: config.note,
+          priority: config.priority,
+          entity: config.entity,
+        })),
       }),
     });
     if (!config.updateAlerts) return;

@@ -1,8 +1,8 @@
 /** PagerDuty: Events API v2 with a routing key, v1 with a service key. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { atMostOne, httpUrl, integration, type Pending, type NotifierConfig } from '../config_common.ts';
-import { omitEmpty, encodeJson } from './encoding.ts';
-import { type Notification } from './notification.ts';
+import { atMostOne, httpUrl, integration, type NotifierConfig, type Pending } from '../config_common.ts';
+import { encodeJson, omitEmpty } from './encoding.ts';
+import type { Notification } from './notification.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 import { expandValues } from './structured_value.ts';
 
@@ -89,11 +89,18 @@ const pagerdutyConfig: Decoder<Pending<PagerdutyConfig>> = integration<Pagerduty
 const v1Url = 'https://events.pagerduty.com/generic/2010-04-15/create_event.json';
 const eventBytesMax = 512_000;
 const summaryLengthMax = 1024;
-const removedDetails = { error: 'Custom details have been removed because the original event exceeds the maximum size of 512KB' };
+const removedDetails = {
+  error: 'Custom details have been removed because the original event exceeds the maximum size of 512KB',
+};
 
 const usesV1 = (config: PagerdutyConfig): boolean => config.serviceKey !== '' || config.serviceKeyFile !== '';
 
-async function integrationKey(inline: string, file: string, name: string, notification: Notification): Promise<string> {
+async function integrationKey(
+  inline: string,
+  file: string,
+  name: string,
+  notification: Notification,
+): Promise<string> {
   const key = await notification.text(await secretValue(inline, file, `${name}_file`));
   if (key === '') throw new Error(`${name} is empty`);
   return key;
@@ -103,7 +110,11 @@ async function client(config: PagerdutyConfig, notification: Notification): Prom
   return omitEmpty(await notification.texts({ client: config.client, client_url: config.clientUrl }));
 }
 
-async function v1Event(config: PagerdutyConfig, details: object, notification: Notification): Promise<object> {
+async function v1Event(
+  config: PagerdutyConfig,
+  details: object,
+  notification: Notification,
+): Promise<object> {
   return {
     service_key: await integrationKey(config.serviceKey, config.serviceKeyFile, 'service_key', notification),
     incident_key: notification.groupHash,
@@ -117,7 +128,11 @@ async function v1Event(config: PagerdutyConfig, details: object, notification: N
   };
 }
 
-async function v2Event(config: PagerdutyConfig, details: object, notification: Notification): Promise<object> {
+async function v2Event(
+  config: PagerdutyConfig,
+  details: object,
+  notification: Notification,
+): Promise<object> {
   const images = await Promise.all(config.images.map((image) => notification.texts(image)));
   const links = await Promise.all(config.links.map((link) => notification.texts(link)));
   return {
@@ -127,11 +142,16 @@ async function v2Event(config: PagerdutyConfig, details: object, notification: N
     payload: {
       summary: await notification.text(config.description, summaryLengthMax),
       ...(await notification.texts({ source: config.source, severity: config.severity || 'error' })),
-      ...omitEmpty(await notification.texts({ class: config.class, component: config.component, group: config.group })),
+      ...omitEmpty(
+        await notification.texts({ class: config.class, component: config.component, group: config.group }),
+      ),
       custom_details: details,
     },
     ...(await client(config, notification)),
-    ...omitEmpty({ images: images.filter(({ src }) => src !== ''), links: links.filter(({ href }) => href !== '') }),
+    ...omitEmpty({
+      images: images.filter(({ src }) => src !== ''),
+      links: links.filter(({ href }) => href !== ''),
+    }),
   };
 }
 
@@ -140,7 +160,16 @@ export const pagerduty: Notifier<PagerdutyConfig> = {
   ignoredFields(config) {
     if (!usesV1(config)) return [];
     const { routingKey, routingKeyFile, severity, component, group, images, links } = config;
-    const v2Only = omitEmpty({ routing_key: routingKey, routing_key_file: routingKeyFile, class: config.class, severity, component, group, images, links });
+    const v2Only = omitEmpty({
+      routing_key: routingKey,
+      routing_key_file: routingKeyFile,
+      class: config.class,
+      severity,
+      component,
+      group,
+      images,
+      links,
+    });
     return Object.keys(v2Only).map((name) => [name, 'service_key selects the Events API v1']);
   },
   async send(config, notification, http) {
@@ -151,6 +180,10 @@ export const pagerduty: Notifier<PagerdutyConfig> = {
       json = await event(config, removedDetails, notification);
     }
     // The v1 API reports its rate limit with status 403.
-    await http.request(usesV1(config) ? { url: v1Url, json, retryStatuses: [403] } : { url: config.url, json, retryStatuses: [429] });
+    await http.request(
+      usesV1(config)
+        ? { url: v1Url, json, retryStatuses: [403] }
+        : { url: config.url, json, retryStatuses: [429] },
+    );
   },
 };

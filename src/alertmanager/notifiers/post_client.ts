@@ -1,11 +1,17 @@
 /** POST to a receiver as its HTTP section asks; of the answer the status and what it begins with. */
 
 import type { HttpClientConfig } from '../../config/index.ts';
-import { BodyBeginning, type HttpConnections, type OutgoingRequest, openDispatcher, send } from '../../http/index.ts';
+import {
+  BodyBeginning,
+  type HttpConnections,
+  type OutgoingRequest,
+  openDispatcher,
+  send,
+} from '../../http/index.ts';
 
 /** Of an answer that is read into an error message. */
 const answerBytesMax = 1024;
-const connections = { perOriginMax: 64, idleMs: 5_000, connectTimeoutMs: 10_000 };
+const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
 
 export interface PostAnswer {
   readonly status: number;
@@ -39,12 +45,21 @@ export function createPostClient(config: HttpClientConfig): PostClient {
   };
   const request: PostClient['request'] = async (outgoing, bytesMax) => {
     const beginning = new BodyBeginning(bytesMax);
-    const { status, headers } = await send({ ...outgoing, receive: () => beginning.take }, config, await dispatcher());
-    return { status, contentType: String(headers['content-type'] ?? ''), text: beginning.bytes.toString('utf8').trim() };
+    const { status, headers } = await send(
+      { ...outgoing, receive: () => beginning.take },
+      config,
+      await dispatcher(),
+    );
+    return {
+      status,
+      contentType: String(headers['content-type'] ?? ''),
+      text: beginning.bytes.toString('utf8').trim(),
+    };
   };
   return {
     request,
-    post: (url, body, headers, signal) => request({ method: 'POST', url, body, headers, signal }, answerBytesMax),
+    post: (url, body, headers, signal) =>
+      request({ method: 'POST', url, body, headers, signal }, answerBytesMax),
     async close() {
       // One that could not be opened has nothing to close.
       await (await opened?.catch(() => undefined))?.destroy();

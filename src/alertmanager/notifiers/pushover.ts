@@ -1,7 +1,7 @@
 /** Pushover: sends a message as query parameters. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { exactlyOne, integration, type Pending, type NotifierConfig } from '../config_common.ts';
-import { omitEmpty, encodeQuery } from './encoding.ts';
+import { exactlyOne, integration, type NotifierConfig, type Pending } from '../config_common.ts';
+import { encodeQuery, omitEmpty } from './encoding.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 
 const { field, string, secret, bool, goDurationText } = decode;
@@ -66,12 +66,17 @@ const seconds = (ms: number): string => String(Math.trunc(ms / 1000));
 export const pushover: Notifier<PushoverConfig> = {
   decoder: () => pushoverConfig,
   async send(config, notification, http) {
-    const message = await (config.html ? notification.html(config.message) : notification.text(config.message));
+    const message = await (config.html
+      ? notification.html(config.message)
+      : notification.text(config.message));
     const query = encodeQuery({
       ...(await notification.texts({
         token: await secretValue(config.token, config.tokenFile, 'token_file'),
         user: await secretValue(config.userKey, config.userKeyFile, 'user_key_file'),
-        url_title: config.urlTitle, priority: config.priority, device: config.device, sound: config.sound,
+        url_title: config.urlTitle,
+        priority: config.priority,
+        device: config.device,
+        sound: config.sound,
       })),
       title: await notification.text(config.title, titleLengthMax),
       // Pushover rejects an empty message.
@@ -79,7 +84,11 @@ export const pushover: Notifier<PushoverConfig> = {
       url: await notification.text(config.url, urlLengthMax),
       retry: seconds(config.retryMs),
       expire: seconds(config.expireMs),
-      ...omitEmpty({ html: config.html ? '1' : '', monospace: config.monospace ? '1' : '', ttl: config.ttlMs >= 1000 ? seconds(config.ttlMs) : '' }),
+      ...omitEmpty({
+        html: config.html ? '1' : '',
+        monospace: config.monospace ? '1' : '',
+        ttl: config.ttlMs >= 1000 ? seconds(config.ttlMs) : '',
+      }),
     });
     await http.request({ url: `${apiUrl}?${query}`, headers: { 'content-type': 'text/plain' } });
   },

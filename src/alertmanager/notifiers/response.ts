@@ -18,5 +18,9 @@ export function parseResponse<T>(response: PostAnswer): Partial<T> {
 
 /** The error for a 2xx response whose body reports a failure. */
 export function rejected(response: PostAnswer, options?: { readonly retry: boolean }): NotifyError {
-  return new NotifyError('clientError', options?.retry ?? false, `the service rejected the notification: ${excerpt(response)}`);
+  return new NotifyError(
+    'clientError',
+    options?.retry ?? false,
+    `the service rejected the notification: ${excerpt(response)}`,
+  );
 }

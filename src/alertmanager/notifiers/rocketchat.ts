@@ -1,9 +1,16 @@
 /** Rocket.Chat: posts one attachment through the REST API. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { httpUrl, integration, type Pending, withSlash, named, type NotifierConfig } from '../config_common.ts';
+import {
+  httpUrl,
+  integration,
+  type NotifierConfig,
+  named,
+  type Pending,
+  withSlash,
+} from '../config_common.ts';
 import { type AttachmentField, expandFields } from './attachment_field.ts';
 import { omitEmpty } from './encoding.ts';
-import { type Notification } from './notification.ts';
+import type { Notification } from './notification.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 import { parseResponse, rejected } from './response.ts';
 
@@ -118,7 +125,13 @@ async function attachment(config: RocketchatConfig, notification: Notification):
   });
   return omitEmpty({
     title: await notification.text(config.title, titleLengthMax),
-    ...(await notification.texts({ title_link: config.titleLink, text: config.text, image_url: config.imageUrl, thumb_url: config.thumbUrl, color: config.color })),
+    ...(await notification.texts({
+      title_link: config.titleLink,
+      text: config.text,
+      image_url: config.imageUrl,
+      thumb_url: config.thumbUrl,
+      color: config.color,
+    })),
     fields: await expandFields(config.fields, config.shortFields, notification),
     actions: await Promise.all(config.actions.map(button)),
   });
@@ -129,7 +142,8 @@ export const rocketchat: Notifier<RocketchatConfig> = {
   ignoredFields: (config) => (config.linkNames ? [['link_names', 'it is not sent to Rocket.Chat']] : []),
   async send(config, notification, http) {
     // With a token from `global` and a file from the receiver, or the reverse, Alertmanager uses the file.
-    const fileFirst = (inline: string | undefined, file: string, name: string) => secretValue(file === '' ? (inline ?? '') : '', file, name);
+    const fileFirst = (inline: string | undefined, file: string, name: string) =>
+      secretValue(file === '' ? (inline ?? '') : '', file, name);
     const response = await http.request({
       url: `${withSlash(config.apiUrl)}api/v1/chat.postMessage`,
       headers: {
@@ -137,7 +151,9 @@ export const rocketchat: Notifier<RocketchatConfig> = {
         'x-user-id': await fileFirst(config.tokenId, config.tokenIdFile, 'token_id_file'),
       },
       json: {
-        ...omitEmpty(await notification.texts({ channel: config.channel, emoji: config.emoji, avatar: config.iconUrl })),
+        ...omitEmpty(
+          await notification.texts({ channel: config.channel, emoji: config.emoji, avatar: config.iconUrl }),
+        ),
         attachments: [await attachment(config, notification)],
       },
     });

@@ -29,13 +29,23 @@ const cases: readonly (readonly [integration: string, settings: string, retried:
 for (const [integration, settings, retried] of cases) {
   test(`${integration} retries status ${retried.join(', ')}`, async (context) => {
     const services = await startServices(context);
-    const receiver = testReceiver(context, `${integration}_configs: [{${settings.replace('URL', services.url)}}]`);
-    assert.ok((await receiver.registry.metrics()).includes(`failed_total{integration="${integration}",reason="serverError"} 0`));
+    const receiver = testReceiver(
+      context,
+      `${integration}_configs: [{${settings.replace('URL', services.url)}}]`,
+    );
+    assert.ok(
+      (await receiver.registry.metrics()).includes(
+        `failed_total{integration="${integration}",reason="serverError"} 0`,
+      ),
+    );
     assert.equal(await receiver.notify(integration), undefined);
     for (const status of statuses) {
       const replies = [[status, 'no'] as const];
       services.respond = () => replies.pop();
-      const final = { reason: 'clientError', message: `${integration}: unexpected status code ${status}: no` };
+      const final = {
+        reason: 'clientError',
+        message: `${integration}: unexpected status code ${status}: no`,
+      };
       assert.deepEqual(await receiver.notify(integration), retried.includes(status) ? undefined : final);
     }
     assert.equal(receiver.retried.length, retried.length);
@@ -44,8 +54,15 @@ for (const [integration, settings, retried] of cases) {
 
 test('an error in the body of a 200 response is a failure', async (context) => {
   const services = await startServices(context);
-  const receiver = testReceiver(context, `slack_configs: [{api_url: ${services.url}}], rocketchat_configs: [{api_url: ${services.url}, token: t, token_id: i}]`);
-  for (const [integration, body] of [['slack', 'no_channel'], ['slack', { error: 'no_channel' }], ['rocketchat', { error: 'no_channel' }]] as const) {
+  const receiver = testReceiver(
+    context,
+    `slack_configs: [{api_url: ${services.url}}], rocketchat_configs: [{api_url: ${services.url}, token: t, token_id: i}]`,
+  );
+  for (const [integration, body] of [
+    ['slack', 'no_channel'],
+    ['slack', { error: 'no_channel' }],
+    ['rocketchat', { error: 'no_channel' }],
+  ] as const) {
     services.respond = () => [200, body];
     assert.match((await receiver.notify(integration))?.message ?? '', /rejected.*no_channel/);
   }
@@ -53,11 +70,17 @@ test('an error in the body of a 200 response is a failure', async (context) => {
 
 test('WeChat reuses its token until the service says that it expired', async (context) => {
   const services = await startServices(context);
-  const receiver = testReceiver(context, `wechat_configs: [{api_url: ${services.url}, api_secret: s, corp_id: c}]`);
+  const receiver = testReceiver(
+    context,
+    `wechat_configs: [{api_url: ${services.url}, api_secret: s, corp_id: c}]`,
+  );
   services.respond = () => (services.requests.length === 3 ? [200, { errcode: 42_001 }] : undefined);
   await receiver.notify('wechat');
   await receiver.notify('wechat');
-  assert.deepEqual(services.requests.map(({ path }) => path.startsWith('/gettoken')), [true, false, false, true, false]);
+  assert.deepEqual(
+    services.requests.map(({ path }) => path.startsWith('/gettoken')),
+    [true, false, false, true, false],
+  );
 });
 
 test('PagerDuty details keep label values as text, and drop them above the size limit', async (context) => {
@@ -73,7 +96,10 @@ test('PagerDuty details keep label values as text, and drop them above the size 
 
 test('a hanging integration delays no other, and a reload lets its request finish', async (context) => {
   const services = await startServices(context);
-  const receiver = testReceiver(context, `slack_configs: [{api_url: ${services.url}/hang}], webhook_configs: [{url: ${services.url}}]`);
+  const receiver = testReceiver(
+    context,
+    `slack_configs: [{api_url: ${services.url}/hang}], webhook_configs: [{url: ${services.url}}]`,
+  );
   const late = Promise.withResolvers<[number, string]>();
   services.respond = ({ path }) => (path === '/hang' ? late.promise : undefined);
   const hanging = Array.from({ length: 70 }, () => receiver.notify('slack'));
@@ -86,8 +112,14 @@ test('a hanging integration delays no other, and a reload lets its request finis
 
 test('a 302 is followed once, with GET', async (context) => {
   const { url, requests } = await startServices(context);
-  assert.equal(await testReceiver(context, `webhook_configs: [{url: ${url}/redirect}]`).notify('webhook'), undefined);
-  assert.deepEqual(requests.map(({ method, path }) => `${method} ${path}`), ['POST /redirect', 'GET /moved']);
+  assert.equal(
+    await testReceiver(context, `webhook_configs: [{url: ${url}/redirect}]`).notify('webhook'),
+    undefined,
+  );
+  assert.deepEqual(
+    requests.map(({ method, path }) => `${method} ${path}`),
+    ['POST /redirect', 'GET /moved'],
+  );
 });
 
 test('truncation never splits a character', () => {

@@ -1,9 +1,17 @@
 /** Slack: incoming webhooks and the chat API, which can also update an incident's first message. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { atMostOne, httpUrl, integration, type Pending, secretUrl, named, type NotifierConfig } from '../config_common.ts';
+import {
+  atMostOne,
+  httpUrl,
+  integration,
+  type NotifierConfig,
+  named,
+  type Pending,
+  secretUrl,
+} from '../config_common.ts';
 import { type AttachmentField, attachmentField, expandFields } from './attachment_field.ts';
 import { omitEmpty } from './encoding.ts';
-import { type Notification } from './notification.ts';
+import type { Notification } from './notification.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 import { parseResponse, rejected } from './response.ts';
 
@@ -178,7 +186,10 @@ const slackConfig: Decoder<Pending<SlackConfig>> = integration<SlackConfig>({
 const slackUpdateUrl = 'https://slack.com/api/chat.update';
 const titleLengthMax = 1024;
 
-async function expandAction({ confirm, ...action }: SlackAction, notification: Notification): Promise<object> {
+async function expandAction(
+  { confirm, ...action }: SlackAction,
+  notification: Notification,
+): Promise<object> {
   const expanded = omitEmpty(await notification.texts(action));
   if (confirm === undefined) return expanded;
   const { title, text, okText, dismissText } = confirm;
@@ -192,7 +203,13 @@ async function attachment(config: SlackConfig, notification: Notification): Prom
     ...(await notification.texts({ text, fallback, footer, callback_id: config.callbackId })),
     ...omitEmpty({
       title: await notification.text(config.title, titleLengthMax),
-      ...(await notification.texts({ pretext, color, title_link: config.titleLink, image_url: config.imageUrl, thumb_url: config.thumbUrl })),
+      ...(await notification.texts({
+        pretext,
+        color,
+        title_link: config.titleLink,
+        image_url: config.imageUrl,
+        thumb_url: config.thumbUrl,
+      })),
       fields: await expandFields(config.fields, config.shortFields, notification),
       actions: await Promise.all(config.actions.map((action) => expandAction(action, notification))),
     }),
@@ -204,7 +221,13 @@ export const slack: Notifier<SlackConfig> = {
   decoder: () => slackConfig,
   async send(config, notification, http) {
     const message = omitEmpty({
-      ...(await notification.texts({ channel: config.channel, username: config.username, icon_emoji: config.iconEmoji, icon_url: config.iconUrl, text: config.messageText })),
+      ...(await notification.texts({
+        channel: config.channel,
+        username: config.username,
+        icon_emoji: config.iconEmoji,
+        icon_url: config.iconUrl,
+        text: config.messageText,
+      })),
       link_names: config.linkNames,
       attachments: [await attachment(config, notification)],
     });
@@ -221,6 +244,7 @@ export const slack: Notifier<SlackConfig> = {
     }
     const { ok, ts, channel } = parseResponse<{ ok: boolean; ts: string; channel: string }>(response);
     if (ok !== true) throw rejected(response);
-    if (config.updateMessage && ts && channel) Object.assign(notification.receiverData, { threadTs: ts, channelId: channel });
+    if (config.updateMessage && ts && channel)
+      Object.assign(notification.receiverData, { threadTs: ts, channelId: channel });
   },
 };

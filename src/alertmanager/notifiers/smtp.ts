@@ -30,7 +30,11 @@ const authMethod = 'NEGOTIATED';
 
 function parseAddresses(field: string, text: string): string[] {
   const addresses = addressparser(text, { flatten: true }).map(({ address }) => address);
-  if (addresses.length === 0 || /[\r\n]\S*:/.test(text) || addresses.some((address) => !address.includes('@'))) {
+  if (
+    addresses.length === 0 ||
+    /[\r\n]\S*:/.test(text) ||
+    addresses.some((address) => !address.includes('@'))
+  ) {
     throw new Error(`"${field}" is not a list of mail addresses: ${JSON.stringify(text)}`);
   }
   return addresses;
@@ -48,7 +52,11 @@ function compose({ headers, text, html }: Mail): Promise<Buffer> {
 }
 
 /** Nodemailer's own login supports neither `auth_identity` nor a separate CRAM-MD5 secret. */
-async function authenticate(config: EmailConfig, session: SMTPConnection.CustomAuthenticationContext, isPrivate: boolean): Promise<void> {
+async function authenticate(
+  config: EmailConfig,
+  session: SMTPConnection.CustomAuthenticationContext,
+  isPrivate: boolean,
+): Promise<void> {
   const base64 = (text: string): string => Buffer.from(text).toString('base64');
   const command = async (line: string, expectedStatus: number): Promise<string> => {
     const { status, text } = await session.sendCommand(line);
@@ -69,11 +77,18 @@ async function authenticate(config: EmailConfig, session: SMTPConnection.CustomA
     await command(base64(user), 334);
     await command(base64(password), 235);
   } else {
-    throw new Error(`no usable authentication mechanism among [${offered.join(', ')}]: PLAIN needs auth_password and TLS, LOGIN auth_password, CRAM-MD5 auth_secret`);
+    throw new Error(
+      `no usable authentication mechanism among [${offered.join(', ')}]: PLAIN needs auth_password and TLS, LOGIN auth_password, CRAM-MD5 auth_secret`,
+    );
   }
 }
 
-async function converse(smtp: SMTPConnection, user: string, envelope: SMTPConnection.Envelope, message: Buffer): Promise<Delivery> {
+async function converse(
+  smtp: SMTPConnection,
+  user: string,
+  envelope: SMTPConnection.Envelope,
+  message: Buffer,
+): Promise<Delivery> {
   await promisify(smtp.connect.bind(smtp))();
   if (user !== '' && smtp.allowsAuth) await promisify(smtp.login.bind(smtp))({ user, method: authMethod });
   const { response, rejectedErrors = [] } = await promisify(smtp.send.bind(smtp))(envelope, message);
@@ -94,7 +109,10 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
   // Our own socket resolves names through the system, /etc/hosts included.
   const socket = connect({ host, port });
   const smtp: SMTPConnection = new SMTPConnection({
-    connection: socket, host, port, tls,
+    connection: socket,
+    host,
+    port,
+    tls,
     servername: tls.servername,
     name: config.hello,
     secure: config.forceImplicitTls ?? port === implicitTlsPort,
@@ -107,7 +125,9 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
   signal.addEventListener('abort', abort);
   smtp.on('error', failed.reject).on('end', () => failed.reject(new Error('connection closed')));
   try {
-    const delivered = once(socket, 'connect', { signal }).then(() => converse(smtp, config.authUsername, envelope, message));
+    const delivered = once(socket, 'connect', { signal }).then(() =>
+      converse(smtp, config.authUsername, envelope, message),
+    );
     const delivery = await Promise.race([failed.promise, delivered]);
     smtp.quit();
     socket.unref();

@@ -1,13 +1,13 @@
 /** Amazon SNS: publishes to a topic, a mobile endpoint or a phone number through the query API. */
 import { errorText } from '../../base/index.ts';
-import { type Decoder, decode, sigv4, type SigV4Config } from '../../config/index.ts';
+import { type Decoder, decode, type SigV4Config, sigv4 } from '../../config/index.ts';
 import { type AwsSigner, createAwsSigner } from '../../http/index.ts';
 import { compareBytes } from '../../model/index.ts';
-import { integration, type Pending, withSlash, type NotifierConfig } from '../config_common.ts';
+import { integration, type NotifierConfig, type Pending } from '../config_common.ts';
 import { NotifyError } from '../errors.ts';
-import { omitEmpty, encodeQuery, truncateBytes } from './encoding.ts';
-import { type Notification } from './notification.ts';
-import { type Notifier } from './notifier.ts';
+import { encodeQuery, omitEmpty, truncateBytes } from './encoding.ts';
+import type { Notification } from './notification.ts';
+import type { Notifier } from './notifier.ts';
 
 const { field, string, bool, map } = decode;
 
@@ -49,11 +49,21 @@ const smsBytesMax = 1600;
 /** A signer caches temporary credentials. */
 const signers = new WeakMap<SnsConfig, AwsSigner>();
 
-async function publishParameters(config: SnsConfig, notification: Notification): Promise<Record<string, string>> {
+async function publishParameters(
+  config: SnsConfig,
+  notification: Notification,
+): Promise<Record<string, string>> {
   const parameters: Record<string, string> = {
     Action: 'Publish',
     Version: '2010-03-31',
-    ...omitEmpty(await notification.texts({ TopicArn: config.topicArn, PhoneNumber: config.phoneNumber, TargetArn: config.targetArn, Subject: config.subject })),
+    ...omitEmpty(
+      await notification.texts({
+        TopicArn: config.topicArn,
+        PhoneNumber: config.phoneNumber,
+        TargetArn: config.targetArn,
+        Subject: config.subject,
+      }),
+    ),
   };
   if (parameters['TopicArn']?.endsWith('.fifo')) {
     parameters['MessageDeduplicationId'] = notification.groupHash;
@@ -81,13 +91,14 @@ async function publishParameters(config: SnsConfig, notification: Notification):
 
 export const sns: Notifier<SnsConfig> = {
   decoder: () => snsConfig,
-  ignoredFields: (config) => config.useAwsHttpClient ? [['use_aws_http_client', 'requests always use http_config']] : [],
+  ignoredFields: (config) =>
+    config.useAwsHttpClient ? [['use_aws_http_client', 'requests always use http_config']] : [],
   async send(config, notification, http) {
     const signer = signers.get(config) ?? (await createAwsSigner(config.sigv4, 'sns', notification.clock));
     signers.set(config, signer);
     const request = {
       method: 'POST',
-      url: withSlash((await notification.text(config.apiUrl)) || signer.endpoint),
+      url: (await notification.text(config.apiUrl)) || signer.endpoint,
       headers: { 'content-type': 'application/x-www-form-urlencoded' },
       body: encodeQuery(await publishParameters(config, notification)),
     } as const;

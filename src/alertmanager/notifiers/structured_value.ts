@@ -13,7 +13,8 @@ const yamlLengthMax = 16 * 1024;
 export async function expandValue(value: unknown, notification: Notification, depth = 0): Promise<unknown> {
   if (depth > depthMax) throw new Error(`value is nested deeper than ${depthMax} levels`);
   if (typeof value === 'string') return parseOutput(await notification.text(value));
-  if (Array.isArray(value)) return Promise.all(value.map((item) => expandValue(item, notification, depth + 1)));
+  if (Array.isArray(value))
+    return Promise.all(value.map((item) => expandValue(item, notification, depth + 1)));
   return typeof value === 'object' && value !== null ? expandValues(value, notification, depth) : value;
 }
 
@@ -29,7 +30,10 @@ function parseOutput(text: string): unknown {
   if (['', 'null', '~'].includes(text.trim())) return null;
   try {
     // Aliases are disabled because they can build a cyclic value.
-    const value: unknown = text.length > yamlLengthMax ? JSON.parse(text) : parseYaml(text, { maxAliasCount: 0, logLevel: 'error' });
+    const value: unknown =
+      text.length > yamlLengthMax
+        ? JSON.parse(text)
+        : parseYaml(text, { maxAliasCount: 0, logLevel: 'error' });
     const losesDigits = typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER);
     return typeof value === 'string' || value === null || losesDigits ? text : value;
   } catch {

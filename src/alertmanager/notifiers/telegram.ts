@@ -1,8 +1,16 @@
 /** Telegram: sends a message through the Bot API. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { atMostOne, httpUrl, integration, type Pending, withSlash, named, type NotifierConfig } from '../config_common.ts';
+import {
+  atMostOne,
+  httpUrl,
+  integration,
+  type NotifierConfig,
+  named,
+  type Pending,
+  withSlash,
+} from '../config_common.ts';
 import { omitEmpty } from './encoding.ts';
-import { type Notification } from './notification.ts';
+import type { Notification } from './notification.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 import { parseResponse, rejected } from './response.ts';
 
@@ -59,7 +67,8 @@ const telegramConfig: Decoder<Pending<TelegramConfig>> = integration<TelegramCon
 });
 
 const messageLengthMax = 4096;
-const tooLongMessage = 'Alertmanager notification could not be sent: message length exceeds Telegram limits.\n\t\t\tPlease check the template used for producing the message content.';
+const tooLongMessage =
+  'Alertmanager notification could not be sent: message length exceeds Telegram limits.\n\t\t\tPlease check the template used for producing the message content.';
 
 async function messageText(config: TelegramConfig, notification: Notification): Promise<string> {
   if (config.parseMode !== 'HTML') return notification.text(config.message, messageLengthMax);
@@ -73,7 +82,8 @@ export const telegram: Notifier<TelegramConfig> = {
   async send(config, notification, http) {
     const token = await secretValue(config.botToken, config.botTokenFile, 'bot_token_file');
     const chatId = await secretValue(String(config.chatId || ''), config.chatIdFile, 'chat_id_file');
-    if (!/^-?\d+$/.test(chatId)) throw new Error(`chat_id_file ${config.chatIdFile} does not contain an integer`);
+    if (!/^-?\d+$/.test(chatId))
+      throw new Error(`chat_id_file ${config.chatIdFile} does not contain an integer`);
     const response = await http.request({
       url: `${withSlash(config.apiUrl)}bot${token}/sendMessage`,
       json: {

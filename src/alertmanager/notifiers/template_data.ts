@@ -96,10 +96,7 @@ function alertList(alerts: readonly TemplateStruct[]): TemplateList {
 }
 
 /** `.` of notification templates. */
-export function templateData(
-  payload: NotificationPayload,
-  alerts: readonly NotifiedAlert[],
-): TemplateStruct {
+export function templateData(payload: NotificationPayload, alerts: readonly NotifiedAlert[]): TemplateStruct {
   return new TemplateStruct(
     '*template.Data',
     {

@@ -1,6 +1,14 @@
 /** The notification templates of one configuration: the defaults, overridden by the user's files. */
 import { errorText } from '../../base/index.ts';
-import { alertmanagerFunctions, type CompiledTemplate, compileTemplate, defaultTemplateLimits, type TemplateFunctions, TemplateLibrary, type TemplateValue } from '../../template/index.ts';
+import {
+  alertmanagerFunctions,
+  type CompiledTemplate,
+  compileTemplate,
+  defaultTemplateLimits,
+  type TemplateFunctions,
+  TemplateLibrary,
+  type TemplateValue,
+} from '../../template/index.ts';
 import type { TemplateFile } from '../config_types.ts';
 import { defaultTemplates } from './default_templates.ts';
 
@@ -21,7 +29,12 @@ export class NotificationTemplates {
     for (const { path, text } of files) this.#library.add(path, text);
   }
 
-  expand(template: string, format: 'text' | 'html', data: TemplateValue, signal: AbortSignal): Promise<string> {
+  expand(
+    template: string,
+    format: 'text' | 'html',
+    data: TemplateValue,
+    signal: AbortSignal,
+  ): Promise<string> {
     return this.#compile(template).execute(data, { limits, signal, html: format === 'html' });
   }
 
@@ -36,7 +49,9 @@ export class NotificationTemplates {
   }
 
   #compile(template: string): CompiledTemplate {
-    const compiled = this.#compiled.get(template) ?? compileTemplate(template, this.#functions, { library: this.#library, name: 'notification' });
+    const compiled =
+      this.#compiled.get(template) ??
+      compileTemplate(template, this.#functions, { library: this.#library, name: 'notification' });
     this.#compiled.set(template, compiled);
     return compiled;
   }

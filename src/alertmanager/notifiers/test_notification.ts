@@ -31,9 +31,17 @@ export interface TestResult {
 function testInput(receiver: string, integration: string, test: TestNotification): NotificationInput {
   const { labels, annotations, resolved } = test;
   const nowMs = test.clock.nowMs();
-  const alert = { fingerprint: fingerprint(labels), labels: labels.toRecord(), annotations, startsAtMs: nowMs, endsAtMs: resolved ? nowMs : undefined, generatorUrl: test.externalUrl };
+  const alert = {
+    fingerprint: fingerprint(labels),
+    labels: labels.toRecord(),
+    annotations,
+    startsAtMs: nowMs,
+    endsAtMs: resolved ? nowMs : undefined,
+    generatorUrl: test.externalUrl,
+  };
   return {
-    receiver, integration,
+    receiver,
+    integration,
     key: randomUUID(),
     reason: resolved ? 'all alerts resolved' : 'first notification',
     // No route has this key, so a test never updates or resolves a real incident.
@@ -45,11 +53,20 @@ function testInput(receiver: string, integration: string, test: TestNotification
 }
 
 /** Returns one promise per integration; they run concurrently and never reject. */
-export function sendTestNotification(config: AlertmanagerConfig, receiver: Receiver, test: TestNotification): Promise<TestResult>[] {
+export function sendTestNotification(
+  config: AlertmanagerConfig,
+  receiver: Receiver,
+  test: TestNotification,
+): Promise<TestResult>[] {
   const templates = new NotificationTemplates(config.templateFiles ?? [], () => test.clock.nowMs());
   return notifiersOf(receiver).map(async ({ integration, index, notifier, config: settings }) => {
     const responses: string[] = [];
-    const context = { ...test, templates, receiverData: {}, onResponse: (text: string) => responses.push(text) };
+    const context = {
+      ...test,
+      templates,
+      receiverData: {},
+      onResponse: (text: string) => responses.push(text),
+    };
     const notification = new Notification(testInput(receiver.name, integration, test), 0, context);
     const client = createPostClient(settings.httpConfig ?? config.global.httpConfig);
     const http = new ServiceHttp(client, notification, settings.timeoutMs ?? 0);

@@ -1,6 +1,13 @@
 /** VictorOps (Splunk On-Call): one entity per group. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { atMostOne, httpUrl, integration, type Pending, withSlash, type NotifierConfig } from '../config_common.ts';
+import {
+  atMostOne,
+  httpUrl,
+  integration,
+  type NotifierConfig,
+  type Pending,
+  withSlash,
+} from '../config_common.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 
 const { field, string, secret, map } = decode;
@@ -82,7 +89,11 @@ export const victorops: Notifier<VictorOpsConfig> = {
         message_type: notification.isFiring ? firingType : 'RECOVERY',
         entity_id: notification.groupHash,
         state_message: await notification.text(config.stateMessage, messageLengthMax),
-        ...(await notification.texts({ entity_display_name: config.entityDisplayName, monitoring_tool: config.monitoringTool, ...config.customFields })),
+        ...(await notification.texts({
+          entity_display_name: config.entityDisplayName,
+          monitoring_tool: config.monitoringTool,
+          ...config.customFields,
+        })),
       },
     });
   },

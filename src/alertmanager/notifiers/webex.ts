@@ -1,8 +1,8 @@
 /** Webex: posts a Markdown message to a room. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { httpUrl, integration, type Pending, named, type NotifierConfig } from '../config_common.ts';
+import { httpUrl, integration, type NotifierConfig, named, type Pending } from '../config_common.ts';
 import { omitEmpty, truncateBytes } from './encoding.ts';
-import { type Notifier } from './notifier.ts';
+import type { Notifier } from './notifier.ts';
 
 const { field, string } = decode;
 

@@ -1,6 +1,13 @@
 /** Webhook: posts the version 4 message, or a configured payload whose strings are templates. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { exactlyOne, integration, type Pending, templateUrl, type NotifierConfig, type ValidateTemplate } from '../config_common.ts';
+import {
+  exactlyOne,
+  integration,
+  type NotifierConfig,
+  type Pending,
+  templateUrl,
+  type ValidateTemplate,
+} from '../config_common.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 import { expandValue } from './structured_value.ts';
 
@@ -40,7 +47,8 @@ export const webhook: Notifier<WebhookConfig> = {
   async send(config, notification, http) {
     await http.request({
       url: await notification.text(await secretValue(config.url, config.urlFile, 'url_file')),
-      json: config.payload === undefined ? notification.payload : await expandValue(config.payload, notification),
+      json:
+        config.payload === undefined ? notification.payload : await expandValue(config.payload, notification),
       headers: { [idempotencyHeader]: notification.idempotencyKey },
       retryStatuses: [429],
     });

@@ -1,7 +1,15 @@
 /** WeChat Work: fetches an access token and sends a message with it. */
 import { type Decoder, decode } from '../../config/index.ts';
-import { atMostOne, httpUrl, integration, type Pending, withSlash, named, type NotifierConfig } from '../config_common.ts';
-import { omitEmpty, encodeQuery } from './encoding.ts';
+import {
+  atMostOne,
+  httpUrl,
+  integration,
+  type NotifierConfig,
+  named,
+  type Pending,
+  withSlash,
+} from '../config_common.ts';
+import { encodeQuery, omitEmpty } from './encoding.ts';
 import { type Notifier, secretValue } from './notifier.ts';
 import { parseResponse, rejected } from './response.ts';
 
@@ -73,7 +81,11 @@ export const wechat: Notifier<WechatConfig> = {
     if (token === undefined || token.expiresAtMs < nowMs) {
       const corpsecret = await secretValue(config.apiSecret, config.apiSecretFile, 'api_secret_file');
       const query = encodeQuery(await notification.texts({ corpsecret, corpid: config.corpId }));
-      const response = await http.request({ method: 'GET', url: `${config.apiUrl}gettoken?${query}`, hasSecretResponse: true });
+      const response = await http.request({
+        method: 'GET',
+        url: `${config.apiUrl}gettoken?${query}`,
+        hasSecretResponse: true,
+      });
       const value = parseResponse<{ access_token: string }>(response).access_token;
       if (!value) throw rejected(response);
       token = { value, expiresAtMs: nowMs + tokenLifetimeMs };
@@ -82,7 +94,14 @@ export const wechat: Notifier<WechatConfig> = {
     const response = await http.request({
       url: `${config.apiUrl}message/send?${encodeQuery({ access_token: token.value })}`,
       json: {
-        ...omitEmpty(await notification.texts({ touser: config.toUser, toparty: config.toParty, totag: config.toTag, agentid: config.agentId })),
+        ...omitEmpty(
+          await notification.texts({
+            touser: config.toUser,
+            toparty: config.toParty,
+            totag: config.toTag,
+            agentid: config.agentId,
+          }),
+        ),
         safe: '0',
         msgtype: config.messageType,
         text: { content: '' },

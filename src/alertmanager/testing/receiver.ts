@@ -18,26 +18,49 @@ export interface TestReceiver {
   readonly registry: Registry;
   /** The errors of attempts that were retried. */
   readonly retried: string[];
-  notify(integration: string, labels?: Record<string, string>, signal?: AbortSignal): Promise<NotifyFailure | undefined>;
+  notify(
+    integration: string,
+    labels?: Record<string, string>,
+    signal?: AbortSignal,
+  ): Promise<NotifyFailure | undefined>;
 }
 
 function request(integration: string, labels: Record<string, string>): NotifyRequest {
-  const alerts = [{ fingerprint: 'f', labels, annotations: {}, startsAtMs: 0, endsAtMs: undefined, generatorUrl: '' }];
+  const alerts = [
+    { fingerprint: 'f', labels, annotations: {}, startsAtMs: 0, endsAtMs: undefined, generatorUrl: '' },
+  ];
   const target = { receiver: 'team', integration, index: 0, groupKey: '{}:{}', groupLabels: {} };
   const content = { firing: ['f'], resolved: [], alerts, alertsOmitted: 0 };
   const times = { createdAtMs: 0, groupIntervalMs: 1, repeatIntervalMs: 1 };
-  return { alerts, omitted: 0, deadlineMs, intent: { key: 'key', reason: 'first notification', ...target, ...content, ...times } };
+  return {
+    alerts,
+    omitted: 0,
+    deadlineMs,
+    intent: { key: 'key', reason: 'first notification', ...target, ...content, ...times },
+  };
 }
 
 /** `integrations` is YAML in flow style, such as `slack_configs: [{...}]`. */
 export function testReceiver(context: TestContext, integrations: string): TestReceiver {
-  const config = parseAlertmanagerConfig(`route: {receiver: team}\nreceivers: [{name: team, ${integrations}}]`, { file: 'test.yml' });
+  const config = parseAlertmanagerConfig(
+    `route: {receiver: team}\nreceivers: [{name: team, ${integrations}}]`,
+    { file: 'test.yml' },
+  );
   const registry = new Registry();
-  const notifiers = new Notifiers(config, { clock, random: seededRandom(1), log: silentLogger, externalUrl: 'http://monitor.test', metrics: createAlertmanagerMetrics(registry) });
+  const notifiers = new Notifiers(config, {
+    clock,
+    random: seededRandom(1),
+    log: silentLogger,
+    externalUrl: 'http://monitor.test',
+    metrics: createAlertmanagerMetrics(registry),
+  });
   context.after(() => notifiers.close());
   const retried: string[] = [];
   return {
-    notifiers, registry, retried,
-    notify: (integration, labels = { alertname: 'A' }, signal = context.signal) => notifiers.notify(request(integration, labels), signal, {}, (message) => retried.push(message)),
+    notifiers,
+    registry,
+    retried,
+    notify: (integration, labels = { alertname: 'A' }, signal = context.signal) =>
+      notifiers.notify(request(integration, labels), signal, {}, (message) => retried.push(message)),
   };
 }

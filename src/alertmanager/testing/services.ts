@@ -28,12 +28,25 @@ type Reply = readonly [status: number, body: string | object];
 
 function success({ path, body }: RecordedRequest, earlier: readonly RecordedRequest[]): Reply {
   if (path.endsWith('/redirect')) return [302, ''];
-  if (path.includes('/sns')) return [200, '<PublishResponse><PublishResult><MessageId>1</MessageId></PublishResult></PublishResponse>'];
+  if (path.includes('/sns'))
+    return [
+      200,
+      '<PublishResponse><PublishResult><MessageId>1</MessageId></PublishResult></PublishResponse>',
+    ];
   if (path.includes('/gettoken')) return [200, { access_token: 'wechat-token' }];
   if (path.includes('/message/send')) return [200, { errcode: 0 }];
   if (path.includes('/sendMessage')) return [200, { ok: true, result: { message_id: 1, chat: { id: 1 } } }];
   if (path.includes('/chat.')) return [200, { ok: true, success: true, ts: '1.2', channel: 'C1' }];
-  if (path.endsWith('/transitions')) return [200, { transitions: [{ id: '1', name: 'Reopen' }, { id: '2', name: 'Close' }] }];
+  if (path.endsWith('/transitions'))
+    return [
+      200,
+      {
+        transitions: [
+          { id: '1', name: 'Reopen' },
+          { id: '2', name: 'Close' },
+        ],
+      },
+    ];
   if (!path.includes('/search')) return [200, 'ok'];
   const label = /ALERT\{\w+\}/.exec(body)?.[0] ?? '';
   const exists = earlier.some((each) => each.path.endsWith('/issue') && each.body.includes(label));
@@ -48,7 +61,10 @@ export async function startServices(context: Pick<TestContext, 'after'>): Promis
     services.requests.push(request);
     const [status, body] = (await services.respond?.(request)) ?? success(request, services.requests);
     const isText = typeof body === 'string';
-    response.writeHead(status, { 'content-type': isText ? 'text/plain' : 'application/json', location: '/moved' });
+    response.writeHead(status, {
+      'content-type': isText ? 'text/plain' : 'application/json',
+      location: '/moved',
+    });
     response.end(isText ? body : JSON.stringify(body));
   };
   const tunnel = createTlsServer(firstIdentity, handle);
@@ -64,6 +80,9 @@ export async function startServices(context: Pick<TestContext, 'after'>): Promis
     server.close();
     for (const socket of sockets) socket.destroy();
   });
-  const services: Services = { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests: [] };
+  const services: Services = {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    requests: [],
+  };
   return services;
 }

@@ -26,6 +26,7 @@ export class SchemaError extends CodedError {
 /** Codes of other rooms that mean that the client should send something else. */
 const badRequestCodes: ReadonlySet<string> = new Set([
   'bad_alert',
+  'bad_alerts',
   'bad_matcher',
   'bad_receiver',
   'bad_regex',

@@ -33,13 +33,25 @@ export function register(program: Command, cli: Cli): void {
     .command('test-receiver')
     .description("Send a test notification and print each service's response; exits with 1 if one fails")
     .argument('<name>', 'name of the receiver')
-    .addOption(new Option('--alertmanager.config.file <path>', 'Alertmanager configuration file.').env('TORCHRING_ALERTMANAGER_CONFIG_FILE').default('alertmanager.yml'))
+    .addOption(
+      new Option('--alertmanager.config.file <path>', 'Alertmanager configuration file.')
+        .env('TORCHRING_ALERTMANAGER_CONFIG_FILE')
+        .default('alertmanager.yml'),
+    )
     .option('--config.file <path>', "The same, under amtool's name.")
     .option('--label <name=value>', 'Label of the test alert. Repeatable.', addPair)
     .option('--annotation <name=value>', 'Annotation of the test alert. Repeatable.', addPair)
     .option('--resolved', 'Resolve the incident that a test with the same labels opened.')
-    .addOption(new Option('--web.external-url <url>', 'Base URL of links in the notification.').env('TORCHRING_WEB_EXTERNAL_URL').default(`http://localhost:${basePortDefault}`))
-    .addOption(new Option('--timeout <duration>', 'Maximum time to wait for the services.').argParser(parseTimeout).default(30_000, '30s'))
+    .addOption(
+      new Option('--web.external-url <url>', 'Base URL of links in the notification.')
+        .env('TORCHRING_WEB_EXTERNAL_URL')
+        .default(`http://localhost:${basePortDefault}`),
+    )
+    .addOption(
+      new Option('--timeout <duration>', 'Maximum time to wait for the services.')
+        .argParser(parseTimeout)
+        .default(30_000, '30s'),
+    )
     .action(async (name: string, values: TestValues) => {
       try {
         cli.setExitCode(await testReceiver(name, values, cli));
@@ -67,14 +79,17 @@ function parseTimeout(text: string): number {
 }
 
 /** A response must not control the terminal. */
-const indented = (text: string): string => `  ${text.replace(/(?!\n)\p{Cc}/gu, ' ').replaceAll('\n', '\n  ')}\n`;
+const indented = (text: string): string =>
+  `  ${text.replace(/(?!\n)\p{Cc}/gu, ' ').replaceAll('\n', '\n  ')}\n`;
 
 async function testReceiver(name: string, values: TestValues, output: CliOutput): Promise<number> {
   const file = values['config.file'] ?? values['alertmanager.config.file'];
   const { config } = await loadAlertmanagerConfig({ file }, diskFiles);
   const receiver = config.receivers.find((each) => each.name === name);
   if (receiver === undefined) {
-    throw new Error(`${file} has no receiver "${name}"; its receivers are: ${config.receivers.map((each) => each.name).join(', ')}`);
+    throw new Error(
+      `${file} has no receiver "${name}"; its receivers are: ${config.receivers.map((each) => each.name).join(', ')}`,
+    );
   }
   const results = sendTestNotification(config, receiver, {
     labels: Labels.fromRecord({ ...defaultLabels, ...values.label }),

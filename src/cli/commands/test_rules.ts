@@ -13,6 +13,7 @@ interface TestValues {
   readonly run?: readonly AnchoredRegex[];
   readonly diff?: boolean;
   readonly debug?: boolean;
+  readonly ignoreUnknownFields?: boolean;
   readonly junit?: string;
   readonly enableFeature: readonly string[];
 }
@@ -28,8 +29,13 @@ export function register(program: Command, cli: Cli): void {
     .argument('<files...>', 'test files')
     .option('--run <regex>', 'Run only the tests whose name matches. Repeatable.', addPattern)
     .option('--diff', 'Print only the alerts and samples that differ.')
+    .option('--ignore-unknown-fields', 'Allow unknown fields in rule files.')
     .option('--debug', 'Print all series at the end of each test.')
-    .addOption(new Option('--enable-feature <names>', 'Comma-separated feature flags that rules may use.').argParser(addNames).default([], 'none'))
+    .addOption(
+      new Option('--enable-feature <names>', 'Comma-separated feature flags that rules may use.')
+        .argParser(addNames)
+        .default([], 'none'),
+    )
     .action(async (files: readonly string[], _values: unknown, command: Command) =>
       cli.setExitCode(await runFiles(files, command.optsWithGlobals<TestValues>(), cli)),
     );
@@ -48,9 +54,13 @@ async function runFiles(files: readonly string[], values: TestValues, output: Cl
   let exitCode = 0;
   for (const file of files) {
     output.out(`Testing ${file}\n`);
-    const suite = await runFile(file, values, output).catch((error: unknown): SuiteResult => ({ file, error: errorText(error), tests: [] }));
+    const suite = await runFile(file, values, output).catch(
+      (error: unknown): SuiteResult => ({ file, error: errorText(error), tests: [] }),
+    );
     suites.push(suite);
-    const problems = suite.error?.split('\n') ?? suite.tests.flatMap(({ name, failures }) => failures.map((failure) => `name: ${name}, ${failure}`));
+    const problems =
+      suite.error?.split('\n') ??
+      suite.tests.flatMap(({ name, failures }) => failures.map((failure) => `name: ${name}, ${failure}`));
     if (problems.length === 0) output.out('  SUCCESS\n\n');
     else {
       output.error(`  FAILED:\n${problems.map((problem) => `    ${problem}\n`).join('')}\n`);
@@ -69,7 +79,13 @@ async function runFiles(files: readonly string[], values: TestValues, output: Cl
 async function runFile(path: string, values: TestValues, output: CliOutput): Promise<SuiteResult> {
   const file = parseTestFile(await diskFiles.readText(path), path);
   const groups = await loadGroups(file.ruleFiles, values, output);
-  const options = { file, groups, features: engineFeatures(values.enableFeature), asDiff: values.diff === true, debug: values.debug ? output.error : undefined };
+  const options = {
+    file,
+    groups,
+    features: engineFeatures(values.enableFeature),
+    asDiff: values.diff === true,
+    debug: values.debug ? output.error : undefined,
+  };
   const tests = [];
   for (const [index, test] of file.tests.entries()) {
     if (values.run?.some((pattern) => pattern.test(test.name)) === false) continue;
@@ -79,13 +95,23 @@ async function runFile(path: string, values: TestValues, output: CliOutput): Pro
   return { file: path, tests };
 }
 
-async function loadGroups(patterns: readonly string[], values: TestValues, output: CliOutput): Promise<RuleGroupConfig[]> {
+async function loadGroups(
+  patterns: readonly string[],
+  values: TestValues,
+  output: CliOutput,
+): Promise<RuleGroupConfig[]> {
   const checks = ruleFileChecks(values.enableFeature);
   const groupsByFile = new Map<string, readonly RuleGroupConfig[]>();
   for (const pattern of patterns) {
     const paths = await diskFiles.glob(pattern);
     if (paths.length === 0) output.error(`  WARNING: rule_files: ${pattern} matches no file\n`);
-    for (const path of paths) groupsByFile.set(path, parseRuleFile(await diskFiles.readText(path), path, checks));
+    for (const path of paths)
+      groupsByFile.set(
+        path,
+        parseRuleFile(await diskFiles.readText(path), path, checks, {
+          ignoreUnknownFields: values.ignoreUnknownFields === true,
+        }),
+      );
   }
   return [...groupsByFile.values()].flat();
 }

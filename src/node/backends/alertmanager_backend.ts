@@ -4,7 +4,7 @@ import type { AlertsViewQuery, SilenceStore } from '../../alerting/index.ts';
 import {
   type AlertmanagerConfig,
   compileMatchers,
-  parseMatchers,
+  parseMatcher,
   receiversView,
   silencesView,
   silenceView,
@@ -94,7 +94,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 
   async silences(filter: readonly string[]): Promise<unknown> {
-    const matchers = compileMatchers(filter.flatMap(parseFilter));
+    const matchers = compileMatchers(filter.map(parseFilter));
     return silencesView(this.#parts.silences.all(), matchers, this.#deps.clock.nowMs());
   }
 
@@ -121,13 +121,13 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 function viewQuery({ receiver, receiverMatchers, filter, ...states }: AlertsQuery): AlertsViewQuery {
   if (receiverMatchers.length > 0)
     throw new CodedError('not_supported', 'receiver_matchers is not supported');
-  return { ...states, receiver: receiver ?? '', filter: filter.flatMap(parseFilter) };
+  return { ...states, receiver: receiver ?? '', filter: filter.map(parseFilter) };
 }
 
 /** Throws CodedError `bad_matcher`. */
-function parseFilter(text: string): ReturnType<typeof parseMatchers> {
+function parseFilter(text: string): ReturnType<typeof parseMatcher> {
   try {
-    return parseMatchers(text);
+    return parseMatcher(text);
   } catch (cause) {
     throw new CodedError('bad_matcher', cause instanceof Error ? cause.message : String(cause), { cause });
   }

@@ -8,7 +8,6 @@ import type { RuleFileChecks } from '../../rules/index.ts';
 import {
   alertmanagerFunctions,
   prometheusFunctionsForCheck,
-  TemplateLibrary,
   validateTemplate,
 } from '../../template/index.ts';
 import { engineFeatures } from '../flags/features.ts';
@@ -70,13 +69,10 @@ export function ruleFileChecks(enabledFeatures: readonly string[]): RuleFileChec
 
 /** Templates in notification settings, as far as Alertmanager checks them when it reads its file. */
 export function validateNotificationTemplate(text: string): string | undefined {
-  return problemOf(() => validateTemplate(text, {}));
-}
-
-/** Reads the template files that match. Rejects with an Error that names the first bad one. */
-export async function checkTemplates(patterns: readonly string[]): Promise<void> {
-  const library = new TemplateLibrary(alertmanagerFunctions(() => 0));
-  for (const pattern of patterns) {
-    for (const path of await diskFiles.glob(pattern)) library.add(path, await diskFiles.readText(path));
-  }
+  return problemOf(() =>
+    validateTemplate(
+      text,
+      alertmanagerFunctions(() => 0),
+    ),
+  );
 }

@@ -27,6 +27,7 @@ export class ConfigReloader {
   readonly #deps: Deps;
   #isLastReloadGood = false;
   #lastConfigMs = 0;
+  #warnings: readonly string[] = [];
   /** Settled once the first configuration is in force, or never will be. */
   readonly #started = Promise.withResolvers<void>();
   #reloading: Promise<void> = this.#started.promise;
@@ -39,6 +40,11 @@ export class ConfigReloader {
 
   get status(): ConfigStatus {
     return { isLastReloadGood: this.#isLastReloadGood, lastConfigMs: this.#lastConfigMs };
+  }
+
+  /** The settings of the active configuration that have no effect. */
+  get warnings(): readonly string[] {
+    return this.#warnings;
   }
 
   /** The first configuration. */
@@ -102,6 +108,7 @@ export class ConfigReloader {
       );
     }
     this.#isLastReloadGood = true;
+    this.#warnings = config.notYetEffective;
     this.#lastConfigMs = clock.nowMs();
   }
 

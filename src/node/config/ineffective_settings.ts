@@ -7,8 +7,14 @@ import type { ConfigReloader } from './config_reloader.ts';
 /** The problem list is limited per code, so further settings share one entry. */
 const separateEntriesMax = 19;
 
-export function reportIneffectiveSettings(registry: Registry, flags: ParsedNodeFlags, reloader: ConfigReloader): void {
-  const features = featuresWithoutEffect(flags.enableFeatures).map((name) => `--enable-feature=${name} has no effect`);
+export function reportIneffectiveSettings(
+  registry: Registry,
+  flags: ParsedNodeFlags,
+  reloader: ConfigReloader,
+): void {
+  const features = featuresWithoutEffect(flags.enableFeatures).map(
+    (name) => `--enable-feature=${name} has no effect`,
+  );
   Problems.of(registry).watch(() => {
     const messages = [...reloader.warnings, ...flags.notYetEffective, ...features];
     const rest = messages.splice(separateEntriesMax);

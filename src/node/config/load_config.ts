@@ -1,10 +1,7 @@
 /** Everything that a node reads at start and at reload, read whole before any of it is applied. */
 
-import {
-  type AlertmanagerConfig,
-  parseAlertmanagerConfig,
-  unsupportedIntegrations,
-} from '../../alertmanager/index.ts';
+import { type AlertmanagerConfig, loadAlertmanagerConfig } from '../../alertmanager/index.ts';
+import { secretReferenceWarnings } from '../../http/index.ts';
 import type { RuleGroupConfig } from '../../rules/index.ts';
 import {
   type FileReader,
@@ -47,11 +44,15 @@ export async function loadConfig(
   const prometheus = await loadPrometheusConfig(paths.prometheus, files, { environment });
   const ruleFiles = await findRuleFiles(prometheus, files);
   const ruleGroups = await loadRuleGroups(ruleFiles.found, files, ruleFileChecks(enabledFeatures));
-  const alertmanager =
-    paths.alertmanager === ''
-      ? undefined
-      : parseAlertmanagerConfig(await files.readText(paths.alertmanager), { file: paths.alertmanager });
-  const summary = summarize(paths, prometheus, ruleGroups, alertmanager?.shownYaml);
+  const setup =
+    paths.alertmanager === '' ? undefined : await loadAlertmanagerConfig({ file: paths.alertmanager }, files);
+  const alertmanager = setup?.config;
+  const templates = (alertmanager?.templateFiles ?? []).map(({ text }) => text);
+  const summary = summarize(paths, prometheus, ruleGroups, alertmanager?.shownYaml.concat(...templates));
+  const isUnheard =
+    alertmanager === undefined &&
+    prometheus.alerting.alertmanagers.length === 0 &&
+    ruleGroups.some(({ rules }) => rules.some(({ alert }) => alert !== ''));
   return {
     prometheus,
     ruleGroups,
@@ -60,15 +61,18 @@ export async function loadConfig(
     summary,
     notYetEffective: [
       ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
-      ...notYetEffective(prometheus, alertmanager),
+      ...notYetEffective(prometheus),
+      ...(setup?.warnings ?? []),
+      ...(isUnheard ? [unheardAlerts] : []),
     ],
   };
 }
 
-function notYetEffective(
-  prometheus: PrometheusConfig,
-  alertmanager: AlertmanagerConfig | undefined,
-): string[] {
+const unheardAlerts =
+  'alerting rules notify nobody: neither --alertmanager.config.file nor alerting.alertmanagers is set';
+
+/** One sentence per setting of prometheus.yml that has no effect. */
+export function notYetEffective(prometheus: PrometheusConfig): string[] {
   const sentences = [...ignoredMechanisms(prometheus)].map(
     (name) => `service discovery ${name} is ignored: it is not supported yet`,
   );
@@ -86,9 +90,6 @@ function notYetEffective(
     );
   section(staleSeriesCompactionThreshold > 0, 'storage.tsdb.stale_series_compaction_threshold');
   section(floatChunkEncoding !== '', 'storage.tsdb.chunk_encoding');
-  if (alertmanager !== undefined) {
-    section(alertmanager.templates.length > 0, 'templates of the Alertmanager configuration');
-    sentences.push(...unsupportedIntegrations(alertmanager));
-  }
+  sentences.push(...secretReferenceWarnings(prometheus));
   return sentences;
 }

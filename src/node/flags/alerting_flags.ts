@@ -1,4 +1,6 @@
+import { parseGoDuration } from '../../config/index.ts';
 import { parseDuration } from '../../model/index.ts';
+import { wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
 const minuteMs = 60_000;
@@ -7,7 +9,18 @@ export interface AlertingFlags {
   readonly rulesForOutageToleranceMs: number;
   readonly rulesForGracePeriodMs: number;
   readonly rulesResendDelayMs: number;
+  readonly silencesMax: number;
+  readonly silenceSizeBytesMax: number;
+  readonly alertsPerNameMax: number;
+  readonly dataRetentionMs: number;
   readonly minorityAlertDelayMs: number;
+}
+
+/** Accepts Alertmanager's `1.5h` as well as Prometheus' `5d`. */
+function parseRetention(text: string): number {
+  const retentionMs = /[dwy]/.test(text) ? parseDuration(text) : parseGoDuration(text);
+  if (retentionMs <= 0) throw new Error('must be positive');
+  return Math.ceil(retentionMs);
 }
 
 export const alertingFlags: FlagsOf<AlertingFlags> = {
@@ -42,5 +55,37 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
     value: 'duration',
     initial: minuteMs,
     parse: parseDuration,
+  },
+  silencesMax: {
+    name: 'silences.max-silences',
+    group: 'Rules and alerting',
+    help: 'Maximum number of silences, including expired ones; 0 means no limit.',
+    value: 'count',
+    initial: 10_000,
+    parse: wholeNumber(0, Number.MAX_SAFE_INTEGER),
+  },
+  silenceSizeBytesMax: {
+    name: 'silences.max-silence-size-bytes',
+    group: 'Rules and alerting',
+    help: 'Maximum size of a silence; 0 means no limit.',
+    value: 'bytes',
+    initial: 0,
+    parse: wholeNumber(0, Number.MAX_SAFE_INTEGER),
+  },
+  alertsPerNameMax: {
+    name: 'alerts.per-alertname-limit',
+    group: 'Rules and alerting',
+    help: 'Maximum number of active alerts per alert name; 0 means no limit.',
+    value: 'count',
+    initial: 0,
+    parse: wholeNumber(0, Number.MAX_SAFE_INTEGER),
+  },
+  dataRetentionMs: {
+    name: 'data.retention',
+    group: 'Rules and alerting',
+    help: 'How long expired silences and notification log entries are kept.',
+    value: 'duration',
+    initial: 120 * 60 * minuteMs,
+    parse: parseRetention,
   },
 };

@@ -21,7 +21,11 @@ export function wireAlerting(
   endpoints: AlertmanagerEndpoints,
 ): AlertingServices {
   const { cluster, system, link, flags, externalUrl, clock, random, log, registry } = context;
-  const silences = new SilenceStore(cluster, clock);
+  const silences = new SilenceStore(cluster, clock, {
+    countMax: flags.silencesMax,
+    sizeBytesMax: flags.silenceSizeBytesMax,
+    retentionMs: flags.dataRetentionMs,
+  });
   const sender = new AlertSender(endpoints, { clock, log, registry });
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
   const rules = wireRules(context, queries, quorum, (posted, fence) => {
@@ -35,6 +39,8 @@ export function wireAlerting(
     cluster,
     quorum,
     notify: context.notify,
+    perAlertnameLimit: flags.alertsPerNameMax,
+    retentionMs: flags.dataRetentionMs,
     onQuorumLoss: flags.clusterOnQuorumLoss,
     silences: () => silences.all(),
     clock,

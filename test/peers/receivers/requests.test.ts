@@ -18,18 +18,31 @@ const first = alert('Small', { severity: 'critical', a: 'x' }, 'two\nlines');
 const large = alert('Large', {}, `🔥é${'long '.repeat(110_000)}text`);
 
 /** One change per step, so that each integration sends exactly one notification per step. */
-const steps = [first, alert('Small', { severity: 'warning', b: 'x' }, 'second'), alert('Small', { job: 'db' }, 'third'), { ...first, endsAt }, large, { ...large, endsAt }];
+const steps = [
+  first,
+  alert('Small', { severity: 'warning', b: 'x' }, 'second'),
+  alert('Small', { job: 'db' }, 'third'),
+  { ...first, endsAt },
+  large,
+  { ...large, endsAt },
+];
 
-const clientHeaders = /^(?:user-agent|accept-encoding|connection|content-length|referer|x-torchring-.*|x-amz-date|amz-sdk-.*)$/;
+const clientHeaders =
+  /^(?:user-agent|accept-encoding|connection|content-length|referer|x-torchring-.*|x-amz-date|amz-sdk-.*)$/;
 
 /** Leaves out the order of JSON keys, and what identifies the client, the port or the time of sending. */
 function comparable({ method, path, headers, body }: RecordedRequest): string {
   const kept = Object.entries(headers)
     .filter(([name]) => !clientHeaders.test(name))
     .map(([name, value]) => [name, String(value).replace(/:\d+$|\/\d{8}(?=\/)|, SignedHeaders.*/g, '')]);
-  const sortKeys = (_: string, value: unknown) => value?.constructor === Object ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
-  return JSON.stringify([path, method, Object.fromEntries(kept), body.startsWith('{') ? JSON.parse(body) : body], sortKeys)
-    .replace(/(?:long[ +]){5,}/g, (run) => `<${run.length} characters>`);
+  const sortKeys = (_: string, value: unknown) =>
+    value?.constructor === Object
+      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : value;
+  return JSON.stringify(
+    [path, method, Object.fromEntries(kept), body.startsWith('{') ? JSON.parse(body) : body],
+    sortKeys,
+  ).replace(/(?:long[ +]){5,}/g, (run) => `<${run.length} characters>`);
 }
 
 async function requestsOf(context: Cleanup, kind: 'real' | 'ours'): Promise<string[][]> {
@@ -40,7 +53,12 @@ async function requestsOf(context: Cleanup, kind: 'real' | 'ours'): Promise<stri
     const before = services.requests.length;
     assert.equal((await side.api('alerts', [posted])).status, 200);
     expected += count;
-    await until(`${kind} sent ${expected} notifications`, 60_000, async () => (await metricSum(side, 'alertmanager_notification_latency_seconds_count')) >= expected || undefined);
+    await until(
+      `${kind} sent ${expected} notifications`,
+      60_000,
+      async () =>
+        (await metricSum(side, 'alertmanager_notification_latency_seconds_count')) >= expected || undefined,
+    );
     assert.equal(await metricSum(side, 'alertmanager_notification_requests_failed_total'), 0, side.log());
     return services.requests.slice(before).map(comparable).sort();
   };
@@ -51,11 +69,17 @@ async function requestsOf(context: Cleanup, kind: 'real' | 'ours'): Promise<stri
   return requests;
 }
 
-test('every HTTP integration sends the same requests as Alertmanager', { skip: skipWithoutPeers }, async (context) => {
+test('every HTTP integration sends the same requests as Alertmanager', {
+  skip: skipWithoutPeers,
+}, async (context) => {
   const [real, ours] = await Promise.all([requestsOf(context, 'real'), requestsOf(context, 'ours')]);
-  const only = (these: string[][], others: string[][]) => these.flatMap((step, i) => step.filter((request) => !others[i]?.includes(request)));
+  const only = (these: string[][], others: string[][]) =>
+    these.flatMap((step, i) => step.filter((request) => !others[i]?.includes(request)));
   assert.deepEqual(only(ours, real), only(real, ours));
   assert.deepEqual(ours, real);
-  assert.ok(ours.flat().some((request) => request.includes('"transition":{"id":"2"}')), 'a Jira issue was closed');
+  assert.ok(
+    ours.flat().some((request) => request.includes('"transition":{"id":"2"}')),
+    'a Jira issue was closed',
+  );
   context.diagnostic(`${ours.flat().length} requests of ${integrationCount} integrations compared`);
 });
