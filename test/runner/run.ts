@@ -1,0 +1,75 @@
+/**
+ * Runs a tier of the tests, or the given files, several at a time, and lists the slowest files.
+ * Usage: node test/runner/run.ts [--tier quick|slow|all] [--cores N] [--no-skips] [FILE...]
+ */
+import { availableParallelism } from 'node:os';
+import { resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { type FileResult, runFile } from './run_file.ts';
+import { coresFor, testFiles } from './tiers.ts';
+
+const slowestShown = 15;
+/** Skips for a missing privilege, which `--no-skips` tolerates because no installation can provide it. */
+const privilegeSkip = /\b(mount|mounted|cgroup|namespaces?|root)\b/;
+
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    tier: { type: 'string', default: 'quick' },
+    // Slightly more than there are: even a busy test waits at times.
+    cores: { type: 'string', default: String(Math.min(8, availableParallelism()) + 0.5) },
+    'no-skips': { type: 'boolean', default: false },
+  },
+});
+const { tier } = values;
+if (tier !== 'quick' && tier !== 'slow' && tier !== 'all')
+  throw new Error('--tier must be quick, slow or all');
+const cores = Number(values.cores);
+if (!(cores >= 1)) throw new Error('--cores must be at least 1');
+
+// Without it, every test process strips the types of the same modules again.
+process.env['NODE_COMPILE_CACHE'] ??= resolve('node_modules/.cache/tests');
+
+async function runAll(files: readonly string[]): Promise<FileResult[]> {
+  const results: FileResult[] = [];
+  const running = new Set<Promise<void>>();
+  let freeCores = cores;
+  for (const file of files) {
+    while (coresFor(file) > freeCores) await Promise.race(running);
+    freeCores -= coresFor(file);
+    const done = runFile(file).then((result) => {
+      results.push(result);
+      print(`[${results.length}/${files.length}] ${file}\n${result.report}`);
+      freeCores += coresFor(file);
+      running.delete(done);
+    });
+    running.add(done);
+  }
+  await Promise.all(running);
+  return results;
+}
+
+const results = await runAll(positionals.length > 0 ? positionals : testFiles(tier));
+const skips = results.flatMap((result) => result.skips);
+const forbidden = skips.filter(({ reason }) => values['no-skips'] && !privilegeSkip.test(reason));
+const failures = [
+  ...results.flatMap((result) => result.failures),
+  ...forbidden.map(({ test, reason }) => `${test} was skipped: ${reason}`),
+];
+const passed = results.reduce((sum, result) => sum + result.passed, 0);
+const skipped = skips.length - forbidden.length;
+
+print('Slowest files:');
+for (const { file, durationMs } of results
+  .sort((a, b) => b.durationMs - a.durationMs)
+  .slice(0, slowestShown)) {
+  print(`${(durationMs / 1000).toFixed(1).padStart(8)} s  ${file}`);
+}
+print('');
+for (const failure of failures) print(`✖ ${failure}`);
+const totals = { tests: passed + failures.length + skipped, pass: passed, fail: failures.length, skipped };
+for (const [name, count] of Object.entries(totals)) print(`ℹ ${name} ${count}`);
+print(`ℹ duration_ms ${Math.round(performance.now())}`);
+process.exitCode = failures.length > 0 || totals.tests === 0 ? 1 : 0;

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { testFiles, tierOf } from './tiers.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'torchring-runner-'));
+after(() => rmSync(directory, { recursive: true }));
+
+function run(bodies: readonly string[], ...flags: string[]): { status: number | null; stdout: string } {
+  const files = bodies.map((body, i) => {
+    const file = join(directory, `${i}.mjs`);
+    writeFileSync(file, `import { after, test } from 'node:test';\n${body}`);
+    return file;
+  });
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+  return spawnSync(process.execPath, [join(import.meta.dirname, 'run.ts'), ...flags, ...files], {
+    env,
+    encoding: 'utf8',
+  });
+}
+
+test('every file is in exactly one tier, and a new one under test/ is slow', () => {
+  assert.deepEqual([...testFiles('quick'), ...testFiles('slow')].sort(), testFiles('all').sort());
+  assert.ok(testFiles('quick').includes('test/scenario/processes.test.ts'));
+  assert.deepEqual(['test/new/a.test.ts', 'src/new/a.test.ts'].map(tierOf), ['slow', 'quick']);
+});
+
+test('a failed test, a failed hook, a crash and a late error each fail the run', () => {
+  const bodies = [
+    "test('a', () => { throw new Error('first'); });",
+    "test('a', () => {}); after(() => { throw new Error('second'); });",
+    "test('a', () => process.kill(process.pid, 'SIGKILL'));",
+    "test('a', () => { setTimeout(() => { throw new Error('fourth'); }, 20); });",
+  ];
+  const { status, stdout } = run(bodies);
+  assert.equal(status, 1);
+  for (const i of bodies.keys()) assert.match(stdout, new RegExp(`^✖ .*/${i}\\.mjs: `, 'm'));
+  for (const message of ['first', 'second', 'fourth'])
+    assert.ok(stdout.includes(`Error: ${message}`), stdout);
+});
+
+test('a skip fails the run only with --no-skips', () => {
+  const bodies = ["test('a', () => {}); test('b', { skip: 'no peers' }, () => {});"];
+  const { status, stdout } = run(bodies);
+  assert.equal(status, 0);
+  assert.match(stdout, /Slowest files:\n.*0\.mjs\n\nℹ tests 2\nℹ pass 1\nℹ fail 0\nℹ skipped 1\n/);
+  assert.equal(run(bodies, '--no-skips').status, 1);
+});
