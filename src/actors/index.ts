@@ -1,5 +1,6 @@
 export { AlertService } from './alerts/alert_service.ts';
 export { controlProps, type Peers, type SyncChange } from './control/control_actor.ts';
+export { diskName, diskProps } from './control/disk_actor.ts';
 export { LocalWorkers, type ShardExecution, type ShardWrite } from './control/local_workers.ts';
 export { DiscoveryManager } from './discovery/discovery_manager.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';

@@ -235,6 +235,8 @@ export interface PrometheusBackend {
   cluster(): Promise<ClusterView>;
   /** Rejects with CodedError: `bad_data` when it is refused as things are, `unavailable` when nobody leads. */
   changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
+  /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
+  verifyCluster(start: boolean): Promise<readonly NodeVerification[]>;
   reloadCluster(): Promise<readonly ReloadResult[]>;
   /** The exposition of this node's own metrics, all threads summed. */
   metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
@@ -300,4 +302,15 @@ export interface ReloadResult {
   readonly status: 'reloaded' | 'failed' | 'down';
   readonly configHash?: string;
   readonly error?: string;
+}
+
+export interface NodeVerification {
+  readonly node: string;
+  /** `idle`: no scrub has run since the node started. `unavailable`: it does not respond, as during a repair. */
+  readonly state: 'idle' | 'running' | 'done' | 'failed' | 'unavailable';
+  /** From 0 to 1. */
+  readonly progress: number;
+  readonly comparedShards: number;
+  readonly skippedShards: number;
+  readonly findings: readonly string[];
 }

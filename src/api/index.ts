@@ -13,6 +13,7 @@ export type {
   MetadataFilter,
   MovementView,
   MoveProgressView,
+  NodeVerification,
   Notification,
   NotificationsQuery,
   PrometheusBackend,

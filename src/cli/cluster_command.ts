@@ -112,7 +112,7 @@ async function change(client: ApiClient, action: ClusterAction, nodeId: string):
 }
 
 /** In the node's words, where it has any. */
-function refusal({ status, json, line }: NodeAnswer): Error {
+export function refusal({ status, json, line }: NodeAnswer): Error {
   const { error } = (json ?? {}) as { error?: string };
   if (status === 401) return new Error('authentication failed: see --http.config.file');
   return new Error(

@@ -15,6 +15,8 @@ export const capabilities = [
   'alert-state',
   // Compares and reloads its configuration for peers.
   'config-agreement',
+  // Responds to the `scrub` and `startScrub` reports.
+  'scrub',
 ] as const;
 
 export type Capability = (typeof capabilities)[number];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { CodedError } from '../base/index.ts';
+import { CodedError, seededRandom } from '../base/index.ts';
 import { placementShard, sampleEpoch, singleEntry } from '../cluster/index.ts';
 import { Labels, type WriteBatch, WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
@@ -37,6 +37,7 @@ class World {
     } as unknown as HostedShards,
     new PeerChannel(this.control, this.scheduler.clock),
     this.scheduler.clock,
+    seededRandom(1),
     2,
   );
   #version = 0;

@@ -4,8 +4,7 @@
  * for good, or not reachable now. Sending twice is harmless, since a sample is a (series, time, value) in a set; the owner is
  * told of it, or it would take what it has already for out of order.
  */
-import { randomInt } from 'node:crypto';
-import { type Clock, CodedError, errorText } from '../base/index.ts';
+import { type Clock, CodedError, errorText, type Random } from '../base/index.ts';
 import { placementShard } from '../cluster/index.ts';
 import type { Labels, WriteBatch } from '../model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
@@ -68,13 +67,20 @@ export class Router {
   #isStopped = false;
 
   /** `minInSync` nodes have to have what is promised. */
-  constructor(view: ClusterView, hosted: HostedShards, peers: PeerChannel, clock: Clock, minInSync = 1) {
+  constructor(
+    view: ClusterView,
+    hosted: HostedShards,
+    peers: PeerChannel,
+    clock: Clock,
+    random: Random,
+    minInSync = 1,
+  ) {
     this.#minInSync = minInSync;
     this.#view = view;
     this.#hosted = hosted;
     this.#peers = peers;
     this.#clock = clock;
-    this.#sent = new SentBatches(randomInt(2 ** 32), clock);
+    this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
 
   /** No further attempts: what is under way ends with this one. */

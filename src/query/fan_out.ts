@@ -7,7 +7,7 @@ import type { Matcher, SeriesColumns } from '../model/index.ts';
 import { QueryError, type SampleStats, type SelectRequest, type Storage } from '../promql/index.ts';
 import { openAnswer, type Unreadable } from './answer.ts';
 import { ReplicaAwayError, StaleTableError } from './errors.ts';
-import { Gaps } from './missing.ts';
+import { Gaps, lostSamplesReason } from './missing.ts';
 import type { NodeCalls } from './node_calls.ts';
 import { narrowed, pinnedShards } from './pinned.ts';
 import type { Assignment, OpenShards, Replicas, ShardsAt } from './replicas.ts';
@@ -246,7 +246,9 @@ export class Attempt {
   }
 
   #addUnreadable({ nodeId }: ShardsAt, { shards, reason }: Unreadable): void {
-    this.#gaps.add({ nodeId, shards }, `cannot read its disk (${reason})`, false);
+    // Lost samples do not come back, so rules must not wait for them.
+    if (reason.startsWith(lostSamplesReason)) this.#gaps.add({ nodeId, shards }, reason, true);
+    else this.#gaps.add({ nodeId, shards }, `cannot read its disk (${reason})`, false);
   }
 }
 

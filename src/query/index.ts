@@ -9,7 +9,7 @@ export { execute, type LocalShards } from './executor.ts';
 export { type ExemplarSeries, type ExemplarSeriesJson, findExemplars } from './exemplars.ts';
 export { findSeries, findStrings, type LookupResult, selectSeries } from './lookup.ts';
 export { joinRepeated } from './merge.ts';
-export { formatShards } from './missing.ts';
+export { formatShards, lostSamplesReason } from './missing.ts';
 export type { LookupRequest } from './payload.ts';
 export { ExecuteKind } from './payload.ts';
 export type {

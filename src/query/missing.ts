@@ -14,6 +14,9 @@ export function formatShards(shards: Iterable<number>): string {
   return parts.join(', ');
 }
 
+/** How the reason of an unreadable shard begins when the shard lost part of its past and is otherwise served. */
+export const lostSamplesReason = 'lost samples to disk damage';
+
 const frozenWarning =
   'incomplete answer: this node has no quorum; samples stored by other nodes may be missing';
 
@@ -58,6 +61,7 @@ export class Gaps {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([nodeId, { reason, shards }]) => {
         const noun = shards.size === 1 ? 'shard' : 'shards';
+        if (reason.startsWith(lostSamplesReason)) return `incomplete answer: node ${nodeId} ${reason}`;
         return `incomplete answer: node ${nodeId} ${reason}; its data for ${noun} ${formatShards(shards)} is missing`;
       });
     return this.#isFrozen ? [frozenWarning, ...ofNodes] : ofNodes;

@@ -21,6 +21,7 @@ class Replica {
   readonly control = new TestInbox<ControlMessage>('/control');
   readonly mended: string[] = [];
   readonly registry = new Registry();
+  expiredBeforeMs = Number.NEGATIVE_INFINITY;
   samples = new Map<number, number>();
   readonly comparisons: Comparisons;
 
@@ -34,7 +35,11 @@ class Replica {
     };
     this.comparisons = new Comparisons(
       this.view,
-      { hosted: [0], isMine: () => true, store: () => ({ select }) as unknown as ShardStore },
+      {
+        hosted: [0],
+        expiredBeforeMs: async () => this.expiredBeforeMs,
+        store: () => ({ select, stats: () => undefined }) as unknown as ShardStore,
+      },
       {
         control: this.control,
         clock: this.scheduler.clock,
@@ -125,6 +130,20 @@ test('a difference that passes is none, and who is not in sync, or silent, is no
   a.comparisons.stop();
 });
 
+test('samples that either replica has expired are no difference; newer ones are', async () => {
+  for (const side of [0, 1] as const) {
+    const replicas = pair();
+    const [[a, b], expired] = [replicas, replicas[side]];
+    const nowMs = a.scheduler.clock.nowMs();
+    expired.expiredBeforeMs = nowMs - 60 * minuteMs;
+    expired.samples = new Map([...expired.samples].filter(([time]) => time >= expired.expiredBeforeMs));
+    b.samples.delete(nowMs - 30 * minuteMs);
+    await compare(a, b, 10 * minuteMs);
+    assert.deepEqual(a.mended, ['0 b']);
+    a.comparisons.stop();
+  }
+});
+
 test('a shard has the same digest however its samples came and lie', async () => {
   const directory = await openStoreDirectory(
     'both',
@@ -144,7 +163,7 @@ test('a shard has the same digest however its samples came and lie', async () =>
       view.update({ self: 'a', table: { version: 1, shards: [entry] }, live: ['a'] });
       const replica = new Comparisons(
         view,
-        { hosted: [0], isMine: () => true, store: () => store },
+        { hosted: [0], expiredBeforeMs: async () => Number.NEGATIVE_INFINITY, store: () => store },
         {
           control: new TestInbox<ControlMessage>('/control'),
           clock: new DeterministicScheduler(1).clock,

@@ -2,6 +2,7 @@
  * Whether the replicas of a shard have the same: in the background an owner asks those in sync, span after span of time, for a few
  * numbers, once nothing more is expected there. Nothing should ever differ. What does is said, counted, and mended.
  */
+
 import {
   type Clock,
   CodedError,
@@ -15,16 +16,20 @@ import {
 import type { ActorRef } from '../runtime/index.ts';
 import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
 import {
+  addDigests,
   compareKind,
   type Digest,
   type DigestRequest,
   decodeDigest,
   decodeDigestRequest,
+  decodeExpiry,
   digestOf,
   encodeDigest,
   encodeDigestRequest,
+  encodeExpiry,
   isSameDigest,
 } from './digest.ts';
+import { spansOf } from './repair/spans.ts';
 
 /** Short enough for a busy shard to be read at once, and long enough for reading a run of samples to be worth it. */
 const spanMs = 15 * 60_000;
@@ -36,6 +41,8 @@ const stepMs = 500;
 /** A late sample, or a deletion, may have reached one of two only. */
 const againMs = 30_000;
 const looksMax = 4;
+/** Replicas apply the retention time at different moments. */
+const expiryMarginMs = 10 * 60_000;
 const deadlineMs = 20_000;
 
 interface Progress {
@@ -58,7 +65,7 @@ interface Deps {
 
 export class Comparisons {
   readonly #view: ClusterView;
-  readonly #hosted: Pick<HostedShards, 'hosted' | 'store' | 'isMine'>;
+  readonly #hosted: Pick<HostedShards, 'hosted' | 'store' | 'expiredBeforeMs'>;
   readonly #deps: Deps;
   readonly #progress = new Map<number, Progress>();
   readonly #spans: Counter;
@@ -67,7 +74,11 @@ export class Comparisons {
   #timer: Timer | undefined;
   #calls = 0;
 
-  constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'store' | 'isMine'>, deps: Deps) {
+  constructor(
+    view: ClusterView,
+    hosted: Pick<HostedShards, 'hosted' | 'store' | 'expiredBeforeMs'>,
+    deps: Deps,
+  ) {
     this.#view = view;
     this.#hosted = hosted;
     this.#deps = deps;
@@ -107,12 +118,53 @@ export class Comparisons {
     const { self, table } = this.#view;
     const { epoch, inSync = [] } = table.shards[request.shard] ?? {};
     const isComparable = epoch === request.epoch && inSync.includes(self);
-    return encodeDigest(isComparable ? await this.#digest(request) : undefined);
+    if (!isComparable) return encodeDigest(undefined);
+    const expiredBeforeMs = await this.#hosted.expiredBeforeMs(request.shard);
+    if (request.fromMs < expiredBeforeMs) return encodeExpiry(expiredBeforeMs);
+    return encodeDigest(await this.#digest(request));
   }
 
-  async #digest({ shard, fromMs, toMs }: DigestRequest): Promise<Digest> {
-    const series = (await this.#hosted.store(shard)?.select([], fromMs, toMs)) ?? [];
-    return digestOf(series, new Pace(this.#deps.clock, this.#stopped.signal));
+  /**
+   * The nodes whose samples differ from this one's, each with a text that stays the same while the difference does. What
+   * any replica has expired is left out. Rejects when a node cannot be compared now.
+   */
+  async differences(range: DigestRequest, nodes: readonly string[]): Promise<Map<string, string>> {
+    const expiredBeforeMs = Math.ceil(await this.#hosted.expiredBeforeMs(range.shard));
+    const request = { ...range, fromMs: Math.max(range.fromMs, expiredBeforeMs + expiryMarginMs) };
+    const found = new Map<string, string>();
+    if (request.fromMs > request.toMs || nodes.length === 0) return found;
+    const [mine, ...responses] = await Promise.all([
+      this.#digest(request),
+      ...nodes.map((node) => this.#ask(node, request)),
+    ]);
+    const expiredMs = Math.max(...responses.map((response) => decodeExpiry(response) ?? 0));
+    if (expiredMs > request.fromMs)
+      return this.differences({ ...range, fromMs: expiredMs + expiryMarginMs }, nodes);
+    for (const [i, node] of nodes.entries()) {
+      const theirs = decodeDigest(responses[i] as Uint8Array);
+      if (theirs === undefined) throw new CodedError('unavailable', `${node} is not in sync`);
+      if (!isSameDigest(mine, theirs))
+        found.set(node, `${mine.samples - theirs.samples}/${(mine.low - theirs.low) | 0}`);
+    }
+    this.#spans.inc(nodes.length);
+    return found;
+  }
+
+  /** Reports a confirmed difference and merges the two replicas. */
+  repair({ shard, fromMs }: DigestRequest, node: string): void {
+    this.#differences.inc();
+    const span = new Date(fromMs).toISOString();
+    this.#deps.log.error({ shard, node, span }, 'Anti-entropy found a replica that differs from its owner');
+    this.#deps.mend(shard, node);
+  }
+
+  async #digest(request: DigestRequest): Promise<Digest> {
+    const store = this.#hosted.store(request.shard);
+    const pace = new Pace(this.#deps.clock, this.#stopped.signal);
+    let digest: Digest = { samples: 0, low: 0, high: 0 };
+    for (const { fromMs, toMs } of spansOf(request, store?.stats()))
+      digest = addDigests(digest, await digestOf((await store?.select([], fromMs, toMs)) ?? [], pace));
+    return digest;
   }
 
   async #step(): Promise<void> {
@@ -144,29 +196,17 @@ export class Comparisons {
   async #compare(shard: number, progress: Progress, others: readonly string[]): Promise<void> {
     const { epoch, fromMs } = progress;
     const request = { shard, epoch, fromMs, toMs: fromMs + spanMs - 1 };
-    const [mine, ...theirs] = await Promise.all([
-      this.#digest(request),
-      ...others.map((node) => this.#ask(node, request)),
-    ]);
-    // Whoever can't say is asked another time.
-    if (mine === undefined || theirs.includes(undefined)) return;
-    this.#spans.inc(theirs.length);
-    const different = others.filter((_, i) => !isSameDigest(mine, theirs[i] as Digest));
+    const different = [...(await this.differences(request, others)).keys()];
     if (different.length > 0 && ++progress.differences < looksMax) {
       progress.notBeforeMs = this.#deps.clock.nowMs() + againMs;
       return;
     }
     progress.differences = 0;
     progress.fromMs += spanMs;
-    for (const node of different) {
-      this.#differences.inc();
-      const span = new Date(fromMs).toISOString();
-      this.#deps.log.error({ shard, node, span }, 'Anti-entropy found a replica that differs from its owner');
-      this.#deps.mend(shard, node);
-    }
+    for (const node of different) this.repair(request, node);
   }
 
-  async #ask(nodeId: string, request: DigestRequest): Promise<Digest | undefined> {
+  async #ask(nodeId: string, request: DigestRequest): Promise<Uint8Array> {
     const payload = encodeDigestRequest(request);
     const id = `compare-${this.#view.self}-${request.shard}-${++this.#calls}`;
     const [answer] = await this.#deps.control.ask<readonly Uint8Array[]>(
@@ -182,6 +222,6 @@ export class Comparisons {
       }),
       deadlineMs,
     );
-    return answer === undefined ? undefined : decodeDigest(answer);
+    return answer ?? encodeDigest(undefined);
   }
 }

@@ -77,6 +77,22 @@ function takenIn(hash: number, word: number): number {
   return (Math.imul((next << 13) | (next >>> 19), 5) + 0xe6546b64) | 0;
 }
 
+/** The digest of two disjoint sets of samples. */
+export function addDigests(a: Digest, b: Digest): Digest {
+  return { samples: a.samples + b.samples, low: (a.low + b.low) >>> 0, high: (a.high + b.high) >>> 0 };
+}
+
+/** In place of a digest: the replica has expired part of the range. Release 0.1.0 reads it as "no copy to compare". */
+export function encodeExpiry(expiredBeforeMs: number): Uint8Array<ArrayBuffer> {
+  return encoded([2, Math.ceil(expiredBeforeMs), 0, 0]);
+}
+
+/** Undefined for a response that encodeExpiry did not write. */
+export function decodeExpiry(bytes: Uint8Array): number | undefined {
+  const [kind, expiredBeforeMs] = decoded(bytes, 2);
+  return kind === 2 ? expiredBeforeMs : undefined;
+}
+
 export function isSameDigest(a: Digest, b: Digest): boolean {
   return a.samples === b.samples && a.low === b.low && a.high === b.high;
 }

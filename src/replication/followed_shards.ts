@@ -169,6 +169,8 @@ export class FollowedShards {
   }
 
   #warn(shard: number, error: unknown): void {
+    // The store has logged that its disk refuses writes.
+    if (error instanceof CodedError && error.code === 'store_failed') return;
     this.#deps.log.warn({ shard, err: errorText(error) }, 'Failed to store replicated samples');
   }
 

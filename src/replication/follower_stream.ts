@@ -2,7 +2,7 @@
  * One replica of one shard as its owner sees it: what it was sent, what it has, and who waits for it. It begins with what
  * series' numbers mean; then come the records, and beside them, for a replica that lacks more, everything else once.
  */
-import type { Clock } from '../base/index.ts';
+import { assert, type Clock } from '../base/index.ts';
 import { encodeWriteBatch } from '../model/index.ts';
 import type { ExportedBatch, ShardStore, WindowCopy } from '../tsdb/index.ts';
 import type { ReplicaFrame } from './frames.ts';
@@ -115,6 +115,7 @@ export class FollowerStream {
     const { promise, ...waiter } = Promise.withResolvers<void>();
     const sinceMs = this.#options.clock.monotonicMs();
     const logged = { bytes, sequence: this.#options.store.lastSequence };
+    assert(logged.sequence >= (this.#records.at(-1)?.sequence ?? 0), 'records are replicated in WAL order');
     this.#sendOrHold(logged, awaits ? { sinceMs, ...waiter } : undefined, mayWait);
     return awaits ? promise : undefined;
   }
@@ -195,6 +196,7 @@ export class FollowerStream {
   async export(copied: Copied): Promise<boolean> {
     // What is lost from now on is not in what follows.
     this.#hasLost = false;
+    assert(!this.#isExporting && this.#missed === undefined, 'a replica gets one catch-up at a time');
     this.#isExporting = true;
     try {
       this.#isComplete = (await this.#exportAll(copied)) && !this.#hasLost;
@@ -341,6 +343,7 @@ export class FollowerStream {
     const frame = { shard, epoch, stream: this.#stream, ...body };
     this.#open++;
     const delivered = (delivery: Delivery): void => {
+      assert(this.#open > 0, 'each frame is acknowledged once');
       this.#open--;
       done(delivery);
     };

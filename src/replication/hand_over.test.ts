@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { CodedError, silentLogger } from '../base/index.ts';
+import { CodedError, seededRandom, silentLogger } from '../base/index.ts';
 import { singleEntry } from '../cluster/index.ts';
 import { Labels, WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
@@ -69,6 +69,7 @@ class World {
       log: silentLogger,
       registry: new Registry(),
       control: this.control,
+      random: seededRandom(1),
       peers: new PeerChannel(this.control, this.scheduler.clock),
       moves: { begin: () => undefined, leave: () => Promise.resolve() },
       queryTimeoutMs,

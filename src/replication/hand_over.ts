@@ -3,13 +3,14 @@
  * epoch they were written in; both merge at any age. When the owner has acknowledged all of a shard, the control group is told to read it there
  * alone; the data here is deleted a while later, after every query that may still be reading it.
  */
-import { randomInt } from 'node:crypto';
+
 import {
   type Clock,
   CodedError,
   Counter,
   errorText,
   type Logger,
+  type Random,
   type Registry,
   type Timer,
 } from '../base/index.ts';
@@ -21,6 +22,7 @@ import { actorErrorCodes, isListed, shardsToHandOver } from '../shards/index.ts'
 import type { ExportedBatch, WindowCopy } from '../tsdb/index.ts';
 import type { ReplicaFrame } from './frames.ts';
 import { encodeFrames } from './frames.ts';
+import { assertDeletable } from './invariants.ts';
 import type { Moves } from './moves.ts';
 import { bringWindow } from './sent_windows.ts';
 
@@ -36,6 +38,7 @@ const reportDeadlineMs = 60_000;
 
 interface Deps {
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Logger;
   readonly registry: Registry;
   readonly control: ActorRef<ControlMessage>;
@@ -269,7 +272,7 @@ export class HandOver {
   /** Most of the time before a split the owner has just so. */
   async #giveWindow(shard: number, owner: string, epoch: number, copy: WindowCopy): Promise<void> {
     const { clock, moves } = this.#deps;
-    const frame = { shard, epoch, stream: randomInt(2 ** 47), dataEpoch: 0 };
+    const frame = { shard, epoch, stream: this.#deps.random.below(2 ** 47), dataEpoch: 0 };
     const { placedSince } = this.#view;
     const from: ReplicaFrame = {
       ...frame,
@@ -340,13 +343,15 @@ export class HandOver {
   }
 
   #isDisposable(shard: number): boolean {
-    return this.#isGiven(shard) && !this.#isRead(shard);
+    // A shard whose replicas have all lost their disks has no owner for a moment.
+    return this.#isGiven(shard) && !this.#isRead(shard) && this.#view.table.shards[shard]?.owner !== '';
   }
 
   #delete(shard: number): void {
     this.#deletions.delete(shard);
     // Owned again, or by yet another node, meanwhile: another round decides.
     if (!this.#isDisposable(shard)) return;
+    assertDeletable(shard, this.#view.table.shards[shard], this.#view.self);
     this.#given.delete(shard);
     this.#hosted
       .deleteShard(shard)

@@ -6,4 +6,7 @@ export { hasStored } from './frames.ts';
 export { HandOver } from './hand_over.ts';
 export { MoveBudget } from './move_budget.ts';
 export { type MoveReport, Moves } from './moves.ts';
+export type { DiskMessage } from './repair/messages.ts';
+export type { ScrubStatus } from './repair/scrubber.ts';
+export { type Repair, startRepair } from './repair/start_repair.ts';
 export { Replication } from './replication.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { CodedError, silentLogger } from '../base/index.ts';
+import { CodedError, seededRandom, silentLogger } from '../base/index.ts';
 import type { ShardEntry } from '../cluster/index.ts';
 import { WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
@@ -51,6 +51,7 @@ class World {
     },
     {
       control: this.control,
+      random: seededRandom(1),
       peers: new PeerChannel(this.control, this.scheduler.clock),
       clock: this.scheduler.clock,
       log: silentLogger,

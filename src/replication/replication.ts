@@ -3,8 +3,16 @@
  * an append is acknowledged when those in sync have it. One that does not answer is first taken out of the committed table. One that lacks
  * something gets it, and is put in again when it is level.
  */
-import { randomInt } from 'node:crypto';
-import { type Clock, CodedError, errorText, type Logger, type Registry, type Timer } from '../base/index.ts';
+
+import {
+  type Clock,
+  CodedError,
+  errorText,
+  type Logger,
+  type Random,
+  type Registry,
+  type Timer,
+} from '../base/index.ts';
 import type { ShardEntry, ShardTable } from '../cluster/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import type { ClusterView, ControlMessage, HostedShards, PeerChannel } from '../shards/index.ts';
@@ -14,6 +22,7 @@ import { Absences } from './absences.ts';
 import { FollowerStream } from './follower_stream.ts';
 import type { ReplicaFrame } from './frames.ts';
 import { encodeFrames } from './frames.ts';
+import { assertReplicable, assertTableFollows } from './invariants.ts';
 import { registerReplicationMetrics } from './metrics.ts';
 import { type Copied, nothingCopied } from './missed_records.ts';
 import type { Moves } from './moves.ts';
@@ -66,6 +75,7 @@ interface Followed {
 interface Deps {
   readonly control: ActorRef<ControlMessage>;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Logger;
   readonly registry: Registry;
   readonly moves: Pick<Moves, 'begin' | 'leave'>;
@@ -79,7 +89,7 @@ export class Replication {
   readonly #owned = new Map<number, OwnedShard>();
   readonly #links = new Map<string, PeerLink>();
   /** Of calls and streams of this worker's life. */
-  readonly #life = randomInt(2 ** 31);
+  readonly #life: number;
   #streams = 0;
   #records = 0;
   #copiedShards = 0;
@@ -107,6 +117,7 @@ export class Replication {
     this.#view = view;
     this.#hosted = hosted;
     this.#deps = deps;
+    this.#life = deps.random.below(2 ** 31);
     this.#absences = new Absences(view, hosted, deps.clock);
     this.#partings = new Partings(deps.clock, (node, frame, done) => this.#linkTo(node).send(frame, done));
     registerReplicationMetrics(deps.registry, {
@@ -127,6 +138,7 @@ export class Replication {
   /** Follows the table; to be called when it or the members have changed, and when a shard was opened. */
   reconcile(): void {
     if (this.#isStopped) return;
+    if (!this.#view.isProvisional) assertTableFollows(this.#table, this.#view.table);
     this.#noteInherited();
     this.#openCopied();
     // Before those who have left are forgotten.
@@ -329,7 +341,9 @@ export class Replication {
     record: Uint8Array,
     mayWait: boolean,
   ): Promise<void> | undefined {
-    const inSync = this.#view.table.shards[shard]?.inSync ?? [];
+    const entry = this.#view.table.shards[shard];
+    if (!this.#isStopped) assertReplicable(shard, entry, this.#view.self, owned);
+    const inSync = entry?.inSync ?? [];
     const { followers, joining, leaving } = owned;
     const parted = this.#partings.of(shard);
     const awaited: Promise<void>[] = parted === undefined ? [] : [parted];
@@ -393,7 +407,7 @@ export class Replication {
       ? awaited
       : awaited.filter(({ owned, stream }) => stream.needsExport || owned.joining.get(node)?.isUnsure);
     if (leaving.length > 0) this.#change(node, false, leaving);
-    if (!this.#view.isLive(node)) return;
+    if (!this.#view.acceptsSamples(node)) return;
     if (leaving.length === 0 && this.#links.get(node)?.isReachable === true) this.#join(node, streams);
     this.#export(node, streams);
   }

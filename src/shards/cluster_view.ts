@@ -129,6 +129,11 @@ export class ClusterView {
     return this.#state.live.includes(nodeId);
   }
 
+  /** Whether the node is up and its disk is not full. */
+  acceptsSamples(nodeId: string): boolean {
+    return this.isLive(nodeId) && this.#state.full?.includes(nodeId) !== true;
+  }
+
   get live(): readonly string[] {
     return this.#state.live;
   }

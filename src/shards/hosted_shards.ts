@@ -2,6 +2,7 @@
  * The shards that one worker has: their stores, opened at start with every log replayed, and one actor each. Reads go
  * to the stores directly, over any set of shards at once; writes go through the actors.
  */
+
 import { join } from 'node:path';
 import { type Clock, CodedError, errorText, Gauge, type Logger, type Registry } from '../base/index.ts';
 import {
@@ -29,11 +30,15 @@ import {
   openStoreDirectory,
   type ShardStore,
   type StoreDirectory,
+  type StoreFiles,
+  StoreIntegrity,
   type StoreSettings,
+  type TimeRange,
 } from '../tsdb/index.ts';
 import { registerHeadMetrics } from './head_metrics.ts';
 import { type ShardMessage, shardProps } from './shard_actor.ts';
 import { ShardGroups } from './shard_groups.ts';
+import { StoreDamage } from './store_damage.ts';
 import { type StoreLayout, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
 
 export interface HostedShardsOptions {
@@ -43,6 +48,8 @@ export interface HostedShardsOptions {
   readonly storage: StoreSettings;
   readonly fsync: FsyncPolicy;
   readonly openEngine: OpenEngine;
+  /** Without it, damaged data is neither quarantined nor repaired. */
+  readonly storeFiles?: (path: string) => StoreFiles;
   /** The node's cache of block pages and indexes. */
   readonly blockCacheBytes?: number | undefined;
   /** While this returns true, new series are refused. */
@@ -69,6 +76,7 @@ const deleteDeadlineMs = 60_000;
 const barrierDeadlineMs = 10_000;
 
 export class HostedShards {
+  readonly damage: StoreDamage;
   readonly #options: HostedShardsOptions;
   readonly #deps: Deps;
   readonly #directories = new Map<number, StoreDirectory>();
@@ -89,6 +97,7 @@ export class HostedShards {
   private constructor(options: HostedShardsOptions, deps: Deps) {
     this.#options = options;
     this.#deps = deps;
+    this.damage = new StoreDamage(deps.clock);
     this.#groups = new ShardGroups(deps.clock);
     this.#unopenedCount = new Gauge({
       name: 'torchring_shards_unopened',
@@ -107,12 +116,20 @@ export class HostedShards {
     const stores = storesOfWorker(options.workerIndex, options.layout);
     const shards = await Promise.all(stores.map((store) => hosted.#openStore(store)));
     await hosted.#openAll(shards.flat());
+    await hosted.damage.assess((shard) => hosted.store(shard));
     for (const directory of hosted.directories) await directory.confirmTime();
     return hosted;
   }
 
   /** Resolves with the shards that have data in it. */
-  async #openStore(store: number): Promise<number[]> {
+  #openStore(store: number): Promise<number[]> {
+    const files = this.#options.storeFiles?.(join(this.#options.dataPath, storeFolder(store)));
+    if (files === undefined) return this.#openDirectory(store, undefined);
+    const integrity = new StoreIntegrity(files, this.#deps);
+    return integrity.retryAfterRepair(() => this.#openDirectory(store, integrity));
+  }
+
+  async #openDirectory(store: number, integrity: StoreIntegrity | undefined): Promise<number[]> {
     const { dataPath, storage, layout, fsync, openEngine } = this.#options;
     const { clock, log, registry } = this.#deps;
     const directory = await openStoreDirectory(join(dataPath, storeFolder(store)), {
@@ -120,11 +137,18 @@ export class HostedShards {
       distrustsClock: true,
       isMemoryLow: this.#options.isMemoryLow ?? (() => false),
       pastChanges: this.#pastChanges,
+      ...(integrity && { integrity }),
       cacheBytes: Math.ceil((this.#options.blockCacheBytes ?? cacheBytesOfNode) / layout.stores),
       ...{ fsync, openEngine, log, registry, clock },
     });
+    const withData = await directory.listShards().catch(async (error: unknown) => {
+      await directory.close();
+      throw error;
+    });
     this.#directories.set(store, directory);
-    return await directory.listShards();
+    const shards = [...Array(layout.shards).keys()].filter((shard) => storeOfShard(shard, layout) === store);
+    if (integrity !== undefined) this.damage.stores.push({ directory, integrity, shards });
+    return withData;
   }
 
   /** A few at a time, so that reading and replaying overlap. */
@@ -149,6 +173,12 @@ export class HostedShards {
 
   get directories(): StoreDirectory[] {
     return [...this.#directories.values()];
+  }
+
+  /** Retention has deleted no sample of the shard at or after this time. */
+  async expiredBeforeMs(shard: number): Promise<number> {
+    const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
+    return (await directory?.retentionStatus())?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
   }
 
   isMine(shard: number): boolean {
@@ -275,7 +305,8 @@ export class HostedShards {
       if (hosted !== undefined) stores.push(hosted.store);
       else if (this.#unopened.has(shard)) unopened.set(shard, this.#unopened.get(shard) as string);
     }
-    return new ShardsView(stores, unopened, this.#pastChanges, this.#groups);
+    const onRead = (range: TimeRange): void => this.damage.explainLosses(shards, range, unopened);
+    return new ShardsView(stores, unopened, this.#pastChanges, this.#groups, onRead);
   }
 
   /** Tries again what could not be opened. */
@@ -313,6 +344,7 @@ const distinct = (found: string[]): string[] => [...new Set(found)].sort(compare
 export class ShardsView implements LocalShards {
   readonly #stores: readonly ShardStore[];
   readonly #unread: Map<number, string>;
+  readonly #onRead: ((range: TimeRange) => void) | undefined;
   readonly #groups: ShardGroups;
 
   readonly pastChanges: PastChangeList;
@@ -322,7 +354,9 @@ export class ShardsView implements LocalShards {
     unopened: Map<number, string>,
     pastChanges: PastChangeList,
     groups: ShardGroups,
+    onRead?: (range: TimeRange) => void,
   ) {
+    this.#onRead = onRead;
     this.#groups = groups;
     this.#stores = stores;
     this.#unread = unopened;
@@ -344,6 +378,7 @@ export class ShardsView implements LocalShards {
     readShard,
     charge,
   }: SelectRequest): Promise<readonly SeriesColumns[]> {
+    this.#onRead?.({ fromMs, toMs });
     const read = (store: ShardStore): SeriesColumns[] | Promise<SeriesColumns[]> =>
       store.select(matchers, fromMs, toMs, newestAt, memory, charge);
     const series = await this.#all(
@@ -370,11 +405,18 @@ export class ShardsView implements LocalShards {
     let end = 0;
     return groups.map(({ length }) => {
       end += length;
-      return new ShardsView(stores.slice(end - length, end), this.#unread, this.pastChanges, this.#groups);
+      return new ShardsView(
+        stores.slice(end - length, end),
+        this.#unread,
+        this.pastChanges,
+        this.#groups,
+        this.#onRead,
+      );
     });
   }
 
   series(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<Labels[]> {
+    this.#onRead?.({ fromMs, toMs });
     return this.#first(
       limit,
       (store) => store.series(matchers, fromMs, toMs),
@@ -386,6 +428,7 @@ export class ShardsView implements LocalShards {
   }
 
   labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<string[]> {
+    this.#onRead?.({ fromMs, toMs });
     return this.#first(limit, (store) => store.labelNames(matchers, fromMs, toMs), distinct);
   }
 
@@ -396,6 +439,7 @@ export class ShardsView implements LocalShards {
     toMs: number,
     limit: number,
   ): Promise<string[]> {
+    this.#onRead?.({ fromMs, toMs });
     return this.#first(limit, (store) => store.labelValues(name, matchers, fromMs, toMs), distinct);
   }
 

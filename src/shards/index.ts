@@ -28,6 +28,7 @@ export type {
 } from './remote_messages.ts';
 export { type RetentionReport, retentionReport, unevenRetention } from './retention_reports.ts';
 export type { ShardMessage } from './shard_actor.ts';
-export { actOnStores } from './store_actions.ts';
+export { actOnStores, repeatDeletions } from './store_actions.ts';
+export type { GuardedStore } from './store_damage.ts';
 export { type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';
 export { isListed, shardsToHandOver, tableValidMs } from './table_view.ts';

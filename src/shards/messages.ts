@@ -16,6 +16,8 @@ export interface ClusterState {
   readonly clusterId?: string;
   readonly table: ShardTable;
   readonly live: readonly string[];
+  /** Members whose disk is full. */
+  readonly full?: readonly string[];
   /** Members, dead ones included, that may have data of any shard without the table saying so. */
   readonly unlisted?: readonly string[];
   /** By member: a number that is another one when it has lost its disk, no later than the table says so. */

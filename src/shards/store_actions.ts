@@ -26,4 +26,29 @@ async function deleteSeries(
     await hosted.settled(shard);
     for (const matchers of sets) await hosted.store(shard)?.delete(matchers, fromMs, toMs);
   }
+  await hosted.damage.rememberDeletion({ selectors, fromMs, toMs });
+}
+
+/**
+ * Damage may have undone a deletion, and the handoff would spread the deleted samples to the intact replicas. Only for
+ * shards that another replica has in full: it restores what was written to a deleted range afterwards.
+ */
+export async function repeatDeletions(
+  hosted: HostedShards,
+  shards: ReadonlySet<number>,
+  nowMs: number,
+): Promise<void> {
+  for (const { integrity, shards: own } of hosted.damage.stores) {
+    const deletions = ((await integrity.files.readNote('deletions')) ?? []).flatMap(
+      ({ selectors, ...range }) => selectors.map((text) => ({ matchers: parseSelector(text), ...range })),
+    );
+    for (const store of own.flatMap((shard) => (shards.has(shard) && hosted.store(shard)) || [])) {
+      for (const { matchers, fromMs, toMs } of deletions) {
+        if ((await store.series(matchers, fromMs, toMs)).length === 0) continue;
+        await store.delete(matchers, fromMs, toMs);
+        // Until it is rewritten, a block counts as equal to the replica's and is not copied.
+        await store.maintain(nowMs);
+      }
+    }
+  }
 }

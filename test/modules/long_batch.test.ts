@@ -160,7 +160,7 @@ test('a huge target is stored whole and lets others in meanwhile', { timeout: 12
   const view = new ClusterView('a', layout.shards, clock);
   const shards = Array.from({ length: layout.shards }, () => singleEntry('a', 1));
   view.update({ self: 'a', table: { version: 1, shards }, live: ['a'] });
-  const router = new Router(view, hosted, undefined as never, clock);
+  const router = new Router(view, hosted, undefined as never, clock, seededRandom(1));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const config = scrapeConfig({ fallbackScrapeProtocol: 'PrometheusText0.0.4' });
   await using loop = await loopOver(address, config);

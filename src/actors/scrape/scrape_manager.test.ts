@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
+import { seededRandom } from '../../base/index.ts';
 import { singleEntry } from '../../cluster/index.ts';
 import { emptyOutcome, Router } from '../../ingest/index.ts';
 import { Labels } from '../../model/index.ts';
@@ -31,7 +32,13 @@ class World {
   readonly scheduler = this.world.scheduler;
   readonly view = new ClusterView('a', shards, this.scheduler.clock);
   readonly #hosted = { isMine: () => true } as unknown as HostedShards;
-  readonly router = new KeepingRouter(this.view, this.#hosted, undefined as never, this.scheduler.clock);
+  readonly router = new KeepingRouter(
+    this.view,
+    this.#hosted,
+    undefined as never,
+    this.scheduler.clock,
+    seededRandom(1),
+  );
   /** `time url` per scrape, in milliseconds since the start. */
   readonly scrapes: string[] = [];
   body = 'm 1\n';

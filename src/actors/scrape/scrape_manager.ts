@@ -3,6 +3,7 @@
  * else. Reconciles whenever the configuration, the discovered targets or the shard table change; what stays the same is
  * not touched, so a reload or a move of other shards drops no scrape.
  */
+
 import { type Clock, errorText, type Logger, type Random, type Registry } from '../../base/index.ts';
 import type { IngestOutcome, Router } from '../../ingest/index.ts';
 import {
@@ -33,6 +34,7 @@ import {
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
 import { lagMaxMs } from '../../tsdb/index.ts';
 import type { GroupMessage, ScrapeSettings } from '../worker/messages.ts';
+import { ScrapeDrain } from './scrape_drain.ts';
 import { ScrapePool } from './scrape_pool.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
 
@@ -84,6 +86,7 @@ export class ScrapeManager {
   readonly #users = new Map<ScrapePool, number>();
   /** Logs of failed scrapes, by path. */
   #logs: ReadonlyMap<string, FailureLog> = new Map();
+  readonly #drain = new ScrapeDrain();
   #isConfigured = false;
   #configuring: Promise<void> = Promise.resolve();
   #actorsStarted = 0;
@@ -249,6 +252,16 @@ export class ScrapeManager {
     }
   }
 
+  /** Starts no further scrape, and resolves when those in flight are stored. */
+  drain(): Promise<void> {
+    const scraping = (): RunningTarget[] =>
+      [...this.#running.values()].filter(({ status }) => status.isScraping);
+    const abandon = (): void => {
+      for (const target of [...scraping(), ...this.#ending.values()]) this.#kill(target);
+    };
+    return this.#drain.run(this.#deps.clock, () => scraping().length > 0, abandon);
+  }
+
   #isMine(target: Target): boolean {
     const shard = this.#router.shardOf(target.publicLabels);
     return this.#view.owns(shard) && this.#hosted.isMine(shard);
@@ -296,9 +309,17 @@ export class ScrapeManager {
     const status: TargetStatus = { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 };
     const offsetMs = targetOffsetMs(target.labels.hash(), target.intervalMs, this.#seed);
     const ingest = (batch: WriteBatch): Promise<IngestOutcome> =>
-      this.#router.ingest(batch, { mayWait: true });
+      this.#drain.track(this.#router.ingest(batch, { mayWait: true }));
     const timestampToleranceMs = this.#timestampToleranceMs;
-    const props = targetProps({ loop, offsetMs, status, refusal, timestampToleranceMs, ingest });
+    const props = targetProps({
+      drain: this.#drain,
+      loop,
+      offsetMs,
+      status,
+      refusal,
+      timestampToleranceMs,
+      ingest,
+    });
     const actor = system.spawn(props, `target-${++this.#actorsStarted}`);
     return { job, target, loop, status, refusal, pool, actor };
   }

@@ -31,6 +31,8 @@ export interface TargetStatus {
   lastError: string;
   lastScrapeMs: number;
   lastDurationMs: number;
+  /** A request to the target is in flight. */
+  isScraping?: boolean;
 }
 
 export interface TargetDeps {
@@ -41,6 +43,7 @@ export interface TargetDeps {
   readonly refusal: string;
   /** How late a scrape may be and still have the timestamp of its schedule. */
   readonly timestampToleranceMs: number;
+  readonly drain?: { readonly isDraining: boolean };
   readonly ingest: (batch: WriteBatch) => Promise<IngestOutcome>;
 }
 
@@ -55,12 +58,12 @@ const unstoredSamplesMax = 1 << 18;
 class TargetBehavior implements Behavior<TargetMessage> {
   readonly #deps: TargetDeps;
   readonly #life: TargetLife;
-  #isScraping = false;
   #unstoredSamples = 0;
 
   constructor(deps: TargetDeps, life: TargetLife) {
     this.#deps = deps;
     this.#life = life;
+    deps.status.isScraping = false;
   }
 
   started(context: ActorContext<TargetMessage>): void {
@@ -106,9 +109,11 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): void {
     const { loop, refusal, timestampToleranceMs } = this.#deps;
+    if (this.#deps.drain?.isDraining === true) return;
     this.#schedule(context, scheduledMs);
     // The time-out is at most the interval, so an overlap is rare; the one under way counts.
-    if (this.#isScraping || this.#life.isGone || this.#unstoredSamples > unstoredSamplesMax) return;
+    if (this.#deps.status.isScraping || this.#life.isGone || this.#unstoredSamples > unstoredSamplesMax)
+      return;
     const nowMs = context.clock.nowMs();
     const { intervalMs } = loop.target;
     const timestampMs = scrapeTimestampMs(nowMs, scheduledMs, intervalMs, timestampToleranceMs);
@@ -116,7 +121,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
       this.#scraped(loop.fail(timestampMs, refusal), context);
       return;
     }
-    this.#isScraping = true;
+    this.#deps.status.isScraping = true;
     context.pipe(
       loop.scrape(timestampMs, context.signal),
       (result) => ({ type: 'scraped', result }),
@@ -125,7 +130,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
   }
 
   #scraped(result: ScrapeResult, context: ActorContext<TargetMessage>): void {
-    this.#isScraping = false;
+    this.#deps.status.isScraping = false;
     const { status } = this.#deps;
     status.health = result.health;
     status.lastError = result.lastError;

@@ -45,6 +45,8 @@ export type ReportKind =
   | 'cardinality'
   | 'problems'
   | 'retention'
+  | 'scrub'
+  | 'startScrub'
   | 'moves';
 
 /** What of a report is wanted; every kind looks at the fields that mean something to it. */
@@ -123,6 +125,8 @@ export type WorkerMessage =
   | { readonly type: 'cancel'; readonly id: number }
   | { readonly type: 'cancelExecute'; readonly id: number }
   | { readonly type: 'scrape'; readonly settings: ScrapeSettings; readonly replyTo: ReplyTo<void> }
+  /** The node is stopping: answered when the scrapes in flight are stored. */
+  | { readonly type: 'drainScrapes'; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'groups'; readonly job: string; readonly groups: readonly GroupMessage[] }
   | {
       readonly type: 'report';

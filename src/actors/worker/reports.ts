@@ -2,12 +2,13 @@
 import { Problems, type Registry } from '../../base/index.ts';
 import { type Matcher, matchesAll } from '../../model/index.ts';
 import { parseSelector } from '../../promql/index.ts';
-import type { Moves } from '../../replication/index.ts';
+import type { Moves, Repair } from '../../replication/index.ts';
 import { type ClusterView, type HostedShards, retentionReport } from '../../shards/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
 
 interface Sources {
+  readonly repair: Pick<Repair, 'scrubber'>;
   readonly registry: Registry;
   readonly scrapes: ScrapeManager;
   readonly hosted: HostedShards;
@@ -37,6 +38,10 @@ export async function reportOf(
       return Problems.of(sources.registry).list();
     case 'retention':
       return Promise.all(sources.hosted.directories.map(retentionReport));
+    case 'scrub':
+      return [sources.repair.scrubber.status()];
+    case 'startScrub':
+      return [sources.repair.scrubber.verify()];
     case 'moves':
       return sources.moves.report();
     case 'cardinality':

@@ -15,7 +15,14 @@ import type {
   SelectMessage,
   SelectSpec,
 } from '../../reads/index.ts';
-import type { Comparisons, FollowedShards, HandOver, Moves, Replication } from '../../replication/index.ts';
+import type {
+  Comparisons,
+  FollowedShards,
+  HandOver,
+  Moves,
+  Repair,
+  Replication,
+} from '../../replication/index.ts';
 import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../runtime/index.ts';
 import { settle } from '../../runtime/index.ts';
 import type { ClusterState, ClusterView, HostedShards, Neighbours } from '../../shards/index.ts';
@@ -39,6 +46,7 @@ export interface WorkerParts {
   readonly remote: RemoteDoor;
   readonly handOver: HandOver;
   readonly moves: Moves;
+  readonly repair: Repair;
   readonly replication: Replication;
   readonly followed: FollowedShards;
   readonly comparisons: Comparisons;
@@ -70,7 +78,7 @@ class WorkerBehavior implements Behavior<Message> {
   receive(message: Message, context: ActorContext<Message>): void {
     switch (message.type) {
       case 'cluster':
-        this.#followCluster(message.state);
+        this.#parts.repair.losses.onCluster(message.state, (state) => this.#followCluster(state));
         break;
       case 'replicate':
         settle(this.#parts.followed.take(message.payload), message.replyTo);
@@ -131,6 +139,9 @@ class WorkerBehavior implements Behavior<Message> {
     switch (message.type) {
       case 'report':
         settle(this.#report(message.kind, message.filter), message.replyTo);
+        break;
+      case 'drainScrapes':
+        settle(this.#parts.scrapes.drain(), message.replyTo);
         break;
       case 'storeAction':
         settle(actOnStores(this.#parts.hosted, message.action), message.replyTo);
@@ -231,9 +242,11 @@ class WorkerBehavior implements Behavior<Message> {
     context: ActorContext<Message>,
     id: number,
     replyTo: ReplyTo<R>,
-    run: (signal: AbortSignal) => Promise<R>,
+    execute: (signal: AbortSignal) => Promise<R>,
     buffers?: (result: R) => readonly ArrayBuffer[],
   ): void {
+    const run = (signal: AbortSignal): Promise<R> =>
+      this.#parts.repair.losses.whenServing(() => execute(signal));
     const deps = { run, replyTo, ...(buffers === undefined ? {} : { buffersOf: buffers }) };
     const actor = context.spawn(queryProps(deps), `query-${id}`);
     this.#running.set(id, actor);

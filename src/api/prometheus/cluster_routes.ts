@@ -12,6 +12,12 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
     if (request.routeOptions.url?.startsWith(`${app.prefix}/cluster/`) === true) assertSameOrigin(request);
   });
   app.get('/cluster', async (_request, reply) => sendData(reply, await backend.cluster()));
+  app.route({
+    method: ['GET', 'POST'],
+    url: '/cluster/verify',
+    handler: async ({ method }, reply) =>
+      sendData(reply, { nodes: await backend.verifyCluster(method === 'POST') }),
+  });
   for (const action of clusterActions) {
     app.route({
       method: ['POST', 'PUT'],

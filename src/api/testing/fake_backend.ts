@@ -147,6 +147,7 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       placement: [],
     }),
     reloadCluster: async () => [],
+    verifyCluster: async () => [],
     changeCluster: async (action, nodeId) => {
       calls.push({ method: action, args: [nodeId] });
       if (nodeId === 'x') throw new CodedError('bad_data', 'the cluster has no member x');

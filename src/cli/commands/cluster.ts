@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { runCluster } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';
 import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from '../options.ts';
+import { runVerify } from '../verify_command.ts';
 import { registerReload } from './cluster_reload.ts';
 
 const clusterViews = {
@@ -45,6 +46,17 @@ export function register(program: Command, cli: Cli): void {
       });
   }
   registerReload(cluster, cli);
+  cluster
+    .command('verify')
+    .description(
+      'Verify all checksums, compare all replicas and repair them; exits with 3 if there are findings',
+    )
+    .option(...urlOption)
+    .option(...httpConfigOption)
+    .option('--json', 'Print the result as JSON.')
+    .action(async (values: AskedNodeValues & { json?: boolean }) => {
+      cli.setExitCode(await runVerify({ ...askedNode(values), json: values.json === true }, cli));
+    });
   for (const [name, description] of Object.entries(clusterChanges)) {
     const action = name as keyof typeof clusterChanges;
     const command = cluster

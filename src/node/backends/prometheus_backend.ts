@@ -15,6 +15,7 @@ import type {
   ClusterView,
   LiveNotifications,
   MetadataFilter,
+  NodeVerification,
   PrometheusBackend,
   QueryOptions,
   ReloadResult,
@@ -42,6 +43,7 @@ import { collectProblems } from './node_problems.ts';
 import type { Reports } from './reports.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
 import { askedEntries, tsdbStatus, type WorkerCardinality } from './tsdb_status.ts';
+import { verifyCluster } from './verification.ts';
 
 const encoder = new TextEncoder();
 /** So long it waits for what the senders of shards say of how far they are. */
@@ -53,7 +55,7 @@ const catchUpMs = 1_000;
 export interface ClusterParts {
   readonly cluster: KnownCluster & ChangingCluster & Pick<ClusterNode, 'member' | 'catchUp'>;
   readonly queries: QueryService;
-  readonly reports: Pick<Reports, 'here' | 'everywhere' | 'from'>;
+  readonly reports: Pick<Reports, 'here' | 'everywhere' | 'from' | 'ofNode'>;
   readonly admin: AdminBackend;
   readonly endpoints: Pick<AlertmanagerEndpoints, 'list'>;
   readonly alerts: Pick<AlertService, 'notifier'>;
@@ -359,6 +361,10 @@ export class NodeBackend implements PrometheusBackend {
       collectProblems(cluster.members(), reports),
     ]);
     return { ...view, movements: withProgress(view.movements, moves), problems };
+  }
+
+  verifyCluster(start: boolean): Promise<readonly NodeVerification[]> {
+    return verifyCluster(this.#parts.cluster, this.#parts.reports, start);
   }
 
   changeCluster(action: ClusterAction, nodeId: string): Promise<void> {

@@ -68,6 +68,8 @@ export class Reports {
       case 'metadata':
       case 'targetMetadata':
       case 'cardinality':
+      case 'scrub':
+      case 'startScrub':
       case 'moves':
         // What a restarting worker would tell is not nothing.
         if (!this.#workers.isComplete)

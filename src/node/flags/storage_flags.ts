@@ -12,6 +12,8 @@ export interface StorageFlags {
   readonly retentionTimeMs: number;
   /** 0: no limit. */
   readonly retentionSizeBytes: number;
+  /** 0: chosen from the size of the file system. */
+  readonly storageMinFreeBytes: number;
   readonly storageFsync: FsyncPolicy;
   readonly storageEngine: EngineName;
   /** 0: no limit. */
@@ -42,6 +44,14 @@ export const storageFlags: FlagsOf<StorageFlags> = {
     name: 'storage.tsdb.retention.size',
     group: 'Storage',
     help: 'How many bytes are kept, with a unit (B, KB, MB, GB, TB); 0: no limit.',
+    value: 'size',
+    initial: 0,
+    parse: parseByteSize,
+  },
+  storageMinFreeBytes: {
+    name: 'storage.min-free-space',
+    group: 'Storage',
+    help: 'Refuse new samples below this much free disk space. 0 means 256MB, or a fifth of a smaller file system.',
     value: 'size',
     initial: 0,
     parse: parseByteSize,

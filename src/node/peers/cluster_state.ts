@@ -18,6 +18,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     ...{ self, table, isFrozen, isProvisional },
     clusterId: members.find(({ meta }) => meta.id === self)?.meta.groupId ?? '',
     live: live.map(({ meta }) => meta.id),
+    full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),
     capabilities: capabilities.filter((name) => cluster.supports(name)),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),

@@ -2,6 +2,7 @@
  * Starts every service that depends on the cluster. The whole-node simulator runs this too, so services take time
  * and randomness from the context.
  */
+
 import type { QueryService } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { NodeLink } from '../../runtime/index.ts';
@@ -13,6 +14,7 @@ import { peerHandlers } from '../peers/peer_handlers.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
+import { wireDisk } from './disk.ts';
 import { wireInspection } from './inspection.ts';
 import { wireQueries } from './queries.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
@@ -53,6 +55,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const applier = new ConfigApplier({ ...context, ...services }, context.flags);
   tellWorkers = () => applier.tellWorkers();
   context.onStop(() => applier.stop());
+  wireDisk(context);
 
   const stop = async (): Promise<void> => {
     for (const step of stopSteps) await step();

@@ -1,6 +1,13 @@
 /** Puts a shard worker together: its stores replayed, its actors up, its door open at `/worker`. */
 
-import { controlName, RemoteDoor, ScrapeManager, workerName, workerProps } from '../../actors/index.ts';
+import {
+  controlName,
+  diskName,
+  RemoteDoor,
+  ScrapeManager,
+  workerName,
+  workerProps,
+} from '../../actors/index.ts';
 import { type Clock, CodedError, type Logger, NodeClock, type Random, Registry } from '../../base/index.ts';
 import { ReceivedWrites, Router } from '../../ingest/index.ts';
 import { Engine, type EngineFeatures } from '../../promql/index.ts';
@@ -13,7 +20,15 @@ import {
   Queries,
   RemoteReplicas,
 } from '../../reads/index.ts';
-import { Comparisons, FollowedShards, HandOver, Moves, Replication } from '../../replication/index.ts';
+import {
+  Comparisons,
+  type DiskMessage,
+  FollowedShards,
+  HandOver,
+  Moves,
+  Replication,
+  startRepair,
+} from '../../replication/index.ts';
 import type { DoorOptions, openDoor as OpenDoor } from '../../rpc/index.ts';
 import { ActorSystem, connectThread, type LinkPort } from '../../runtime/index.ts';
 import type { createHttpClient } from '../../scrape/index.ts';
@@ -31,10 +46,12 @@ import {
   storesOfWorker,
 } from '../../shards/index.ts';
 import {
+  DiskStoreFiles,
   type EngineName,
   engineNamed,
   type FsyncPolicy,
   type OpenEngine,
+  type StoreFiles,
   type StoreSettings,
 } from '../../tsdb/index.ts';
 import { guardMemory } from './memory_guard.ts';
@@ -48,6 +65,8 @@ export interface WorkerSettings {
   readonly layout: StoreLayout;
   readonly storage: StoreSettings;
   readonly fsync: FsyncPolicy;
+  /** New samples are refused below this much free disk space; 0 or absent selects the default. */
+  readonly minFreeBytes?: number;
   /** The engine of the stores; LevelDB unless told otherwise. */
   readonly engine?: EngineName;
   /** So many nodes have to have what is acknowledged; 1 unless told otherwise. */
@@ -69,6 +88,10 @@ export interface WorkerDeps {
   readonly log: Logger;
   /** In place of the engine that the settings name. */
   readonly openEngine?: OpenEngine;
+  /** In place of the files on the disk. */
+  readonly storeFiles?: (path: string) => StoreFiles;
+  /** Stops this worker and starts another. Without it, a damaged store is repaired at the next start. */
+  readonly onRepairNeeded?: () => void;
   /** In place of a listener for lines, and connections. */
   readonly openDoor?: typeof OpenDoor;
   /** In place of connections to targets. */
@@ -85,17 +108,19 @@ export async function startWorker(
   deps: WorkerDeps,
 ): Promise<() => Promise<void>> {
   const clock = new NodeClock(deps.clock);
-  const { random, log, openDoor, openEngine = engineNamed(settings.engine ?? 'level') } = deps;
+  const { random, log, openDoor } = deps;
   const registry = new Registry();
   const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}` });
-  const control = connectThread(system, link, 'control').remoteRef<ControlMessage>(`/${controlName}`);
+  const thread = connectThread(system, link, 'control');
+  const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
+  const disk = thread.remoteRef<DiskMessage>(`/${diskName}`);
   const { layout, nodeId, clusterName, version, limits, features } = settings;
   const { hasRoom, isMemoryLow } = guardMemory(index, settings.memoryLimitBytes, { clock, log, registry });
   const hosted = await HostedShards.open(
-    { ...settings, workerIndex: index, isMemoryLow, openEngine },
+    { ...settings, workerIndex: index, isMemoryLow, ...diskAccess(settings, deps) },
     { system, clock, log, registry },
   );
-  const shared = { control, clock, log, registry };
+  const shared = { control, clock, random, log, registry };
   const view = new ClusterView(nodeId, layout.shards, clock);
   const neighbours: Neighbours = new Neighbours(view, settings.door, {
     ...shared,
@@ -104,7 +129,7 @@ export async function startWorker(
     serve: (kind, payload) => answerLine(kind, payload, parts),
   });
   const peers = new PeerChannel(control, clock, neighbours);
-  const router = new Router(view, hosted, peers, clock, settings.minInSync);
+  const router = new Router(view, hosted, peers, clock, random, settings.minInSync);
   const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
@@ -120,12 +145,10 @@ export async function startWorker(
     received: new ReceivedWrites(view, hosted, router, clock),
     replication,
     comparisons,
+    repair: startRepair(index, settings, { ...deps, ...shared, view, hosted, comparisons, disk }),
     moves,
     followed: new FollowedShards(view, hosted, { clock, log, replication }),
-    view,
-    hosted,
-    router,
-    handOver,
+    ...{ view, hosted, router, handOver },
     scrapes: new ScrapeManager(view, hosted, router, { ...deps, ...shared, system, version, clusterName }),
     queries: new Queries(engine, replicasFor, {
       clock,
@@ -138,14 +161,18 @@ export async function startWorker(
   };
   system.spawn(workerProps(parts), workerName);
   return async () => {
-    neighbours.stop();
-    handOver.stop();
-    router.stop();
-    replication.stop();
-    comparisons.stop();
+    for (const part of [parts.repair, neighbours, handOver, router, replication, comparisons]) part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await hosted.close();
   };
+}
+
+function diskAccess(
+  { engine = 'level' }: WorkerSettings,
+  deps: WorkerDeps,
+): Required<Pick<WorkerDeps, 'openEngine' | 'storeFiles'>> {
+  const { openEngine = engineNamed(engine), storeFiles = (path) => new DiskStoreFiles(path, engine) } = deps;
+  return { openEngine, storeFiles };
 }
 
 /** What another node's worker asks. */

@@ -10,9 +10,12 @@ import type { WorkerData } from './worker_entry.ts';
 
 const main: ThreadMain<WorkerData> = async ({ index, data, link }) => {
   const log = createLogger({ level: data.logLevel, format: data.logFormat }).child({ worker: index });
-  const stop = await startWorker(index, data.settings, link, {
+  const stop: () => Promise<void> = await startWorker(index, data.settings, link, {
     clock: systemClock,
     random: systemRandom(),
+    // The thread group starts a new worker when this one ends with an error.
+    onRepairNeeded: () =>
+      void stop().finally(() => Promise.reject(new Error('restarting to repair a damaged store'))),
     log,
   });
   const forgetting = forgetStart(systemClock);

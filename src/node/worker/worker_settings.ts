@@ -49,6 +49,7 @@ export function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): 
     layout: { shards, stores, workers: Math.min(workers, stores) },
     storage: storageSettings(storage, flags),
     fsync: flags.storageFsync,
+    minFreeBytes: flags.storageMinFreeBytes,
     engine: flags.storageEngine,
     minInSync: flags.clusterMinInSync,
     limits: {

@@ -451,7 +451,8 @@ test('records that the disk did not let go of are deleted by the next truncation
   assert.equal(await scene.metric('torchring_tsdb_log_bytes'), scene.log.bytes);
   isRefusing = false;
   scene.clock.advance(1000);
-  const isWell = (): boolean => scene.spy.lines.some((line) => line.startsWith('info: The disk takes'));
+  const isWell = (): boolean =>
+    scene.spy.lines.some((line) => line.startsWith('info: Disk writes recovered'));
   while (!isWell()) await new Promise((resolve) => setImmediate(resolve));
   await scene.log.truncate(1, 5, liveOf(1), []);
   assert.equal(scene.log.records, 0);
@@ -525,7 +526,8 @@ test('definitions that a failing disk did not take along are written with what i
   await assert.rejects(scene.appendDefining([], [{ id: 1, t: 20 }]));
   disk.refusal = undefined;
   scene.clock.advance(1000);
-  const isWell = (): boolean => scene.spy.lines.some((line) => line.startsWith('info: The disk takes'));
+  const isWell = (): boolean =>
+    scene.spy.lines.some((line) => line.startsWith('info: Disk writes recovered'));
   while (!isWell()) await new Promise((resolve) => setImmediate(resolve));
   await scene.appendDefining([], [{ id: 1, t: 30 }]);
   memory.apply([{ type: 'del', key }], true);

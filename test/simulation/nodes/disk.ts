@@ -1,14 +1,17 @@
 /** The disk of a node, in memory: it outlives the processes which use it, and without power loses what was not synced. */
+
 import { delay } from '../../../src/base/index.ts';
 import type { ClusterStorage, Note } from '../../../src/cluster/storage/level_storage.ts';
 import type { OpenEngine, StoreEngine } from '../../../src/tsdb/index.ts';
 import { MemoryDisk } from '../../../src/tsdb/testing/memory_engine.ts';
+import { MemoryStoreFiles } from '../../../src/tsdb/testing/memory_store_files.ts';
 import { SimDisk } from '../sim_disk.ts';
 import { never, type VirtualProcess, type World } from './world.ts';
 
 export class VirtualDisk {
   readonly #world: World;
   readonly #stores = new Map<string, MemoryDisk>();
+  readonly #files = new Map<string, MemoryStoreFiles>();
   readonly #control = new SimDisk(false);
   readonly #notes = new Set<Note>();
   /** Until then, on the monotonic clock, no write to a store ends. */
@@ -23,6 +26,14 @@ export class VirtualDisk {
   cutPower(): void {
     this.hasLostPower = true;
     for (const store of this.#stores.values()) store.cutPower();
+    // The commit mark is never synced.
+    for (const files of this.#files.values()) files.mark = new Uint8Array();
+  }
+
+  filesOf(path: string): MemoryStoreFiles {
+    const files = this.#files.get(path) ?? new MemoryStoreFiles();
+    this.#files.set(path, files);
+    return files;
   }
 
   /** For the stores of a process: what it asks for when it has ended is not done. */

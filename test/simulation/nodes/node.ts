@@ -175,6 +175,13 @@ export class VirtualNode {
     return startWorker(index, this.#settings, there, {
       ...deps,
       openEngine: this.disk.engineOf(host.process),
+      storeFiles: (path) => this.disk.filesOf(path),
+      // The product restarts one worker; a virtual process can only end as a whole.
+      onRepairNeeded: () => {
+        if (host.process.hasEnded) return;
+        this.kill();
+        void this.start();
+      },
       openDoor: async (_, door) => lines.open(host, door),
       createClient: async () => targets.clientOf(host),
     });

@@ -1,0 +1,83 @@
+/** `torchring cluster verify`: scrubs all nodes at full speed and shows the progress. */
+import type { NodeVerification } from '../api/index.ts';
+import { delay, errorText, systemClock } from '../base/index.ts';
+import { ApiClient, type AskedNode } from './api_client.ts';
+import { type ClusterOutput, refusal } from './cluster_command.ts';
+import { count } from './cluster_report.ts';
+
+const exitCodes = { intact: 0, failed: 1, findings: 3 } as const;
+const requestDeadlineMs = 15_000;
+const pollMs = 500;
+/** A worker that repairs its store does not respond until it has finished. */
+const stalledMs = 15 * 60_000;
+
+/** Resolves with the exit code: 3 when damage was found or some data could not be verified. */
+export async function runVerify(
+  asked: AskedNode & { readonly json: boolean },
+  output: ClusterOutput,
+): Promise<number> {
+  let client: ApiClient | undefined;
+  try {
+    client = await ApiClient.open(asked);
+    const nodes = await follow(client, output);
+    const isIntact = nodes.every((node) => findingsOf(node).length === 0);
+    output.out(`${asked.json ? JSON.stringify({ nodes }, undefined, 2) : report(nodes, isIntact)}\n`);
+    return isIntact ? exitCodes.intact : exitCodes.findings;
+  } catch (error) {
+    output.error(`torchring: ${errorText(error)}\n`);
+    return exitCodes.failed;
+  } finally {
+    await client?.close();
+  }
+}
+
+async function follow(client: ApiClient, output: ClusterOutput): Promise<readonly NodeVerification[]> {
+  let nodes = await request(client, 'POST');
+  // Such a node would later report the result of an earlier scrub.
+  const unstarted = nodes
+    .filter(({ state }) => state !== 'running')
+    .map((node) => ({ ...node, state: 'failed' as const }));
+  let [shown, seen, changedMs] = ['', '', 0];
+  for (; ; nodes = await request(client, 'GET')) {
+    nodes = nodes.map((one) => unstarted.find(({ node }) => node === one.node) ?? one);
+    if (!nodes.some(({ state }) => state === 'running' || state === 'unavailable')) return nodes;
+    const line = nodes.map(progressText).join(', ');
+    if (line !== shown) output.error(`Verifying: ${line}\n`);
+    shown = line;
+    if (JSON.stringify(nodes) !== seen)
+      [seen, changedMs] = [JSON.stringify(nodes), systemClock.monotonicMs()];
+    if (systemClock.monotonicMs() - changedMs > stalledMs)
+      throw new Error(`no progress for 15 minutes: ${line}`);
+    await delay(systemClock, pollMs);
+  }
+}
+
+async function request(client: ApiClient, method: 'GET' | 'POST'): Promise<readonly NodeVerification[]> {
+  const answer = await client.ask(method, 'cluster/verify', requestDeadlineMs);
+  const { data } = (answer.json ?? {}) as { data?: { nodes?: readonly NodeVerification[] } };
+  if (data?.nodes === undefined) throw refusal(answer);
+  if (data.nodes.length === 0) throw new Error('the node does not know the members of its cluster yet');
+  return data.nodes;
+}
+
+const progressText = ({ node, state, progress }: NodeVerification): string =>
+  `${node} ${state === 'running' ? `${Math.floor(progress * 100)}%` : state}`;
+
+function findingsOf({ state, skippedShards, findings }: NodeVerification): string[] {
+  const all = [...findings];
+  if (state === 'idle') all.push('the node restarted during the verification');
+  if (skippedShards > 0)
+    all.push(`${count(skippedShards, 'shard')} not compared: a replica is down, catching up or changing`);
+  return all;
+}
+
+function report(nodes: readonly NodeVerification[], isIntact: boolean): string {
+  const lines = nodes.flatMap((one) => {
+    const findings = findingsOf(one);
+    const intact = `checksums OK, ${count(one.comparedShards, 'shard')} compared with other replicas`;
+    return (findings.length === 0 ? [intact] : findings).map((text) => `${one.node}: ${text}`);
+  });
+  const advice =
+    'Not all data is verified as intact. Repairs are automatic: follow them with "torchring cluster status", then verify again.';
+  return [...lines, isIntact ? 'No damage found.' : advice].join('\n');
+}

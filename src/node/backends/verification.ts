@@ -1,0 +1,53 @@
+/** Starts a scrub on every node and sums up the workers' progress, for `/api/v1/cluster/verify`. */
+import type { NodeVerification } from '../../api/index.ts';
+import { errorText } from '../../base/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import type { ScrubStatus } from '../../replication/index.ts';
+import type { Reports } from './reports.ts';
+
+/** A node's state is the first of these that one of its workers is in. */
+const states = ['running', 'failed', 'idle', 'done'] as const;
+
+export function verifyCluster(
+  cluster: Pick<ClusterNode, 'members' | 'controlMembers'>,
+  reports: Pick<Reports, 'ofNode'>,
+  start: boolean,
+): Promise<NodeVerification[]> {
+  const verifyNode = async (node: string): Promise<NodeVerification> => {
+    const blank = { node, progress: 0, comparedShards: 0, skippedShards: 0 };
+    const member = cluster.members().find(({ meta }) => meta.id === node);
+    if (member?.state !== 'alive' && member?.state !== 'suspect')
+      return { ...blank, state: 'failed', findings: ['the node is down'] };
+    if (!member.meta.capabilities.includes('scrub'))
+      return {
+        ...blank,
+        state: 'failed',
+        findings: ['the node runs an older release, which cannot verify its data'],
+      };
+    try {
+      return summed(
+        node,
+        (await reports.ofNode(node, start ? 'startScrub' : 'scrub')) as readonly ScrubStatus[],
+      );
+    } catch (error) {
+      return { ...blank, state: 'unavailable', findings: [errorText(error)] };
+    }
+  };
+  const withData = cluster
+    .controlMembers()
+    .filter(({ role, status }) => role === 'node' && (status === 'active' || status === 'draining'));
+  return Promise.all(withData.map(({ id }) => verifyNode(id)));
+}
+
+function summed(node: string, workers: readonly ScrubStatus[]): NodeVerification {
+  const sum = (field: 'progress' | 'comparedShards' | 'skippedShards'): number =>
+    workers.reduce((total, worker) => total + worker[field], 0);
+  return {
+    node,
+    state: states.find((state) => workers.some((worker) => worker.state === state)) ?? 'idle',
+    progress: sum('progress') / workers.length,
+    comparedShards: sum('comparedShards'),
+    skippedShards: sum('skippedShards'),
+    findings: workers.flatMap(({ findings }) => findings),
+  };
+}

@@ -1,0 +1,46 @@
+/**
+ * What replication relies on, checked in production. A violation is a bug: the operation fails with an AssertionError
+ * instead of acknowledging a write that a replica lacks, or deleting the last copy of a shard.
+ */
+import { AssertionError } from '../base/index.ts';
+import type { ShardEntry, ShardTable } from '../cluster/index.ts';
+
+function violated(shard: number, invariant: string, entry: ShardEntry | undefined): never {
+  throw new AssertionError(
+    `replication invariant violated in shard ${shard}: ${invariant} (${JSON.stringify(entry)})`,
+  );
+}
+
+/** Both tables are committed ones, in the order in which the worker saw them. */
+export function assertTableFollows(before: ShardTable | undefined, table: ShardTable): void {
+  if (before === table) return;
+  for (const [shard, entry] of table.shards.entries()) {
+    const { owner, epoch, inSync, holders } = entry;
+    const previous = before?.shards[shard] ?? entry;
+    if (owner !== '' && !inSync.includes(owner)) violated(shard, 'the owner is in sync', entry);
+    if (holders.includes(owner)) violated(shard, 'the owner has no pending handoff', entry);
+    if (epoch < previous.epoch) violated(shard, 'the epoch never decreases', entry);
+    if (epoch === previous.epoch && owner !== previous.owner)
+      violated(shard, 'an epoch has one owner', entry);
+  }
+}
+
+/** Before a WAL record is sent to the followers. Allocates nothing. */
+export function assertReplicable(
+  shard: number,
+  entry: ShardEntry | undefined,
+  self: string,
+  { epoch, followers }: { readonly epoch: number; readonly followers: ReadonlyMap<string, unknown> },
+): void {
+  if (entry?.owner !== self || entry.epoch !== epoch)
+    violated(shard, 'only the current owner replicates', entry);
+  for (const node of entry.inSync)
+    if (node !== self && !followers.has(node))
+      violated(shard, 'a write goes to every in-sync replica', entry);
+}
+
+/** Before the local copy of a shard is deleted. */
+export function assertDeletable(shard: number, entry: ShardEntry | undefined, self: string): void {
+  if (entry === undefined || entry.inSync.length === 0 || [...entry.inSync, ...entry.holders].includes(self))
+    violated(shard, 'a copy is deleted only when other nodes have all of it', entry);
+}

@@ -1,0 +1,70 @@
+/** The files beside a store that lives in a MemoryDisk. It has no tables or WAL files: damage shows in its keys alone. */
+import type { CommitMark } from '../../disk/index.ts';
+import type { Incident } from '../integrity/incident.ts';
+import type { StoreFiles, StoreNotes } from '../integrity/store_files.ts';
+
+export class MemoryStoreFiles implements StoreFiles {
+  readonly name = 'store';
+  readonly incidents: Map<string, Incident> = new Map();
+  readonly quarantined: Map<string, string> = new Map();
+  readonly #notes: { -readonly [K in keyof StoreNotes]?: StoreNotes[K] | undefined } = {};
+  mark: Uint8Array = new Uint8Array();
+  isFull = false;
+
+  openCommitMark(): CommitMark {
+    const write = (stamp: Uint8Array): void => {
+      this.mark = stamp;
+    };
+    return { read: () => this.mark, write, close: () => undefined };
+  }
+
+  async readNote<K extends keyof StoreNotes>(name: K): Promise<StoreNotes[K] | undefined> {
+    return this.#notes[name];
+  }
+
+  async writeNote<K extends keyof StoreNotes>(name: K, note: StoreNotes[K] | undefined): Promise<void> {
+    this.#notes[name] = note;
+  }
+
+  async listIncidents(): Promise<Incident[]> {
+    return structuredClone([...this.incidents.values()]);
+  }
+
+  async saveIncident(incident: Incident): Promise<void> {
+    this.incidents.set(incident.id, structuredClone(incident));
+  }
+
+  quarantinePath(incidentId: string): string {
+    return `quarantine/${incidentId}`;
+  }
+
+  async quarantine(
+    incidentId: string,
+    name: string,
+    contents: Uint8Array | AsyncIterable<string>,
+  ): Promise<void> {
+    let text = '';
+    for await (const piece of contents) text += piece;
+    this.quarantined.set(`${incidentId}/${name}`, text);
+  }
+
+  async checkLogs(): Promise<[]> {
+    return [];
+  }
+
+  async checkTables(): Promise<{ tables: [] }> {
+    return { tables: [] };
+  }
+
+  async repairTables(): Promise<void> {}
+
+  rebuild(reason: string): Promise<void> {
+    return Promise.reject(new Error(`a store in memory cannot be rebuilt: ${reason}`));
+  }
+
+  async probeWrite(): Promise<void> {}
+
+  async space(): Promise<{ freeBytes: number; totalBytes: number }> {
+    return { freeBytes: this.isFull ? 0 : 2 ** 40, totalBytes: 2 ** 40 };
+  }
+}
