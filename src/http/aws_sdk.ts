@@ -11,7 +11,6 @@ import { trustSystemRoots } from './system_roots.ts';
 
 type CredentialProvider = () => ReturnType<ReturnType<typeof fromNodeProviderChain>>;
 
-const renewalMarginMs = 5 * 60_000;
 const stsTimeouts = { connectionTimeout: 10_000, socketTimeout: 30_000 };
 
 const profileOf = ({ profile }: SigV4Config): { profile?: string } => (profile === '' ? {} : { profile });
@@ -31,6 +30,7 @@ async function resolveRegion(config: SigV4Config): Promise<string> {
   return region;
 }
 
+/** The SDK's providers cache and renew temporary credentials. */
 function credentialProvider(config: SigV4Config, region: string): CredentialProvider {
   const clientConfig = { region, useFipsEndpoint: config.useFipsStsEndpoint, requestHandler: stsTimeouts };
   const source: CredentialProvider =
@@ -44,27 +44,6 @@ function credentialProvider(config: SigV4Config, region: string): CredentialProv
     ExternalId: config.externalId || undefined,
   };
   return fromTemporaryCredentials({ masterCredentials: source, params, clientConfig });
-}
-
-/** Concurrent requests share one renewal; a failed one is not cached. */
-function cached(provider: CredentialProvider, clock: Clock): CredentialProvider {
-  let current: ReturnType<CredentialProvider> | undefined;
-  let renewAtMs = 0;
-  const renew: CredentialProvider = async () => {
-    renewAtMs = Number.POSITIVE_INFINITY;
-    try {
-      const credentials = await provider();
-      if (credentials.expiration) renewAtMs = credentials.expiration.getTime() - renewalMarginMs;
-      return credentials;
-    } catch (error) {
-      renewAtMs = 0;
-      throw error;
-    }
-  };
-  return () => {
-    if (current === undefined || clock.nowMs() >= renewAtMs) current = renew();
-    return current;
-  };
 }
 
 async function signedHeaders(
@@ -87,7 +66,7 @@ async function signedHeaders(
 export async function openSigner(config: SigV4Config, service: string, clock: Clock): Promise<AwsSigner> {
   trustSystemRoots();
   const region = await resolveRegion(config);
-  const credentials = cached(credentialProvider(config, region), clock);
+  const credentials = credentialProvider(config, region);
   const isS3 = service === 's3';
   const signer = new SignatureV4({
     region,

@@ -25,7 +25,7 @@ writeFileSync(
   '[profile ops]\nregion=eu-north-1\naws_access_key_id=PROFILE\naws_secret_access_key=s\n',
 );
 
-let nowMs = Date.parse('2015-08-30T12:36:00Z');
+const nowMs = Date.parse('2015-08-30T12:36:00Z');
 const clock = { ...systemClock, nowMs: () => nowMs };
 
 async function signer(part: Partial<SigV4Config>): Promise<() => Promise<Record<string, string>>> {
@@ -59,7 +59,7 @@ test('assumes a role once, and again before its credentials expire', async (cont
   const calls: string[] = [];
   const sts = createServer(async (request, response) => {
     calls.push(await text(request));
-    const expiration = new Date(nowMs + 3_600_000).toISOString();
+    const expiration = new Date(Date.now() + 3_600_000).toISOString();
     response.end(`<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>ROLE</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
       <SessionToken>token-${calls.length}</SessionToken><Expiration>${expiration}</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`);
   });
@@ -70,6 +70,6 @@ test('assumes a role once, and again before its credentials expire', async (cont
   const token = async () => (await sign())['x-amz-security-token'];
   assert.deepEqual(await Promise.all([token(), token()]), ['token-1', 'token-1']);
   assert.match(calls[0] ?? '', /ExternalId=outside/);
-  nowMs += 3_400_000;
+  context.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3_590_000 });
   assert.equal(await token(), 'token-2');
 });

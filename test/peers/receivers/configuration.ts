@@ -21,7 +21,7 @@ const structured = {
   count: '{{ len .Alerts }}',
   empty: '{{ .CommonLabels.none }}',
   nested: { list: ['{{ .Status }}', 1, true] },
-  labels: '{{ toJson .GroupLabels }}',
+  group: '{{ toJson .GroupLabels }}',
 };
 
 const withDefaults = (url: string): Integrations => ({
