@@ -1,8 +1,10 @@
 // Configuration files on disk, and the languages inside rule files: the outside world that reading a
 // configuration needs.
-import { glob, readFile, stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
 import { errorText } from '../../base/index.ts';
 import { decodeFileText } from '../../config/index.ts';
+import { expandGlob } from '../../discovery/index.ts';
 import { parseExpr } from '../../promql/language.ts';
 import type { RuleFileChecks } from '../../rules/index.ts';
 import {
@@ -34,9 +36,7 @@ export const diskFiles: FileReader = {
     }
   },
   async glob(pattern: string): Promise<readonly string[]> {
-    const found: string[] = [];
-    for await (const path of glob(pattern)) found.push(path);
-    return found.toSorted();
+    return (await expandGlob(pattern)).filter((path) => existsSync(path));
   },
 };
 
