@@ -1,4 +1,5 @@
 /** The two ways to a collector that `tracing.client_type` names: OTLP over gRPC, and over HTTP with protobuf. */
+import { createSecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { Client, compressionAlgorithms, credentials, Metadata } from '@grpc/grpc-js';
@@ -44,9 +45,9 @@ async function openHttp(config: TracingConfig): Promise<SpanExporter> {
 }
 
 async function openGrpc(config: TracingConfig): Promise<SpanExporter> {
-  const { ca, key, cert, rejectUnauthorized, servername } = await tlsOptions(config.tlsConfig);
-  const bufferOf = (pem: string | undefined): Buffer | null => (pem === undefined ? null : Buffer.from(pem));
-  const secured = credentials.createSsl(bufferOf(ca), bufferOf(key), bufferOf(cert), { rejectUnauthorized });
+  const tls = await tlsOptions(config.tlsConfig);
+  const { rejectUnauthorized, servername } = tls;
+  const secured = credentials.createFromSecureContext(createSecureContext(tls), { rejectUnauthorized });
   const client = new Client(config.endpoint, config.insecure ? credentials.createInsecure() : secured, {
     'grpc.default_compression_algorithm':
       config.compression === 'gzip' ? compressionAlgorithms.gzip : compressionAlgorithms.identity,
