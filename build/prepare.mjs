@@ -3,6 +3,16 @@ import { cpSync, existsSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { buildUi, ensureBundle } from './checkout.mjs';
 
+const isInstalled = (name) => existsSync(new URL(`../node_modules/${name}`, import.meta.url));
+
+// A global install from git or from a folder runs this script without installing any dependency.
+if (process.env.npm_config_global === 'true' && !isInstalled('esbuild')) {
+  process.stderr.write(
+    'torchring: npm cannot build a package during a global install. In a checkout, run "npm ci" first.\nFor a git URL, run: npm install -g "$(npm pack --silent URL)"\n',
+  );
+  process.exit(1);
+}
+
 const shipped = new URL('../dist/server', import.meta.url);
 const bundle = await ensureBundle();
 rmSync(shipped, { recursive: true, force: true });
@@ -10,5 +20,5 @@ cpSync(bundle, shipped, { recursive: true, filter: (path) => basename(path) !== 
 
 // `npm ci --omit=dev` yields a node without the UI. A package must have it.
 const isPacking = ['pack', 'publish'].includes(process.env.npm_command);
-if (isPacking || existsSync(new URL('../node_modules/vite', import.meta.url))) await buildUi();
+if (isPacking || isInstalled('vite')) await buildUi();
 else process.stderr.write('torchring: the UI was not built, because dev dependencies are not installed\n');
