@@ -9,6 +9,8 @@ export interface Figure {
   readonly value: number;
   /** What one of `value` is: `messages/s`, `bytes/sample`, `ms`. */
   readonly unit: string;
+  /** A higher value fails the run. */
+  readonly max?: number;
   /** What the figure is compared with, and that one's value in the same unit. */
   readonly peer?: string;
   readonly peerValue?: number;

@@ -48,6 +48,10 @@ async function runBench(name: string, json: boolean): Promise<void> {
   for await (const figure of (bench as Bench)()) {
     const named = { bench: name, ...figure };
     print(json ? jsonLine(named) : tableLine(named));
+    if (figure.max !== undefined && !(figure.value <= figure.max)) {
+      process.stderr.write(`${name}: "${figure.figure}" exceeds its limit of ${figure.max} ${figure.unit}\n`);
+      process.exitCode = 1;
+    }
   }
 }
 
@@ -71,4 +75,5 @@ async function main(): Promise<number> {
   return 0;
 }
 
-process.exitCode = await main();
+const exitCode = await main();
+process.exitCode ??= exitCode;

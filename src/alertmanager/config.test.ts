@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { cpuMs } from '../base/testing/measure.ts';
 import { ConfigError } from '../config/index.ts';
 import { type LoadedAlertmanagerConfig, parseAlertmanagerConfig } from './config.ts';
 import { parseMatchers } from './matcher_text.ts';
@@ -195,9 +196,9 @@ test('secrets are not shown, and the configuration survives a structured clone',
 
 test('a classic matcher loses the blanks around its value, in time of its length', () => {
   assert.deepEqual(parseMatchers(' foo = bar  baz \t'), [{ name: 'foo', type: '=', value: 'bar  baz' }]);
-  const startMs = performance.now();
+  const startMs = cpuMs();
   assert.throws(() => parseMatchers(`a=x${' '.repeat(60_000)}"`), /unescaped double quote/);
-  assert.ok(performance.now() - startMs < 500);
+  assert.ok(cpuMs() - startMs < 500);
 });
 
 test('quoted matcher texts take escapes of Go', () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { cpuMs } from '../base/testing/measure.ts';
 import { BadTargetsError } from './errors.ts';
 import { parseGroupList } from './group_list.ts';
 
@@ -24,11 +25,11 @@ test('a broken text and one that nests without end are refused', () => {
 
 test('the time for many labels grows with their number, not its square', () => {
   const labels = Array.from({ length: 50_000 }, (_, i) => `    k${i}: v`).join('\n');
-  const startMs = performance.now();
+  const startMs = cpuMs();
   const [group] = parseGroupList(`- targets: [a]\n  labels:\n${labels}\n`, 'yaml');
   assert.equal(Object.keys(group?.labels ?? {}).length, 50_000);
   // With a comparison of every two it was half a minute.
-  assert.ok(performance.now() - startMs < 5_000);
+  assert.ok(cpuMs() - startMs < 5_000);
 });
 
 test('merge keys, nulls and a trailing document marker mean what they mean in prometheus.yml', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { cpuMs } from '../base/testing/measure.ts';
 import { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './numbers.ts';
 
 test('plain form never has an exponent', () => {
@@ -104,8 +105,8 @@ test('property: every form reads back as the same number', () => {
 });
 
 test('a long run of digits that is no number is refused in time of its length', () => {
-  const startMs = performance.now();
+  const startMs = cpuMs();
   assert.equal(parseFloatText(`${'1'.repeat(200_000)}x`), undefined);
   // Dividing the digits in all ways takes half a minute.
-  assert.ok(performance.now() - startMs < 2_000);
+  assert.ok(cpuMs() - startMs < 2_000);
 });

@@ -26,7 +26,7 @@ const { values, positionals } = parseArgs({
 const { tier } = values;
 if (tier !== 'quick' && tier !== 'slow' && tier !== 'all')
   throw new Error('--tier must be quick, slow or all');
-const cores = Number(values.cores);
+const cores = Math.floor(Number(values.cores) * 4) / 4;
 if (!(cores >= 1)) throw new Error('--cores must be at least 1');
 
 // Without it, every test process strips the types of the same modules again.
@@ -37,12 +37,13 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
   const running = new Set<Promise<void>>();
   let freeCores = cores;
   for (const file of files) {
-    while (coresFor(file) > freeCores) await Promise.race(running);
-    freeCores -= coresFor(file);
+    const needed = Math.min(cores, coresFor(file));
+    while (needed > freeCores) await Promise.race(running);
+    freeCores -= needed;
     const done = runFile(file).then((result) => {
       results.push(result);
       print(`[${results.length}/${files.length}] ${file}\n${result.report}`);
-      freeCores += coresFor(file);
+      freeCores += needed;
       running.delete(done);
     });
     running.add(done);

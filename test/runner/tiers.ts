@@ -22,16 +22,23 @@ const slow = ['src/**/{peer,peers}.test.ts', 'src/tsdb/**/*_model.test.ts', 'src
 /** These start real processes and mostly wait for scrapes, elections and timeouts. */
 const mostlyWaiting = ['test/{alerting,cluster,http,limits,peers,repair,replication,scenario}/**'];
 
+/** These check every scrape of a short interval, so a busy neighbour would fail them. */
+const alone = ['test/scenario/reload.test.ts', 'test/peers/{scrape_scripts,side_by_side}.test.ts'];
+
 const matches = (file: string, patterns: readonly string[]): boolean =>
   patterns.some((pattern) => matchesGlob(file, pattern));
 
 export const tierOf = (file: string): Tier =>
   matches(file, quick) && !matches(file, slow) ? 'quick' : 'slow';
 
-export const coresFor = (file: string): number => (matches(file, mostlyWaiting) ? 0.5 : 1);
+export function coresFor(file: string): number {
+  if (matches(file, alone)) return Number.POSITIVE_INFINITY;
+  return matches(file, mostlyWaiting) ? 0.75 : 1;
+}
 
-/** Those under test/ come first: they take longest, and a run should not end with one of them alone. */
+/** Those that run alone come first, then the rest of test/: a run should not end with one long file. */
 export function testFiles(tier: Tier): string[] {
   const files = globSync(allTests).filter((file) => tier === 'all' || tierOf(file) === tier);
-  return files.sort().sort((a, b) => Number(b.startsWith('test/')) - Number(a.startsWith('test/')));
+  const rank = (file: string): number => Number(matches(file, alone)) + Number(file.startsWith('test/'));
+  return files.sort().sort((a, b) => rank(b) - rank(a));
 }

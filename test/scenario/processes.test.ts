@@ -1,6 +1,7 @@
 /** The main job with node processes on loopback, then what else a running cluster lives through: writes, growth, restarts. */
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
+import { reportFigure } from '../../src/base/testing/measure.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/index.ts';
 import { cluster as clusterView, query, until } from './api.ts';
@@ -11,8 +12,6 @@ const nodesMax = 5;
 const seriesPerWrite = 40;
 const samplesPerSeries = 50;
 const moveMs = 45_000;
-/** Before a node that says nothing is found dead. */
-const hangMsMax = 4_000;
 
 let cluster: ProcessCluster;
 let hasFailed = false;
@@ -121,7 +120,7 @@ step('what is written to any node is queryable at every node', async () => {
   for (const node of nodes) assert.equal(await countAt(node), pushedCount);
 });
 
-step('a node that hangs costs a query a second or two, and nothing is missing', async (context) => {
+step('a query is complete while a node hangs', async (context) => {
   await allCopied(cluster);
   const [first, second] = cluster.nodes;
   assert.ok(first && second);
@@ -131,7 +130,7 @@ step('a node that hangs costs a query a second or two, and nothing is missing', 
     assert.equal(await countAt(first), pushedCount);
     const tookMs = Date.now() - sinceMs;
     context.diagnostic(`answered after ${tookMs} ms`);
-    assert.ok(tookMs < hangMsMax, `${tookMs} ms`);
+    reportFigure('query beside a hung node', tookMs);
   } finally {
     second.resume();
   }

@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { after, afterEach, before, test } from 'node:test';
 import { Registry } from 'prom-client';
 import { type Clock, seededRandom, silentLogger } from '../../base/index.ts';
+import { cpuMs } from '../../base/testing/measure.ts';
 import { type HttpClientConfig, httpClient } from '../../config/index.ts';
 import type { WebhookConfig } from '../config.ts';
 import type { NotifyRequest } from '../effects.ts';
@@ -269,7 +270,7 @@ test('webhook: what label values put into a payload can not keep it from being s
   const long = Array.from({ length: 50_000 }, (_, i) => `k${i}: v`).join('\n');
   const texts = { cycle: '&a [*a]', tag: '!x y', deep: '['.repeat(10_000), long };
   const payload = { ...texts, list: `[${'1,'.repeat(20_000)}1]` };
-  const startMs = performance.now();
+  const startMs = cpuMs();
   assert.equal(await notifiers({ payload }).notify(request(), never), undefined);
   const body = received[0]?.body ?? {};
   assert.equal(body['cycle'], texts.cycle);
@@ -278,7 +279,7 @@ test('webhook: what label values put into a payload can not keep it from being s
   assert.equal(body['long'], long);
   assert.equal((body['list'] as number[]).length, 20_001);
   // As YAML the long one takes half a minute.
-  assert.ok(performance.now() - startMs < 5_000);
+  assert.ok(cpuMs() - startMs < 5_000);
 });
 
 test('webhook: a template that fails is final and keeps the URL out of the message', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { cpuMs } from '../../base/testing/measure.ts';
 import { BadRegexError } from '../errors.ts';
 import { AnchoredRegex } from './anchored_regex.ts';
 import { shapeOf } from './shape.ts';
@@ -46,11 +47,11 @@ test('a pattern that RE2 refuses is refused, with the reason and without what we
 
 test('a pattern that makes backtracking engines explode stays linear', () => {
   const text = `${'a'.repeat(20_000)}!`;
-  const startedMs = performance.now();
+  const startedMs = cpuMs();
   for (const pattern of ['(a+)+', '(a|aa)+', '(.*a){12}b', '([a-z]+)*', '.*.*.*.*.*x', '(x+x+)+y']) {
     assert.equal(compile(pattern).test(text), false, pattern);
   }
-  assert.ok(performance.now() - startedMs < 3000);
+  assert.ok(cpuMs() - startedMs < 3000);
 });
 
 test('reading a large or deep pattern ends soon, whatever it looks like', () => {
@@ -60,10 +61,10 @@ test('reading a large or deep pattern ends soon, whatever it looks like', () => 
     'x'.repeat(100_000),
     '.*'.repeat(2000),
   ];
-  const startedMs = performance.now();
+  const startedMs = cpuMs();
   for (const pattern of hostile) shapeOf(pattern);
   shapeOf(`${'('.repeat(100_000)}a${')'.repeat(100_000)}`);
-  assert.ok(performance.now() - startedMs < 1000);
+  assert.ok(cpuMs() - startedMs < 1000);
 });
 
 test('the finite set of matching texts is known for literals, alternatives and optional parts', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { cpuMs } from '../../base/testing/measure.ts';
 import { BadRegexError } from '../errors.ts';
 import { AnchoredRegex } from './anchored_regex.ts';
 import { expandedSize } from './size.ts';
@@ -37,10 +38,10 @@ test('a pattern that would take hundreds of megabytes is refused', () => {
 });
 
 test('the estimate takes one pass over hostile text', () => {
-  const startedMs = performance.now();
+  const startedMs = cpuMs();
   for (const piece of ['[:', '\\p{', '(', '[', '{1,', 'a{9}', '[[:alpha:]', '\\Q', '\\Qa\\E'])
     expandedSize(piece.repeat(100_000));
-  assert.ok(performance.now() - startedMs < 3000);
+  assert.ok(cpuMs() - startedMs < 3000);
 });
 
 test('long lists of alternatives are not', () => {

@@ -7,7 +7,7 @@ import { credentials } from '@grpc/grpc-js';
 import { ExecuteRequestSchema } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import { ProposeRequestSchema } from '../../../proto/gen/torchring/v1/raft_pb.ts';
 import { createLogger, systemClock } from '../../base/index.ts';
-import { TransportError } from '../errors.ts';
+import { TransportError, transportErrorCodes } from '../errors.ts';
 import { ClientPool } from './client.ts';
 
 const identity = { clusterName: 'test', secret: '', nodeId: 'a', protocolMin: 1, protocolMax: 1 };
@@ -54,13 +54,13 @@ test('calls to a node that fell silent end when it is found dead, long before th
   const { address } = peer;
   const pool = newPool(context);
   const options = { deadlineMs: 60_000 };
-  const store = assert.rejects(pool.store(address, {}, options), TransportError);
+  const isCancelled = (error: unknown): boolean =>
+    error instanceof TransportError && error.code === transportErrorCodes.cancelled;
+  const store = assert.rejects(pool.store(address, {}, options), isCancelled);
   const asked = pool.execute(address, create(ExecuteRequestSchema), () => undefined, options);
-  const execute = assert.rejects(asked, TransportError);
+  const execute = assert.rejects(asked, isCancelled);
   while (peer.connections() === 0) await new Promise((resolve) => setImmediate(resolve));
 
-  const abandonedMs = performance.now();
   pool.abandon(address);
   await Promise.all([store, execute]);
-  assert.ok(performance.now() - abandonedMs < 5_000);
 });

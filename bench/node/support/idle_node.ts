@@ -1,12 +1,12 @@
 /** A node with nothing to do, started as a user starts it, and what the kernel says of its memory. For Linux. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../../src/base/testing/ports.ts';
 
-const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
+const program = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));
 const readyDeadlineMs = 60_000;
 const readyIntervalMs = 10;
 const stopDeadlineMs = 15_000;
@@ -15,9 +15,6 @@ const readingIntervalMs = 500;
 /** Memory has settled when so many readings in a row lie within `stillBytes`. */
 const stillReadings = 10;
 const stillBytes = 1_000_000;
-
-/** Whether this kernel tells what a process keeps resident and which children it has. */
-export const canMeasure: boolean = existsSync('/proc/self/status') && existsSync(childrenFile(process.pid));
 
 export interface IdleNode {
   /** From the start of the program to the first good answer of /-/ready. */
@@ -56,18 +53,6 @@ async function settledBytes(pid: number): Promise<number> {
     if (last.length === stillReadings && Math.max(...last) - Math.min(...last) <= stillBytes) break;
   }
   return readings.at(-1) ?? residentBytes(pid);
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  const ports: number[] = [];
-  for (const server of servers) {
-    if (!server.listening) await new Promise((resolve) => server.once('listening', resolve));
-    const address = server.address();
-    if (address !== null && typeof address === 'object') ports.push(address.port);
-  }
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }
 
 async function untilReady(url: string, child: ChildProcess, output: () => string): Promise<void> {
