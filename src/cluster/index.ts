@@ -11,7 +11,6 @@ export type { ClusterOptions } from './options.ts';
 export { identityOf } from './protocol.ts';
 export type { Group } from './raft/birth_types.ts';
 export { type PlacementRule, placementShard, unsettledMs } from './ring/placement.ts';
-export { type AloneTime, type Settlement, settlementOf } from './ring/provisional.ts';
 export {
   dataNodes,
   emptyTable,

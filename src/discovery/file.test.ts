@@ -9,8 +9,8 @@ import { createDiscovery } from './create.ts';
 import { expandGlob, matchesWildcard } from './glob.ts';
 import { parseGroupList } from './group_list.ts';
 import { createDiscoveryMetrics, type DiscoveryMetrics } from './metrics.ts';
-import { groupTargets, type TargetGroup } from './target_group.ts';
-import { ManualClock } from './testing/running.ts';
+import type { TargetGroup } from './target_group.ts';
+import { groupTargets, ManualClock } from './testing/running.ts';
 
 const common = { log: silentLogger, random: seededRandom(1), version: '0' };
 

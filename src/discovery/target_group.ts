@@ -3,7 +3,7 @@
  * meaning is given by relabeling. Stale beats partial: a mechanism that can't see keeps quiet rather than
  * publish less than there is.
  */
-import { type Labels, LabelsBuilder } from '../model/index.ts';
+import type { Labels } from '../model/index.ts';
 
 export interface TargetGroup {
   /** Names the group within its mechanism; stays the same as its targets change. */
@@ -23,12 +23,3 @@ export interface Discovery {
 }
 
 export const addressLabel = '__address__';
-
-/** The labels of each target: its own over its group's. This is what relabeling starts from. */
-export function groupTargets(group: TargetGroup): Labels[] {
-  return group.targets.map((target) => {
-    const builder = new LabelsBuilder(group.labels);
-    for (const [name, value] of target) builder.set(name, value);
-    return builder.labels();
-  });
-}

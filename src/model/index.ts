@@ -51,7 +51,6 @@ export { AnchoredRegex } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';
 export {
   isStaleNaN,
-  normalizeNaN,
   normalNaNBits,
   setNormalNaN,
   setStaleNaN,
@@ -68,7 +67,7 @@ export {
   parseTimestamp,
   TimestampError,
 } from './timestamps.ts';
-export { isGoEscape, unescapeGo } from './unquote.ts';
+export { unescapeGo } from './unquote.ts';
 export { type WriteBatch, WriteBatchBuilder } from './write_batch.ts';
 export {
   decodeWriteBatch,

@@ -84,7 +84,6 @@ test('a series is shown with Go quoting, odd names inside the braces', () => {
   assert.equal(Labels.fromRecord({ __name__: 'up' }).toString(), 'up');
   assert.equal(Labels.fromRecord({}).toString(), '{}');
   assert.equal(Labels.fromRecord({ __name__: 'a.b', 'c.d': 'é' }).toString(), '{"a.b", "c.d"="é"}');
-  assert.equal(Labels.fromRecord({ __name__: 'up', a: '1' }).toBracedString(), '{__name__="up", a="1"}');
 });
 
 test('sets order pair by pair, the shorter first', () => {

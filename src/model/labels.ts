@@ -187,11 +187,6 @@ export class Labels {
     return Object.fromEntries(this);
   }
 
-  /** `{__name__="up", a="b"}`: every label alike, as Prometheus shows label sets in errors. */
-  toBracedString(): string {
-    return `{${Array.from(this, ([name, value]) => `${labelNameText(name)}=${quoteGo(value)}`).join(', ')}}`;
-  }
-
   /** `name{a="b"}` as Prometheus shows a series; names that are not classic are quoted inside the braces. */
   toString(): string {
     const metric = this.metricName;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isStaleNaN, normalizeNaN, normalNaNBits, setNormalNaN, setStaleNaN, staleNaNBits } from './stale.ts';
+import { isStaleNaN, setNormalNaN, setStaleNaN, staleNaNBits } from './stale.ts';
 
 const bitsOf = (values: Float64Array): bigint[] => [...new BigUint64Array(values.buffer)];
 
@@ -14,27 +14,6 @@ test('both NaNs are written bit for bit, and only the marker is the marker', () 
     [0, 1, 2, 3].map((i) => isStaleNaN(values, i)),
     [false, true, false, false],
   );
-});
-
-test('other NaNs become the ordinary one; marker and numbers stay', () => {
-  const bits = [
-    0x7ff8000000000000n,
-    0xfff8dead00000002n,
-    0x7ff0000000000003n,
-    staleNaNBits,
-    normalNaNBits,
-    0x3ff0000000000000n,
-  ];
-  const values = new Float64Array(new BigUint64Array(bits).buffer);
-  for (let i = 0; i < values.length; i++) normalizeNaN(values, i);
-  assert.deepEqual(bitsOf(values), [
-    normalNaNBits,
-    normalNaNBits,
-    normalNaNBits,
-    staleNaNBits,
-    normalNaNBits,
-    bits[5],
-  ]);
 });
 
 test('the marker survives hot code', () => {

@@ -9,7 +9,6 @@ export const staleNaNWords: readonly [number, number] = [2, 0x7ff0_0000];
 export const normalNaNBits = 0x7ff8_0000_0000_0001n;
 
 const [lowWordStale, highWordStale] = staleNaNWords;
-const highWordNormal = 0x7ff8_0000;
 
 // One view per thread suffices: the calls are synchronous and each leaves nothing behind.
 const cell = new Float64Array(1);
@@ -36,12 +35,4 @@ export function setStaleNaN(values: Float64Array, index: number): void {
 /** Writes the ordinary NaN. */
 export function setNormalNaN(values: Float64Array, index: number): void {
   values.set(normalSource, index);
-}
-
-/** Turns every NaN that is neither marker into the ordinary one, as samples are stored. */
-export function normalizeNaN(values: Float64Array, index: number): void {
-  const value = values[index];
-  // biome-ignore lint/suspicious/noSelfCompare: the NaN test without a call
-  if (value === value || isStaleNaN(values, index)) return;
-  if (words[1] !== highWordNormal || words[0] !== 1) setNormalNaN(values, index);
 }

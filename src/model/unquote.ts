@@ -16,11 +16,6 @@ const simpleEscapes: ReadonlyMap<string, string> = new Map([
 
 const numericEscape = /(?:x[0-9a-fA-F]{2}|u[0-9a-fA-F]{4}|U[0-9a-fA-F]{8}|[0-7]{3})/y;
 
-/** Whether a backslash before `letter` begins an escape; the numeric ones need digits too. */
-export function isGoEscape(letter: string): boolean {
-  return simpleEscapes.has(letter) || /^['"xuU0-7]$/.test(letter);
-}
-
 /** The bytes of a literal's inside; of the two quotes only `quote` may be escaped. Undefined: a bad escape. */
 export function unescapeGo(body: string, quote: '"' | "'"): Uint8Array | undefined {
   const pieces: Buffer[] = [];

@@ -5,7 +5,6 @@
  * costs a comparison of its bytes, and requests that repeat themselves get the same arrays with the store's references.
  */
 
-import { systemRandom } from '../base/index.ts';
 import { exemplarLabels, Labels, TextCache, type WriteBatch } from '../model/index.ts';
 import { knownFields } from './known_fields.ts';
 import { ProtoReader } from './proto_reader.ts';
@@ -189,14 +188,4 @@ export class RemoteWriteDecoder {
     const metadata = readMetadata(this.#reader, end);
     if (metadata !== undefined) this.#assembly.addMetadata(metadata);
   }
-}
-
-/** One request by itself, for those who have no others to compare it with. Throws as RemoteWriteDecoder.decode does. */
-export function decodeRemoteWrite(
-  body: Uint8Array,
-  limits: { readonly sizeMax: number },
-): DecodedRemoteWrite {
-  return new RemoteWriteDecoder({ sizeMax: limits.sizeMax, hashSeed: systemRandom().below(2 ** 32) }).decode(
-    body,
-  );
 }

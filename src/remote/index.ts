@@ -1,4 +1,4 @@
-export { decodeRemoteWrite, RemoteWriteDecoder, type RemoteWriteOptions } from './decode_write.ts';
+export { RemoteWriteDecoder, type RemoteWriteOptions } from './decode_write.ts';
 export { RemoteWrite2Decoder, type RemoteWrite2Options } from './decode_write2.ts';
 export { encodeRemoteWrite, encodeWriteRequest } from './encode_write.ts';
 export { RemoteRequestError, remoteErrorCodes } from './errors.ts';

@@ -4,7 +4,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
 import { Labels, type WriteBatch } from '../model/index.ts';
-import { decodeRemoteWrite, RemoteWriteDecoder } from './decode_write.ts';
+import { RemoteWriteDecoder } from './decode_write.ts';
 import { encodeRemoteWrite, encodeWriteRequest } from './encode_write.ts';
 import { RemoteRequestError } from './errors.ts';
 import { snappyCompress } from './snappy_compress.ts';
@@ -94,7 +94,7 @@ test('what is encoded here is what the generated types read, and comes back bit 
         timestamps: Float64Array.from(rows, ({ t }) => t),
         values: new Float64Array(BigUint64Array.from(rows, ({ value }) => value).buffer),
       };
-      const decoded = decodeRemoteWrite(encodeRemoteWrite(batch), options);
+      const decoded = new RemoteWriteDecoder(options).decode(encodeRemoteWrite(batch));
       assert.deepEqual(
         Array.from(decoded.batch.series, (set) => set.flat),
         Array.from(batch.series, (set) => set.flat),
@@ -252,7 +252,7 @@ test('unknown fields are stepped over, groups and torn messages are refused', ()
 
 test('a body in a Buffer is read like any other', () => {
   const body = Buffer.from(snappyCompress(request([{ labels: [['__name__', 'x']], samples: [[9n, 3]] }])));
-  const decoded = decodeRemoteWrite(body, options);
+  const decoded = new RemoteWriteDecoder(options).decode(body);
   assert.deepEqual([[...decoded.batch.timestamps], [...decoded.batch.values]], [[9], [3]]);
 });
 
@@ -285,7 +285,7 @@ test('arbitrary and damaged requests give a coded error or a consistent batch', 
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 100 }), damaged), fc.boolean(), (bytes, compressed) => {
       try {
-        const decoded = decodeRemoteWrite(compressed ? snappyCompress(bytes) : bytes, options);
+        const decoded = new RemoteWriteDecoder(options).decode(compressed ? snappyCompress(bytes) : bytes);
         const { batch } = decoded;
         assert.ok(batch.refs.every((ref) => ref < batch.series.length));
         assert.ok(batch.timestamps.every(Number.isSafeInteger));

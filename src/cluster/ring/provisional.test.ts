@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { provisionalTable, settlementOf } from './provisional.ts';
+import { provisionalTable } from './provisional.ts';
 import { dataNodes, emptyTable, type ShardEntry, sampleEpoch, singleEntry } from './shard_table.ts';
 import { computeTable, type RingMember } from './table.ts';
 
@@ -75,20 +75,4 @@ test('each side of a split stores under epochs of its own, below those of the ow
     [...new Set(epochs)].sort((a, b) => a - b),
   );
   assert.equal(epochOf('b'), sampleEpoch(entry));
-});
-
-test('what was stored without a majority is settled by whoever has it, whoever owns the shard by then', () => {
-  const entry = { owner: 'a', epoch: 2, replicas: ['a', 'b', 'c'], inSync: ['a', 'b', 'c'], holders: [] };
-  const together = { sharers: ['a', 'b'], version: 7 };
-  for (const self of together.sharers) {
-    assert.deepEqual(settlementOf(entry, self, together), { leaving: ['c'], isHolder: false });
-  }
-  const alone = { sharers: ['c'], version: 7 };
-  assert.deepEqual(settlementOf(entry, 'c', alone), { leaving: [], isHolder: true });
-  const failedOver = { ...entry, owner: 'c', epoch: 3, inSync: ['c', 'b'] };
-  assert.deepEqual(settlementOf(failedOver, 'b', together), { leaving: [], isHolder: true });
-  const withoutC = { ...entry, inSync: ['a', 'b'] };
-  assert.deepEqual(settlementOf(withoutC, 'a', together), { leaving: ['c'], isHolder: false }, 'it may join');
-  assert.equal(settlementOf({ ...withoutC, lastLeave: 8 }, 'a', together), undefined);
-  assert.equal(settlementOf({ ...entry, inSync: ['a'], holders: ['c'] }, 'c', alone), undefined);
 });

@@ -49,37 +49,3 @@ function withOwner(entry: ShardEntry, owner: string, reachable: ReadonlyMap<stri
   const holders = [...new Set([...entry.inSync, ...entry.holders])].filter((node) => !inSync.includes(node));
   return { ...entry, owner, replicas: inSync, inSync, holders };
 }
-
-/** A node's memory of a shard while others may not have known what it did. */
-export interface AloneTime {
-  /** Who has all that the node stored meanwhile, itself among them: who was in sync by each provisional table. */
-  readonly sharers: readonly string[];
-  /** Of the committed table that was the last to be gone by before. */
-  readonly version: number;
-}
-
-/** What a node has to have committed of a shard. */
-export interface Settlement {
-  /** These leave those in sync. */
-  readonly leaving: readonly string[];
-  /** The node is a holder. */
-  readonly isHolder: boolean;
-}
-
-/**
- * What `self`, which stored samples of the shard without a majority, has to have committed now that there is one; undefined
- * when the committed table tells the truth of these samples. It is to be asked with every table, since the owner may change
- * before what it had to say is committed. Whoever is a replica and not in sync leaves, too: its joining may be under way.
- */
-export function settlementOf(
-  { owner, replicas, inSync, holders, lastLeave = 0 }: ShardEntry,
-  self: string,
-  { sharers, version }: AloneTime,
-): Settlement | undefined {
-  if (holders.includes(self)) return undefined;
-  const wrongly = inSync.filter((node) => !sharers.includes(node));
-  if (wrongly.length > 0 && !sharers.includes(owner)) return { leaving: [], isHolder: true };
-  const joining = lastLeave > version ? [] : replicas.filter((node) => !sharers.includes(node));
-  const leaving = [...new Set([...wrongly, ...joining])];
-  return leaving.length === 0 ? undefined : { leaving, isHolder: false };
-}

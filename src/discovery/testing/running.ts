@@ -2,9 +2,10 @@
 import type { TestContext } from 'node:test';
 import { Registry } from 'prom-client';
 import { type Clock, seededRandom, silentLogger, systemClock } from '../../base/index.ts';
+import { type Labels, LabelsBuilder } from '../../model/index.ts';
 import { createDiscoveryMetrics } from '../metrics.ts';
 import type { DiscoveryDeps } from '../refresh.ts';
-import { type Discovery, groupTargets, type TargetGroup } from '../target_group.ts';
+import type { Discovery, TargetGroup } from '../target_group.ts';
 
 export class ManualClock implements Clock {
   readonly #timers = new Set<() => void>();
@@ -87,4 +88,13 @@ export class RunningDiscovery {
     const { values = [] } = (await metric?.get()) ?? {};
     return values.reduce((sum, { value }) => sum + value, 0);
   }
+}
+
+/** The labels of each target: its own over its group's. This is what relabeling starts from. */
+export function groupTargets(group: TargetGroup): Labels[] {
+  return group.targets.map((target) => {
+    const builder = new LabelsBuilder(group.labels);
+    for (const [name, value] of target) builder.set(name, value);
+    return builder.labels();
+  });
 }

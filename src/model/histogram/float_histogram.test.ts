@@ -259,8 +259,6 @@ test('hints: a gauge wins, a contradiction is unknown and reported', () => {
 test('division by zero leaves totals without buckets', () => {
   assert.equal(mixed.divide(0).toString(), '{count:+Inf, sum:+Inf, [-0.001,0.001]:+Inf}');
   assert.equal(mixed.divide(2).toString(), mixed.scale(0.5).toString());
-  assert.equal(mixed.divide(0).hasOverflow, true);
-  assert.equal(mixed.hasOverflow, false);
 });
 
 test('property: compacting changes the layout and no count', () => {

@@ -137,17 +137,6 @@ export class FloatHistogram implements HistogramFields {
     validateHistogram(this);
   }
 
-  /** Whether adding up went beyond what a float holds. */
-  get hasOverflow(): boolean {
-    const infinite = (value: number): boolean => Math.abs(value) === Number.POSITIVE_INFINITY;
-    return (
-      [this.zeroCount, this.count, this.sum].some(infinite) ||
-      this.positiveBuckets.some(infinite) ||
-      this.negativeBuckets.some(infinite) ||
-      this.customValues.some(infinite)
-    );
-  }
-
   /** Ascending; see buckets.ts for what happens at the zero bucket. */
   allBuckets(): Bucket[] {
     return allBuckets(this);

@@ -59,7 +59,6 @@ export class ThreadLink {
   readonly #watchers: Map<number, () => void> = new Map();
   readonly #watched: Map<number, () => void> = new Map();
   readonly #accepted: Map<string, number> = new Map();
-  readonly #lostListeners: Set<() => void> = new Set();
   #outbox: Frame[] = [];
   #transfers: Transferable[] = [];
   /** Transfer list of each frame that has one, for sending frames singly when a batch can't be cloned. */
@@ -83,12 +82,6 @@ export class ThreadLink {
   /** The actor at `path` of the other thread's system. It need not exist yet. */
   remoteRef<M>(path: string): ActorRef<M> {
     return new ThreadRef<M>(this, path);
-  }
-
-  /** Calls `run` when the other end is gone. */
-  onLost(run: () => void): () => void {
-    this.#lostListeners.add(run);
-    return () => this.#lostListeners.delete(run);
   }
 
   /** Sends what is waiting and closes the port. */
@@ -320,7 +313,6 @@ export class ThreadLink {
     for (const forget of this.#watched.values()) forget();
     this.#watched.clear();
     for (const id of [...this.#watchers.keys()]) this.#receiveGone(id);
-    for (const listener of [...this.#lostListeners]) listener();
   }
 }
 

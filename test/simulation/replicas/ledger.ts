@@ -1,8 +1,9 @@
 /** Which writes of each shard a node has, and which were acknowledged: one bit per write. Disks outlive their nodes. */
-import type { AloneTime } from '../../../src/cluster/ring/provisional.ts';
+
 import type { ShardTable } from '../../../src/cluster/ring/shard_table.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { SimNode } from '../sim_node.ts';
+import type { AloneTime } from './settlement.ts';
 
 /** By shard. */
 export interface Store {

@@ -5,13 +5,14 @@
 import { type Random, seededRandom } from '../../../src/base/index.ts';
 import { type ControlCommand, encodeCommand } from '../../../src/cluster/control/commands.ts';
 import type { GroupEffect, GroupNode } from '../../../src/cluster/control/group_node.ts';
-import { provisionalTable, settlementOf } from '../../../src/cluster/ring/provisional.ts';
+import { provisionalTable } from '../../../src/cluster/ring/provisional.ts';
 import type { ShardEntry, ShardTable } from '../../../src/cluster/ring/shard_table.ts';
 import type { SimCluster } from '../sim_cluster.ts';
 import type { SimNode } from '../sim_node.ts';
 import { Answers } from './answers.ts';
 import { Ledger } from './ledger.ts';
 import { Scrapers } from './scrapers.ts';
+import { settlementOf } from './settlement.ts';
 
 const turnEveryMs = 200;
 const shardsPerTurn = 4;
