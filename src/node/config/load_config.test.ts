@@ -30,9 +30,9 @@ test('each mechanism that nobody serves is named once, those that are served are
 });
 
 test('sections without effect are named, unless they ask for nothing', async () => {
-  const quiet =
-    'alerting: {alertmanagers: [{static_configs: [{targets: []}]}]}\nruntime: {gogc: 50}\notlp: {}\n';
+  const quiet = 'alerting: {alertmanagers: [{static_configs: [{targets: []}]}]}\nruntime: {}\notlp: {}\n';
   assert.deepEqual(await said(quiet), []);
+  assert.match((await said('runtime: {gogc: 50}')).join(), /runtime.gogc has no effect/);
   assert.deepEqual(
     await said(
       'alerting: {alertmanagers: [{static_configs: [{targets: [a]}], sigv4: {region: r}}]}\nstorage: {tsdb: {chunk_encoding: {floats: xor2}}}\n',
