@@ -48,3 +48,7 @@ test('a forgotten bracket or quote is reported at the line where it opens', () =
     assert.throws(() => read(`a:\n  b: ${value}\n  e: f\n  g: "h"\ni: [j]\n`), { line: 2 }, value);
   }
 });
+
+test('an indented first entry is an error, not the end of the file', () => {
+  assert.throws(() => read('# comment\n a: b\nc: d\n'), /a\.yml:2: the first entry is indented/);
+});

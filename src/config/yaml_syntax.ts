@@ -108,6 +108,11 @@ function explain(
   if (overflow !== undefined) return [{ offset: overflow.pos[0], message: tooDeep }];
   const all = errors.map(({ pos, message }) => ({ offset: pos[0], message }));
   const [first] = all;
+  const start = document.contents?.range[0] ?? 0;
+  if (text[start - 1] === ' ' && first?.message.endsWith('at node end') && text[first.offset - 1] === '\n') {
+    // go-yaml silently ignores the rest of such a file.
+    return [{ offset: start, message: 'the first entry is indented more than the following ones' }];
+  }
   const offset = first && unclosedAt(document, text, first.offset);
   if (first === undefined || offset === undefined) return all;
   return [{ offset, message: `the ${text.charAt(offset)} that opens here may not be closed` }, first];

@@ -28,6 +28,7 @@ const expositions: Readonly<Record<string, readonly string[]>> = {
   old: ['f 1', 'e 5\nb 2 0', 'e 5\nb 2'],
   future: ['a 1 99999999999\na 2\nb 1 99999999999', 'a 2\nb 1'],
   trailingBlank: ['a 1 ', 'a 1\nb 1  2', 'a 1\nb 1\nc 1 2 '],
+  comment: ['a 1 # text', 'a 1\nb 1 #text', 'a 1\nb 1 # '],
   badLines: ['a 1\nb x', 'a 1\nb 1\nc 1 #', 'c 1\nd 1 # {a="b"} 1 '],
   overLimit: ['a 1\nb 1\nc 1\nd 1\ne 1\nf 1', 'a 1\nf 1'],
 };

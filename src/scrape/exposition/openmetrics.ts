@@ -116,10 +116,10 @@ export class OpenMetricsReader implements ExpositionReader {
     this.#float(end, valueEnd, 'expected value after metric', numbers);
     let next = valueEnd;
     numbers[1] = Number.NaN;
+    // The scrape fails below, but Prometheus has counted this sample by then.
+    if (isStrayText(body, next) && id !== startTimeId) this.#sink.sample(id, numbers);
     if (body[next] === space && body[next + 1] !== hash) {
       next = tokenEnd(body, next);
-      // Prometheus counts a sample that is followed by a stray blank, and fails only afterwards.
-      if (next === valueEnd + 1 && id !== startTimeId) this.#sink.sample(id, numbers);
       this.#timestamp(valueEnd, next, numbers);
     }
     const hasExemplar = body[next] === space;
@@ -241,6 +241,14 @@ export class OpenMetricsReader implements ExpositionReader {
     if (name !== this.#familyName) this.#family.unit = '';
     this.#familyName = name;
   }
+}
+
+/** Whether a value that ends at `at` is followed by a surplus blank or a comment, which OpenMetrics does not allow. */
+function isStrayText(body: Uint8Array, at: number): boolean {
+  if (body[at] !== space) return false;
+  const next = body[at + 1];
+  if (next === hash) return body[at + 2] === space && body[at + 3] !== braceOpen;
+  return next === space || next === lineFeed || next === undefined;
 }
 
 /** `at` is a space: the offset after the token that follows it. */
