@@ -12,6 +12,7 @@ import type { SeriesReader } from './types.ts';
 const failoverMsMax = 60_000;
 /** After an outage, scrapes need this long before an empty result means that an alert has cleared. */
 const warmUpMsMax = 120_000;
+const warmUpIntervals = 15;
 
 export interface ResumeOptions {
   /** The timestamp of the samples that the coming evaluation writes. */
@@ -62,7 +63,8 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
     const gapMs = recorded.get(alert.labels.key())?.ageMs ?? (incomplete ? 0 : slotMs - alert.activeAtMs);
     const isOutage = gapMs > gapMsMax;
     if (alert.state === 'firing' && gapMs > 2 * intervalMs) {
-      alert.unconfirmedUntilMs = slotMs + (isOutage ? warmUpMsMax : Math.min(warmUpMsMax, 2 * intervalMs));
+      alert.unconfirmedUntilMs =
+        slotMs + Math.min(warmUpMsMax, (isOutage ? warmUpIntervals : 2) * intervalMs);
       if (isOutage && rule.config.keepFiringForMs > 0) alert.keepFiringSinceMs ??= slotMs - gapMs;
     }
     return alert.state !== 'pending' || !isOutage;

@@ -37,7 +37,7 @@ interface Incident {
 const isPaged = ({ received }: Incident): boolean => received.at(-1)?.isFiring === true;
 const iso = (timeMs: number): string => new Date(timeMs).toISOString();
 
-export function ruleFile(groups: number): string {
+export function ruleFile(groups: number, intervalSeconds = 1): string {
   const holds = {
     plain: {},
     for: { for: `${forMs}ms` },
@@ -46,7 +46,7 @@ export function ruleFile(groups: number): string {
   };
   const group = (index: number): object => ({
     name: `group-${index}`,
-    interval: '1s',
+    interval: `${intervalSeconds}s`,
     rules: [
       { record: `steps_${index}`, expr: 'vector(1)' },
       ...Object.entries(holds).map(([kind, hold]) => {

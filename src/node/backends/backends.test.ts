@@ -86,6 +86,7 @@ function prometheus(reports: Partial<ClusterParts['reports']>): NodeBackend {
     cluster: { nodeId: 'n', member: () => undefined },
     externalUrl: 'http://me.example:9090',
     scrapePools: () => ['p', 'q'],
+    rules: { withLocalPaths: (groups: unknown) => groups },
     ruleGroups: () => ['f.yml;g', 'f.yml;h'],
   } as unknown as ClusterParts;
   return new NodeBackend({ parts: () => parts } as unknown as ConstructorParameters<typeof NodeBackend>[0]);

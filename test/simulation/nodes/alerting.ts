@@ -19,6 +19,7 @@ export const alertingFaults = [
 export type AlertingFault = (typeof alertingFaults)[number];
 
 const groups = 3;
+const intervalSeconds = 3;
 const ignore = (): undefined => undefined;
 
 export class AlertingHistory {
@@ -29,7 +30,7 @@ export class AlertingHistory {
   constructor(seed: number) {
     this.cluster = new VirtualCluster({
       ...{ seed, nodes: 5, copies: 2, shards: 8 },
-      rules: ruleFile(groups),
+      rules: ruleFile(groups, intervalSeconds),
       alertmanager: alertmanagerFile('http://127.0.0.1:1/'),
       flags: { 'rules.alert.resend-delay': '2s' },
       onNotification: (sender, request) => this.#receive(sender, request),
@@ -111,11 +112,11 @@ export class AlertingHistory {
   async #checkSteps(fromMs: number): Promise<void> {
     const { nodes, world } = this.cluster;
     const toMs = Math.floor(world.clock.nowMs()) - 10_000;
-    const steps = Math.floor((toMs - fromMs) / 1000);
+    const steps = Math.floor((toMs - fromMs) / 1000 / intervalSeconds);
     for (let group = 0; group < groups; group++) {
-      const [series] = (await nodes[0]?.query(`steps_${group}[${steps}s]`, toMs)) ?? [];
+      const [series] = (await nodes[0]?.query(`steps_${group}[${steps * intervalSeconds}s]`, toMs)) ?? [];
       const times = series?.values.map(([time]) => time) ?? [];
-      const gaps = times.filter((time, at) => (times[at + 1] ?? time) - time > 1.5);
+      const gaps = times.filter((time, at) => (times[at + 1] ?? time) - time > 1.5 * intervalSeconds);
       if (times.length !== steps)
         throw new Error(`steps_${group} has ${times.length} of ${steps} steps; gaps after ${gaps}`);
     }

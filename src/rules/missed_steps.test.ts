@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { Labels, type SeriesColumns } from '../model/index.ts';
+import { parseRuleFile, type RuleGroupConfig } from './config.ts';
+import type { SharedGroupState } from './shared_state.ts';
+import { RuleWorld, vector } from './testing/world.ts';
+
+const shared: SharedGroupState = {
+  isSuspended: false,
+  lifetimeMinMs: 0,
+  attach: () => undefined,
+  takeOver: () => false,
+  save: async () => undefined,
+  clear: async () => undefined,
+};
+const complete = { vector: vector([{}, 1]), incomplete: false, warnings: [] };
+
+function recording(policy = 'hold', series: SeriesColumns[] = []) {
+  const text = `groups: [{name: g, interval: 1s, partial_data: ${policy}, rules: [{record: r, expr: up}]}]`;
+  const [config] = parseRuleFile(text, 'rules.yml', {
+    validateExpr: () => undefined,
+    validateTemplate: () => undefined,
+  });
+  const world = new RuleWorld();
+  const group = world.group(
+    config as RuleGroupConfig,
+    {},
+    { shared, readSeries: async () => ({ series, incomplete: false }) },
+  );
+  return async (timeMs: number, answer: object = {}): Promise<string[]> => {
+    world.answers.set('up', { ...complete, ...answer });
+    return (await world.at(group, timeMs)).map((line) => line.slice(line.indexOf('@') + 1));
+  };
+}
+
+test('a rule continues after the last step of its previous node, and ends the series that have vanished', async () => {
+  const labels = Labels.fromRecord({ __name__: 'r', gone: 'yes' });
+  const at = recording('hold', [{ labels, timestamps: Float64Array.of(1000), values: Float64Array.of(1) }]);
+  assert.deepEqual(await at(4000), ['2000=1', '2000=stale', '3000=1', '4000=1']);
+});
+
+test('at most 60 missed steps are evaluated', async () => {
+  const at = recording();
+  await at(1000);
+  assert.equal((await at(500_000)).length, 61);
+});
+
+test('held steps are evaluated once their data is back, and not while it is missing', async () => {
+  for (const [lacksPast, expected] of [
+    [false, ['1000=1', '2000=1']],
+    [true, ['2000=1']],
+  ] as const) {
+    const at = recording();
+    assert.deepEqual(await at(1000, { incomplete: true }), []);
+    assert.deepEqual(await at(2000, { lacksPast }), expected);
+  }
+});
+
+test('a group with `partial_data: evaluate` records from incomplete data', async () => {
+  assert.deepEqual(await recording('evaluate')(1000, { incomplete: true }), ['1000=1']);
+});

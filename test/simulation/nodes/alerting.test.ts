@@ -1,0 +1,167 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Labels, WriteBatchBuilder } from '../../../src/model/index.ts';
+import { alertmanagerFile } from '../../alerting/incidents.ts';
+import { AlertingHistory } from './alerting.ts';
+import { VirtualCluster } from './cluster.ts';
+import type { VirtualNode } from './node.ts';
+
+test('each incident is paged and resolved once, and no step is missed, through one fault after another', async () => {
+  const history = new AlertingHistory(1);
+  assert.deepEqual(await history.run(['kill', 'deafen', 'drain', 'pause', 'killAll']), []);
+  assert.ok(history.incidents.counts.resolves > 12);
+});
+
+/** One rule, `signal == 1`, and the notifications sent. */
+class Scenario {
+  readonly cluster: VirtualCluster;
+  readonly sent: string[] = [];
+
+  constructor(nodes: number, rule: object, flags: Record<string, string>) {
+    const rules = [{ alert: 'A', expr: 'last_over_time(signal[1d]) == 1', ...rule }];
+    this.cluster = new VirtualCluster({
+      ...{ seed: 1, nodes, copies: nodes, shards: 2, flags },
+      rules: JSON.stringify({ groups: [{ name: 'g', interval: '5s', rules }] }),
+      alertmanager: alertmanagerFile('http://127.0.0.1:1/'),
+      onNotification: (_, { intent }) => this.sent.push(intent.firing.length > 0 ? 'page' : 'resolve'),
+    });
+  }
+
+  get leader(): VirtualNode {
+    return this.cluster.nodes.find((node) => node.cluster?.isLeader()) as VirtualNode;
+  }
+
+  async signal(value: number, node = this.leader): Promise<void> {
+    const builder = new WriteBatchBuilder();
+    builder.add(
+      Labels.fromRecord({ __name__: 'signal' }),
+      Math.floor(this.cluster.world.clock.nowMs()),
+      value,
+    );
+    await node.ingest(builder.finish());
+  }
+
+  async expect(seconds: number, ...sent: string[]): Promise<void> {
+    await this.cluster.pause(seconds * 1000);
+    assert.deepEqual(this.sent.splice(0), sent);
+  }
+
+  async restart(downSeconds: number): Promise<void> {
+    const { leader } = this;
+    leader.kill();
+    await this.cluster.pause(downSeconds * 1000);
+    await leader.start();
+  }
+}
+
+function scenario(
+  title: string,
+  { nodes = 1, rule = {}, flags = {} },
+  run: (it: Scenario) => Promise<void>,
+): void {
+  test(title, () => {
+    const it = new Scenario(nodes, rule, flags);
+    return it.cluster.world.runUntil(
+      it.cluster
+        .start()
+        .then(() => it.cluster.pause(6_000))
+        .then(() => run(it)),
+    );
+  });
+}
+
+scenario('keep_firing_for continues across a restart', { rule: { keep_firing_for: '3m' } }, async (it) => {
+  await it.signal(1);
+  await it.expect(20, 'page');
+  await it.signal(0);
+  await it.expect(60);
+  await it.restart(10);
+  await it.expect(105);
+  await it.expect(25, 'resolve');
+});
+
+scenario('a short restart does not delay a pending alert', { rule: { for: '1m' } }, async (it) => {
+  await it.signal(1);
+  await it.expect(30);
+  await it.restart(10);
+  await it.expect(15);
+  await it.expect(20, 'page');
+});
+
+scenario(
+  'an outage does not count towards `for`, and does not end a firing alert',
+  { rule: { for: '1m' } },
+  async (it) => {
+    await it.signal(1);
+    await it.expect(30);
+    await it.restart(600);
+    await it.expect(55);
+    await it.expect(25, 'page');
+    await it.restart(7200);
+    await it.expect(300);
+  },
+);
+
+scenario(
+  'an alert that clears while its node is down is resolved, and its next incident paged',
+  {},
+  async (it) => {
+    await it.signal(1);
+    await it.expect(20, 'page');
+    await it.signal(0);
+    await it.restart(30);
+    await it.expect(30, 'resolve');
+    await it.signal(1);
+    await it.expect(20, 'page');
+  },
+);
+
+scenario(
+  'evaluations and renewals that change no state write nothing to Raft',
+  { rule: { annotations: { now: '{{ query "time()" | first | value }}' } } },
+  async (it) => {
+    await it.signal(1);
+    await it.expect(20, 'page');
+    const written: string[] = [];
+    it.leader.cluster?.subscribe({ onEntries: (space) => written.push(space) });
+    await it.expect(200);
+    assert.deepEqual(written, []);
+  },
+);
+
+scenario(
+  'a group larger than a Raft command pages once, even if quorum loss would hold it',
+  { flags: { 'cluster.on-quorum-loss': 'hold' } },
+  async (it) => {
+    const annotations = { text: 'x'.repeat(10_000) };
+    await it.leader.services?.alerts.post(
+      Array.from({ length: 200 }, (_, i) => ({ labels: { i: String(i) }, annotations })),
+    );
+    await it.expect(20, 'page');
+    await it.restart(5);
+    await it.expect(30);
+  },
+);
+
+for (const [fault, quietSeconds] of [
+  ['kill', 0],
+  ['cutPower', 90],
+] as const) {
+  scenario(
+    `the last of three nodes pages after ${fault}, and the next leader does not repeat it`,
+    { nodes: 3, rule: { for: '10s' } },
+    async (it) => {
+      const [survivor, ...others] = it.cluster.nodes;
+      for (const node of others) node[fault]();
+      await it.expect(25);
+      await it.signal(1, survivor);
+      // Silent machines may be behind a partition; refused connections prove that they are not.
+      await it.expect(quietSeconds);
+      await it.expect(45, 'page');
+      await Promise.all(others.map((node) => node.start()));
+      await it.expect(60);
+      await it.signal(0);
+      await it.expect(20, 'resolve');
+    },
+  );
+}
