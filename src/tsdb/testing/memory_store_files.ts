@@ -1,7 +1,7 @@
-/** The files beside a store that lives in a MemoryDisk. It has no tables or WAL files: damage shows in its keys alone. */
+/** The files beside a store that lives in a MemoryDisk. */
 import type { CommitMark } from '../../disk/index.ts';
 import type { Incident } from '../integrity/incident.ts';
-import type { StoreFiles, StoreNotes } from '../integrity/store_files.ts';
+import type { RecordDamage, StoreFiles, StoreNotes } from '../integrity/store_files.ts';
 
 export class MemoryStoreFiles implements StoreFiles {
   readonly name = 'store';
@@ -10,6 +10,8 @@ export class MemoryStoreFiles implements StoreFiles {
   readonly #notes: { -readonly [K in keyof StoreNotes]?: StoreNotes[K] | undefined } = {};
   mark: Uint8Array = new Uint8Array();
   isFull = false;
+  /** Sorted keys, in hexadecimal, that the next start finds missing from a table. */
+  lostKeys: string[] = [];
 
   openCommitMark(): CommitMark {
     const write = (stamp: Uint8Array): void => {
@@ -56,7 +58,10 @@ export class MemoryStoreFiles implements StoreFiles {
     return { tables: [] };
   }
 
-  async repairTables(): Promise<void> {}
+  async repairTables(_: readonly string[], record: RecordDamage): Promise<void> {
+    const [first, ...rest] = this.lostKeys.splice(0);
+    if (first !== undefined) await record('a table is damaged', [{ kind: 'keys', first, last: rest.at(-1) ?? first }]);
+  }
 
   rebuild(reason: string): Promise<void> {
     return Promise.reject(new Error(`a store in memory cannot be rebuilt: ${reason}`));

@@ -2,7 +2,7 @@
 
 import { delay } from '../../../src/base/index.ts';
 import type { ClusterStorage, Note } from '../../../src/cluster/storage/level_storage.ts';
-import type { OpenEngine, StoreEngine } from '../../../src/tsdb/index.ts';
+import type { Loss, OpenEngine, StoreEngine } from '../../../src/tsdb/index.ts';
 import { MemoryDisk } from '../../../src/tsdb/testing/memory_engine.ts';
 import { MemoryStoreFiles } from '../../../src/tsdb/testing/memory_store_files.ts';
 import { SimDisk } from '../sim_disk.ts';
@@ -12,7 +12,7 @@ export class VirtualDisk {
   readonly #world: World;
   readonly #stores = new Map<string, MemoryDisk>();
   readonly #files = new Map<string, MemoryStoreFiles>();
-  readonly #control = new SimDisk(false);
+  #control = new SimDisk(false);
   readonly #notes = new Set<Note>();
   /** Until then, on the monotonic clock, no write to a store ends. */
   stalledUntilMs = 0;
@@ -28,6 +28,51 @@ export class VirtualDisk {
     for (const store of this.#stores.values()) store.cutPower();
     // The commit mark is never synced.
     for (const files of this.#files.values()) files.mark = new Uint8Array();
+  }
+
+  get losses(): Loss[] {
+    return [...this.#files.values()].flatMap(({ incidents }) => [...incidents.values()].flatMap(({ losses = [] }) => losses));
+  }
+
+  setFull(isFull: boolean): void {
+    for (const files of this.#files.values()) files.isFull = isFull;
+  }
+
+  /** Unlike a power cut, this leaves no sign but the commit mark. */
+  loseWalTail(): void {
+    for (const store of this.#stores.values()) store.cutPower();
+  }
+
+  /** Neighbouring keys vanish, and the check of the table files names them. */
+  loseTableBlock(): void {
+    for (const [path, store] of this.#stores) {
+      const keys = this.#someKeys(store, 1 + this.#world.random.below(30));
+      for (const key of keys) store.delete(key);
+      store.apply([], true);
+      this.filesOf(path).lostKeys = keys;
+    }
+  }
+
+  /** In a value, where only the value's own checksum shows it. */
+  flipBit(): void {
+    for (const store of this.#stores.values()) {
+      const value = store.value(this.#someKeys(store, 1)[0] ?? '') ?? new Uint8Array(1);
+      const at = this.#world.random.below(value.length);
+      value[at] = (value[at] ?? 0) ^ 0x10;
+    }
+  }
+
+  /** Leaves what src/cluster/storage/recovery.ts does. */
+  damageRaftLog(): void {
+    const groupId = this.#control.birth?.group?.groupId ?? '';
+    this.#control = new SimDisk(false);
+    this.#control.saveBirth({ selfId: '', group: { groupId, voters: [] }, promise: undefined });
+    this.#notes.add('lostPower').add('unlistedData');
+  }
+
+  #someKeys(store: MemoryDisk, count: number): string[] {
+    const keys = store.keys.filter((key) => !key.startsWith('ffff'));
+    return keys.splice(this.#world.random.below(keys.length), count);
   }
 
   filesOf(path: string): MemoryStoreFiles {

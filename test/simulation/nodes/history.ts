@@ -6,6 +6,7 @@
  * - in the end replicas are equal, also in what was never acknowledged;
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
+import { diskFaults } from './disk_faults.ts';
 import { errorText, seededRandom, shuffle } from '../../../src/base/index.ts';
 import { pick } from '../../../src/base/testing/pick.ts';
 import { placementShard } from '../../../src/cluster/index.ts';
@@ -54,7 +55,7 @@ export function drawHistory(seed: number, rounds = 1): HistoryOptions {
     hasWitness: nodes === 2 && random.below(2) === 0,
     copies: Math.min(nodes, pick(random, [2, 2, 2, 3])),
     workers: pick(random, [1, 1, 1, 2]),
-    rounds: Array.from({ length: rounds }, round),
+    rounds: Array.from({ length: rounds }, round).flatMap((injuries) => random.below(5) === 0 ? [injuries, [pick(random, diskFaults)]] : [injuries]),
   };
 }
 

@@ -1,4 +1,5 @@
 /** What is done to the nodes of a virtual cluster. Each is over, and the node runs again, when it resolves. */
+import { type diskFaults, injureDisk } from './disk_faults.ts';
 import type { SettableStatus } from '../../../src/cluster/index.ts';
 import type { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
@@ -9,7 +10,7 @@ export const moves = ['join', 'drain'] as const;
 /** What they take has to be with others: no other node is hurt meanwhile. */
 export const losses = ['cutPower', 'loseDisk'] as const;
 export type Injury =
-  | (typeof passingInjuries | typeof moves | typeof losses)[number]
+  | (typeof passingInjuries | typeof moves | typeof losses | typeof diskFaults)[number]
   | 'oversleep'
   | 'loseAlone';
 
@@ -58,6 +59,7 @@ function setMember(cluster: VirtualCluster, id: string, status: SettableStatus):
 }
 
 const injure: Readonly<Record<Injury, Injure>> = {
+  ...injureDisk,
   kill: away((node) => node.kill()),
   restart: away((node) => node.stop()),
   cutPower: away((node) => node.cutPower()),

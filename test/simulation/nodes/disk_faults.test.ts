@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualCluster } from './cluster.ts';
+import { diskFaults } from './disk_faults.ts';
+import { runHistory } from './history.ts';
+import { Ledger } from './ledger.ts';
+
+for (const fault of diskFaults) {
+  test(`${fault}, again and again, loses nothing that was acknowledged`, async () => {
+    const rounds = Array.from({ length: 5 }, () => [fault]);
+    const { violation, trace } = await runHistory({ seed: 1, copies: 2, nodes: 3, shards: 8, targets: 3, rounds });
+    assert.equal(violation, undefined, trace.slice(-40).join('\n'));
+  });
+}
+
+test('the background scrub repairs a difference in samples that are weeks old', () => {
+  const cluster = new VirtualCluster({ seed: 1, nodes: 2, copies: 2, shards: 4 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    const timeMs = cluster.world.clock.nowMs() - 20 * 86_400_000;
+    const [ledger, node] = [new Ledger(), cluster.node('node-2')];
+    const instances = Array.from({ length: 30 }, (_, i) => `i${i}`);
+    for (const ago of [1, 0]) await node.ingest(ledger.next(instances, timeMs - ago).batch);
+    node.cutPower();
+    node.disk.hasLostPower = false;
+    await node.start();
+    await cluster.pause(25 * 60_000);
+    assert.notEqual(await cluster.differingShard(timeMs), undefined);
+    await cluster.pause(10 * 60_000);
+    await cluster.whole();
+    assert.equal(await cluster.differingShard(timeMs), undefined);
+    assert.equal((await node.query(`timestamp(ledger) == ${timeMs / 1000}`, timeMs))?.length, instances.length);
+  };
+  return cluster.world.runUntil(run());
+});

@@ -1,0 +1,53 @@
+/** Disks that corrupt data or fill up. The other replicas must be intact, so no other node is hurt at the same time. */
+import type { ScrubStatus } from '../../../src/replication/index.ts';
+import type { VirtualCluster } from './cluster.ts';
+import type { VirtualNode } from './node.ts';
+
+export const diskFaults = ['loseWalTail', 'loseTableBlock', 'flipBit', 'damageRaftLog', 'fillDisk'] as const;
+
+type Fault = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
+
+/** Mostly the node is back before it is missed, so that the table still has it in sync. */
+const whileDown =
+  (damage: (node: VirtualNode) => void): Fault =>
+  async (cluster, node) => {
+    node.kill();
+    damage(node);
+    await cluster.pause(cluster.world.between(0, cluster.world.oneOf([500, 500, 15_000])));
+    await node.start();
+    await untilRepaired(cluster, node);
+  };
+
+function untilRepaired(cluster: VirtualCluster, { id, disk }: VirtualNode): Promise<void> {
+  return cluster.until(`${id} is repaired`, () => disk.losses.every(({ state }) => state === 'repaired'));
+}
+
+/** As `torchring cluster verify` does. A repair that a query triggers may restart the node meanwhile. */
+async function scrub(cluster: VirtualCluster, node: VirtualNode): Promise<void> {
+  let kind: 'startScrub' | 'scrub' = 'startScrub';
+  await cluster.until(`${node.id} is scrubbed`, async () => {
+    const asked = node.services?.reports.here(kind).catch(() => undefined);
+    const workers = (await Promise.race([asked, cluster.pause(1_000)])) as ScrubStatus[] | undefined;
+    if (workers === undefined) return false;
+    kind = workers.some(({ state }) => state === 'idle') ? 'startScrub' : 'scrub';
+    return workers.every(({ state }) => state === 'done');
+  });
+}
+
+export const injureDisk: Readonly<Record<(typeof diskFaults)[number], Fault>> = {
+  loseWalTail: whileDown(({ disk }) => disk.loseWalTail()),
+  loseTableBlock: whileDown(({ disk }) => disk.loseTableBlock()),
+  damageRaftLog: whileDown(({ disk }) => disk.damageRaftLog()),
+  /** Damage in a block goes unnoticed until something reads it. */
+  flipBit: async (cluster, node) => {
+    await whileDown(({ disk }) => disk.flipBit())(cluster, node);
+    await scrub(cluster, node);
+    await untilRepaired(cluster, node);
+  },
+  fillDisk: async (cluster, { id, disk }) => {
+    disk.setFull(true);
+    await cluster.until(`${id} owns nothing`, () => cluster.table.shards.every(({ owner }) => owner !== id));
+    await cluster.pause(cluster.world.between(0, 20_000));
+    disk.setFull(false);
+  },
+};
