@@ -1,8 +1,12 @@
 /** Copies every readable key of a damaged store to a new one. */
 import { isCorruption } from '../../disk/index.ts';
 import type { KeyOperation, OpenEngine, StoreEngine } from '../engine.ts';
-import { shardsFrom } from '../log/keys.ts';
-import { behind } from '../window/keys.ts';
+import { LogKeyKind, shardMax, shardOfKey, shardsFrom } from '../log/keys.ts';
+import { behind, KeyKind } from '../window/keys.ts';
+
+const kinds = [...Object.values(LogKeyKind), ...Object.values(KeyKind)].sort((a, b) => a - b);
+/** After this many failed reads in a row, the steps over the damage double. */
+const failuresPerDoubling = 64;
 
 /** The new store is empty when the damaged one cannot be opened at all. */
 export async function copyReadable(from: string, to: string, openEngine: OpenEngine): Promise<void> {
@@ -22,6 +26,7 @@ export async function copyReadable(from: string, to: string, openEngine: OpenEng
 async function copyKeys(source: StoreEngine, target: StoreEngine): Promise<void> {
   let { from, to } = shardsFrom(0);
   // A failed read discards the rows that were read with it, so the keys next to the damage are read one at a time.
+  let failures = 0;
   let isNearDamage = false;
   while (Buffer.compare(from, to) < 0) {
     const start = from;
@@ -32,11 +37,12 @@ async function copyKeys(source: StoreEngine, target: StoreEngine): Promise<void>
           false,
         );
         from = behind(rows.at(-1)?.[0] ?? from);
+        failures = 0;
       }
       if (from === start) break;
     } catch (error) {
       if (!isCorruption(error)) throw error;
-      if (isNearDamage) from = nextKind(from);
+      if (isNearDamage) from = skipped(from, ++failures);
       isNearDamage = !isNearDamage;
     }
   }
@@ -44,8 +50,10 @@ async function copyKeys(source: StoreEngine, target: StoreEngine): Promise<void>
   await target.write([{ type: 'del', key: to }], true);
 }
 
-/** The first key of the next kind, or of the next shard. Kinds are capital letters. */
-function nextKind([high = 0, low = 0, kind = 0]: Uint8Array): Uint8Array {
-  if (kind < 0x5a) return Uint8Array.of(high, low, Math.max(kind + 1, 0x41));
-  return shardsFrom(((high << 8) | low) + 1).from;
+/** Where reading continues after damage: at the next kind of key, or at a later shard. */
+function skipped(key: Uint8Array, failures: number): Uint8Array {
+  const kind = kinds.find((one) => one > (key[2] ?? 0));
+  if (kind !== undefined) return Uint8Array.of(...key.subarray(0, 2), kind);
+  const step = 2 ** Math.floor(failures / failuresPerDoubling);
+  return shardsFrom(Math.min(shardOfKey(key) + step, shardMax + 1)).from;
 }
