@@ -35,13 +35,15 @@ export interface AlertmanagerOptions extends DecodeOptions {
 
 /** A loaded alertmanager.yml: what the core works with, and what is shown of the file. */
 export interface LoadedAlertmanagerConfig extends AlertmanagerConfig {
-  /** The file's text with every secret replaced by `<secret>`. */
+  /** The parsed document, with every secret replaced by `<secret>`. */
   readonly shownYaml: string;
+  /** Only for the configuration hash of release 0.1.0. */
+  readonly hashedText: string;
   /** Top-level sections that are present and valid, but not implemented. */
   readonly ignoredSections: readonly string[];
 }
 
-type DecodedConfig = Omit<LoadedAlertmanagerConfig, 'shownYaml'>;
+type DecodedConfig = Omit<LoadedAlertmanagerConfig, 'shownYaml' | 'hashedText'>;
 type AllNotifiers = Required<NotifierConfigs>;
 type PendingLists = {
   readonly [K in keyof AllNotifiers]: readonly Pending<AllNotifiers[K][number]>[];
@@ -335,10 +337,10 @@ export function parseAlertmanagerConfig(
   options: AlertmanagerOptions,
 ): LoadedAlertmanagerConfig {
   const decoder = decode.optional(mainConfig(options.validateTemplate ?? (() => undefined)));
-  const { value, shownYaml } = decodeYaml(text, decoder, options);
+  const { value, shownYaml, hashedText } = decodeYaml(text, decoder, options);
   if (value === undefined) {
     const problem = { line: 1, column: 1, field: 'route', message: 'no route provided in config' };
     throw new ConfigError(options.file, [problem]);
   }
-  return { ...value, shownYaml };
+  return { ...value, shownYaml, hashedText };
 }

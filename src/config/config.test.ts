@@ -142,7 +142,7 @@ test('only the first document counts', () => {
 test('secrets are hidden in the shown text', () => {
   const text = 'name: x\npassword: "hunter2" # why\ntags: [a]\n';
   const { shownYaml } = decodeYaml(text, sample, { file: 'a.yml' });
-  assert.equal(shownYaml, 'name: x\npassword: <secret> # why\ntags: [a]\n');
+  assert.equal(shownYaml, 'name: x\npassword: <secret>\ntags:\n- a\n');
   const withUrl = decodeYaml('name: http://me:hunter2@host/x:y@z\n', sample, { file: 'a.yml' });
   assert.equal(withUrl.shownYaml, 'name: http://me:xxxxx@host/x:y@z\n');
 });

@@ -7,6 +7,7 @@ import type { MapNode, ScalarNode, YamlNode } from './document.ts';
 import { parseYaml } from './document.ts';
 import { ConfigError, type ConfigProblem } from './errors.ts';
 import { isNullScalar } from './scalar_value.ts';
+import { renderYaml, textToHash } from './shown_yaml.ts';
 
 export interface Decoder<T> {
   /** What null stands for. */
@@ -34,8 +35,10 @@ export type Compatibility = '3.5' | 'latest';
 
 export interface Decoded<T> {
   readonly value: T;
-  /** The text with every secret replaced by `<secret>`. */
+  /** The parsed document, with every secret replaced by `<secret>`. */
   readonly shownYaml: string;
+  /** Only for the configuration hash of release 0.1.0. */
+  readonly hashedText: string;
 }
 
 /** Nodes that a decoder may visit per node written, aliases counted each time; more is an alias bomb. */
@@ -138,25 +141,19 @@ export function decodeYaml<T>(
       context.problems.toSorted((a, b) => a.line - b.line),
     );
   }
-  return { value, shownYaml: hideSecrets(tree.text, context.secrets) };
+  const decoded = {
+    value,
+    // Lazy: rule and target files are never shown.
+    get shownYaml() {
+      return renderYaml(tree.root, context.secrets);
+    },
+    get hashedText() {
+      return textToHash(tree.text, context.secrets);
+    },
+  };
+  // It contains the file's comments, so it is left out when the result is copied or logged.
+  return Object.defineProperty(decoded, 'hashedText', { enumerable: false });
 }
-
-function hideSecrets(text: string, secrets: readonly ScalarNode[]): string {
-  const byStart = secrets.toSorted((a, b) => a.range[0] - b.range[0]);
-  let shown = '';
-  let at = 0;
-  for (const { range } of byStart) {
-    // The same secret is seen twice when an alias repeats it.
-    if (range[0] < at || range[0] === range[1]) continue;
-    const lineEnd = text.charAt(range[1] - 1) === '\n' ? '\n' : '';
-    shown += `${text.slice(at, range[0])}<secret>${lineEnd}`;
-    at = range[1];
-  }
-  return (shown + text.slice(at)).replace(passwordInUrl, '$1xxxxx@');
-}
-
-/** As Go shows such URLs. */
-const passwordInUrl = /(\w:\/\/[^\s/:@]*:)[^\s/@]+@/g;
 
 /** The entry of a mapping, if written. */
 export function mapEntry(map: MapNode, key: string): YamlNode | undefined {

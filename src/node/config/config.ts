@@ -61,13 +61,16 @@ const gogcDefault = 75;
 const pathPattern = /^[^*]*(\*[^/]*)?$/;
 
 interface RawConfig
-  extends Omit<PrometheusConfig, 'scrapeConfigs' | 'jobPlaces' | 'runtimeGogc' | 'shownYaml' | 'tracing'> {
+  extends Omit<
+    PrometheusConfig,
+    'scrapeConfigs' | 'jobPlaces' | 'runtimeGogc' | 'shownYaml' | 'hashedText' | 'tracing'
+  > {
   readonly runtime: { readonly gogc: number };
   readonly scrapeConfigs: readonly Pending[];
   readonly tracing: PrometheusConfig['tracing'];
 }
 
-type Main = Omit<PrometheusConfig, 'shownYaml' | 'jobPlaces'>;
+type Main = Omit<PrometheusConfig, 'shownYaml' | 'hashedText' | 'jobPlaces'>;
 
 const mainConfig: ObjectDecoder<Main> = decode.section<RawConfig, Main>(
   {
@@ -144,8 +147,13 @@ function checkNames(
 
 /** Reads the text of a prometheus.yml. Throws ConfigError with everything that is wrong. */
 export function parsePrometheusConfig(text: string, options: DecodeOptions): PrometheusConfig {
-  const { value, shownYaml } = decodeYaml(text, mainConfig, options, mainConfig.initial());
-  return { ...value, shownYaml, jobPlaces: placesOf(value.scrapeConfigs, options.file, shownYaml) };
+  const { value, shownYaml, hashedText } = decodeYaml(text, mainConfig, options, mainConfig.initial());
+  return {
+    ...value,
+    shownYaml,
+    hashedText,
+    jobPlaces: placesOf(value.scrapeConfigs, options.file, shownYaml),
+  };
 }
 
 function placesOf(

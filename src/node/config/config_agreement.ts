@@ -9,6 +9,7 @@ import type { ClusterNode, Member } from '../../cluster/index.ts';
 import { type ActorRef, type ActorSystem, type NodeLink, type ReplyTo, settle } from '../../runtime/index.ts';
 import { KeyPlacement } from '../../shards/index.ts';
 import { type ConfigSummary, differences } from './config_summary.ts';
+import { announceComparableHash } from './legacy_hash.ts';
 import type { LoadedConfig } from './load_config.ts';
 
 const kind = 'config';
@@ -18,13 +19,16 @@ const summaryDeadlineMs = 5_000;
 const reloadDeadlineMs = 60_000;
 
 type Message =
-  | { readonly type: 'summary'; readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'summary'>> }
+  | {
+      readonly type: 'summary';
+      readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'legacyHash' | 'summary'>>;
+    }
   | { readonly type: 'reload'; readonly replyTo: ReplyTo<string> };
 
 interface Deps {
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
+    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems' | 'setConfigHash'
   >;
   readonly system: ActorSystem;
   readonly link: NodeLink;
@@ -45,6 +49,7 @@ export class ConfigAgreement {
   /** By configuration hash. */
   readonly #summaries = new Map<string, ConfigSummary>();
   readonly #unsubscribe: () => void;
+  readonly #stopAnnouncing: () => void;
   #timer: Timer | undefined;
   #isStopped = false;
   #reported = '';
@@ -61,6 +66,7 @@ export class ConfigAgreement {
       { kind, create: () => ({ receive: (message) => this.#receive(message) }) },
       kind,
     );
+    this.#stopAnnouncing = announceComparableHash(deps.cluster, deps.config);
     this.#unsubscribe = deps.cluster.subscribe({
       onMembers: () => this.#plan(),
       onTable: () => this.#plan(),
@@ -70,12 +76,14 @@ export class ConfigAgreement {
   stop(): void {
     this.#isStopped = true;
     this.#unsubscribe();
+    this.#stopAnnouncing();
     this.#timer?.cancel();
   }
 
   #receive(message: Message): void {
     const { config, reload } = this.#deps;
-    if (message.type === 'summary') message.replyTo.ok({ hash: config().hash, summary: config().summary });
+    const { hash, legacyHash, summary } = config();
+    if (message.type === 'summary') message.replyTo.ok({ hash, legacyHash, summary });
     else
       settle(
         reload().then(() => config().hash),
@@ -153,11 +161,10 @@ export class ConfigAgreement {
   }
 
   async #fetchSummary(nodeId: string): Promise<void> {
-    const { hash, summary } = await this.#ref(nodeId).ask<Pick<LoadedConfig, 'hash' | 'summary'>>(
-      (replyTo) => ({ type: 'summary', replyTo }),
-      summaryDeadlineMs,
-    );
-    this.#summaries.set(hash, summary);
+    const { hash, legacyHash, summary } = await this.#ref(nodeId).ask<
+      Pick<LoadedConfig, 'hash' | 'legacyHash' | 'summary'>
+    >((replyTo) => ({ type: 'summary', replyTo }), summaryDeadlineMs);
+    this.#summaries.set(hash, summary).set(legacyHash, summary);
   }
 
   #report(found: readonly string[]): void {

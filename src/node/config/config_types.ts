@@ -79,6 +79,8 @@ export interface PrometheusConfig {
   readonly remoteWrite: readonly RemoteWriteConfig[];
   readonly remoteRead: readonly RemoteReadConfig[];
   readonly otlp: OtlpConfig;
-  /** The file's text with every secret replaced by `<secret>`, for showing. */
+  /** Only for the configuration hash of release 0.1.0. */
+  readonly hashedText: string;
+  /** The parsed file, with every secret replaced by `<secret>`. */
   readonly shownYaml: string;
 }

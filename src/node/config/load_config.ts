@@ -26,6 +26,8 @@ export interface LoadedConfig {
   readonly alertmanager: (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
   /** Equal on nodes that were given the same files. */
   readonly hash: string;
+  /** The hash as release 0.1.0 computes it. */
+  readonly legacyHash: string;
   readonly summary: ConfigSummary;
   /** What is configured and not done: not yet, or for want of a file. A sentence each. */
   readonly notYetEffective: readonly string[];
@@ -58,6 +60,7 @@ export async function loadConfig(
     ruleGroups,
     alertmanager,
     hash: digestOf(summary),
+    legacyHash: digestOf([prometheus.hashedText, JSON.stringify(ruleGroups), alertmanager?.hashedText ?? '']),
     summary,
     notYetEffective: [
       ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
