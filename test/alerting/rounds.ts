@@ -105,7 +105,7 @@ class Rounds {
         ({ leader, shards }) =>
           leader === views[0]?.leader &&
           shards.length > 0 &&
-          shards.every(({ inSync, holders }) => inSync.length === 2 && holders.length === 0),
+          shards.every(({ inSync, holders }) => inSync.length === 2 && holders.length === 1),
       );
       return isHealthy ? this.#nodes.find(({ id }) => id === views[0]?.leader) : undefined;
     });
