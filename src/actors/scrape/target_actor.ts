@@ -170,6 +170,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
     const warn = (samples: number, text: string): void => {
       if (samples > 0) context.log.warn({ target, samples }, text);
     };
+    warn(outcome.limited, 'Samples were dropped because the node is at its memory or series limit');
     warn(refused.outOfOrder, 'Error on ingesting out-of-order samples');
     warn(
       refused.duplicates + result.counts.duplicates,

@@ -16,6 +16,7 @@ import type { ClusterContext } from './context.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
 import { wireDisk } from './disk.ts';
 import { wireInspection } from './inspection.ts';
+import { wireMonitors } from './monitors.ts';
 import { wireQueries } from './queries.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
 
@@ -52,6 +53,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
 
   watchClusterWarnings(context);
   cluster.handle(peerHandlers({ ...context, ...services, tracer: context.tracing }));
+  wireMonitors(context, reports);
   const applier = new ConfigApplier({ ...context, ...services }, context.flags);
   tellWorkers = () => applier.tellWorkers();
   context.onStop(() => applier.stop());

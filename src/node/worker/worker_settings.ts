@@ -7,6 +7,7 @@ import type { StorageConfig } from '../config/config_types.ts';
 import { portsInRange, seedAddresses } from '../flags/cluster_flags.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
+import { defaultBudgets, memoryLimitBytes } from '../memory_budgets.ts';
 import { readSecret } from '../peers/cluster_secret.ts';
 import { openDataDirectory } from '../storage/data_directory.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
@@ -58,6 +59,8 @@ export function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): 
       lookbackMs: flags.queryLookbackDeltaMs,
       ...(flags.queryMemoryMaxBytes > 0 ? { memoryMax: flags.queryMemoryMaxBytes } : {}),
     },
+    memoryLimitBytes: memoryLimitBytes(flags.memoryLimitBytes),
+    blockCacheBytes: defaultBudgets(flags.memoryLimitBytes).blockCacheBytes,
     queryCacheBytes: flags.queryCacheBytes,
     door: {
       identity: identityOf({ nodeId, clusterName, secret: readSecret(flags.clusterSecretFile) }),

@@ -78,6 +78,8 @@ export class VirtualNode {
   readonly #config: VirtualConfig;
   readonly #parts: NodeParts;
   disk: VirtualDisk;
+  /** How far the machine's wall clock is ahead. */
+  clockOffsetMs = 0;
   #life: Life | undefined;
   /** When it last had a majority again, on the monotonic clock. */
   #thawedMs = Number.NEGATIVE_INFINITY;
@@ -118,7 +120,7 @@ export class VirtualNode {
 
   async start(): Promise<void> {
     const { world, transports, targets } = this.#parts;
-    const clock = new VirtualProcess(world);
+    const clock = new VirtualProcess(world, () => this.clockOffsetMs);
     const deps = { clock, random: seededRandom(world.random.below(2 ** 31)), log: this.#logger() };
     const { layout } = this.#settings;
     const registry = new Registry();

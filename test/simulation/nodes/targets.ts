@@ -58,11 +58,11 @@ export class VirtualTargets {
   clientOf({ id, process }: Host): HttpClient {
     return {
       get: async ({ url }) => {
-        this.#scraped(url, id, process.nowMs());
+        this.#scraped(url, id, process.trueMs());
         await delay(process, 2);
         return {
           contentType: 'text/plain; version=0.0.4',
-          body: Buffer.from(`scraped ${process.nowMs()}\n`),
+          body: Buffer.from(`scraped ${process.trueMs()}\n`),
         };
       },
       close: async () => undefined,

@@ -102,8 +102,10 @@ export class VirtualProcess implements Clock {
   /** It has ended with its machine, which tells nobody. */
   hasLostPower = false;
   readonly #ends = new Set<() => void>();
+  readonly #clockOffsetMs: () => number;
 
-  constructor(world: World) {
+  constructor(world: World, clockOffsetMs: () => number = () => 0) {
+    this.#clockOffsetMs = clockOffsetMs;
     this.#world = world;
   }
 
@@ -116,6 +118,10 @@ export class VirtualProcess implements Clock {
   }
 
   nowMs(): number {
+    return this.trueMs() + this.#clockOffsetMs();
+  }
+
+  trueMs(): number {
     return this.#world.clock.nowMs();
   }
 

@@ -1,0 +1,66 @@
+/** Polls what retention has left on every node, and passes what follows from it to this node's workers. */
+import type { LocalWorkers } from '../../actors/index.ts';
+import type { NodeClock, Timer } from '../../base/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { type RetentionReport, unevenRetention } from '../../shards/index.ts';
+
+interface Deps {
+  readonly cluster: Pick<ClusterNode, 'nodeId' | 'table'>;
+  readonly workers: LocalWorkers;
+  readonly clock: NodeClock;
+  readonly peers: () => readonly string[];
+  readonly read: (nodeId: string) => Promise<readonly RetentionReport[]>;
+}
+
+const intervalMinMs = 10_000;
+/** Keeps the request rate constant in large clusters. */
+const intervalPerPeerMs = 1_000;
+
+export class RetentionMonitor {
+  readonly #deps: Deps;
+  readonly #reports = new Map<string, readonly RetentionReport[]>();
+  readonly #pending = new Set<string>();
+  #timer: Timer | undefined;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  start(): void {
+    const { clock, peers } = this.#deps;
+    this.#timer = clock.after(Math.max(intervalMinMs, peers().length * intervalPerPeerMs), () =>
+      this.start(),
+    );
+    this.poll();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  poll(): void {
+    const { cluster, peers, read } = this.#deps;
+    const nodeIds = [cluster.nodeId, ...peers()];
+    const polls = nodeIds
+      .filter((nodeId) => !this.#pending.has(nodeId))
+      .map(async (nodeId) => {
+        this.#pending.add(nodeId);
+        this.#reports.set(nodeId, await read(nodeId).finally(() => this.#pending.delete(nodeId)));
+      });
+    for (const nodeId of this.#reports.keys()) if (!nodeIds.includes(nodeId)) this.#reports.delete(nodeId);
+    // The last report of a node that does not respond stays valid.
+    void Promise.allSettled(polls).then(() => this.publish());
+  }
+
+  publish(): void {
+    const { cluster, workers, clock } = this.#deps;
+    const table = cluster.table();
+    const own = this.#reports.get(cluster.nodeId) ?? [];
+    // A witness has no stores, and goes by those of its peers.
+    const evidence = own.length > 0 ? own : [...this.#reports.values()].flat();
+    clock.confirmedUpToMs = Math.max(...evidence.map(({ confirmedMs }) => confirmedMs));
+    const nodeBytes = own.reduce((sum, { bytes }) => sum + bytes, 0);
+    const uneven = table === undefined ? [] : unevenRetention(table, this.#reports);
+    for (const worker of workers.running) worker.tell({ type: 'retention', uneven, nodeBytes });
+  }
+}

@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { write } from '../replication/client.ts';
+import { until } from '../scenario/api.ts';
+import { createNodes, deadlineMs, samples, type TestNode } from './nodes.ts';
+
+const options = { skip: process.platform !== 'linux' && 'reads /proc' };
+
+function peakMebibytes({ child }: TestNode): number {
+  return Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child?.pid}/status`, 'utf8'))?.[1]) / 1024;
+}
+
+/** The status and the start of the body of a query with 10,000 steps. */
+async function rangeQuery({ url }: TestNode, query: string, startMs: number): Promise<string> {
+  const range = { start: `${startMs / 1000}`, end: `${startMs / 1000 + 100}`, step: '0.01' };
+  const response = await fetch(`${url}/api/v1/query_range?${new URLSearchParams({ query, ...range })}`);
+  return `${response.status} ${(await response.text()).slice(0, 200)}`;
+}
+
+test('operators stop near --query.max-memory', options, async (context) => {
+  const [node] = await createNodes(context, 1);
+  await node.start(node.idle, '--query.max-memory=32MB');
+  const startMs = Date.now();
+  assert.equal(await write(node.url, samples('x', [startMs], 2000)), 204);
+  const before = peakMebibytes(node);
+  for (const expr of [
+    'count_values("v", x)',
+    'stddev by (i) (x)',
+    'topk(2000, x)',
+    'topk by (i) (5, x)',
+    'quantile(0.5, x)',
+    'timestamp(x)',
+    'x + on (i) x',
+  ]) {
+    assert.match(await rangeQuery(node, expr, startMs), /^422 .*query.max-memory/, expr);
+    // Uncounted, each takes 180 MiB or more. The bound leaves room for the garbage of the queries before it.
+    const grown = peakMebibytes(node) - before;
+    context.diagnostic(`${expr}: ${Math.round(grown)} MiB`);
+    assert.ok(grown < 170, `${expr} grew the node by ${grown} MiB`);
+  }
+  assert.match(await rangeQuery(node, 'sum(x)', startMs), /^200/);
+});
+
+test(
+  'near its memory limit a node refuses new series and heavy queries, and keeps recording',
+  options,
+  async (context) => {
+    const [node] = await createNodes(context, 1);
+    await node.start('--memory.limit=300MB');
+    await node.untilRecording();
+    const startMs = Date.now();
+    assert.equal(await write(node.url, samples('x', [startMs], 2000)), 204);
+    let round = 0;
+    await until(
+      'new series are refused',
+      2 * deadlineMs,
+      async () =>
+        (await write(node.url, samples(`flood_${round++}`, [Date.now()], 10_000))) === 400 || undefined,
+    );
+    context.diagnostic(`${round} rounds, peak ${peakMebibytes(node)} MiB`);
+    assert.match(await rangeQuery(node, 'x', startMs), /^422 .*close to its memory limit/);
+    assert.match((await node.problems('memory_pressure')).join(), /300 MiB/);
+    assert.equal(await write(node.url, samples('x', [Date.now()], 2000)), 204);
+    await node.untilRecording();
+  },
+);
