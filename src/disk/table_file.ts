@@ -12,6 +12,7 @@ const magic = Buffer.from('57fb808b247547db', 'hex');
 const trailerBytes = 5;
 /** Sequence number and type, after each key. */
 const keySuffixBytes = 8;
+const emptyBlockBytes = 4;
 
 /** Both ends are included. */
 export interface KeySpan {
@@ -54,16 +55,17 @@ export function checkTable(file: Buffer, table: TableInfo): TableDamage | undefi
 /** The damage of a table of which nothing can be read. */
 export function lostTable({ name, bytes, keys }: TableInfo, reason: string): TableDamage {
   const replacement = Buffer.alloc(bytes);
-  const empty = { offset: 0, size: 4 };
-  blank(replacement, empty);
-  writeFooter(replacement, empty, empty);
+  const metaIndex = { offset: 0, size: emptyBlockBytes };
+  const index = { offset: emptyBlockBytes + trailerBytes, size: emptyBlockBytes };
+  for (const handle of [metaIndex, index]) blank(replacement, handle);
+  writeFooter(replacement, metaIndex, index);
   return { reason: `${name} ${reason}`, lostKeys: [keys], replacement };
 }
 
 function checkBlocks(file: Buffer, { name, keys }: TableInfo): TableDamage | undefined {
   const footer = new ByteReader(file.subarray(-footerBytes));
   const [metaIndex, index] = [readHandle(footer), readHandle(footer)];
-  if (!isIntact(file, index) || metaIndex.offset + metaIndex.size > index.offset)
+  if (!isIntact(file, index))
     throw new ByteFormatError('checksum mismatch');
   const damaged: Handle[] = [];
   const lostKeys: KeySpan[] = [];
@@ -81,7 +83,7 @@ function checkBlocks(file: Buffer, { name, keys }: TableInfo): TableDamage | und
   if (damaged.length === 0 && hasFilter && file.subarray(-magic.length).equals(magic)) return undefined;
   const replacement = Buffer.from(file);
   // An empty meta index, in the last bytes of the old one, makes LevelDB read the table without a filter.
-  const noFilter = { offset: index.offset - trailerBytes - 4, size: 4 };
+  const noFilter = { offset: index.offset - trailerBytes - emptyBlockBytes, size: emptyBlockBytes };
   for (const handle of [...damaged, noFilter]) blank(replacement, handle);
   writeFooter(replacement, noFilter, index);
   const { offset } = damaged[0] ?? metaIndex;

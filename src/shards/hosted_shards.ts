@@ -16,7 +16,7 @@ import {
 import type { SelectRequest } from '../promql/index.ts';
 import {
   type ExemplarSeries,
-  joinRepeated,
+  joinRepeated, lostSamplesReason,
   type LocalShards,
   type UnevenRetention,
   type Unreadable,
@@ -365,7 +365,9 @@ export class ShardsView implements LocalShards {
 
   /** What had to be left out of the answers until now. */
   get unreadable(): Unreadable | undefined {
-    const [reason] = this.#unread.values();
+    const reasons = [...this.#unread.values()];
+    // A shard that cannot be read weighs more than a known loss: rules wait for it.
+    const reason = reasons.find((one) => !one.startsWith(lostSamplesReason)) ?? reasons[0];
     return reason === undefined ? undefined : { shards: [...this.#unread.keys()], reason };
   }
 

@@ -1,6 +1,6 @@
 /**
  * RocksDB as store engine, by an optional binding that is loaded only when it is asked for: it has no binary for every
- * platform, and whoever stays with LevelDB should not pay for it. Writes, synced ones too, run on the calling thread.
+ * platform, and whoever stays with LevelDB should not pay for it. Writes and point reads run on the calling thread.
  */
 import { mkdir } from 'node:fs/promises';
 import { errorText } from '../base/index.ts';
@@ -40,6 +40,8 @@ interface RocksBatch {
 interface RocksDatabase extends LevelDatabase {
   open(): Promise<void>;
   _chainedBatch(): RocksBatch;
+  _getManySync(keys: Uint8Array[], options: { valueEncoding: 'buffer' }): (Uint8Array | undefined)[];
+  readonly status: string;
 }
 
 export interface RocksBinding {
@@ -90,7 +92,12 @@ export async function openRocksEngine(path: string): Promise<StoreEngine> {
 function withOneBatch(rocks: RocksDatabase): LevelDatabase {
   const batch = rocks._chainedBatch();
   return {
-    getMany: (keys) => rocks.getMany(keys),
+    // On a damaged block the binding's asynchronous read throws an uncaught exception and never calls back.
+    getMany: async (keys) => {
+      await new Promise((turned) => setImmediate(turned));
+      if (rocks.status !== 'open') throw new Error('Database is not open');
+      return rocks._getManySync(keys, { valueEncoding: 'buffer' });
+    },
     iterator: (options) => rocks.iterator(options),
     keys: (options) => rocks.keys(options),
     clear: (range) => rocks.clear(range),
