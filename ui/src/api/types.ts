@@ -47,8 +47,6 @@ export interface Target extends DiscoveredTarget {
   lastError: string;
   lastScrape: string;
   lastScrapeDuration: number;
-  scrapeInterval: string;
-  scrapeTimeout: string;
   node: string;
 }
 

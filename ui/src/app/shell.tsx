@@ -8,6 +8,7 @@ import { isAlertmanagerOnly } from '../api/client.ts';
 import { useApi, useCluster, useFlags } from '../api/hooks.ts';
 import { IconButton } from '../components/controls.tsx';
 import { Empty, ErrorBoundary, Loading, Notice, Status } from '../components/feedback.tsx';
+import { formatDuration } from '../lib/time.ts';
 import { clusterProblems } from '../pages/cluster/health.ts';
 import logo from './logo.svg';
 import { sections } from './routes.ts';
@@ -27,6 +28,7 @@ export function Shell() {
       <Sidebar path={path} />
       <main className="content" id="content" tabIndex={-1}>
         {!isAlertmanagerOnly && <NodeNotices />}
+        <ClockNotice />
         <ErrorBoundary key={path}>
           <Suspense fallback={<Loading />}>
             {route ? (
@@ -46,6 +48,27 @@ function NodeNotices() {
   return data?.data
     ?.filter(({ active }) => active)
     .map(({ text }) => <Notice key={text} tone="warn" title={text} />);
+}
+
+const clockSkewMsMax = 60_000;
+
+function ClockNotice() {
+  const { data, dataUpdatedAt } = useApi<{ serverTime: string }>(
+    'status/runtimeinfo',
+    {},
+    { refreshMs: 60_000 },
+  );
+  const skewMs = data ? Math.abs(Date.parse(data.data.serverTime) - dataUpdatedAt) : 0;
+  return (
+    skewMs > clockSkewMsMax && (
+      <Notice
+        tone="warn"
+        title={`The clocks of this browser and the node differ by ${formatDuration(skewMs, 1)}`}
+      >
+        Graphs, relative times and new silences use the browser's clock.
+      </Notice>
+    )
+  );
 }
 
 function Sidebar({ path }: { path: string }) {

@@ -38,7 +38,7 @@ export function Notice({
   return (
     <div className="notice" data-tone={tone} role={tone === 'bad' ? 'alert' : 'status'}>
       <Icon />
-      <div style={{ flex: 1 }}>
+      <div className="notice-text">
         <strong>{title}</strong>
         <div>{children}</div>
       </div>

@@ -89,16 +89,19 @@ export function Yaml({ text }: { text: string }) {
   // Splitting on a capture group puts the keys at the odd positions.
   const parts = text.length > highlightedLengthMax ? [text] : text.split(/(?<=^[ -]*)(\w+)(?=:\s)/m);
   return (
-    <pre>
-      {parts.map((part, i) =>
-        i % 2 ? (
-          <span key={i} className="toned" data-tone="info">
-            {part}
-          </span>
-        ) : (
-          part
-        ),
-      )}
-    </pre>
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need the focus to scroll
+    <section className="yaml" tabIndex={0} aria-label="YAML">
+      <pre>
+        {parts.map((part, i) =>
+          i % 2 ? (
+            <span key={i} className="toned" data-tone="info">
+              {part}
+            </span>
+          ) : (
+            part
+          ),
+        )}
+      </pre>
+    </section>
   );
 }

@@ -4,7 +4,7 @@ import { useApi } from '../../api/hooks.ts';
 import type { Rule, RuleGroup } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import { Empty, ErrorText, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
-import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
+import { Card, Facts, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { ExpressionLink, LabelChips, RelativeTime } from '../../components/values.tsx';
 import { formatSeconds } from '../../lib/format.ts';
 import { compileFilter, withMatcher } from '../../lib/matchers.ts';
@@ -99,7 +99,7 @@ function Evaluation({ group: { node, interval, evaluationTime, lastEvaluation } 
 }
 
 function RuleRow({ rule }: { rule: Rule }) {
-  const { name, state, duration } = rule;
+  const { name, state, duration, annotations = {} } = rule;
   return (
     <div className="list-row">
       <div style={{ width: 82 }}>
@@ -115,6 +115,12 @@ function RuleRow({ rule }: { rule: Rule }) {
           <LabelChips labels={rule.labels ?? {}} />
         </div>
         <ExpressionLink expr={rule.query} />
+        {Object.keys(annotations).length > 0 && (
+          <details style={{ width: '100%' }}>
+            <summary className="plain muted">Annotations</summary>
+            <Facts values={annotations} />
+          </details>
+        )}
         <ErrorText>{rule.lastError}</ErrorText>
       </div>
       {(state === 'firing' || state === 'pending') && (

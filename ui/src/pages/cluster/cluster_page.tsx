@@ -47,7 +47,7 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
       <Stack gap={8}>
         {problems.length === 0 && isCurrent && (
           <Notice tone="good" title="No problems">
-            The cluster has a quorum, and every replica is in sync.
+            The cluster has a quorum, and every shard is fully replicated.
           </Notice>
         )}
         <ShowMore items={problems} first={5}>
@@ -69,7 +69,12 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
           />
         ))}
       </div>
-      <Card title="Shards" aside={movements.length === 0 && 'No shard is moving'}>
+      <Card
+        title="Shards"
+        aside={
+          movements.length === 0 ? 'No shard is moving' : `${plural(movements.length, 'transfer')} pending`
+        }
+      >
         {shards.length > 0 ? (
           <ShardMap shards={shards} members={members} />
         ) : (

@@ -34,7 +34,8 @@ export function shardHealth(shard: Shard, members: Member[]): 'healthy' | 'degra
   const current = [shard.owner, ...shard.inSync].filter(isReachable);
   if (current.length === 0 || shard.holders.some((id) => id !== shard.owner && !isReachable(id)))
     return 'incomplete';
-  return [shard.owner, ...shard.replicas].every((id) => current.includes(id)) ? 'healthy' : 'degraded';
+  // A draining node's replica counts until its replacement has caught up.
+  return new Set(current).size >= shard.replicas.length ? 'healthy' : 'degraded';
 }
 
 function memberProblems({ id, state, status }: Member): Problem[] {
@@ -84,22 +85,29 @@ function leadershipProblems({ frozen, leader, notifier }: Cluster): Problem[] {
   return [{ tone: 'bad', title: frozen ? 'No quorum' : 'No leader', detail }];
 }
 
+/** A problem that several nodes report is listed once. */
+function reportedProblems({ problems = [] }: Cluster): Problem[] {
+  const distinct = new Map(problems.map((problem) => [problem.message, problem]));
+  return [...distinct.values()].map(({ code, severity, message }) => {
+    const nodes = problems.filter((other) => other.message === message).map(({ node }) => node);
+    const name = code.replaceAll('_', ' ').replace(/^./, (letter) => letter.toUpperCase());
+    return {
+      tone: severity === 'warning' ? 'warn' : 'bad',
+      title: `${name} (${nodes.join(', ')})`,
+      detail: message,
+    };
+  });
+}
+
 /** Errors first. */
 export function clusterProblems(cluster: Cluster): Problem[] {
   const members = currentMembers(cluster);
   const running = members.filter(isUp);
-  const reported = (cluster.problems ?? []).map(
-    ({ node, code, severity, message }): Problem => ({
-      tone: severity === 'warning' ? 'warn' : 'bad',
-      title: `${node}: ${code.replaceAll('_', ' ')}`,
-      detail: message,
-    }),
-  );
   return [
     ...leadershipProblems(cluster),
     ...members.flatMap(memberProblems),
     ...shardProblems(cluster),
-    ...reported,
+    ...reportedProblems(cluster),
     ...disagreement(
       running.filter(({ role }) => role !== 'witness'),
       'configHash',

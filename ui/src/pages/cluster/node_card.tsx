@@ -55,7 +55,7 @@ export function NodeCard({
       <Stats
         values={{
           'Owned shards': member.shards,
-          'Series held': usage ? formatValue(usage.series, 3) : '–',
+          'Head series': usage ? formatValue(usage.series, 3) : '–',
           Memory: usage ? formatBytes(usage.memoryBytes) : '–',
         }}
       />

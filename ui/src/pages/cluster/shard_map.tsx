@@ -1,4 +1,4 @@
-import { Group, VisuallyHidden } from '@mantine/core';
+import { Group } from '@mantine/core';
 import type { CSSProperties } from 'react';
 import type { Member, Shard } from '../../api/types.ts';
 import { nodeColor } from '../../lib/colors.ts';
@@ -18,12 +18,20 @@ const legend: Record<ReplicaState, string> = {
   down: 'Down',
 };
 
-export function ShardMap(props: Props) {
+/** Shards are ordered by owner and replicas, so that those with the same placement form one block. */
+export function ShardMap({ shards, members }: Props) {
+  const placement = ({ owner, replicas }: Shard) => [owner, ...replicas.toSorted()].join(' ');
+  const sorted = shards.toSorted((a, b) => placement(a).localeCompare(placement(b), 'en', { numeric: true }));
   return (
     <div className="shard-map">
-      <Ring {...props} />
+      <Ring shards={sorted} members={members} />
       <div className="shard-rows">
-        <Matrix {...props} />
+        {members.map(
+          (member, index) =>
+            member.role !== 'witness' && (
+              <NodeStrip key={member.id} shards={sorted} member={member} color={nodeColor(index)} />
+            ),
+        )}
         <Group gap="4px 20px" c="dimmed" justify="center">
           {Object.entries(legend).map(([state, label]) => (
             <span key={state} className="toolbar">
@@ -41,7 +49,7 @@ export function ShardMap(props: Props) {
 function Ring({ shards, members }: Props) {
   const { length } = shards;
   const healthy = shards.filter((shard) => shardHealth(shard, members) === 'healthy').length;
-  const segment = { pathLength: length, strokeDasharray: `0.88 ${length}` };
+  const segment = { pathLength: length, strokeDasharray: `0.74 ${length}` };
   return (
     <svg
       className="shard-ring"
@@ -50,7 +58,7 @@ function Ring({ shards, members }: Props) {
       aria-label={`${healthy} of ${length} shards fully replicated`}
     >
       {shards.map((shard, i) => (
-        <g key={shard.shard} transform={`rotate(${(360 * (i + 0.06)) / length - 90})`}>
+        <g key={shard.shard} transform={`rotate(${(360 * (i + 0.13)) / length - 90})`}>
           <title>{`Shard ${shard.shard}: ${shardHealth(shard, members)}, owned by ${shard.owner}`}</title>
           <circle
             {...segment}
@@ -71,43 +79,33 @@ function Ring({ shards, members }: Props) {
   );
 }
 
-function Matrix({ shards, members }: Props) {
+/** One stripe per shard, aligned with those of the other nodes. */
+function NodeStrip({ shards, member, color }: { shards: Shard[]; member: Member; color: string }) {
+  const states = shards.map((shard) => replicaState(shard, member));
+  const summary = Object.keys(legend).flatMap((state) => {
+    const { length } = states.filter((other) => other === state);
+    return length > 0 ? `${length} ${state === 'owner' ? 'owned' : state}` : [];
+  });
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need the focus to scroll
-    <section className="table-scroll" tabIndex={0} aria-label="Replicas by node and shard">
-      <table className="shard-matrix">
-        <thead>
-          <tr>
-            <th>Shard</th>
-            {shards.map(({ shard }) => (
-              <th key={shard}>{shard}</th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {members.map(
-            (member, index) =>
-              member.role !== 'witness' && (
-                <tr key={member.id} style={{ '--node': nodeColor(index) } as CSSProperties}>
-                  <th scope="row">{member.id}</th>
-                  {shards.map((shard) => {
-                    const state = replicaState(shard, member);
-                    return (
-                      <td
-                        key={shard.shard}
-                        className="replica"
-                        data-state={state}
-                        title={`Shard ${shard.shard} on ${member.id}: ${state ?? 'no replica'}`}
-                      >
-                        <VisuallyHidden>{state}</VisuallyHidden>
-                      </td>
-                    );
-                  })}
-                </tr>
-              ),
-          )}
-        </tbody>
-      </table>
-    </section>
+    <div>
+      <Group justify="space-between" gap={8} mb={4}>
+        <b>{member.id}</b>
+        <span className="muted">{summary.join(' · ') || 'no shards'}</span>
+      </Group>
+      <div
+        className="shard-strip"
+        aria-hidden
+        style={{ '--node': color, '--shards': shards.length } as CSSProperties}
+      >
+        {shards.map(({ shard }, i) => (
+          <span
+            key={shard}
+            className="replica"
+            data-state={states[i]}
+            title={`Shard ${shard} on ${member.id}: ${states[i] ?? 'no replica'}`}
+          />
+        ))}
+      </div>
+    </div>
   );
 }

@@ -20,7 +20,10 @@ const highlighting = HighlightStyle.define([
   { tag: tags.string, color: 'var(--good)' },
   { tag: tags.number, color: 'var(--accent)' },
   { tag: tags.labelName, color: 'var(--info)' },
-  { tag: [tags.keyword, tags.modifier, tags.function(tags.variableName)], color: 'var(--keyword)' },
+  {
+    tag: [tags.keyword, tags.logicOperator, tags.modifier, tags.function(tags.variableName)],
+    color: 'var(--keyword)',
+  },
   { tag: tags.comment, color: 'var(--muted)' },
 ]);
 

@@ -4,6 +4,9 @@ import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
 import { Empty, Loaded } from '../../components/feedback.tsx';
 import { seriesName } from '../../lib/matchers.ts';
+import type { Panel } from './panel_state.ts';
+
+const shortRangeMs = 300_000;
 
 /** Each is offered for the first recent metric whose name matches. */
 const templates: [title: string, metric: RegExp, expr: (metric: string) => string][] = [
@@ -13,7 +16,7 @@ const templates: [title: string, metric: RegExp, expr: (metric: string) => strin
     /^node_cpu_seconds_total$/,
     (name) => `1 - avg by (instance) (rate(${name}{mode="idle"}[5m]))`,
   ],
-  ['Request rate', /requests_total$/, (name) => `sum by (job) (rate(${name}[5m]))`],
+  ['Request rate', /http_requests_total$/, (name) => `sum by (job) (rate(${name}[5m]))`],
   [
     '95th percentile latency',
     /request_duration_seconds_bucket$/,
@@ -35,7 +38,13 @@ function examplesFor(metrics: string[]) {
     .slice(0, 6);
 }
 
-export function Examples({ onPick }: { onPick: (expr: string) => void }) {
+export function Examples({ onPick }: { onPick: (expr: string, view: Partial<Panel>) => void }) {
+  const startTime = useApi<{ startTime: string }>('status/runtimeinfo').data?.data.startTime ?? '';
+  // The first samples of a new installation would be a speck on a graph of one hour.
+  const view: Partial<Panel> = {
+    tab: 'graph',
+    ...(Date.now() - Date.parse(startTime) < shortRangeMs && { rangeMs: shortRangeMs }),
+  };
   const [start] = useState(() => Math.floor(Date.now() / 1000) - 3600);
   const query = useApi<string[]>('label/__name__/values', { start }, { refreshMs: 15_000 });
   return (
@@ -51,7 +60,12 @@ export function Examples({ onPick }: { onPick: (expr: string) => void }) {
             <h2 style={{ marginTop: 8 }}>Try a query on your data</h2>
             <div className="examples">
               {examplesFor(metrics).map(({ title, expr }) => (
-                <button key={title} type="button" className="box suggestion" onClick={() => onPick(expr)}>
+                <button
+                  key={title}
+                  type="button"
+                  className="box suggestion"
+                  onClick={() => onPick(expr, view)}
+                >
                   {title}
                   <code className="muted">{expr}</code>
                 </button>

@@ -12,6 +12,8 @@ export interface Panel {
   stepMs?: number;
   showExemplars: boolean;
   startsAtZero: boolean;
+  /** Explain runs the table's query instead of the graph's. */
+  explainsInstant: boolean;
   filter: string;
   /** Names of the series selected in the legend. Empty: all. */
   selected: string[];
@@ -24,9 +26,13 @@ export const emptyPanel: Panel = {
   rangeMs: 3_600_000,
   showExemplars: false,
   startsAtZero: false,
+  explainsInstant: false,
   filter: '',
   selected: [],
 };
+
+export const isInstant = ({ tab, explainsInstant }: Panel) =>
+  tab === 'table' || (tab === 'explain' && explainsInstant);
 
 function readPanel(params: URLSearchParams, prefix: string): Panel {
   const get = (name: string) => params.get(prefix + name) ?? '';
@@ -42,6 +48,7 @@ function readPanel(params: URLSearchParams, prefix: string): Panel {
     stepMs: stepSeconds >= 0.001 ? Math.round(stepSeconds * 1000) : undefined,
     showExemplars: get('show_exemplars') === '1',
     startsAtZero: get('y_axis_min') === '0',
+    explainsInstant: get('instant') === '1',
     filter: get('filter'),
     selected: params.getAll(`${prefix}series`),
   };
@@ -65,6 +72,7 @@ export function writePanels(params: URLSearchParams, panels: Panel[]) {
       res_step: panel.stepMs && panel.stepMs / 1000,
       show_exemplars: panel.showExemplars && '1',
       y_axis_min: panel.startsAtZero && '0',
+      instant: panel.explainsInstant && '1',
       filter: panel.filter,
     };
     params.set(`g${index}.expr`, panel.expr);

@@ -41,13 +41,13 @@ export function QueryPanel({
     mutationFn: () => post<string>('format_query', { query: typed() }),
     onSuccess: ({ data }) => editor.current?.replace(data),
   });
-  const run = (expr: string, tab = panel.tab) => {
+  const run = (expr: string, view?: Partial<Panel>) => {
     setDrawer(undefined);
     format.reset();
     editor.current?.replace(expr);
     history.add(expr);
-    if (expr !== panel.expr) onChange({ expr, tab, selected: [] });
-    else if (tab !== panel.tab) onChange({ tab });
+    if (expr !== panel.expr) onChange({ ...view, expr, selected: [] });
+    else if (view) onChange(view);
     else if (query.isEnabled) void query.refetch();
   };
   return (
@@ -70,7 +70,7 @@ export function QueryPanel({
             aria-label="View"
             data={tabs}
             value={panel.tab}
-            onChange={(tab) => run(typed(), tab)}
+            onChange={(tab) => run(typed(), { tab })}
           />
           {query.isFetching && (
             <Button size="xs" leftSection={<Loader size={12} />} onClick={cancel}>
@@ -90,7 +90,7 @@ export function QueryPanel({
           {query.error.message}
         </Notice>
       )}
-      {!query.isEnabled && <Examples onPick={(expr) => run(expr, 'graph')} />}
+      {!query.isEnabled && <Examples onPick={run} />}
       {query.isLoading && <Loading />}
       <Warnings {...query.data} />
       {query.data &&

@@ -1,9 +1,9 @@
-import { CloseButton, Group } from '@mantine/core';
+import { Checkbox, CloseButton, Group } from '@mantine/core';
 import { ChevronLeft, ChevronRight, ZoomIn, ZoomOut } from 'lucide-react';
 import { CommitInput, IconButton } from '../../components/controls.tsx';
 import { formatDuration, formatTime, parseDuration, parseTime } from '../../lib/time.ts';
 import { useTimeZone } from '../../lib/url_state.ts';
-import { emptyPanel, timeGrid } from './panel_state.ts';
+import { emptyPanel, isInstant, timeGrid } from './panel_state.ts';
 import type { PanelProps } from './use_panel_query.ts';
 
 const ranges = '10s 1m 5m 15m 30m 1h 3h 6h 12h 1d 2d 1w 2w 4w 13w 1y 2y'
@@ -21,7 +21,7 @@ const labeled = (label: string) => ({
 export function TimeControls({ panel, onChange }: PanelProps) {
   const [zone] = useTimeZone();
   const { rangeMs, endMs, stepMs } = panel;
-  const isRange = panel.tab !== 'table';
+  const isRange = !isInstant(panel);
   /** An empty field restores the default. */
   const commit = (field: 'rangeMs' | 'stepMs' | 'endMs') => (text: string) => {
     const value = field === 'endMs' ? parseTime(text, zone) : parseDuration(text);
@@ -36,6 +36,14 @@ export function TimeControls({ panel, onChange }: PanelProps) {
   };
   return (
     <div className="toolbar">
+      {panel.tab === 'explain' && (
+        <Checkbox
+          size="xs"
+          label="Instant query"
+          checked={panel.explainsInstant}
+          onChange={(event) => onChange({ explainsInstant: event.target.checked })}
+        />
+      )}
       {isRange && (
         <Group gap={2}>
           <IconButton

@@ -2,7 +2,7 @@ import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { post } from '../../api/client.ts';
 import type { Labels, QueryData, Series } from '../../api/types.ts';
 import type { Exemplar } from './chart_data.ts';
-import { type Panel, type TimeGrid, timeGrid } from './panel_state.ts';
+import { isInstant, type Panel, type TimeGrid, timeGrid } from './panel_state.ts';
 
 export interface PanelProps {
   panel: Panel;
@@ -40,8 +40,8 @@ async function execute(panel: Panel, signal: AbortSignal) {
   const grid = timeGrid(panel, Date.now());
   const explain = tab === 'explain' ? { explain: 'true', stats: 'true' } : {};
   const [response, exemplars] = await Promise.all([
-    tab === 'table'
-      ? post<QueryData>('query', { query, time: endMs && endMs / 1000 }, signal)
+    isInstant(panel)
+      ? post<QueryData>('query', { query, time: endMs && endMs / 1000, ...explain }, signal)
       : post<QueryData>('query_range', { query, ...grid, ...explain }, signal),
     tab === 'graph' && panel.showExemplars ? fetchExemplars(query, grid, signal) : [],
   ]);
@@ -59,7 +59,7 @@ async function execute(panel: Panel, signal: AbortSignal) {
 export function usePanelQuery(panel: Panel, refreshMs?: number) {
   const { expr, tab, rangeMs, endMs, stepMs, showExemplars } = panel;
   const client = useQueryClient();
-  const queryKey = ['panel', expr, tab, rangeMs, endMs, stepMs, showExemplars];
+  const queryKey = ['panel', expr, tab, rangeMs, endMs, stepMs, showExemplars, isInstant(panel)];
   const query = useQuery<PanelResult>({
     queryKey,
     queryFn: ({ signal }) => execute(panel, signal),

@@ -47,7 +47,12 @@ const costColumns: Column<QueryCost>[] = [
   queryColumn,
   numberColumn('Runs', (row) => row.count, formatCount, 56),
   numberColumn('Errors', (row) => row.errors, formatCount, 56),
-  numberColumn('Samples', (row) => row.samples, formatValue, 68),
+  numberColumn(
+    'Samples',
+    (row) => row.samples,
+    (count) => formatValue(count, 3),
+    68,
+  ),
   numberColumn('Average', (row) => row.totalSeconds / row.count, formatSeconds, 68),
   numberColumn('Slowest', (row) => row.maxSeconds, formatSeconds, 68),
   numberColumn('Total', (row) => row.totalSeconds, formatSeconds, 68),

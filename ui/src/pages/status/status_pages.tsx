@@ -71,7 +71,6 @@ export function FlagsPage() {
   const flags = Object.entries(query.data?.data ?? {}).filter(([name, value]) =>
     `--${name}=${value}`.toLowerCase().includes(filter.trim().toLowerCase()),
   );
-  const values = Object.fromEntries(flags.map(([name, value]) => [`--${name}`, value || '""']));
   return (
     <>
       <PageHeader title="Flags" description="Command-line flags of this node, including defaults." />
@@ -80,14 +79,16 @@ export function FlagsPage() {
       </div>
       <Loaded query={query} what="flags">
         {() => (
-          <Card padded>
-            {flags.length > 0 ? (
-              <div style={{ fontFamily: 'var(--mono)' }}>
-                <Facts values={values} />
+          <Card>
+            {flags.length === 0 && <NoMatches />}
+            {flags.map(([name, value]) => (
+              <div key={name} className="list-row" style={{ paddingBlock: 7, rowGap: 0 }}>
+                <code className="muted" style={{ flex: '0 1 420px' }}>
+                  --{name}
+                </code>
+                <code style={{ flex: '1 1 200px' }}>{value || '""'}</code>
               </div>
-            ) : (
-              <NoMatches />
-            )}
+            ))}
           </Card>
         )}
       </Loaded>

@@ -19,6 +19,7 @@ export function readGroup({ labels, last_push_successful: isHealthy, ...rest }: 
   return {
     labels,
     isHealthy,
+    name: `${labels['job']} ${Object.values(labels)}`,
     path: groupPath(labels),
     pushedMs: Number(pushTime?.metrics[0]?.value) * 1000,
     families: Object.entries(families),

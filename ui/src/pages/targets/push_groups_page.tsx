@@ -40,7 +40,7 @@ async function fetchGroups({ signal }: { signal: AbortSignal }): Promise<Envelop
   const groups = response.data.map(readGroup);
   return {
     ...response,
-    data: groups.sort((a, b) => Number(a.isHealthy) - Number(b.isHealthy) || a.path.localeCompare(b.path)),
+    data: groups.sort((a, b) => Number(a.isHealthy) - Number(b.isHealthy) || a.name.localeCompare(b.name)),
   };
 }
 

@@ -1,3 +1,4 @@
+import { Button } from '@mantine/core';
 import { Crosshair } from 'lucide-react';
 import { useMemo } from 'react';
 import { Link } from 'wouter';
@@ -8,7 +9,7 @@ import { type Column, DataTable, numberColumn, textColumn } from '../../componen
 import { Empty, ErrorText, Loaded, Status } from '../../components/feedback.tsx';
 import { Card, PageHeader } from '../../components/layout.tsx';
 import { LabelChips, MaybeLink, RelativeTime } from '../../components/values.tsx';
-import { formatSeconds } from '../../lib/format.ts';
+import { formatCount, formatSeconds } from '../../lib/format.ts';
 import { compileFilter, withMatcher } from '../../lib/matchers.ts';
 import { updateUrl, useParam } from '../../lib/url_state.ts';
 import { PoolSelect } from './pool_select.tsx';
@@ -86,6 +87,7 @@ export function TargetsPage() {
           onChange={setHealth}
         />
       </div>
+      {!pool && <PoolHealth targets={targets ?? []} />}
       <Loaded query={query} what="targets">
         {({ activeTargets }) => (
           <Card>
@@ -97,6 +99,7 @@ export function TargetsPage() {
                 rows={matching.filter((target) => !health || target.health === health)}
                 columns={columns}
                 rowHeight={61}
+                maxHeight="max(400px, 100dvh - 222px)"
               />
             )}
           </Card>
@@ -104,5 +107,39 @@ export function TargetsPage() {
       </Loaded>
       <RelabelingDrawer targets={targets} />
     </>
+  );
+}
+
+const poolsShownMax = 12;
+
+/** The least healthy pools first. */
+function PoolHealth({ targets }: { targets: Target[] }) {
+  const [, setPool] = useParam('pool', '', { push: true });
+  const pools = [...Map.groupBy(targets, ({ scrapePool }) => scrapePool)]
+    .map(([name, members]) => ({
+      name,
+      total: members.length,
+      up: members.filter(({ health }) => health === 'up').length,
+    }))
+    .sort((a, b) => a.up / a.total - b.up / b.total);
+  if (pools.length < 2) return null;
+  return (
+    <div className="toolbar">
+      {pools.slice(0, poolsShownMax).map(({ name, up, total }) => (
+        <Button
+          key={name}
+          size="compact-sm"
+          onClick={() => setPool(name)}
+          rightSection={
+            <span className="toned" data-tone={up === total ? 'good' : 'bad'}>
+              {formatCount(up)}/{formatCount(total)} up
+            </span>
+          }
+        >
+          {name}
+        </Button>
+      ))}
+      {pools.length > poolsShownMax && <span className="muted">and {pools.length - poolsShownMax} more</span>}
+    </div>
   );
 }
