@@ -31,7 +31,8 @@ export class HttpServer {
   get externalUrl(): string {
     const given = this.#context.flags.webExternalUrl.replace(/\/+$/, '');
     if (given !== '' && !given.startsWith('/')) return given;
-    return `${this.#web.scheme}://${reachableAddress(this.address)}`;
+    const path = given === '' ? routePrefix(this.#context.flags.webRoutePrefix, '') : given;
+    return `${this.#web.scheme}://${reachableAddress(this.address)}${path}`;
   }
 
   async start(): Promise<void> {
