@@ -53,9 +53,6 @@ export function missingFlags() {
 export const parentVariable = 'TORCHRING_PARENT';
 const parentLookMs = 1_000;
 
-/** Set in the environment of a process that began anew with its bundle: it does so once. */
-export const renewedVariable = 'TORCHRING_RENEWED';
-
 /** Stops this process in order once the parent that asked for it is gone: killed, it could tell nobody. */
 export function endWithParent() {
   const parent = process.env[parentVariable];

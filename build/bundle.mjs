@@ -1,9 +1,12 @@
-/** Bundles the server, so that a thread loads a few dozen modules instead of a thousand. */
+/**
+ * Bundles the server, so that a thread loads a few dozen modules instead of a thousand.
+ * `node build/bundle.mjs NAME` writes dist/NAME and prints the path, size and modification time of each input as JSON.
+ */
 import { readFileSync, statSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build, stop } from 'esbuild';
+import { build } from 'esbuild';
 import { directImports } from './direct_imports.mjs';
 
 const root = fileURLToPath(new URL('../', import.meta.url));
@@ -26,19 +29,17 @@ const bundledPackages = new Set([
   'fastify',
   'hashring',
   'pino',
-  'undici',
+  'snappyjs',
+
   'yaml',
 ]);
 
-const buildDeadlineMs = 120_000;
-
-/** Writes the bundle to `dist/NAME`. Resolves with the path, size and modification time of each input. */
-export async function bundle(name) {
+async function bundle(name) {
   const inputs = new Map();
   // npm rewrites this file whenever it changes a package.
   recordInput(join(root, 'node_modules/.package-lock.json'), inputs);
   for (const file of ['bundle.mjs', 'direct_imports.mjs']) recordInput(join(root, 'build', file), inputs);
-  const building = build({
+  await build({
     absWorkingDir: root,
     entryPoints: Object.entries(entries).map(([out, path]) => ({ in: path, out })),
     outdir: join(root, 'dist', name),
@@ -59,19 +60,6 @@ export async function bundle(name) {
     },
     plugins: [{ name: 'torchring', setup: (plugin) => setUp(plugin, inputs) }],
   });
-  let timer;
-  const late = new Promise((_, reject) => {
-    timer = setTimeout(
-      () => reject(new Error(`bundling took more than ${buildDeadlineMs} ms`)),
-      buildDeadlineMs,
-    );
-  });
-  try {
-    await Promise.race([building, late]);
-  } finally {
-    clearTimeout(timer);
-    await stop();
-  }
   return Array.from(inputs, ([path, state]) => [path, ...state]);
 }
 
@@ -130,4 +118,11 @@ function relocate(text, path) {
     if (out === undefined) throw new Error(`${path}: add ${file} to the entries in build/bundle.mjs`);
     return `new URL('./${out}.mjs', import.meta.url)`;
   });
+}
+
+try {
+  process.stdout.write(JSON.stringify(await bundle(process.argv[2])));
+} catch (error) {
+  process.stderr.write(error.message);
+  process.exitCode = 1;
 }

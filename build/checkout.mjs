@@ -18,7 +18,7 @@ const lock = join(dist, 'lock');
 /** A bundle is removed once it is older than `keepMs` and not among the newest `keepCount`. */
 const keepMs = 86_400_000;
 const keepCount = 5;
-const uiDeadlineMs = 170_000;
+const buildDeadlineMs = 170_000;
 
 /** The URL of the program's entry: in an up-to-date bundle, or the source if none can be built. */
 export async function programEntry() {
@@ -28,12 +28,10 @@ export async function programEntry() {
       warn('failed to rebuild the UI', error),
     );
   }
-  const known = currentBundle();
   try {
-    const directory = known ?? (await ensureBundle());
+    const directory = currentBundle() ?? (await ensureBundle());
     return {
       url: pathToFileURL(join(directory, 'main.mjs')),
-      isNew: known === undefined,
       cacheDirectory: join(directory, 'compile-cache'),
     };
   } catch (error) {
@@ -69,9 +67,11 @@ function isUnchanged([path, size, changedMs]) {
 }
 
 async function buildBundle() {
-  const { bundle } = await import('./bundle.mjs');
+  const { execFileSync } = await import('node:child_process');
   const name = `server-${Date.now()}-${process.pid}`;
-  const inputs = await bundle(name);
+  // In its own process, so that a node does not keep the bundler in memory.
+  const options = { stdio: 'pipe', timeout: buildDeadlineMs };
+  const inputs = JSON.parse(execFileSync(process.execPath, [join(root, 'build/bundle.mjs'), name], options));
   const unfinished = join(dist, name, 'bundle.json');
   writeFileSync(unfinished, JSON.stringify({ name, inputs }));
   renameSync(unfinished, manifest);
@@ -102,5 +102,5 @@ function isUiStale() {
 export async function buildUi() {
   const { execSync } = await import('node:child_process');
   process.stderr.write('torchring: building the UI\n');
-  execSync('npm run --if-present build:ui', { cwd: root, stdio: 'pipe', timeout: uiDeadlineMs });
+  execSync('npm run --if-present build:ui', { cwd: root, stdio: 'pipe', timeout: buildDeadlineMs });
 }
