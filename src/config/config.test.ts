@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { cpuMs } from '../base/testing/measure.ts';
 import { field, list, map, newerField, object, optional } from './collections.ts';
 import { type DecodeOptions, type Decoder, decodeYaml } from './decoder.ts';
 import { ConfigError } from './errors.ts';
@@ -115,9 +116,9 @@ test('an alias bomb is refused quickly', () => {
     const before = `*a${i - 1}`;
     text += `a${i}: &a${i} [${Array.from({ length: 10 }, () => before).join(',')}]\n`;
   }
-  const startedMs = performance.now();
+  const startedMs = cpuMs();
   assert.match(problems(text, map(anyValue))[0] ?? '', /excessive aliasing/);
-  assert.ok(performance.now() - startedMs < 5000);
+  assert.ok(cpuMs() - startedMs < 5000);
 });
 
 test('merge keys that would copy without end are refused quickly', () => {
