@@ -212,6 +212,8 @@ export class Membership {
     } else if (error.code === transportErrorCodes.refused) {
       this.#deps.admission.refusedByPeer(error);
     } else if (error.code === transportErrorCodes.unavailable) {
+      if (/certificate/i.test(error.message) && this.#throttle.allows(address))
+        this.#deps.log.warn({ address, err: error.message }, 'TLS handshake with a peer failed; retrying');
       this.#warnIfLonely(address, error);
       this.#step({ kind: 'unreachable', address });
     }

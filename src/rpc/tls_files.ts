@@ -13,8 +13,8 @@ export interface ClusterTlsFiles {
   readonly keyFile: string;
   /** The name that peers' certificates carry when it isn't the host that is dialled. */
   readonly serverName?: string;
-  /** The hosts given with `--cluster.join`. */
-  readonly seedHosts?: readonly string[];
+  /** The addresses given with `--cluster.join`. */
+  readonly seeds?: readonly string[];
 }
 
 interface Deps {

@@ -11,7 +11,7 @@ const files = { certFile, caFile: certFile, keyFile: '' };
 test("a certificate must carry the dialled name, or a seed's name when an IP address is dialled", () => {
   const certificate = new X509Certificate(readFileSync(certFile)).toLegacyObject();
   const accepts = (host: string, seedHosts: string[]): boolean =>
-    peerNameCheck({ ...files, seedHosts })(host, certificate) === undefined;
+    peerNameCheck({ ...files, seeds: seedHosts.map((seed) => `${seed}:1`) })(host, certificate) === undefined;
   assert.equal(accepts('localhost', []), true);
   assert.equal(accepts('127.0.0.1', ['localhost']), true);
   assert.equal(accepts('127.0.0.1', ['other.test', '127.0.0.1']), false);
@@ -20,5 +20,9 @@ test("a certificate must carry the dialled name, or a seed's name when an IP add
 
 test('a node advertises a name from its certificate only if that resolves to its own address', async () => {
   assert.equal(await addressInCertificate('127.0.0.1:1', files), 'localhost:1');
+  assert.equal(
+    await addressInCertificate('127.0.0.1:1', { ...files, seeds: ['localhost:1'] }),
+    '127.0.0.1:1',
+  );
   assert.equal(await addressInCertificate('127.0.0.9:1', files), '127.0.0.9:1');
 });

@@ -7,8 +7,8 @@ import { parseHostPort, resolveAddresses } from './address.ts';
 import type { ClusterTlsFiles } from './tls_files.ts';
 
 /** A peer that is dialled by IP address may present a certificate for that address or for the host name of a seed. */
-export function peerNameCheck({ seedHosts = [] }: ClusterTlsFiles): typeof checkServerIdentity {
-  const seedNames = seedHosts.filter((host) => isIP(host) === 0);
+export function peerNameCheck({ seeds = [] }: ClusterTlsFiles): typeof checkServerIdentity {
+  const seedNames = seeds.map((seed) => parseHostPort(seed, 'seed').host).filter((host) => isIP(host) === 0);
   return (host: string, certificate: PeerCertificate) => {
     const mismatch = checkServerIdentity(host, certificate);
     if (mismatch === undefined || isIP(host) === 0) return mismatch;
@@ -26,10 +26,10 @@ export async function addressInCertificate(address: string, files: ClusterTlsFil
   const { host, port } = parseHostPort(address, 'cluster advertise address');
   if (isIP(host) === 0 || files.serverName !== undefined) return address;
   const certificate = new X509Certificate(await readFile(files.certFile));
-  // A seed's name is accepted at any address, and may be a service name that will resolve to more nodes later.
-  const coversSeed = files.seedHosts?.some((seed) => certificate.checkHost(seed) !== undefined) === true;
-  if (coversSeed || certificate.checkIP(host) !== undefined) return address;
+  if (certificate.checkIP(host) !== undefined) return address;
   for (const [, name] of (certificate.subjectAltName ?? '').matchAll(/DNS:([\w.-]+)(?:,|$)/g)) {
+    // A sole seed may be a service name that will resolve to more nodes later. Peers accept that name at any address.
+    if (files.seeds?.join() === `${name}:${port}`) continue;
     const resolved = await resolveAddresses(`${name}:${port}`);
     const sameFamily = resolved.filter((other) => other.startsWith('[') === address.startsWith('['));
     if (sameFamily.length > 0 && sameFamily.every((other) => other === address)) return `${name}:${port}`;

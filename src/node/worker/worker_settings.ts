@@ -25,7 +25,7 @@ export function tlsFiles(flags: ParsedNodeFlags): ClusterTlsFiles | undefined {
     certFile: flags.clusterTlsCertFile,
     keyFile: flags.clusterTlsKeyFile,
     caFile: flags.clusterTlsCaFile,
-    seedHosts: seedAddresses(flags).map((seed) => hostAndPort(seed).host),
+    seeds: seedAddresses(flags),
     ...(flags.clusterTlsServerName === '' ? {} : { serverName: flags.clusterTlsServerName }),
   };
 }
