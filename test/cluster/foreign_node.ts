@@ -1,0 +1,54 @@
+/** The scenario in which a separate node, with the same cluster name, starts at the address of a dead member. */
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { samplesSince, write } from '../replication/client.ts';
+import { Ledger } from '../replication/ledger.ts';
+import { freePorts } from '../scenario/child.ts';
+import { memberFlags, type TestNode, TestNodes } from './test_nodes.ts';
+
+/** The foreign node runs `program` under the node ID `foreignId`. Resolves with a surviving member. */
+export async function checkForeignNodeStaysOut(
+  context: TestContext,
+  program: string,
+  foreignId: string,
+): Promise<TestNode> {
+  const nodes = new TestNodes(context);
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const [a, b, c] = await Promise.all(
+    ['a', 'b', 'c'].map((name, index) => nodes.start({ name, flags: memberFlags(addresses, index) })),
+  );
+  assert.ok(a !== undefined && b !== undefined && c !== undefined);
+  await a.replicated(3);
+  const startMs = Date.now();
+  const ledger = new Ledger();
+  const { batch, acknowledge } = ledger.next('sender', startMs);
+  assert.equal(await write(a.url, batch), 204);
+  acknowledge(a.name);
+  await c.kill();
+  await a.replicated(2);
+
+  const flags = [
+    `--node.id=${foreignId}`,
+    `--cluster.listen-address=${addresses[2]}`,
+    '--web.enable-admin-api',
+  ];
+  const foreign = await nodes.start({ name: 'foreign', flags, program });
+  await foreign.ready();
+  await a.waitFor('the cluster has met the foreign node', async () => {
+    const { problems = [] } = await a.view();
+    return problems.some(({ message }) => message.includes('cluster ID mismatch'));
+  });
+  await foreign.post('/api/v1/admin/tsdb/delete_series?match[]=ledger');
+
+  for (const member of [a, b]) {
+    const states = (await member.view()).members.map(({ id, state }) => [id, state === 'dead']);
+    assert.deepEqual(Object.fromEntries(states), { a: false, b: false, c: true });
+    await member.waitFor('a complete result', async () => {
+      const stored = await samplesSince(member.url, 'ledger', startMs);
+      if (typeof stored === 'string') throw new Error(stored);
+      assert.deepEqual(ledger.faults(stored, ledger.expected(undefined)), []);
+      return true;
+    });
+  }
+  return a;
+}

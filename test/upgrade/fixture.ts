@@ -1,0 +1,72 @@
+/** The contents of the data directories in `fixtures/`: what is written to a release, and what must be read back. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
+import type { TestNode } from '../cluster/test_nodes.ts';
+import { query } from '../scenario/api.ts';
+
+export const fixturesDirectory: string = join(import.meta.dirname, 'fixtures');
+export const fixtureNode = 'released';
+export const fixtureFlags: readonly string[] = [
+  '--cluster.listen-address=127.0.0.1:0',
+  '--cluster.shards=2',
+  '--storage.tsdb.retention.time=100y',
+  '--web.enable-admin-api',
+];
+
+/** Six hours at 10 s, so that the older samples are in blocks and the newer ones in the head. */
+export const steps = 2_160;
+const instances = 24;
+const secondsAt = (step: number): number => Date.UTC(2024, 0, 1) / 1000 + step * 10;
+const valueAt = (instance: number, step: number): number => instance * 1000 + step / 4;
+const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
+
+/** Covers samples of instance 0 in blocks and in the head. */
+const deleted = { from: 1_000, to: 2_000 };
+export const deletion: URLSearchParams = new URLSearchParams({
+  'match[]': 'temperature{instance="0"}',
+  start: String(secondsAt(deleted.from)),
+  end: String(secondsAt(deleted.to)),
+});
+
+export function batchOf(fromStep: number, toStep: number): WriteBatch {
+  const builder = new WriteBatchBuilder();
+  for (const instance of range(0, instances)) {
+    const labels = Labels.fromRecord({ __name__: 'temperature', city: 'Zürich', instance: String(instance) });
+    for (const step of range(fromStep, toStep))
+      builder.add(labels, secondsAt(step) * 1000, valueAt(instance, step));
+  }
+  const latency = Labels.fromRecord({ __name__: 'latency' });
+  for (const step of range(fromStep, toStep)) {
+    const buckets = {
+      positiveSpans: [{ offset: 1, length: 2 }],
+      positiveBuckets: Float64Array.of(step + 1, 2),
+    };
+    const histogram = new FloatHistogram({ count: step + 3, sum: step * 1.5, ...buckets });
+    builder.addHistogram(latency, secondsAt(step) * 1000, histogram);
+  }
+  return builder.finish();
+}
+
+/** Compares every sample of the first `count` steps. */
+export async function assertSamples(node: TestNode, count: number): Promise<void> {
+  const read = async (selector: string): Promise<unknown> => {
+    const answer = await query(node.url, `${selector}[1d]`, secondsAt(count));
+    assert.deepEqual([answer.error, answer.warnings], [undefined, undefined]);
+    return answer.data.result;
+  };
+  for (const instance of range(0, instances)) {
+    const kept = range(0, count).filter((step) => instance > 0 || step < deleted.from || step > deleted.to);
+    const metric = { __name__: 'temperature', city: 'Zürich', instance: String(instance) };
+    const values = kept.map((step) => [secondsAt(step), String(valueAt(instance, step))]);
+    assert.deepEqual(await read(`temperature{instance="${instance}"}`), [{ metric, values }]);
+  }
+  const histograms = range(0, count).map((step) => {
+    const buckets = [
+      [0, '1', '2', String(step + 1)],
+      [0, '2', '4', '2'],
+    ];
+    return [secondsAt(step), { count: String(step + 3), sum: String(step * 1.5), buckets }];
+  });
+  assert.deepEqual(await read('latency'), [{ metric: { __name__: 'latency' }, histograms }]);
+}

@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { TestNodes } from '../cluster/test_nodes.ts';
+import { write } from '../replication/client.ts';
+import { assertSilenceExists, fireAlert, startReceiver } from './alerting.ts';
+import { assertSamples, batchOf, fixtureFlags, fixtureNode, fixturesDirectory, steps } from './fixture.ts';
+
+for (const archive of readdirSync(fixturesDirectory)) {
+  test(`the released data directory ${archive} opens whole and accepts more samples`, async (context) => {
+    const nodes = new TestNodes(context);
+    execFileSync('tar', ['-xzf', join(fixturesDirectory, archive), '-C', nodes.directory]);
+    const { flag, received } = await startReceiver(context, nodes);
+    const node = await nodes.start({ name: fixtureNode, flags: [...fixtureFlags, flag] });
+    await node.ready();
+    await assertSamples(node, steps);
+    await assertSilenceExists(node);
+    // A head snapshot that cannot be read only shows here, because the WAL replaces it.
+    assert.deepEqual(
+      node.logLines().filter((line) => /damaged|corrupt/i.test(line)),
+      [],
+    );
+
+    // The notification log says that Paged was sent. Its group is flushed before that of the later alert.
+    await fireAlert(node, 'Paged');
+    await fireAlert(node, 'New');
+    await node.waitFor('the new alert is sent', () => received.includes('firing New'));
+    assert.equal(await write(node.url, batchOf(steps, steps + 10)), 204);
+    assert.equal(await node.stop(), 0);
+    assert.deepEqual(received, ['firing New']);
+
+    node.start();
+    await node.ready();
+    await assertSamples(node, steps + 10);
+  });
+}

@@ -1,0 +1,88 @@
+/** `npm run test:upgrade`: runs this checkout together with the last release, built from the git history. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { checkForeignNodeStaysOut } from '../cluster/foreign_node.ts';
+import { currentProgram, memberFlags, type TestNode, TestNodes } from '../cluster/test_nodes.ts';
+import { freePorts } from '../scenario/child.ts';
+import { assertSilenceExists, createSilence, fireAlert, startReceiver } from './alerting.ts';
+import { installRelease, release } from './release.ts';
+import { Traffic } from './traffic.ts';
+
+const run = promisify(execFile);
+const program = installRelease();
+
+/** Each node leads in turn, so both versions send and receive Raft entries. */
+async function rotateLeader(members: readonly TestNode[], traffic: Traffic): Promise<void> {
+  for (const node of members) {
+    await node.replicated(members.length);
+    await node.waitFor(
+      'leadership',
+      async () => (await node.post(`/api/v1/cluster/transfer?id=${node.name}`)).ok,
+    );
+    const { queries } = traffic;
+    await node.waitFor('more queries', () => traffic.queries >= queries + 40);
+    await assertSilenceExists(node);
+  }
+}
+
+test(`three nodes upgrade from ${release.version} one at a time under writes and queries`, async (context) => {
+  const traffic = new Traffic();
+  context.after(() => traffic.stop());
+  const nodes = new TestNodes(context);
+  const { flag, received } = await startReceiver(context, nodes);
+  nodes.file('rules.yml', 'groups: [{name: g, rules: [{alert: Always, expr: vector(1)}]}]\n');
+  nodes.file('prometheus.yml', 'global: {evaluation_interval: 1s} # A comment.\nrule_files: [rules.yml]\n');
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const members = await Promise.all(
+    ['a', 'b', 'c'].map((name, index) =>
+      nodes.start({ name, program, flags: [...memberFlags(addresses, index), flag] }),
+    ),
+  );
+  for (const node of members) await node.replicated(3);
+  await createSilence(members[0] as TestNode);
+  await members[0]?.waitFor('the first notification', () => received.length > 0);
+  for (const node of members) traffic.add(node);
+  await rotateLeader(members, traffic);
+
+  for (const [index, old] of members.entries()) {
+    process.stdout.write(`Upgrading ${old.name}\n`);
+    await traffic.remove(old);
+    assert.equal(await old.stop(), 0);
+    const node = await nodes.start({ ...old.spec, program: currentProgram });
+    members[index] = node;
+    await node.ready();
+    traffic.add(node);
+    await rotateLeader(members, traffic);
+    await fireAlert(node, 'Silenced');
+    await fireAlert(node, `After_${node.name}`);
+    await node.waitFor('a notification', () => received.includes(`firing After_${node.name}`));
+    const isMixed = index < members.length - 1;
+    await node.waitFor(
+      `upgrade_pending is ${isMixed}`,
+      async () => (await node.hasProblem('upgrade_pending')) === isMixed,
+    );
+    await node.waitFor('worker streams', async () => (await node.metric('torchring_worker_lines')) === 2);
+    for (const command of [program, currentProgram]) {
+      const status = [command, 'cluster', 'status', `--url=${members.at(-1)?.url}`];
+      await node.waitFor('cluster status exits with 0', () => run(process.execPath, status).then(() => true));
+    }
+  }
+
+  await traffic.stop();
+  for (const node of members) await traffic.check(node);
+  context.diagnostic(
+    `${traffic.ledger.acknowledged} samples acknowledged, ${traffic.queries} queries checked`,
+  );
+  assert.deepEqual(traffic.failures, []);
+  assert.deepEqual(received, ['firing Always', 'firing After_a', 'firing After_b', 'firing After_c']);
+  assert.deepEqual(
+    members.flatMap((node) => node.logLines()).filter((line) => /level\W+error/i.test(line)),
+    [],
+  );
+});
+
+test(`a separate ${release.version} node at a dead member's address stays out`, async (context) => {
+  await checkForeignNodeStaysOut(context, program, 'c');
+});
