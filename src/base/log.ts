@@ -25,8 +25,20 @@ function logfmtStream(): DestinationStream {
   };
 }
 
+/**
+ * A log file on a full disk must not end the process. The error is dropped before the stream sees it, because an `error`
+ * event would also disconnect the worker threads' output for good.
+ */
+function dropUnwritableLines(): void {
+  const { stderr } = process;
+  if (Object.hasOwn(stderr, '_write')) return;
+  const write = stderr._write.bind(stderr);
+  stderr._write = (chunk, encoding, done) => write(chunk, encoding, () => done());
+}
+
 /** The process logger; writes to stderr as Prometheus does. */
 export function createLogger(options: { level: LogLevel; format: LogFormat }): Logger {
+  dropUnwritableLines();
   const settings = {
     level: options.level,
     base: null,

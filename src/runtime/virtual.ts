@@ -279,7 +279,7 @@ export class VirtualActors<M> {
         const behind = error instanceof CodedError && error.code === runtimeErrorCodes.unplaced;
         if (!behind) {
           const fields = { key, node: nodeId, err: errorText(error) };
-          this.#host.log.warn(fields, 'The node that previously ran this actor is not responding');
+          this.#host.log.info(fields, 'The node that previously ran this actor is not responding');
           settled();
         } else if (this.#entries.get(key) === entry) {
           // The other node's placement is newer than ours and gives the key to it.

@@ -3,13 +3,15 @@
  * opens, in one order: record the incident, quarantine the damaged bytes, remove them from the store.
  * docs/design/repair.md gives the reasons.
  */
+
 import { type Clock, type Counter, errorText, type Logger, type Registry } from '../../base/index.ts';
 import { compactTime, type DamagedLog, isCorruption } from '../../disk/index.ts';
 import { entriesOf, type KeyRange, type OpenEngine, type StoreEngine } from '../engine.ts';
+import { shardsFrom } from '../log/keys.ts';
 import { tsdbMetrics } from '../metrics.ts';
 import { reusedMetrics } from '../reused_metrics.ts';
 import { CountedEngine } from './counted_engine.ts';
-import { formatRange, type Incident, type Loss, type RepairRequest } from './incident.ts';
+import { allKeys, formatRange, type Incident, type Loss, type RepairRequest } from './incident.ts';
 import { hex, lostRanges, mayAffectBlocks, type StoreSpan } from './lost_ranges.ts';
 import type { RecordDamage, StoreFiles } from './store_files.ts';
 
@@ -80,7 +82,12 @@ export class StoreIntegrity {
     for (const log of ends) await this.#quarantineLog(log);
     if (!hasLostTail) return engine;
     if (ends.length === 0) tsdbMetrics(this.#deps.registry).logCorruptions.inc();
-    await this.record(`the last ${lostWrites} writes are missing from the WAL`, [{ kind: 'tail' }]);
+    const isEmpty = await engine.firstKey(shardsFrom(0)).then(
+      (key) => key === undefined,
+      () => false,
+    );
+    if (isEmpty) await this.record('the store has lost all its data', [allKeys]);
+    else await this.record(`the last ${lostWrites} writes are missing from the WAL`, [{ kind: 'tail' }]);
     await engine.write([], true);
     return engine;
   }

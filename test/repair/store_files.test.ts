@@ -1,0 +1,154 @@
+/** Real files of both engines, damaged while the store is closed. */
+import assert from 'node:assert/strict';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { after, test } from 'node:test';
+import { seededRandom } from '../../src/base/index.ts';
+import { type EngineName, engineNamed, engineNames } from '../../src/tsdb/engines.ts';
+import { DiskStoreFiles } from '../../src/tsdb/integrity/disk_store_files.ts';
+import { StoreIntegrity } from '../../src/tsdb/integrity/store_integrity.ts';
+import { recordKey } from '../../src/tsdb/log/keys.ts';
+import type { ShardStore } from '../../src/tsdb/shard/shard_store.ts';
+import { openStoreDirectory, type StoreDirectory } from '../../src/tsdb/shard/store_directory.ts';
+import { batchOf, ManualClock, type Row, storeOptions } from '../../src/tsdb/testing/fixtures.ts';
+import { testedEngines } from '../../src/tsdb/testing/tested_engines.ts';
+import { cutOff, flipBit, largestFile, overwrite } from './damage.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'torchring-integrity-'));
+after(() => rmSync(root, { recursive: true }));
+const hourMs = 3_600_000;
+const startMs = 480_000 * hourMs;
+const nowMs = startMs + 4 * hourMs;
+const [seriesCount, steps, stepMs] = [300, 160, 90_000];
+const wanted = (series: number, timeMs: number): number => Math.sin(series * 7 + timeMs);
+
+interface Opened {
+  readonly directory: StoreDirectory;
+  readonly integrity: StoreIntegrity;
+  readonly shard: ShardStore;
+}
+
+/** Opens the store, and once more if a scrub finds damage, as a worker does. */
+async function open(path: string, engine: EngineName, clock = new ManualClock(nowMs)): Promise<Opened> {
+  const options = storeOptions({ clock, openEngine: engineNamed(engine), imageSamplesMin: Infinity });
+  const integrity = new StoreIntegrity(new DiskStoreFiles(path, engine), { ...options, clock });
+  const directory = await integrity.retryAfterRepair(() =>
+    openStoreDirectory(path, { ...options, integrity }),
+  );
+  const shard = await directory.openShard(0).catch(() => undefined);
+  await integrity.assess([0], { oldestMs: startMs, oldestInHeadMs: startMs + 2 * hourMs, nowMs });
+  const request = await directory.check({ shards: [0], pause: async () => undefined });
+  if (request === undefined)
+    return { directory, integrity, shard: shard ?? assert.fail('the shard did not open') };
+  assert.equal(integrity.request, undefined, 'one repair is enough');
+  await integrity.files.writeNote('repair', request);
+  await directory.close();
+  return open(path, engine, new ManualClock(nowMs + 1));
+}
+
+/** A block of two hours in a table file, and two hours in the engine's WAL. */
+async function populate(engine: EngineName): Promise<void> {
+  for (const half of [0, 1]) {
+    const { directory, shard } = await open(join(root, engine, 'store-0'), engine);
+    for (let step = (half * steps) / 2; step < ((half + 1) * steps) / 2; step++) {
+      const timeMs = startMs + step * stepMs;
+      const rows = Array.from(
+        { length: seriesCount },
+        (_, i): Row => [{ i: `${i}` }, timeMs, wanted(i, timeMs)],
+      );
+      await shard.append(batchOf(...rows), { epoch: 1, nowMs });
+    }
+    if (half === 0) await shard.sealNow().then(() => directory.maintain());
+    await directory.close();
+  }
+}
+
+/** Resolves with the share of the samples that survived. */
+async function survives(
+  engine: EngineName,
+  damage: (path: string) => unknown,
+  file?: RegExp,
+): Promise<number> {
+  if (!existsSync(join(root, engine))) await populate(engine);
+  const copy = mkdtempSync(join(root, 'copy-'));
+  cpSync(join(root, engine), copy, { recursive: true });
+  const path = join(copy, 'store-0');
+  const target = file === undefined ? path : largestFile(path, file);
+  await damage(target);
+  const damaged = /\.(ldb|log)$/.test(target) && existsSync(target) ? readFileSync(target) : undefined;
+  const { directory, integrity, shard } = await open(path, engine);
+  const { incidents, files } = integrity;
+  const counts = new Map<number, number>();
+  for (const { labels, timestamps, values } of await shard.select([], 0, nowMs)) {
+    assert.deepEqual(
+      values,
+      timestamps.map((timeMs) => wanted(Number(labels.get('i')), timeMs)),
+    );
+    for (const timeMs of timestamps) counts.set(timeMs, (counts.get(timeMs) ?? 0) + 1);
+  }
+  const losses = incidents.flatMap((incident) => incident.losses ?? []);
+  for (let timeMs = startMs; timeMs < nowMs; timeMs += stepMs) {
+    const isNamed = losses.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs);
+    assert.ok(isNamed || counts.get(timeMs) === seriesCount, `samples at ${timeMs} vanished silently`);
+  }
+  if (damaged !== undefined && incidents[0] !== undefined)
+    assert.ok(readFileSync(join(files.quarantinePath(incidents[0].id), basename(target))).equals(damaged));
+  await shard.append(batchOf([{ i: 'new' }, nowMs, 1]), { epoch: 1, nowMs });
+  await directory.close();
+  const again = await open(path, engine, new ManualClock(nowMs + 2));
+  assert.equal(again.integrity.incidents.length, incidents.length, 'damage is reported once');
+  assert.equal((await again.shard.select([], nowMs, nowMs)).length, 1);
+  await again.directory.close();
+  return [...counts.values()].reduce((sum, count) => sum + count, 0) / seriesCount / steps;
+}
+
+const [wal, table] = [/\.log$/, /\.(ldb|sst)$/];
+
+function assertBetween(share: number, min: number, below = 1): void {
+  assert.ok(share >= min && share < below, `${share} of the samples survived`);
+}
+
+for (const engine of engineNames) {
+  const skip = testedEngines.find(({ name }) => name === engine)?.skip ?? false;
+  test(`${engine}: damage to the WAL is named and quarantined`, { skip }, async () => {
+    assertBetween(await survives(engine, (path) => flipBit(path, 0.5), wal), 0.7);
+    assertBetween(await survives(engine, (path) => flipBit(path, 0.999), wal), 0.99);
+    assertBetween(await survives(engine, (path) => cutOff(path, 0.9), wal), 0.9);
+    assert.equal(await survives(engine, rmSync, wal), 0.5);
+  });
+
+  test(`${engine}: a damaged table costs only part of the store`, { skip }, async () => {
+    const share = await survives(engine, (path) => overwrite(path, 0.5), table);
+    assertBetween(share, engine === 'level' ? 0.6 : 0.5);
+  });
+}
+
+test('a missing table or store is named', async () => {
+  assertBetween(await survives('level', rmSync, table), 0);
+  assert.equal(await survives('level', (path) => rmSync(path, { recursive: true })), 0);
+});
+
+test('a damaged manifest loses no sample', async () => {
+  assert.equal(await survives('level', (path) => flipBit(path, 0.9), /^MANIFEST/), 1);
+  assert.equal(await survives('level', (path) => cutOff(path, 0.9), /^MANIFEST/), 1);
+  assert.equal(await survives('level', rmSync, /^CURRENT/), 1);
+});
+
+test('a gap in the sequence of WAL records is found although the files are valid', async () => {
+  const removeRecord = async (path: string): Promise<void> => {
+    const engine = await engineNamed('level')(path);
+    await engine.write([{ type: 'del', key: recordKey(0, { epoch: 1, sequence: 100 }) }], true);
+    await engine.close();
+  };
+  assert.equal(await survives('level', removeRecord), 159 / 160);
+});
+
+test('a bit flipped anywhere in a table yields no wrong sample and no silent loss', async () => {
+  const random = seededRandom(1);
+  for (let i = 0; i < 10; i++) {
+    // The filter, the index and the footer are at the very end.
+    const share = 1 - random.next() / 10 ** (i % 5);
+    await survives('level', (path) => flipBit(path, share), table);
+  }
+});
