@@ -47,20 +47,22 @@ test(
   options,
   async (context) => {
     const [node] = await createNodes(context, 1);
-    await node.start('--memory.limit=300MB');
+    await node.start('--memory.limit=260MB');
     await node.untilRecording();
     const startMs = Date.now();
     assert.equal(await write(node.url, samples('x', [startMs], 2000)), 204);
     let round = 0;
+    // A collection can take the node below its thresholds again, so the flood goes on until all three are seen together.
     await until(
-      'new series are refused',
-      2 * deadlineMs,
-      async () =>
-        (await write(node.url, samples(`flood_${round++}`, [Date.now()], 10_000))) === 400 || undefined,
+      'new series and heavy queries are refused, and the problem is listed',
+      3 * deadlineMs,
+      async () => {
+        if ((await write(node.url, samples(`flood_${round++}`, [Date.now()], 10_000))) !== 400)
+          return undefined;
+        const isRefused = /^422 .*close to its memory limit/.test(await rangeQuery(node, 'x', startMs));
+        return (isRefused && /260 MiB/.test((await node.problems('memory_pressure')).join())) || undefined;
+      },
     );
-    context.diagnostic(`${round} rounds, peak ${peakMebibytes(node)} MiB`);
-    assert.match(await rangeQuery(node, 'x', startMs), /^422 .*close to its memory limit/);
-    assert.match((await node.problems('memory_pressure')).join(), /300 MiB/);
     assert.equal(await write(node.url, samples('x', [Date.now()], 2000)), 204);
     await node.untilRecording();
   },

@@ -1,5 +1,7 @@
-/** How close the process is to its memory limit. Heavy queries are refused first, so that they never cost new series. */
+/** How close the process is to its memory limit. Heavy queries are refused first, and new series last. */
+
 import { readFileSync } from 'node:fs';
+import { getHeapStatistics } from 'node:v8';
 import type { Clock } from '../../base/index.ts';
 
 const queryShare = 0.7;
@@ -7,10 +9,12 @@ const seriesShare = 0.85;
 /** A reading is reused for this long on the write path. */
 const readingMs = 20;
 /** Forced collections take at most one part in so many of a thread's time. */
-const collectionSpacing = 50;
+const collectionSpacing = 20;
 
 interface ProcessMemory {
   usedBytes(): number;
+  /** This thread's memory outside the JavaScript heap. */
+  bufferBytes(): number;
   /** Frees this thread's garbage. */
   collect(): void;
 }
@@ -25,6 +29,7 @@ const processMemory: ProcessMemory = {
       return process.memoryUsage.rss();
     }
   },
+  bufferBytes: () => getHeapStatistics().external_memory,
   collect: () => globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' }),
 };
 
@@ -32,6 +37,8 @@ export class MemoryPressure {
   readonly limitBytes: number;
   readonly #clock: Clock;
   readonly #process: ProcessMemory;
+  /** The last reading. Its buffers include the freed ones that were still resident. */
+  #last = { usedBytes: 0, bufferBytes: 0 };
   #refusesSeries = false;
   #readAgainMs = Number.NEGATIVE_INFINITY;
   #collectAgainMs = Number.NEGATIVE_INFINITY;
@@ -43,24 +50,37 @@ export class MemoryPressure {
   }
 
   hasRoomForQuery(moreBytes: number): boolean {
-    return this.#isBelow(this.limitBytes * queryShare - moreBytes);
+    return this.#holds((usedBytes) => {
+      const allowedBytes = this.limitBytes * queryShare + this.#reusableBytes(usedBytes);
+      return usedBytes + moreBytes < Math.min(allowedBytes, this.limitBytes * seriesShare);
+    });
+  }
+
+  /** Freed buffers often stay resident in the allocator. Counted as used, they would block queries after every burst. */
+  #reusableBytes(usedBytes: number): number {
+    const bufferBytes = this.#process.bufferBytes();
+    const returnedBytes = Math.max(0, this.#last.usedBytes - usedBytes);
+    const bytes = Math.max(0, this.#last.bufferBytes - bufferBytes - returnedBytes);
+    this.#last = { usedBytes, bufferBytes: bufferBytes + bytes };
+    return bytes;
   }
 
   refusesNewSeries(): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#readAgainMs) {
       this.#readAgainMs = nowMs + readingMs;
-      this.#refusesSeries = !this.#isBelow(this.limitBytes * seriesShare);
+      this.#refusesSeries = !this.#holds((usedBytes) => usedBytes < this.limitBytes * seriesShare);
     }
     return this.#refusesSeries;
   }
 
-  #isBelow(bytes: number): boolean {
-    if (this.#process.usedBytes() < bytes) return true;
+  /** Collects garbage before it gives up. */
+  #holds(fits: (usedBytes: number) => boolean): boolean {
+    if (fits(this.#process.usedBytes())) return true;
     const startMs = this.#clock.monotonicMs();
     if (startMs < this.#collectAgainMs) return false;
     this.#process.collect();
     this.#collectAgainMs = startMs + (this.#clock.monotonicMs() - startMs) * collectionSpacing;
-    return this.#process.usedBytes() < bytes;
+    return fits(this.#process.usedBytes());
   }
 }

@@ -6,13 +6,14 @@
  * - in the end replicas are equal, also in what was never acknowledged;
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
-import { diskFaults } from './disk_faults.ts';
+
 import { errorText, seededRandom, shuffle } from '../../../src/base/index.ts';
 import { pick } from '../../../src/base/testing/pick.ts';
 import { placementShard } from '../../../src/cluster/index.ts';
 import { longestGap } from '../../replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
-import { hurt, type Injury, losses, moves, passingInjuries } from './injuries.ts';
+import { diskFaults } from './disk_faults.ts';
+import { clockFaults, hurt, type Injury, losses, moves, passingInjuries } from './injuries.ts';
 import { Ledger, labelsOf, type Write } from './ledger.ts';
 import type { VirtualNode } from './node.ts';
 import { scrapeIntervalMs } from './targets.ts';
@@ -44,6 +45,7 @@ export function drawHistory(seed: number, rounds = 1): HistoryOptions {
   const nodes = pick(random, [2, 2, 3, 3, 3, 4, 5]);
   const round = (): Injury[] => {
     if (nodes > 2 && random.below(12) === 0) return ['oversleep'];
+    if (random.below(10) === 0) return [pick(random, clockFaults)];
     const first = pick(random, [...passingInjuries, ...moves, ...losses]);
     if (losses.some((loss) => loss === first) || random.below(2) === 0) return [first];
     // While shards move they have as many copies as ever, unless one of two nodes is drained.
@@ -55,7 +57,9 @@ export function drawHistory(seed: number, rounds = 1): HistoryOptions {
     hasWitness: nodes === 2 && random.below(2) === 0,
     copies: Math.min(nodes, pick(random, [2, 2, 2, 3])),
     workers: pick(random, [1, 1, 1, 2]),
-    rounds: Array.from({ length: rounds }, round).flatMap((injuries) => random.below(5) === 0 ? [injuries, [pick(random, diskFaults)]] : [injuries]),
+    rounds: Array.from({ length: rounds }, round).flatMap((injuries) =>
+      random.below(5) === 0 ? [injuries, [pick(random, diskFaults)]] : [injuries],
+    ),
   };
 }
 

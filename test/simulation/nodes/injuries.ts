@@ -1,16 +1,22 @@
 /** What is done to the nodes of a virtual cluster. Each is over, and the node runs again, when it resolves. */
-import { type diskFaults, injureDisk } from './disk_faults.ts';
+
 import type { SettableStatus } from '../../../src/cluster/index.ts';
 import type { VirtualCluster } from './cluster.ts';
+import { type diskFaults, injureDisk } from './disk_faults.ts';
 import type { VirtualNode } from './node.ts';
+import { scrapeIntervalMs } from './targets.ts';
 
 /** These destroy nothing that was stored: any number of them may come together. */
 export const passingInjuries = ['kill', 'restart', 'pause', 'stallDisk', 'cut', 'cutLink', 'split'] as const;
 export const moves = ['join', 'drain'] as const;
 /** What they take has to be with others: no other node is hurt meanwhile. */
 export const losses = ['cutPower', 'loseDisk'] as const;
+export const clockFaults = ['stepClock', 'startWithWrongClock'] as const;
+/** The largest is beyond the nodes' retention time of 100 years. */
+const clockOffsetsMs = [-86_400_000, -3_600_000, -31_000, 47_000, 7_200_000, 101 * 365 * 86_400_000];
 export type Injury =
   | (typeof passingInjuries | typeof moves | typeof losses | typeof diskFaults)[number]
+  | (typeof clockFaults)[number]
   | 'oversleep'
   | 'loseAlone';
 
@@ -47,6 +53,19 @@ async function split(cluster: VirtualCluster, side: readonly VirtualNode[]): Pro
   for (const id of ids) cluster.network.mend(id);
 }
 
+async function withWrongClock(
+  cluster: VirtualCluster,
+  node: VirtualNode,
+  run: () => Promise<void>,
+): Promise<void> {
+  node.clockOffsetMs = cluster.world.oneOf(clockOffsetsMs);
+  cluster.targets.toleranceMs = cluster.world.pace.lateMs;
+  await run();
+  node.clockOffsetMs = 0;
+  await cluster.pause(2 * scrapeIntervalMs);
+  cluster.targets.toleranceMs = 0;
+}
+
 function setMember(cluster: VirtualCluster, id: string, status: SettableStatus): Promise<void> {
   return cluster.until(`${id} is ${status}`, async () => {
     const asked = cluster.world.oneOf(cluster.nodes).cluster?.setMember(id, status);
@@ -64,6 +83,15 @@ const injure: Readonly<Record<Injury, Injure>> = {
   restart: away((node) => node.stop()),
   cutPower: away((node) => node.cutPower()),
   loseDisk: away((node) => node.loseDisk()),
+  // Sometimes long enough for retention to run.
+  stepClock: (cluster, node) =>
+    withWrongClock(cluster, node, () => cluster.pause(cluster.world.between(2_000, 70_000))),
+  startWithWrongClock: async (cluster, node) => {
+    // Of two nodes, the other is believed only if it has run a minute longer.
+    if (cluster.nodes.length === 2) await cluster.pause(61_000);
+    node.kill();
+    await withWrongClock(cluster, node, () => node.start().then(() => awhile(cluster)));
+  },
   pause: async (cluster, node) => {
     node.pause();
     await awhile(cluster);

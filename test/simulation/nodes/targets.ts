@@ -26,6 +26,8 @@ interface Deps {
 
 export class VirtualTargets {
   readonly count: number;
+  /** How far a scrape may be from its offset: 0, except while a node works by a time that it measured at its peers. */
+  toleranceMs = 0;
   readonly #deps: Deps;
   readonly #seen = new Map<string, Seen>();
 
@@ -74,7 +76,9 @@ export class VirtualTargets {
     const seen = this.#seen.get(url) ?? { firstMs: nowMs, lastMs: 0, lastBy: '', twiceMs: 0 };
     this.#seen.set(url, seen);
     if (isConnected()) {
-      if ((nowMs - seen.firstMs) % scrapeIntervalMs !== 0) fault(`${by} scrapes ${url} at another offset`);
+      const lateMs = (nowMs - seen.firstMs) % scrapeIntervalMs;
+      if (Math.min(lateMs, scrapeIntervalMs - lateMs) > this.toleranceMs)
+        fault(`${by} scrapes ${url} at another offset`);
       if (nowMs === seen.lastMs && nowMs === seen.twiceMs + scrapeIntervalMs)
         fault(`${seen.lastBy} and ${by} both scrape ${url}, for more than one interval`);
       if (nowMs === seen.lastMs) seen.twiceMs = nowMs;

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../runtime/testing/index.ts';
+import { defaultBudgets } from '../memory_budgets.ts';
+import { MemoryPressure } from './memory_pressure.ts';
+
+/** What a node with a limit of 100 bytes refuses after each reading. */
+function refusals(...readings: (readonly [used: number, buffers: number])[]): string[] {
+  const clock = new VirtualClock();
+  let [used, buffers] = [0, 0];
+  const pressure = new MemoryPressure(100, clock, {
+    usedBytes: () => used,
+    bufferBytes: () => buffers,
+    collect: () => undefined,
+  });
+  return readings.map((reading) => {
+    [used, buffers] = reading;
+    clock.advance(1000);
+    const queries = pressure.hasRoomForQuery(1) ? 'nothing' : 'queries';
+    return pressure.refusesNewSeries() ? `${queries} and series` : queries;
+  });
+}
+
+test('queries are refused before new series, and both are accepted again', () => {
+  assert.deepEqual(refusals([60, 0], [75, 0], [90, 0], [60, 0]), [
+    'nothing',
+    'queries',
+    'queries and series',
+    'nothing',
+  ]);
+});
+
+test('queries may reuse freed buffers that the allocator has kept', () => {
+  assert.deepEqual(refusals([75, 40], [75, 5], [75, 38], [86, 5]), [
+    'queries',
+    'nothing',
+    'queries',
+    'queries and series',
+  ]);
+});
+
+test('freed buffers that went back to the system are not counted twice', () => {
+  assert.deepEqual(refusals([75, 40], [40, 5], [75, 5]), ['queries', 'nothing', 'queries']);
+});
+
+test('default budgets shrink with the memory limit', () => {
+  assert.deepEqual(defaultBudgets(6400), {
+    queryMemoryMaxBytes: 800,
+    queryCacheBytes: 100,
+    blockCacheBytes: 400,
+  });
+  assert.equal(defaultBudgets(2 ** 40).queryMemoryMaxBytes, 2 ** 30);
+});
