@@ -31,7 +31,10 @@ export class TestCluster {
   written = 0;
   readonly #path = mkdtempSync(join(tmpdir(), 'torchring-repair-'));
 
-  async start(count: number, { flags = [] as readonly string[], config = '' } = {}): Promise<void> {
+  async start(
+    count: number,
+    { flags = [], config = '' }: { flags?: readonly string[]; config?: string } = {},
+  ): Promise<void> {
     const ports = await freePorts(count * 3);
     writeFileSync(join(this.#path, 'prometheus.yml'), config);
     for (let i = 0; i < count; i++) {
@@ -64,7 +67,7 @@ export class TestCluster {
   }
 
   /** Writes one sample of every series; resolves with the HTTP status. The values do not compress. */
-  async write(timeMs: number, { url } = this.node(0), name = 'probe'): Promise<number | undefined> {
+  async write(timeMs: number, { url }: TestNode = this.node(0), name = 'probe'): Promise<number | undefined> {
     const random = seededRandom(timeMs);
     const batch = new WriteBatchBuilder();
     for (let i = 0; i < seriesCount; i++)

@@ -33,7 +33,7 @@ interface Deps {
 }
 
 /** The state of a loss under a committed table that is no older than the report. */
-export function nextLossState(state: Loss['state'], entry: ShardEntry, self: string): Loss['state'] {
+function nextLossState(state: Loss['state'], entry: ShardEntry, self: string): Loss['state'] {
   if (state === 'lost' || state === 'repaired') return state;
   if (!isListed(entry, self)) return 'repaired';
   const isInSync = entry.inSync.includes(self);
