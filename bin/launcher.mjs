@@ -34,8 +34,13 @@ export function findNode() {
   const prefix = platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node';
   const binary =
     platform === 'win32' ? `node-win-${arch}/bin/node.exe` : `${prefix}-${platform}-${arch}/bin/node`;
+  // A checkout also has the `node` package, which covers further platforms.
+  return findInstalled(binary) ?? findInstalled('node/bin/node');
+}
+
+function findInstalled(path) {
   try {
-    return createRequire(import.meta.url).resolve(binary);
+    return createRequire(import.meta.url).resolve(path);
   } catch {
     return undefined;
   }

@@ -102,5 +102,5 @@ function isUiStale() {
 export async function buildUi() {
   const { execSync } = await import('node:child_process');
   process.stderr.write('torchring: building the UI\n');
-  execSync('npm run --if-present build:ui', { cwd: root, stdio: 'pipe', timeout: buildDeadlineMs });
+  execSync('npm run build:ui', { cwd: root, stdio: 'pipe', timeout: buildDeadlineMs });
 }

@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import {
   chmodSync,
   cpSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -79,7 +78,7 @@ async function assertLocalRuns(command: string): Promise<void> {
     const get = async (path: string): Promise<string> =>
       (await fetch(`http://127.0.0.1:${port}${path}`)).text();
     assert.match(await get('/api/v1/query?query=count(up{job=~"t.*(r|x)ing"})'), /,"1"\]/);
-    if (existsSync(join(source, 'ui'))) assert.match(await get('/query'), /<script/);
+    assert.match(await get('/query'), /<script/);
     await assert.rejects(run(root, command, ...words), {
       code: 2,
       stdout: '',
