@@ -16,8 +16,20 @@ const quick = [
   'test/upgrade/released_data.test.ts',
 ];
 
-/** Exceptions from `quick`: comparisons with the real programs, and long randomized runs. */
-const slow = ['src/**/{peer,peers}.test.ts', 'src/tsdb/**/*_model.test.ts', 'src/tsdb/full_disk.test.ts'];
+/** Exceptions from `quick`: comparisons with the real programs, real timeouts, and long randomized runs. */
+const slow = [
+  'src/**/{fuzz,peer,peers,*_model}.test.ts',
+  'src/cluster/{cluster_node,ring/table}.test.ts',
+  'src/config/config.test.ts',
+  'src/discovery/group_list.test.ts',
+  'src/model/regex/anchored_regex.test.ts',
+  'src/node/storage/storage_engine.test.ts',
+  'src/promql/distribute/*',
+  'src/query/cache/range_cache.test.ts',
+  'src/runtime/threads/threads.test.ts',
+  'src/tsdb/{engines,full_disk}.test.ts',
+  'src/tsdb/{shard,window}/*',
+];
 
 /** These start real processes and mostly wait for scrapes, elections and timeouts. */
 const mostlyWaiting = ['test/{alerting,cluster,http,limits,peers,repair,replication,scenario}/**'];
