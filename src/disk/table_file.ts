@@ -65,8 +65,7 @@ export function lostTable({ name, bytes, keys }: TableInfo, reason: string): Tab
 function checkBlocks(file: Buffer, { name, keys }: TableInfo): TableDamage | undefined {
   const footer = new ByteReader(file.subarray(-footerBytes));
   const [metaIndex, index] = [readHandle(footer), readHandle(footer)];
-  if (!isIntact(file, index))
-    throw new ByteFormatError('checksum mismatch');
+  if (!isIntact(file, index)) throw new ByteFormatError('checksum mismatch');
   const damaged: Handle[] = [];
   const lostKeys: KeySpan[] = [];
   let { first } = keys;

@@ -16,8 +16,9 @@ import {
 import type { SelectRequest } from '../promql/index.ts';
 import {
   type ExemplarSeries,
-  joinRepeated, lostSamplesReason,
+  joinRepeated,
   type LocalShards,
+  lostSamplesReason,
   type UnevenRetention,
   type Unreadable,
 } from '../query/index.ts';

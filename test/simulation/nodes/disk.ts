@@ -31,7 +31,9 @@ export class VirtualDisk {
   }
 
   get losses(): Loss[] {
-    return [...this.#files.values()].flatMap(({ incidents }) => [...incidents.values()].flatMap(({ losses = [] }) => losses));
+    return [...this.#files.values()].flatMap(({ incidents }) =>
+      [...incidents.values()].flatMap(({ losses = [] }) => losses),
+    );
   }
 
   setFull(isFull: boolean): void {

@@ -8,7 +8,14 @@ import { Ledger } from './ledger.ts';
 for (const fault of diskFaults) {
   test(`${fault}, again and again, loses nothing that was acknowledged`, async () => {
     const rounds = Array.from({ length: 5 }, () => [fault]);
-    const { violation, trace } = await runHistory({ seed: 1, copies: 2, nodes: 3, shards: 8, targets: 3, rounds });
+    const { violation, trace } = await runHistory({
+      seed: 1,
+      copies: 2,
+      nodes: 3,
+      shards: 8,
+      targets: 3,
+      rounds,
+    });
     assert.equal(violation, undefined, trace.slice(-40).join('\n'));
   });
 }
@@ -29,7 +36,10 @@ test('the background scrub repairs a difference in samples that are weeks old', 
     await cluster.pause(10 * 60_000);
     await cluster.whole();
     assert.equal(await cluster.differingShard(timeMs), undefined);
-    assert.equal((await node.query(`timestamp(ledger) == ${timeMs / 1000}`, timeMs))?.length, instances.length);
+    assert.equal(
+      (await node.query(`timestamp(ledger) == ${timeMs / 1000}`, timeMs))?.length,
+      instances.length,
+    );
   };
   return cluster.world.runUntil(run());
 });
