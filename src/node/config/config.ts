@@ -55,7 +55,7 @@ const { field, list } = decode;
 const scrapeEntry = scrapeConfig(discoverySections, checkStaticTargets);
 const scrapeEntries = list(scrapeEntry, { nullItem: 'empty or null scrape config section' });
 const runtime = decode.object<{ readonly gogc: number }>({ gogc: field('gogc', decode.int) });
-const gogcDefault = 75;
+export const gogcDefault = 75;
 
 /** A `*` may stand only in the last element of a path. */
 const pathPattern = /^[^*]*(\*[^/]*)?$/;

@@ -6,6 +6,7 @@ import type { RuleGroupConfig } from '../../rules/index.ts';
 import {
   type FileReader,
   findRuleFiles,
+  gogcDefault,
   ignoredMechanisms,
   loadPrometheusConfig,
   loadRuleGroups,
@@ -93,6 +94,8 @@ export function notYetEffective(prometheus: PrometheusConfig): string[] {
     );
   section(staleSeriesCompactionThreshold > 0, 'storage.tsdb.stale_series_compaction_threshold');
   section(floatChunkEncoding !== '', 'storage.tsdb.chunk_encoding');
+  if (prometheus.runtimeGogc !== gogcDefault)
+    sentences.push('runtime.gogc has no effect: it tunes the Go runtime');
   sentences.push(...secretReferenceWarnings(prometheus));
   return sentences;
 }
