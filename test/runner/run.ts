@@ -9,8 +9,9 @@ import { type FileResult, runFile } from './run_file.ts';
 import { coresFor, testFiles } from './tiers.ts';
 
 const slowestShown = 15;
-/** Skips for a missing privilege, which `--no-skips` tolerates because no installation can provide it. */
-const privilegeSkip = /\b(mount|mounted|cgroup|namespaces?|root)\b/;
+/** `--no-skips` tolerates what no installation can provide: a privilege, or IPv6. */
+const isUnavoidable = ({ test, reason }: FileResult['skips'][number]): boolean =>
+  /\b(mount|mounted|cgroup|namespaces?|root)\b/.test(reason) || test.includes('IPv6');
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -54,7 +55,7 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
 
 const results = await runAll(positionals.length > 0 ? positionals : testFiles(tier));
 const skips = results.flatMap((result) => result.skips);
-const forbidden = skips.filter(({ reason }) => values['no-skips'] && !privilegeSkip.test(reason));
+const forbidden = skips.filter((skip) => values['no-skips'] && !isUnavoidable(skip));
 const failures = [
   ...results.flatMap((result) => result.failures),
   ...forbidden.map(({ test, reason }) => `${test} was skipped: ${reason}`),
