@@ -218,12 +218,14 @@ export class RuleGroup {
     const startMs = this.#deps.clock.monotonicMs();
     this.takeOver();
     this.#deferred = await this.#missedSteps?.catchUp(slotMs, signal);
+    const stepStartMs = this.#deps.clock.monotonicMs();
     const sends: Promise<void>[] = [];
     let samples = 0;
     for (const [i, rule] of this.rules.entries()) {
       signal.throwIfAborted();
       samples += await this.#evaluateRule(i, rule, slotMs, signal, sends);
     }
+    this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - stepStartMs);
     await this.#markOrphans(slotMs);
     await Promise.all(sends);
     this.#evaluations++;

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { Labels, type SeriesColumns } from '../model/index.ts';
 import { parseRuleFile, type RuleGroupConfig } from './config.ts';
 import type { SharedGroupState } from './shared_state.ts';
-import { RuleWorld, vector } from './testing/world.ts';
+import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 
 const shared: SharedGroupState = {
   isSuspended: false,
@@ -58,4 +58,21 @@ test('held steps are evaluated once their data is back, and not while it is miss
 
 test('a group with `partial_data: evaluate` records from incomplete data', async () => {
   assert.deepEqual(await recording('evaluate')(1000, { incomplete: true }), ['1000=1']);
+});
+
+test('a group that keeps overrunning its interval stops catching up', async () => {
+  const world = new RuleWorld();
+  const query = async () => {
+    world.nowMs += 1500;
+    return complete;
+  };
+  const readSeries = async () => ({ series: [], incomplete: false });
+  const group = world.group(
+    groupConfig([ruleConfig({ record: 'r' })], { intervalMs: 1000 }),
+    {},
+    { shared, query, readSeries },
+  );
+  const steps: number[] = [];
+  for (const timeMs of [1000, 3000, 6000, 11_000]) steps.push((await world.at(group, timeMs)).length);
+  assert.deepEqual(steps, [1, 2, 3, 1]);
 });

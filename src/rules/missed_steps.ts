@@ -16,8 +16,10 @@ import type { SeriesReader } from './types.ts';
 
 const stepsMax = 60;
 const ageMsMax = 3_600_000;
-/** A group that is too slow for its interval must still reach the current step. */
-const budgetMs = 5_000;
+/** The current step waits no longer. A write that stalls for one failover must not use it up. */
+const budgetMs = 15_000;
+/** After this many overruns in a row the group is too slow for its interval, and catching up would slow it further. */
+const overrunsMax = 3;
 /** Enough after most moves, and much cheaper to read than `stepsMax`. */
 const firstLookSteps = 3;
 /** Failures that pass once a failover is complete. */
@@ -41,6 +43,7 @@ export class MissedSteps {
   readonly #options: MissedStepsOptions;
   readonly #steps: number;
   readonly #lastSlotMs = new Map<RecordingRule, number>();
+  #overruns = 0;
 
   constructor(options: MissedStepsOptions) {
     this.#options = options;
@@ -49,6 +52,11 @@ export class MissedSteps {
 
   written(rule: RecordingRule, slotMs: number): void {
     this.#lastSlotMs.set(rule, slotMs);
+  }
+
+  /** Notes how long the current step took. */
+  evaluated(durationMs: number): void {
+    this.#overruns = durationMs > this.#options.intervalMs ? this.#overruns + 1 : 0;
   }
 
   /** Another node may have written since, or the clock has stepped. */
@@ -60,6 +68,7 @@ export class MissedSteps {
   async catchUp(slotMs: number, signal: AbortSignal): Promise<ReadonlyMap<RecordingRule, unknown>> {
     const { rules, intervalMs, clock, evaluate } = this.#options;
     const failed = new Map<RecordingRule, unknown>();
+    if (this.#overruns >= overrunsMax) return failed;
     const attempt = (rule: RecordingRule, work: Promise<void>): Promise<void> =>
       work.catch((error: unknown) => {
         signal.throwIfAborted();

@@ -1,24 +1,33 @@
 /** Digests of a configuration's parts, equal on nodes that keep the same files at different paths, and their comparison. */
+
 import { hash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
+import { parseDocument } from 'yaml';
 import { groupsById, type RuleGroupConfig } from '../../rules/index.ts';
 import type { PrometheusConfig } from './config.ts';
 
 const namesShownMax = 15;
+const aliasesMax = 10_000;
 
 type PartKind = 'rule groups' | 'scrape jobs' | 'sections' | 'files';
 export type ConfigSummary = readonly (readonly [kind: PartKind, name: string, digest: string])[];
 
 export const digestOf = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 16);
 
-/** Undoes the resolution of relative paths against the directory of `file`. */
-function withRelativePaths(yaml: string, file: string): string {
-  const directories = [resolve(dirname(file)), dirname(file)].map((path) =>
-    path === '/' ? path : `${path}/`,
-  );
-  return yaml.replace(/(?<=^\s*(?:- |(?:- )?\w+_file: )["']?)\S.*$/gm, (path) =>
-    path.slice(directories.find((each) => path.startsWith(each))?.length),
-  );
+/** The file's values, without layout or comments, and with paths below its directory made relative. */
+function valuesOf(yaml: string, file: string): Record<string, unknown> {
+  const directory = `${resolve(dirname(file))}/`;
+  const reviver = (_: unknown, value: unknown): unknown =>
+    typeof value === 'string' && value.startsWith(directory) ? value.slice(directory.length) : value;
+  try {
+    return (
+      parseDocument(yaml, { merge: true, uniqueKeys: false }).toJS({ reviver, maxAliasCount: aliasesMax }) ??
+      {}
+    );
+  } catch {
+    // The configuration reader accepts more than this parser; such a file is compared as text.
+    return { text: yaml };
+  }
 }
 
 /** Works on the YAML that the API shows, so that no digest depends on a secret. */
@@ -28,13 +37,11 @@ export function summarize(
   ruleGroups: readonly RuleGroupConfig[],
   alertmanagerYaml: string | undefined,
 ): ConfigSummary {
-  const texts = withRelativePaths(prometheus.shownYaml, paths.prometheus).split(/^(?=\w+:)/m);
-  const sections = new Map(texts.map((text) => [text.slice(0, text.indexOf(':')), text]));
+  const sections = new Map(Object.entries(valuesOf(prometheus.shownYaml, paths.prometheus)));
   // Jobs from scrape_config_files follow those of the main file, and are compared by name.
-  const jobs = (sections.get('scrape_configs') ?? '').split(/^ {0,2}- job_name:/m).slice(1);
+  const jobs = (sections.get('scrape_configs') ?? []) as readonly unknown[];
   for (const name of ['scrape_configs', 'scrape_config_files', 'rule_files']) sections.delete(name);
-  const files =
-    alertmanagerYaml === undefined ? [] : [withRelativePaths(alertmanagerYaml, paths.alertmanager)];
+  const files = alertmanagerYaml === undefined ? [] : [valuesOf(alertmanagerYaml, paths.alertmanager)];
   return [
     ...[...groupsById(ruleGroups)].map(
       ([id, { file, ...group }]) => ['rule groups', id.replace(/^;/, ''), digestOf(group)] as const,
