@@ -1,4 +1,4 @@
-import '@mantine/core/styles.layer.css';
+import './app/mantine.css';
 import './app/base.css';
 import './components/components.css';
 import { MantineProvider } from '@mantine/core';
