@@ -10,7 +10,7 @@ import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import { PartialDataError, RuleSuspendedError } from './errors.ts';
-import type { RuleMetrics } from './metrics.ts';
+import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
 import { RecordingRule } from './recording_rule.ts';
@@ -109,12 +109,22 @@ export class RuleGroup {
     );
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
     this.#seriesBefore = this.rules.map(() => new Map());
-    deps.metrics?.rules.set({ rule_group: this.key }, this.rules.length);
-    deps.metrics?.interval.set({ rule_group: this.key }, this.schedule.intervalMs / 1000);
-    // What begins at one has not increased: nobody would be told of the first failure.
-    deps.metrics?.evaluationFailures.inc({ rule_group: this.key }, 0);
+    this.#publishMetrics();
     this.#missedSteps = this.#trackMissedSteps();
     deps.shared?.attach(this.alertingRules);
+  }
+
+  #publishMetrics(): void {
+    const { metrics } = this.#deps;
+    metrics?.rules.set({ rule_group: this.key }, this.rules.length);
+    metrics?.interval.set({ rule_group: this.key }, this.schedule.intervalMs / 1000);
+    // What begins at one has not increased: nobody would be told of the first failure.
+    metrics?.evaluationFailures.inc({ rule_group: this.key }, 0);
+  }
+
+  /** For a group that stops on this node: its last evaluation must not look overdue. */
+  removeMetrics(): void {
+    if (this.#deps.metrics !== undefined) forgetGroup(this.#deps.metrics, this.key);
   }
 
   #trackMissedSteps(): MissedSteps | undefined {
@@ -213,6 +223,8 @@ export class RuleGroup {
     // The state came from a node, or an earlier run, whose clock was ahead.
     if (this.#lastSlotMs !== undefined && slotMs < this.#lastSlotMs)
       this.clockStepped(slotMs - this.schedule.intervalMs - this.#lastSlotMs);
+    // A predecessor under another placement key may have removed them as it stopped.
+    if (this.#evaluations === 0) this.#publishMetrics();
     this.#countSlot(slotMs);
     this.lastEvaluationMs = this.#deps.clock.nowMs();
     const startMs = this.#deps.clock.monotonicMs();

@@ -45,6 +45,10 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
     this.#schedule(context);
   }
 
+  stopped(): void {
+    this.#group.removeMetrics();
+  }
+
   receive(message: RuleGroupMessage, context: ActorContext<RuleGroupMessage>): void | Promise<void> {
     switch (message.type) {
       case 'slot':
@@ -80,7 +84,9 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
   #reconfigure(): void {
     this.#isOutdated = false;
     const state = this.#group.stateSnapshot();
-    this.#group = this.#deps.makeGroup();
+    const next = this.#deps.makeGroup();
+    if (next.key !== this.#group.key) this.#group.removeMetrics();
+    this.#group = next;
     this.#group.restoreSnapshot(state);
   }
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { silentLogger } from '../../base/index.ts';
+import { Registry, silentLogger } from '../../base/index.ts';
 import { type ShardTable, singleEntry } from '../../cluster/index.ts';
 import { isStaleNaN, Labels, type WriteBatch } from '../../model/index.ts';
 import type { PostedAlert, QueryAnswer, RuleGroupConfig, RuleGroupOptions } from '../../rules/index.ts';
+import { createRuleMetrics } from '../../rules/metrics.ts';
 import { groupConfig, ruleConfig } from '../../rules/testing/world.ts';
 import { NodeLink } from '../../runtime/index.ts';
 import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
@@ -44,7 +45,7 @@ class World {
   /** What a query waits for. */
   gate: Promise<void> = Promise.resolve();
 
-  node(id: string): Node {
+  node(id: string, registry = new Registry()): Node {
     const { system } = testWorld({ scheduler: this.scheduler, name: id });
     const link = new NodeLink(system, this.#network.transport(id), id);
     const [evaluated, written, alerts]: [string[], string[], PostedAlert[]] = [[], [], []];
@@ -67,6 +68,7 @@ class World {
       sendAlerts: async (posted: readonly PostedAlert[]): Promise<void> => {
         alerts.push(...posted);
       },
+      metrics: createRuleMetrics(registry),
       clock: this.scheduler.clock,
       log: silentLogger,
     };
@@ -175,4 +177,15 @@ test('a new leader is sent every active alert at once', async () => {
   manager.resendAlerts();
   await world.run(100);
   assert.equal(alerts.length, 2);
+});
+
+test('a group that moves away takes its metrics off the node', async () => {
+  const [world, registry] = [new World(), new Registry()];
+  const { manager } = world.node('a', registry);
+  manager.configure([alerting], options);
+  for (const [version, owner] of ['a', 'b'].entries()) {
+    manager.setTable(tableOf(version + 1, owner));
+    await world.run(intervalMs);
+    assert.equal((await registry.metrics()).includes('rule_group="'), owner === 'a');
+  }
 });
