@@ -12,7 +12,8 @@ import type { QuorumWatch } from './quorum_watch.ts';
 import { isReplicated, putJson, readJson } from './replication.ts';
 
 const commitDeadlineMs = 2_000;
-const failoverLifetimeMs = 60_000;
+/** Prometheus' default lifetime. A short resend delay must not make a failover under load look like a resolve. */
+const failoverLifetimeMs = 4 * 60_000;
 /** Entries are rewritten daily, so only those of groups that no longer run expire. */
 const dayMs = 24 * 3_600_000;
 const entryLifetimeMs = 7 * dayMs;

@@ -370,13 +370,15 @@ export class RuleGroup {
 
   /** Alerts that nobody took count as unsent, so the next evaluation offers them again. */
   async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number): Promise<void> {
-    const { shared } = this.#deps;
+    const { shared, clock } = this.#deps;
     if (shared?.isSuspended) return;
+    // Counted from now: after a stalled evaluation, an end counted from the slot may have passed, which means resolved.
+    const earliestEndMs = shared?.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
     const before = due.map((alert) => alert.lastSentAtMs);
     const posted: PostedAlert[] = [];
     for (const alert of due) {
       alert.lastSentAtMs = slotMs;
-      alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, slotMs + (shared?.lifetimeMinMs ?? 0));
+      alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, earliestEndMs);
       const out = postedAlert(alert, rule.config.expr, this.#options.outgoing);
       if (out !== undefined) posted.push(out);
     }

@@ -76,3 +76,14 @@ test('a group that keeps overrunning its interval stops catching up', async () =
   for (const timeMs of [1000, 3000, 6000, 11_000]) steps.push((await world.at(group, timeMs)).length);
   assert.deepEqual(steps, [1, 2, 3, 1]);
 });
+
+test('a firing alert from a stalled evaluation is sent with an end in the future', async () => {
+  const world = new RuleWorld();
+  const query = async () => {
+    world.nowMs += 600_000;
+    return complete;
+  };
+  const deps = { shared: { ...shared, lifetimeMinMs: 240_000 }, query };
+  await world.at(world.group(groupConfig([ruleConfig({ alert: 'A' })]), {}, deps), 0);
+  assert.equal(Date.parse(world.sent[0]?.endsAt ?? ''), 840_000);
+});

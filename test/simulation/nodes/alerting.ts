@@ -77,7 +77,7 @@ export class AlertingHistory {
     incidents.end();
     await cluster.until('every incident is paged and resolved', () => incidents.outstanding.length === 0);
     // Long enough for an alert that nobody renews to expire.
-    await cluster.pause(70_000);
+    await cluster.pause(250_000);
     await this.#checkSteps(fromMs);
   }
 
