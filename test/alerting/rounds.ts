@@ -33,6 +33,7 @@ class Rounds {
   readonly #random: Random;
   #nodes: ProcessNode[];
   #victim: ProcessNode | undefined;
+  #reported = 0;
   #isOver = false;
 
   constructor(options: RoundsOptions, cluster: ProcessCluster, incidents: Incidents) {
@@ -66,6 +67,8 @@ class Rounds {
         this.#victim = victim;
         await sleep(2_000 + this.#random.below(this.#options.faultMs[0]));
         await this.#inflict(fault, victim);
+        for (const violation of incidents.violations.slice(this.#reported)) this.#options.report(violation);
+        this.#reported = incidents.violations.length;
         const tally = `${JSON.stringify(incidents.counts)}, ${incidents.violations.length} violations`;
         this.#options.report(
           `round ${round + 1}: ${fault} ${victim.id}${victim === leader ? ' (leader)' : ''}: ${tally}`,
