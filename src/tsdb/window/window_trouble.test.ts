@@ -52,7 +52,7 @@ test('a damaged page is named and counted, costs its own series only, and is rea
   const broken = sound.slice();
   broken[100] = (broken[100] ?? 0) ^ 1;
   disk.set(first, broken);
-  const damaged = { code: 'window_damaged', message: /^page 0 of shard 3's window at 0 ms: / };
+  const damaged = { code: 'window_damaged', message: /^page 0 of shard 3's block at 0 ms: / };
   await assert.rejects(set.select([], ...everything), damaged);
   await assert.rejects(set.select([equal('__name__', 'm10')], ...everything), damaged);
   assert.equal((await set.select([equal('__name__', 'm45')], ...everything)).length, 25);
@@ -90,7 +90,7 @@ test('a damaged page of times is found by the pages that refer to it', async () 
   }
   await assert.rejects(set.select([], ...everything), {
     code: 'window_damaged',
-    message: /^page of times 0 of shard 3's window at 0 ms: /,
+    message: /^page of times 0 of shard 3's block at 0 ms: /,
   });
   // The pages that come first have their times themselves.
   assert.equal((await set.select([equal('__name__', 'm10')], ...everything)).length, 25);
@@ -107,7 +107,7 @@ test('a read that the engine fails is an error that names what was read, and suc
   failure = diskError('EIO');
   await assert.rejects(set.select([], ...everything), {
     code: 'window_unreadable',
-    message: /^index chunk \d+ of shard 3's window at 0 ms: .*Input\/output error/,
+    message: /^index chunk \d+ of shard 3's block at 0 ms: .*Input\/output error/,
   });
   failure = undefined;
   assert.equal((await set.select([], ...everything)).length, 1000);
