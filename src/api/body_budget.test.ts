@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientRequest, request } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:net';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import fastify from 'fastify';
 import { ByteBudget } from '../base/index.ts';
 import { limitBodies } from './body_budget.ts';

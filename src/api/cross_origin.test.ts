@@ -23,7 +23,11 @@ test('cluster changes are refused for other origins, and accepted from the UI an
     for (const [given, status] of cases) {
       changes = 0;
       const headers = { host: 'node:9090', ...given };
-      const { statusCode } = await app.inject({ method: 'POST', url: `/p/api/v1/cluster/${action}?id=a`, headers });
+      const { statusCode } = await app.inject({
+        method: 'POST',
+        url: `/p/api/v1/cluster/${action}?id=a`,
+        headers,
+      });
       assert.deepEqual([statusCode, changes], [status, status === 204 ? 1 : 0], JSON.stringify(given));
     }
   }

@@ -39,12 +39,18 @@ test('capabilities that an old relay dropped are restored by the next probe, and
   const relay = (incarnation: number, startedAtMs = 1): void => {
     const meta = { ...member('b', []).meta, startedAtMs };
     const updates = [{ meta, state: 'alive', incarnation, by: 'old', ageMs: 0 }] as const;
-    a.step({ kind: 'packet', packet: { from: 'old', fromAddress: 'old', body: { kind: 'updates' }, updates } }, 0);
+    a.step(
+      { kind: 'packet', packet: { from: 'old', fromAddress: 'old', body: { kind: 'updates' }, updates } },
+      0,
+    );
   };
   const deliverProbes = (effects: GossipEffect[], nowMs: number): void => {
     for (const effect of effects) {
       if (effect.kind !== 'send' || !['ping', 'ack'].includes(effect.packet.body.kind)) continue;
-      deliverProbes((effect.address === 'a' ? a : b).step({ kind: 'packet', packet: effect.packet }, nowMs), nowMs);
+      deliverProbes(
+        (effect.address === 'a' ? a : b).step({ kind: 'packet', packet: effect.packet }, nowMs),
+        nowMs,
+      );
     }
   };
   relay(1);

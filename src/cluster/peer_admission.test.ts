@@ -20,9 +20,18 @@ function admitted(): never {
   throw new CodedError('admitted', 'the request reached its handler');
 }
 
-async function open(context: TestContext, nodeId: string, clusterId: () => string, secret = ''): Promise<Transport> {
+async function open(
+  context: TestContext,
+  nodeId: string,
+  clusterId: () => string,
+  secret = '',
+): Promise<Transport> {
   const deps = { clock: systemClock, log: silentLogger, problems: Problems.of(new Registry()) };
-  const admission = new PeerAdmission({ ...deps, clusterId, member: (id) => members[id] as Member | undefined });
+  const admission = new PeerAdmission({
+    ...deps,
+    clusterId,
+    member: (id) => members[id] as Member | undefined,
+  });
   const handlers = new Proxy({} as NodeHandlers, { get: () => admitted });
   const options = { nodeId, clusterName: 'c', secret } as ClusterOptions;
   const transport = await openGrpcTransport(options, handlers, deps, admission);
@@ -58,7 +67,9 @@ test('data calls need the cluster ID, except from a live member that runs releas
   ] as const;
   for (const [nodeId, clusterId, outcome] of cases)
     assert.deepEqual(await outcomes(await open(context, nodeId, () => clusterId), port), [outcome], nodeId);
-  assert.deepEqual(await outcomes(await open(context, 'upgraded', () => 'ours', 'other secret'), port), [refused]);
+  assert.deepEqual(await outcomes(await open(context, 'upgraded', () => 'ours', 'other secret'), port), [
+    refused,
+  ]);
 });
 
 test('streams that were opened before a node had its cluster ID are checked again', async (context) => {

@@ -76,7 +76,11 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
     `${traffic.ledger.acknowledged} samples acknowledged, ${traffic.queries} queries checked`,
   );
   assert.deepEqual(traffic.failures, []);
-  assert.deepEqual(received, ['firing Always', 'firing After_a', 'firing After_b', 'firing After_c']);
+  const history = members
+    .flatMap((node) => node.logLines())
+    .filter((line) => /leader|quorum|notif/i.test(line));
+  const expected = ['firing Always', 'firing After_a', 'firing After_b', 'firing After_c'];
+  assert.deepEqual(received, expected, [received.join(', '), ...history.sort()].join('\n'));
   assert.deepEqual(
     members.flatMap((node) => node.logLines()).filter((line) => /level\W+error/i.test(line)),
     [],

@@ -25,7 +25,10 @@ interface Given {
 }
 
 /** A door that answers each question with itself, and who came. */
-async function openDoor(context: TestContext, { nodeId, secret = 's', tls, clock = systemClock, clusterId = '', ports = [] }: Given) {
+async function openDoor(
+  context: TestContext,
+  { nodeId, secret = 's', tls, clock = systemClock, clusterId = '', ports = [] }: Given,
+) {
   const callers: Caller[] = [];
   const identity = { clusterName: 'c', secret, nodeId, protocolMin: 1, protocolMax: 1 };
   const line = (stream: ConstructorParameters<typeof Line>[0]): Line =>
