@@ -36,7 +36,8 @@ class Replica {
     this.comparisons = new Comparisons(
       this.view,
       {
-        hosted: [0],
+        isMine: () => true,
+        host: async () => undefined,
         expiredBeforeMs: async () => this.expiredBeforeMs,
         store: () => ({ select, stats: () => undefined }) as unknown as ShardStore,
       },
@@ -163,7 +164,12 @@ test('a shard has the same digest however its samples came and lie', async () =>
       view.update({ self: 'a', table: { version: 1, shards: [entry] }, live: ['a'] });
       const replica = new Comparisons(
         view,
-        { hosted: [0], expiredBeforeMs: async () => Number.NEGATIVE_INFINITY, store: () => store },
+        {
+          isMine: () => true,
+          host: async () => undefined,
+          expiredBeforeMs: async () => Number.NEGATIVE_INFINITY,
+          store: () => store,
+        },
         {
           control: new TestInbox<ControlMessage>('/control'),
           clock: new DeterministicScheduler(1).clock,

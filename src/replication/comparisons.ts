@@ -54,6 +54,10 @@ interface Progress {
   notBeforeMs: number;
 }
 
+type Shards = Pick<HostedShards, 'isMine' | 'store' | 'expiredBeforeMs'> & {
+  host(shard: number): Promise<unknown>;
+};
+
 interface Deps {
   readonly control: ActorRef<ControlMessage>;
   readonly clock: Clock;
@@ -65,7 +69,7 @@ interface Deps {
 
 export class Comparisons {
   readonly #view: ClusterView;
-  readonly #hosted: Pick<HostedShards, 'hosted' | 'store' | 'expiredBeforeMs'>;
+  readonly #hosted: Shards;
   readonly #deps: Deps;
   readonly #progress = new Map<number, Progress>();
   readonly #spans: Counter;
@@ -74,11 +78,7 @@ export class Comparisons {
   #timer: Timer | undefined;
   #calls = 0;
 
-  constructor(
-    view: ClusterView,
-    hosted: Pick<HostedShards, 'hosted' | 'store' | 'expiredBeforeMs'>,
-    deps: Deps,
-  ) {
+  constructor(view: ClusterView, hosted: Shards, deps: Deps) {
     this.#view = view;
     this.#hosted = hosted;
     this.#deps = deps;
@@ -151,10 +151,11 @@ export class Comparisons {
   }
 
   /** Reports a confirmed difference and merges the two replicas. */
-  repair({ shard, fromMs }: DigestRequest, node: string): void {
+  async repair({ shard, fromMs }: DigestRequest, node: string): Promise<void> {
     this.#differences.inc();
     const span = new Date(fromMs).toISOString();
     this.#deps.log.error({ shard, node, span }, 'Anti-entropy found a replica that differs from its owner');
+    await this.#hosted.host(shard);
     this.#deps.mend(shard, node);
   }
 
@@ -170,10 +171,11 @@ export class Comparisons {
   async #step(): Promise<void> {
     const nowMs = this.#deps.clock.nowMs();
     const { self, table, isUnlisted } = this.#view;
-    for (const shard of this.#hosted.hosted) {
-      const { owner, epoch = 0, inSync = [] } = table.shards[shard] ?? {};
+    // Shards that are not open count too: the owner may have lost all of one.
+    for (const [shard, { owner, epoch, inSync }] of table.shards.entries()) {
+      if (owner !== self || !this.#hosted.isMine(shard)) continue;
       const others = inSync.filter((node) => node !== self && this.#view.isLive(node));
-      if (owner !== self || isUnlisted || others.length === 0) continue;
+      if (isUnlisted || others.length === 0) continue;
       const progress = this.#progressOf(shard, epoch, nowMs);
       if (progress.fromMs + spanMs > nowMs - settleMs || progress.notBeforeMs > nowMs) continue;
       // The next step looks at others first.
@@ -203,7 +205,7 @@ export class Comparisons {
     }
     progress.differences = 0;
     progress.fromMs += spanMs;
-    for (const node of different) this.repair(request, node);
+    for (const node of different) await this.repair(request, node);
   }
 
   async #ask(nodeId: string, request: DigestRequest): Promise<Uint8Array> {

@@ -111,7 +111,7 @@ export class Scrub {
   }
 
   async #repair(suspected: readonly Difference[]): Promise<void> {
-    const { clock, comparisons, hosted } = this.#deps;
+    const { clock, comparisons } = this.#deps;
     let remaining = suspected;
     for (let look = 1; look < looksMax && remaining.length > 0; look++) {
       await delay(clock, lookAgainMs, this.#signal);
@@ -124,8 +124,7 @@ export class Scrub {
       remaining = confirmed;
     }
     for (const { request, node } of remaining) {
-      await hosted.host(request.shard);
-      comparisons.repair(request, node);
+      await comparisons.repair(request, node);
       if (this.findings.length < findingsMax)
         this.findings.push(
           `shard ${request.shard} differs on ${node} (${formatRange([request])}); merging the replicas`,
