@@ -27,7 +27,7 @@ export function readGroup({ labels, last_push_successful: isHealthy, ...rest }: 
 }
 
 /** Values are always base64, which is the only form that can carry slashes, dots and empty values. */
-export function groupPath({ job = '', ...others }: Labels): string {
+function groupPath({ job = '', ...others }: Labels): string {
   const segment = (name: string, value: string) => `${escapeName(name)}@base64/${base64Url(value) || '='}`;
   return [
     'metrics',
