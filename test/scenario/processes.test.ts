@@ -11,7 +11,7 @@ import { ProcessCluster } from './process_cluster.ts';
 const nodesMax = 5;
 const seriesPerWrite = 40;
 const samplesPerSeries = 50;
-const moveMs = 45_000;
+const moveMs = 120_000;
 
 let cluster: ProcessCluster;
 let hasFailed = false;
