@@ -179,7 +179,9 @@ export class Incidents {
     const violation = violationOf(incident, notification.isFiring, atMs);
     const previous = JSON.stringify({ last, fault: this.#faults.at(-1), key: notification.idempotencyKey });
     if (violation !== undefined)
-      this.violations.push(`${iso(atMs)} ${incident.id}: ${violation} from ${notification.sender} ${previous}`);
+      this.violations.push(
+        `${iso(atMs)} ${incident.id}: ${violation} from ${notification.sender} ${previous}`,
+      );
     incident.received.push({ ...notification, atMs });
     incident.nextChangeMs = atMs + 2_000 + this.#random.below(25_000);
     this.counts[notification.isFiring ? 'pages' : 'resolves']++;
