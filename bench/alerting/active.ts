@@ -33,7 +33,11 @@ async function postAll(url: string, startsAt: string): Promise<void> {
     endsAt,
   }));
   for (let at = 0; at < alerts; at += alertsPerPost)
-    await postJson(`${url}/api/v2/alerts`, all.slice(at, at + alertsPerPost));
+    await until('alerts are accepted', 60_000, () =>
+      postJson(`${url}/api/v2/alerts`, all.slice(at, at + alertsPerPost)).catch(
+        (error: unknown) => void process.stderr.write(`Retrying: ${error}\n`),
+      ),
+    );
 }
 
 async function start(
@@ -100,10 +104,13 @@ async function measure(
 export default async function* active(): AsyncGenerator<Figure> {
   const root = mkdtempSync(join(tmpdir(), 'torchring-alerts-'));
   try {
-    const [own, peer] = await Promise.all([
+    const runs = [
       measure('torchring', root),
       skipWithoutPeers ? undefined : measure('alertmanager', root),
-    ]);
+    ] as const;
+    // Both programs are stopped before a failure of either is thrown.
+    await Promise.allSettled(runs);
+    const [own, peer] = await Promise.all(runs);
     const figure = (name: string, unit: string, of: (usage: typeof own) => number): Figure => ({
       figure: name,
       unit,
