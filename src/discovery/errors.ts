@@ -24,3 +24,18 @@ export class HttpDiscoveryError extends CodedError {
     super('http_discovery', message, options);
   }
 }
+
+/** A request to a provider's API failed. */
+export class ApiError extends CodedError {
+  override readonly name = 'ApiError';
+  /** The HTTP status, or 0 without a usable response. */
+  readonly status: number;
+
+  constructor(status: number, message: string, options?: { cause?: unknown }) {
+    super('discovery_api', message, options);
+    this.status = status;
+  }
+}
+
+export const hasStatus = (error: unknown, status: number): boolean =>
+  error instanceof ApiError && error.status === status;

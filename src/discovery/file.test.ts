@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Registry } from 'prom-client';
 import { seededRandom, silentLogger, systemClock } from '../base/index.ts';
-import { createDiscovery } from './create.ts';
 import { expandGlob, matchesWildcard } from './glob.ts';
 import { parseGroupList } from './group_list.ts';
 import { createDiscoveryMetrics, type DiscoveryMetrics } from './metrics.ts';
+import { createDiscovery } from './registry.ts';
 import type { TargetGroup } from './target_group.ts';
 import { groupTargets, ManualClock } from './testing/running.ts';
 
@@ -171,7 +171,7 @@ test('static groups are published once, a target may override its group', async 
 
 test('a mechanism that is not served is told apart', () => {
   const deps = { ...common, clock: systemClock, metrics: createDiscoveryMetrics(new Registry()) };
-  assert.equal(createDiscovery({ mechanism: 'consul' }, deps), undefined);
+  assert.equal(createDiscovery({ mechanism: 'triton' }, deps), undefined);
 });
 
 test('a list of groups is decoded strictly', () => {

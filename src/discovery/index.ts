@@ -1,8 +1,16 @@
 export * from './config/exports.ts';
-export { createDiscovery } from './create.ts';
-export { BadTargetsError } from './errors.ts';
+export { ApiError, BadTargetsError } from './errors.ts';
 export { expandGlob } from './glob.ts';
 export { parseGroupList } from './group_list.ts';
+export {
+  type KubernetesAccess,
+  KubernetesClient,
+  kubernetesAccess,
+  ownNamespace,
+} from './kubernetes/client.ts';
+export type { KubernetesObject } from './kubernetes/objects.ts';
+export { type WatchedObjects, watchKubernetes } from './kubernetes/watch.ts';
 export { createDiscoveryMetrics, type DiscoveryMetrics } from './metrics.ts';
 export type { DiscoveryDeps } from './refresh.ts';
+export { createDiscovery, discoveryScope, ignoredMechanisms } from './registry.ts';
 export type { Discovery, Publish, TargetGroup } from './target_group.ts';

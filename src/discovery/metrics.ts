@@ -1,5 +1,5 @@
 /** What discovery counts about itself; names and texts are Prometheus'. */
-import { Counter, Gauge, Histogram, type Registry, Summary } from '../base/index.ts';
+import { Counter, Gauge, Histogram, Problems, type Registry, Summary } from '../base/index.ts';
 
 export interface DiscoveryMetrics {
   readonly refreshFailures: Counter<'mechanism'>;
@@ -13,6 +13,8 @@ export interface DiscoveryMetrics {
   readonly fileMtime: Gauge<'filename'>;
   readonly fileWatcherErrors: Counter;
   readonly manager: ManagerMetrics;
+  readonly providers: ProviderMetrics;
+  readonly problems: Problems;
 }
 
 /** Of what runs the mechanisms; `name` says for whom, as Prometheus has several. */
@@ -93,6 +95,8 @@ export function createDiscoveryMetrics(registry: Registry): DiscoveryMetrics {
       help: 'The number of File-SD errors caused by filesystem watch failures.',
       registers,
     }),
+    providers: createProviderMetrics(registers),
+    problems: Problems.of(registry),
     manager: createManagerMetrics(registers),
   };
 }
@@ -134,6 +138,55 @@ function createManagerMetrics(registers: Registry[]): ManagerMetrics {
       name: 'prometheus_sd_last_update_timestamp_seconds',
       help: 'Timestamp of the last update sent to the SD consumers.',
       labelNames: ['name', 'config'],
+      registers,
+    }),
+  };
+}
+
+interface ProviderMetrics {
+  readonly kubernetesEvents: Counter<'role' | 'event'>;
+  readonly kubernetesFailures: Counter;
+  readonly consulFailures: Counter;
+  readonly consulDuration: Summary<'endpoint' | 'call'>;
+  readonly azureFailures: Counter;
+  readonly azureCacheHits: Counter;
+}
+
+function createProviderMetrics(registers: Registry[]): ProviderMetrics {
+  return {
+    kubernetesEvents: new Counter({
+      name: 'prometheus_sd_kubernetes_events_total',
+      help: 'The number of Kubernetes events handled.',
+      labelNames: ['role', 'event'],
+      registers,
+    }),
+    kubernetesFailures: new Counter({
+      name: 'prometheus_sd_kubernetes_failures_total',
+      help: 'The number of failed WATCH/LIST requests.',
+      registers,
+    }),
+    consulFailures: new Counter({
+      name: 'prometheus_sd_consul_rpc_failures_total',
+      help: 'The number of Consul RPC call failures.',
+      registers,
+    }),
+    consulDuration: new Summary({
+      name: 'prometheus_sd_consul_rpc_duration_seconds',
+      help: 'The duration of a Consul RPC call in seconds.',
+      labelNames: ['endpoint', 'call'],
+      percentiles: [0.5, 0.9, 0.99],
+      maxAgeSeconds: summaryAgeSeconds,
+      ageBuckets: summaryAgeBuckets,
+      registers,
+    }),
+    azureFailures: new Counter({
+      name: 'prometheus_sd_azure_failures_total',
+      help: 'Number of Azure service discovery refresh failures.',
+      registers,
+    }),
+    azureCacheHits: new Counter({
+      name: 'prometheus_sd_azure_cache_hit_total',
+      help: 'Number of network interfaces found in the cache during Azure refreshes.',
       registers,
     }),
   };

@@ -2,7 +2,8 @@
  * The loop of every mechanism that asks: at once, then at an interval, and earlier when woken. An answer that
  * can't be had leaves the last good one in force.
  */
-import { type Clock, errorText, type Logger, type Random } from '../base/index.ts';
+import type { Clock, Logger, Random } from '../base/index.ts';
+import { ProviderHealth } from './health.ts';
 import type { DiscoveryMetrics } from './metrics.ts';
 import type { Publish, TargetGroup } from './target_group.ts';
 
@@ -34,32 +35,36 @@ export async function runRefreshLoop(
   signal: AbortSignal,
 ): Promise<void> {
   const alarm = new Alarm(deps.clock, signal);
+  const health = new ProviderHealth(options.mechanism, deps);
   options.onStart?.(() => alarm.wake());
   // What begins at one has not increased: nobody would be told of the first failure.
   deps.metrics.refreshFailures.inc({ mechanism: options.mechanism }, 0);
   while (!signal.aborted) {
     alarm.reset();
     const startedAtMs = deps.clock.monotonicMs();
-    await refreshOnce(options, deps, publish, signal);
+    await refreshOnce(options, deps, health, publish, signal);
     const tookMs = deps.clock.monotonicMs() - startedAtMs;
     await alarm.wait(Math.max(pauseMsMin, options.intervalMs - tookMs));
   }
+  health.clear();
 }
 
 async function refreshOnce(
   { mechanism, refresh }: RefreshOptions,
-  { clock, log, metrics }: DiscoveryDeps,
+  { clock, metrics }: DiscoveryDeps,
+  health: ProviderHealth,
   publish: Publish,
   signal: AbortSignal,
 ): Promise<void> {
   const startedAtMs = clock.monotonicMs();
   try {
     const groups = await refresh(signal);
+    health.clear();
     if (!signal.aborted) publish(groups);
   } catch (error) {
     if (signal.aborted) return;
     metrics.refreshFailures.inc({ mechanism });
-    log.error({ mechanism, err: errorText(error) }, 'Service discovery failed; keeping the previous targets');
+    health.fail(error);
   } finally {
     const seconds = (clock.monotonicMs() - startedAtMs) / 1000;
     metrics.refreshDuration.observe({ mechanism }, seconds);
@@ -68,7 +73,7 @@ async function refreshOnce(
 }
 
 /** A wait that ends by time, by a wake-up (also one that came before) or by the signal. */
-class Alarm {
+export class Alarm {
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
   #isWoken = false;
@@ -88,13 +93,13 @@ class Alarm {
     this.#isWoken = false;
   }
 
-  async wait(durationMs: number): Promise<void> {
+  async wait(durationMs?: number): Promise<void> {
     if (this.#isWoken || this.#signal.aborted) return;
     await new Promise<void>((resolve) => {
-      const timer = this.#clock.after(durationMs, () => done());
+      const timer = durationMs === undefined ? undefined : this.#clock.after(durationMs, () => done());
       const done = (): void => {
         this.#ring = undefined;
-        timer.cancel();
+        timer?.cancel();
         this.#signal.removeEventListener('abort', done);
         resolve();
       };

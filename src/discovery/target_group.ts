@@ -23,3 +23,12 @@ export interface Discovery {
 }
 
 export const addressLabel = '__address__';
+
+/** Where in a cluster a discovery configuration runs. */
+export type DiscoveryScope =
+  /** On one node, for all. Configurations with the same `affinity` run on the same node. */
+  | { readonly kind: 'cluster'; readonly affinity?: string }
+  /** On every node, with the same result. */
+  | { readonly kind: 'everyNode' }
+  /** On every node, with targets that only that machine sees. */
+  | { readonly kind: 'machine' };

@@ -35,11 +35,13 @@ export const isForwarded = (url: URL, proxy: ProxyServer): boolean =>
 
 export class Dialer {
   readonly tls: TlsOptions;
+  readonly #socketPath: string | undefined;
   readonly #protocols: string[];
   /** Built on first use: most sections never use TLS. */
   #secure: ConnectionOptions | undefined;
 
-  constructor(tls: TlsOptions, enableHttp2: boolean) {
+  constructor(tls: TlsOptions, enableHttp2: boolean, socketPath?: string) {
+    this.#socketPath = socketPath;
     this.tls = tls;
     this.#protocols = enableHttp2 ? ['h2', 'http/1.1'] : ['http/1.1'];
   }
@@ -47,7 +49,9 @@ export class Dialer {
   /** `signal` applies only until the socket is ready. */
   async dial(url: URL, proxy: ProxyServer | undefined, signal: AbortSignal): Promise<Socket> {
     const first = proxy?.url ?? url;
-    const tcp = connect({ ...tcpOptions, host: hostOf(first), port: portOf(first) });
+    const tcp = this.#socketPath
+      ? connect(this.#socketPath)
+      : connect({ ...tcpOptions, host: hostOf(first), port: portOf(first) });
     const close = (): void => void tcp.destroy();
     tcp.on('error', close);
     signal.addEventListener('abort', close);

@@ -26,6 +26,8 @@ export interface Connections {
 export interface ConnectionConfig extends ProxyConfig {
   readonly tlsConfig: TlsConfig;
   readonly enableHttp2: boolean;
+  /** A Unix socket to connect to instead of the URL's host. */
+  readonly socketPath?: string | undefined;
 }
 
 const attemptsMax = 4;
@@ -52,7 +54,7 @@ export class HttpConnections {
     this.#config = config;
     this.#limits = limits;
     this.#rules = proxyRules(config, process.env);
-    this.#dialer = new Dialer(tls, config.enableHttp2);
+    this.#dialer = new Dialer(tls, config.enableHttp2, config.socketPath);
   }
 
   /** One request and its response. Changed TLS files take effect; rejects when one can't be read. */
@@ -78,6 +80,11 @@ export class HttpConnections {
     for (const dial of this.#dials) dial.abort(this.#closedBy);
     for (const connection of this.#all()) connection.destroy(this.#closedBy);
     return Promise.resolve();
+  }
+
+  /** Requests in progress finish, and later ones use new connections. */
+  retire(): void {
+    for (const connection of this.#all()) connection.retire();
   }
 
   #all(): Connection[] {
@@ -147,7 +154,7 @@ export class HttpConnections {
   async #reloadTls(): Promise<void> {
     const tls = await readTlsConfig(this.#config.tlsConfig);
     if (isDeepStrictEqual(tls, this.#dialer.tls)) return;
-    this.#dialer = new Dialer(tls, this.#config.enableHttp2);
-    for (const connection of this.#all()) connection.retire();
+    this.#dialer = new Dialer(tls, this.#config.enableHttp2, this.#config.socketPath);
+    this.retire();
   }
 }

@@ -121,7 +121,7 @@ test('the targets of a replaced section stay until what replaced it tells, but n
 
 test('updates and targets are counted for each job', async () => {
   const world = new World();
-  world.manager.configure([job('j', section('a', 'b')), job('k', { mechanism: 'consul' })]);
+  world.manager.configure([job('j', section('a', 'b')), job('k', { mechanism: 'triton' })]);
   await world.told();
   const { discoveredTargets, receivedUpdates, sentUpdates, failedConfigs } = world.metrics.manager;
   const values = async (metric: { get(): Promise<{ values: { value: number }[] }> }): Promise<number[]> =>

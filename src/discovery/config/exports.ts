@@ -34,7 +34,6 @@ export {
   checkStaticTargets,
   type DiscoveryConfig,
   discoverySections,
-  ignoredMechanisms,
   type MechanismName,
 } from './sections.ts';
 export type { FileSdConfig, StaticConfig, StaticGroup } from './static_types.ts';

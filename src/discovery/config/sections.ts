@@ -203,14 +203,3 @@ export function checkStaticTargets(configs: readonly DiscoveryConfig[]): string 
   }
   return undefined;
 }
-
-/** Mechanisms that discover targets today; the others' sections are read and then ignored. */
-const served: ReadonlySet<string> = new Set<MechanismName>(['static', 'file', 'http', 'dns']);
-
-export const isServed = (mechanism: string): boolean => served.has(mechanism);
-
-/** Names of the mechanisms that these sections ask for and that do nothing yet, sorted, each once. */
-export function ignoredMechanisms(configs: readonly DiscoveryConfig[]): readonly MechanismName[] {
-  const names = new Set(configs.map(({ mechanism }) => mechanism).filter((name) => !isServed(name)));
-  return [...names].toSorted();
-}

@@ -125,9 +125,10 @@ scrape_configs:
   - job_name: a
     file_sd_configs: [{files: [x.json]}]
     kubernetes_sd_configs: [{role: pod}]
-    consul_sd_configs: [{server: 'c:8500'}]
+    nomad_sd_configs: [{server: 'http://n'}]
+    eureka_sd_configs: [{server: 'http://e'}]
 `);
-  assert.deepEqual(ignoredMechanisms(config), ['consul', 'kubernetes']);
+  assert.deepEqual(ignoredMechanisms(config), ['eureka', 'nomad']);
   const [file] = (config.scrapeConfigs[0]?.serviceDiscoveryConfigs ?? []).filter(
     (sd) => sd.mechanism === 'file',
   );

@@ -14,16 +14,16 @@ test('each mechanism that nobody serves is named once, those that are served are
   file_sd_configs: [{files: [x.json]}]
   http_sd_configs: [{url: 'http://x'}]
   dns_sd_configs: [{names: [x]}]
-  consul_sd_configs: [{}, {}]
+  nomad_sd_configs: [{}, {}]
 - job_name: b
-  consul_sd_configs: [{}]
+  nomad_sd_configs: [{}]
   kubernetes_sd_configs: [{role: pod}]
-  ec2_sd_configs: [{region: r}]
-  azure_sd_configs: [{subscription_id: a, tenant_id: b, client_id: c, client_secret: d}]
+  lightsail_sd_configs: [{region: r}]
+  eureka_sd_configs: [{server: 'http://e'}]
 `);
   assert.deepEqual(
     lines,
-    ['azure', 'consul', 'ec2', 'kubernetes'].map(
+    ['eureka', 'lightsail', 'nomad'].map(
       (name) => `service discovery ${name} is ignored: it is not supported yet`,
     ),
   );

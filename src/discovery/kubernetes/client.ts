@@ -1,0 +1,102 @@
+/** A client of the Kubernetes API server: by URL, by kubeconfig file, or with the pod's service account. */
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { errorText } from '../../base/index.ts';
+import { type HttpClientConfig, httpClient } from '../../config/index.ts';
+import { readSecret, type TakeChunk } from '../../http/index.ts';
+import { ApiClient } from '../api_client.ts';
+import type { KubernetesSdConfig } from '../config/kubernetes.ts';
+import { hostPort } from '../meta_labels.ts';
+import type { DiscoveryDeps } from '../refresh.ts';
+import { withDeadline } from '../waiting.ts';
+import type { Kubeconfig, ServerConnection } from './kubeconfig.ts';
+
+/** Without `apiServer` and `kubeconfigFile`, the client uses the pod's service account. */
+export type KubernetesAccess = Pick<KubernetesSdConfig, 'apiServer' | 'kubeconfigFile' | 'httpClientConfig'>;
+
+export function kubernetesAccess(kubeconfigFile = ''): KubernetesAccess {
+  return { apiServer: '', kubeconfigFile, httpClientConfig: httpClient().initial() };
+}
+
+const serviceAccountFile = (name: string): string =>
+  join(process.env['TORCHRING_SERVICE_ACCOUNT_DIR'] || '/var/run/secrets/kubernetes.io/serviceaccount', name);
+
+export async function ownNamespace(): Promise<string> {
+  const file = serviceAccountFile('namespace');
+  const namespace = await readSecret(file, "the pod's namespace");
+  if (namespace === '') throw new Error(`unable to read the pod's namespace: ${file} is empty`);
+  return namespace;
+}
+
+async function inCluster(defaults: HttpClientConfig): Promise<ServerConnection> {
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
+  if (!host || !port) {
+    throw new Error(
+      'unable to load in-cluster configuration, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be defined; outside a pod, set api_server or kubeconfig_file',
+    );
+  }
+  return {
+    server: `https://${hostPort(host, Number(port))}`,
+    headers: {
+      authorization: `Bearer ${await readSecret(serviceAccountFile('token'), 'the service account token')}`,
+    },
+    http: { ...defaults, tlsConfig: { ...defaults.tlsConfig, caFile: serviceAccountFile('ca.crt') } },
+  };
+}
+
+export class KubernetesClient {
+  readonly #access: KubernetesAccess;
+  readonly #deps: DiscoveryDeps;
+  #kubeconfig: Kubeconfig | undefined;
+  #current: { readonly http: HttpClientConfig; readonly api: ApiClient } | undefined;
+
+  constructor(access: KubernetesAccess, deps: DiscoveryDeps) {
+    this.#access = access;
+    this.#deps = deps;
+  }
+
+  async get<T>(path: string, signal: AbortSignal): Promise<T> {
+    const { api, ...request } = await this.#prepare(path, signal);
+    return api.json<T>(request, signal);
+  }
+
+  /** Resolves when the server ends the response. */
+  async stream(path: string, timeoutMs: number, stream: () => TakeChunk, signal: AbortSignal): Promise<void> {
+    const { api, ...request } = await this.#prepare(path, signal);
+    await api.request({ ...request, timeoutMs, stream }, signal);
+  }
+
+  async close(): Promise<void> {
+    await this.#current?.api.close();
+  }
+
+  /** Credentials are resolved for each request, because tokens and certificates rotate. */
+  async #prepare(path: string, signal: AbortSignal) {
+    const { server, headers, http } = await withDeadline(this.#deps.clock, signal, () => this.#connection());
+    const previous = this.#current;
+    const current =
+      previous && isDeepStrictEqual(previous.http, http)
+        ? previous
+        : { http, api: new ApiClient(http, this.#deps) };
+    this.#current = current;
+    if (current !== previous) await previous?.api.close();
+    return {
+      api: current.api,
+      url: server.replace(/\/+$/, '') + path,
+      headers: { accept: 'application/json', ...headers },
+    };
+  }
+
+  async #connection(): Promise<ServerConnection> {
+    const { apiServer, kubeconfigFile, httpClientConfig: http } = this.#access;
+    if (apiServer !== '')
+      return { server: apiServer.includes('://') ? apiServer : `https://${apiServer}`, headers: {}, http };
+    if (kubeconfigFile === '') return inCluster(http);
+    const { Kubeconfig } = await import('./kubeconfig.ts');
+    this.#kubeconfig ??= new Kubeconfig(kubeconfigFile);
+    return this.#kubeconfig.connection(http).catch((error: unknown) => {
+      // Further lines of a YAML error quote the file, which holds credentials.
+      throw new Error(`kubeconfig ${kubeconfigFile}: ${errorText(error).split('\n')[0]}`);
+    });
+  }
+}

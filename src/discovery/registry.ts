@@ -1,0 +1,46 @@
+/** The registry of discovery mechanisms. To add one, write its file and list it in `mechanisms`. */
+import type { DiscoveryConfig, MechanismName } from './config/sections.ts';
+import { createDnsDiscovery } from './dns/discovery.ts';
+import { createFileDiscovery } from './file.ts';
+import { createHttpDiscovery } from './http.ts';
+import { createKubernetesDiscovery, kubernetesScope } from './kubernetes/discovery.ts';
+import type { DiscoveryDeps } from './refresh.ts';
+import { createStaticDiscovery } from './static.ts';
+import type { Discovery, DiscoveryScope } from './target_group.ts';
+
+interface Section {
+  readonly mechanism: string;
+}
+
+interface Mechanism<Config> {
+  create(config: Config, deps: DiscoveryDeps): Discovery;
+  /** By default, one node discovers for the whole cluster. */
+  scope?(config: Config): DiscoveryScope;
+}
+
+const everyNode = (): DiscoveryScope => ({ kind: 'everyNode' });
+
+const mechanisms: { readonly [Config in DiscoveryConfig as Config['mechanism']]?: Mechanism<Config> } = {
+  dns: { create: createDnsDiscovery },
+  file: { create: createFileDiscovery, scope: everyNode },
+  http: { create: createHttpDiscovery },
+  kubernetes: { create: createKubernetesDiscovery, scope: kubernetesScope },
+  static: { create: createStaticDiscovery, scope: everyNode },
+};
+
+const byName = new Map<string, Mechanism<Section>>(Object.entries(mechanisms));
+
+/** Returns undefined for a mechanism that is not supported. */
+export function createDiscovery(config: Section, deps: DiscoveryDeps): Discovery | undefined {
+  return byName.get(config.mechanism)?.create(config, deps);
+}
+
+export function discoveryScope(config: Section): DiscoveryScope {
+  return byName.get(config.mechanism)?.scope?.(config) ?? { kind: 'cluster' };
+}
+
+/** The unsupported mechanisms among `configs`, sorted and without duplicates. */
+export function ignoredMechanisms(configs: readonly DiscoveryConfig[]): readonly MechanismName[] {
+  const names = new Set(configs.map(({ mechanism }) => mechanism).filter((name) => !byName.has(name)));
+  return [...names].toSorted();
+}
