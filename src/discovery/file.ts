@@ -102,7 +102,7 @@ class FileDiscovery {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       metrics.fileReadErrors.inc();
-      log.error({ path, err: errorText(error) }, 'target file is bad, its last good targets stay');
+      log.error({ path, err: errorText(error) }, 'Failed to read a target file; keeping its previous targets');
       return this.#groups.get(path);
     }
   }
@@ -148,7 +148,7 @@ class FileDiscovery {
 
   #watchFailed(directory: string, error: unknown): void {
     this.#deps.metrics.fileWatcherErrors.inc();
-    this.#deps.log.warn({ directory, err: errorText(error) }, 'directory of target files is not watched');
+    this.#deps.log.warn({ directory, err: errorText(error) }, 'Failed to watch a directory of target files');
   }
 }
 
