@@ -27,6 +27,7 @@ export type {
 export { ApiError } from './errors.ts';
 export type { InspectionBackend } from './prometheus/inspection_routes.ts';
 export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts';
+export { type PushgatewayApiOptions, pushgatewayApi } from './pushgateway/plugin.ts';
 export { plainError } from './refusals.ts';
 export type {
   FederateAnswer,

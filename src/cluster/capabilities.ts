@@ -17,6 +17,8 @@ export const capabilities = [
   'config-agreement',
   // Responds to the `scrub` and `startScrub` reports.
   'scrub',
+  // Replicates pushed groups in the `push` entry space, and commits them for peers.
+  'pushgateway',
 ] as const;
 
 export type Capability = (typeof capabilities)[number];

@@ -1,5 +1,5 @@
 export { CommitCounter, type CommitMark, openCommitMark } from './commit_counter.ts';
-export { crc32c } from './crc32c.ts';
+export { crc32c, maskedCrc32c } from './crc32c.ts';
 export { checkLogs, checkTableFile, type DamagedLog, isCorruption, listTables } from './database_check.ts';
 export {
   cloneDatabase,

@@ -19,7 +19,7 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/rules': ['src/config', 'src/template'],
   'src/ruletest': ['src/promql', 'src/rules'],
   'src/alertmanager': ['src/http', 'src/template'],
-  'src/pushgateway': ['src/model'],
+  'src/pushgateway': ['src/cluster', 'src/remote'],
   'src/remote': ['src/disk', 'src/config', 'proto/gen'],
   'src/rpc': ['src/model', 'src/runtime', 'proto/gen'],
   'src/cluster': ['src/disk', 'src/rpc'],
@@ -84,6 +84,7 @@ export const injectedTimeFolders: readonly string[] = [
   'src/reads',
   'src/replication',
   'src/alerting',
+  'src/pushgateway',
   'src/actors',
 ];
 

@@ -66,6 +66,7 @@ export function nodeArguments(node: LocalNode, all: readonly LocalNode[], option
     `--cluster.expect=${all.length}`,
     ...all.filter((other) => other !== node).map((other) => `--cluster.join=127.0.0.1:${other.grpcPort}`),
     '--web.enable-lifecycle',
+    '--web.enable-pushgateway',
     '--web.enable-remote-write-receiver',
     ...alertmanager,
     ...options.extraArguments,

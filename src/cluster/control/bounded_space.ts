@@ -15,6 +15,9 @@ export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?:
   alert: { entries: 200_000, bytes: 20 * mebibyte },
   rule: { entries: 200_000, bytes: 16 * mebibyte },
   history: { entries: 10_000, bytes: 6 * mebibyte },
+  // Never evicted: the leader refuses a push that would exceed these.
+  push: { entries: 30_000, bytes: 12 * mebibyte },
+  pushState: { entries: 100, bytes: 65_536 },
 };
 
 const sizeOf = ({ key, payload }: KeyedEntry): number => key.length + payload.length;

@@ -26,6 +26,8 @@ export const entrySpaces = [
   'alert',
   'rule',
   'history',
+  'push',
+  'pushState',
 ] as const;
 export type EntrySpace = (typeof entrySpaces)[number];
 

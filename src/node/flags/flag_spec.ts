@@ -24,6 +24,7 @@ export type FlagGroup =
   | 'Queries'
   | 'Scraping'
   | 'Rules and alerting'
+  | 'Pushgateway'
   | 'Cluster'
   | 'Logging and features';
 

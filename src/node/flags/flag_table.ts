@@ -7,6 +7,7 @@ import { configurationFlags } from './configuration_flags.ts';
 import type { FlagsOf } from './flag_spec.ts';
 import type { NodeFlags } from './flags.ts';
 import { generalFlags } from './general_flags.ts';
+import { pushgatewayFlags } from './pushgateway_flags.ts';
 import { queryFlags } from './query_flags.ts';
 import { scrapeFlags } from './scrape_flags.ts';
 import { storageFlags } from './storage_flags.ts';
@@ -19,6 +20,7 @@ export const flagTable: FlagsOf<NodeFlags> = {
   ...queryFlags,
   ...scrapeFlags,
   ...alertingFlags,
+  ...pushgatewayFlags,
   ...clusterFlags,
   ...generalFlags,
 };

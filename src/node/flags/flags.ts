@@ -5,6 +5,7 @@ import type { AlertingFlags } from './alerting_flags.ts';
 import type { ClusterFlags } from './cluster_flags.ts';
 import type { ConfigurationFlags } from './configuration_flags.ts';
 import type { GeneralFlags } from './general_flags.ts';
+import type { PushgatewayFlags } from './pushgateway_flags.ts';
 import type { QueryFlags } from './query_flags.ts';
 import type { ScrapeFlags } from './scrape_flags.ts';
 import type { StorageFlags } from './storage_flags.ts';
@@ -17,6 +18,7 @@ export interface NodeFlags
     QueryFlags,
     ScrapeFlags,
     AlertingFlags,
+    PushgatewayFlags,
     ClusterFlags,
     GeneralFlags {}
 

@@ -5,6 +5,7 @@ import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/ale
 import { inspectionBackend } from '../backends/inspection_backend.ts';
 import type { Notifications } from '../backends/notifications.ts';
 import { type ClusterParts, NodeBackend } from '../backends/prometheus_backend.ts';
+import { pushgatewayBackend } from '../backends/pushgateway_backend.ts';
 import { NodeRemoteBackend } from '../backends/remote_backend.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import { featureList } from '../flags/feature_list.ts';
@@ -31,6 +32,7 @@ export interface Backends {
   readonly inspection: ReturnType<typeof inspectionBackend>;
   readonly prometheus: NodeBackend;
   readonly alertmanager: NodeAlertmanagerBackend;
+  readonly pushgateway: ReturnType<typeof pushgatewayBackend>;
 }
 
 export function createBackends(context: NodeContext, node: NodeControl): Backends {
@@ -63,6 +65,7 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
     prometheus,
     inspection: inspectionBackend(node),
     alertmanager: new NodeAlertmanagerBackend(common),
+    pushgateway: pushgatewayBackend(context, node),
   };
 }
 

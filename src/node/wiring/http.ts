@@ -1,6 +1,6 @@
 /** The node's HTTP listeners and the routes mounted on them. */
 import type { FastifyInstance } from 'fastify';
-import { alertmanagerApi, prometheusApi } from '../../api/index.ts';
+import { alertmanagerApi, prometheusApi, pushgatewayApi } from '../../api/index.ts';
 import { delay } from '../../base/index.ts';
 import { AnchoredRegex } from '../../model/index.ts';
 import { type HttpListener, listen, registerUi, routePrefix, type WebSettings } from '../../web/index.ts';
@@ -42,6 +42,9 @@ export class HttpServer {
       log.info({ address }, 'Listening for HTTP requests');
     }
     await this.#listen(flags.alertmanagerListenAddress, (app) => this.#mountAlertmanager(app, ''));
+    if (flags.pushgatewayListenAddress !== '') {
+      await this.#listen(flags.pushgatewayListenAddress, (app) => this.#mountPushgateway(app, ''));
+    }
   }
 
   async #listen(address: string, mount: (app: FastifyInstance) => Promise<void>): Promise<void> {
@@ -71,6 +74,12 @@ export class HttpServer {
     });
     if (prefix !== '') app.get('/', (_request, reply) => reply.redirect(`.${prefix}/`));
     await this.#mountAlertmanager(app, `${prefix}/alertmanager`);
+    if (flags.webEnablePushgateway) await this.#mountPushgateway(app, `${prefix}/pushgateway`);
+  }
+
+  async #mountPushgateway(app: FastifyInstance, prefix: string): Promise<void> {
+    const options = this.#backends.pushgateway;
+    if (options !== undefined) await app.register(pushgatewayApi, { ...options, prefix });
   }
 
   async #mountAlertmanager(app: FastifyInstance, prefix: string): Promise<void> {

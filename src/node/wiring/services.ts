@@ -17,6 +17,7 @@ import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
 import { wireDisk } from './disk.ts';
 import { wireInspection } from './inspection.ts';
 import { wireMonitors } from './monitors.ts';
+import { wirePushgateway } from './pushgateway.ts';
 import { wireQueries } from './queries.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
 
@@ -26,6 +27,7 @@ export interface NodeServices extends DiscoveryServices, AlertingServices, Stora
   readonly externalUrl: string;
   readonly queries: QueryService;
   readonly reports: Reports;
+  readonly pushgateway: ReturnType<typeof wirePushgateway>;
   /** Nothing is scraped or evaluated until this has applied a configuration. */
   readonly applier: ConfigApplier;
   /** Stops the services. The caller leaves the cluster and stops the workers afterwards. */
@@ -58,9 +60,10 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   tellWorkers = () => applier.tellWorkers();
   context.onStop(() => applier.stop());
   wireDisk(context);
+  const pushgateway = wirePushgateway(context, () => applier.config?.prometheus);
 
   const stop = async (): Promise<void> => {
     for (const step of stopSteps) await step();
   };
-  return { ...services, link: context.link, applier, stop };
+  return { ...services, link: context.link, applier, pushgateway, stop };
 }

@@ -1,0 +1,102 @@
+/**
+ * Wires the Pushgateway. Any node can be the Raft leader, so one without the flags also responds to its peers. It loads
+ * the module when the first message arrives.
+ */
+import { jsonMessages } from '../../actors/index.ts';
+import { CodedError } from '../../base/index.ts';
+import type { IngestOutcome } from '../../ingest/index.ts';
+import { encodeWriteBatch, type WriteBatch } from '../../model/index.ts';
+import type { Change, Gateway, Outcome } from '../../pushgateway/index.ts';
+import { type ActorRef, type ReplyTo, settle } from '../../runtime/index.ts';
+import type { PrometheusConfig } from '../config/config.ts';
+import { isPushgatewayEnabled } from '../flags/pushgateway_flags.ts';
+import type { ClusterContext } from './context.ts';
+
+type Message =
+  | {
+      readonly type: 'submit';
+      readonly change: Change;
+      readonly term: number;
+      readonly replyTo: ReplyTo<Outcome>;
+    }
+  | { readonly type: 'sample' };
+type RefOf = (nodeId: string) => ActorRef<Message>;
+type Config = () => PrometheusConfig | undefined;
+
+const kind = 'pushgateway';
+const tickMs = 1_000;
+/** Keeps pushed series within the default lookback delta, however long the global scrape interval is. */
+const intervalMsMax = 60_000;
+const appendDeadlineMs = 30_000;
+
+export function wirePushgateway(context: ClusterContext, config: Config): () => Promise<Gateway> {
+  const { cluster, system, link, flags, clock, log } = context;
+  const isEnabled = isPushgatewayEnabled(flags);
+  let loading: Promise<Gateway> | undefined;
+  const gateway = (): Promise<Gateway> => (loading ??= createGateway(context, config, refOf));
+  const sample = (): void => {
+    gateway()
+      .then(({ replica }) => replica.sample())
+      .catch((error: unknown) => log.error({ err: error }, 'Failed to load the Pushgateway'));
+  };
+  const receive = (message: Message): void => {
+    if (message.type === 'submit') {
+      const outcome = gateway().then(({ committer }) => committer.submit(message.change, message.term));
+      settle(outcome, message.replyTo);
+    } else if (!isEnabled) sample();
+  };
+  link.registerCodec(kind, jsonMessages<Message>(['submit', 'sample']));
+  const own = system.spawn<Message>({ kind, create: () => ({ receive }) }, kind);
+  const refOf: RefOf = (nodeId) =>
+    nodeId === cluster.nodeId ? own : link.remoteRef(nodeId, `/${kind}`, kind);
+  if (!isEnabled) return gateway;
+
+  const tick = (): void => {
+    timer = clock.after(tickMs, tick);
+    sample();
+    // The node that writes the samples has no timer if it runs without the flags.
+    const writer = cluster.member(cluster.standIn() ?? cluster.leader() ?? '')?.meta;
+    if (writer?.capabilities.includes('pushgateway')) refOf(writer.id).tell({ type: 'sample' });
+  };
+  let timer = clock.after(tickMs, tick);
+  context.onStop(() => timer.cancel());
+  return gateway;
+}
+
+async function createGateway(context: ClusterContext, config: Config, refOf: RefOf): Promise<Gateway> {
+  const { cluster, flags, clock, log } = context;
+  const { Gateway } = await import('../../pushgateway/index.ts');
+  return new Gateway({
+    cluster,
+    clock,
+    log,
+    limits: { groups: flags.pushgatewayGroupsMax, series: flags.pushgatewaySeriesMax },
+    bodyBytesMax: flags.pushgatewayBodyBytesMax,
+    ttlMs: flags.pushgatewayTtlMs,
+    intervalMs: () => Math.min(intervalMsMax, config()?.global.scrapeIntervalMs ?? intervalMsMax),
+    honoringIntervalMs: () =>
+      Math.max(
+        0,
+        ...(config()?.scrapeConfigs ?? []).map((job) => (job.honorLabels ? job.scrapeIntervalMs : 0)),
+      ),
+    append: (batch) => append(context, batch),
+    submitTo: (nodeId, change, term, deadlineMs) =>
+      refOf(nodeId).ask<Outcome>((replyTo) => ({ type: 'submit', change, term, replyTo }), deadlineMs),
+  });
+}
+
+async function append({ workers, log }: ClusterContext, samples: WriteBatch): Promise<void> {
+  const batch = encodeWriteBatch(samples);
+  const {
+    unavailable,
+    unavailableReason = '',
+    firstError,
+  } = await workers
+    .next()
+    .ask<IngestOutcome>((replyTo) => ({ type: 'ingest', batch, replyTo }), appendDeadlineMs);
+  // As in a scrape, a staleness marker gives way silently to a newer sample.
+  if (firstError !== undefined && !samples.values.every(Number.isNaN))
+    log.warn({ reason: firstError }, 'Some pushed samples were rejected by storage');
+  if (unavailable > 0)
+    throw new CodedError('unavailable', `${unavailable} samples were not stored: ${unavailableReason}`);
+}

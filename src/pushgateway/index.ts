@@ -1,0 +1,3 @@
+export type { Change } from './changes.ts';
+export type { Outcome } from './committer.ts';
+export { Gateway } from './gateway.ts';

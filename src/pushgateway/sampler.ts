@@ -1,0 +1,143 @@
+/**
+ * Writes the groups to storage as a scrape job would. One node writes. The others track which series have ended, so that
+ * they can still mark them stale after a failover.
+ */
+import type { Clock, Pace } from '../base/index.ts';
+import type { KeyedEntry } from '../cluster/index.ts';
+import {
+  type FloatHistogram,
+  formatFloatG,
+  Labels,
+  metricNameLabel,
+  setStaleNaN,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../model/index.ts';
+import { decodeGroup, decodeValues, exposedFamilies, exposedLabels, type Family } from './group.ts';
+import { storedSamples } from './samples.ts';
+import { newPace, runSteps, type Steps } from './steps.ts';
+
+interface Deps {
+  readonly clock: Clock;
+  readonly intervalMs: () => number;
+  readonly append: (batch: WriteBatch) => Promise<void>;
+}
+
+const batchSamplesMax = 5_000;
+/** Longer than a failover. A series that gets no marker ends after the lookback delta. */
+const endedKeptMs = 60_000;
+const endedMax = 200_000;
+
+const staleMarker = new Float64Array(1);
+setStaleNaN(staleMarker, 0);
+
+/** Scrapes store `le="1"` as `le="1.0"`. */
+const boundText = (bound: number): string => formatFloatG(bound + 0).replace(/^-?\d+$/, '$&.0');
+
+function* seriesOf(
+  entries: Iterable<KeyedEntry>,
+): Generator<{ family: Family; labels: Labels; value: number | FloatHistogram }> {
+  for (const { payload } of entries) {
+    const group = decodeGroup(payload);
+    for (const family of exposedFamilies(group)) {
+      for (const [pushed, values] of family.metrics) {
+        const common = exposedLabels(group, pushed);
+        for (const { suffix, bound, value } of storedSamples(family.type, decodeValues(values))) {
+          const pairs = [...common, [metricNameLabel, family.name + suffix] as const];
+          if (bound !== undefined) pairs.push([bound[0], boundText(bound[1])]);
+          yield { family, labels: Labels.fromPairs(pairs), value };
+        }
+      }
+    }
+  }
+}
+
+export class Sampler {
+  readonly #deps: Deps;
+  readonly #ended = new Map<string, { labels: Labels; keptUntilMs: number }>();
+  #seen: ReadonlySet<KeyedEntry> = new Set();
+  /** The interval in which all groups were last written. */
+  #writtenSlot: number | undefined;
+  #writtenMs: number | undefined;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** For a node that does not write. */
+  async follow(entries: readonly KeyedEntry[]): Promise<void> {
+    this.#writtenSlot = undefined;
+    this.#writtenMs = undefined;
+    await runSteps(newPace(this.#deps.clock), this.#compare(entries));
+  }
+
+  /** Writes the changed groups, and all groups once per interval or after a failure. */
+  async write(entries: readonly KeyedEntry[]): Promise<void> {
+    const { clock, intervalMs } = this.#deps;
+    const pace = newPace(clock);
+    const timeMs = Math.floor(clock.nowMs());
+    const slot = Math.floor(timeMs / intervalMs());
+    const changed = await runSteps(pace, this.#compare(entries));
+    const due = slot === this.#writtenSlot ? changed : entries;
+    this.#writtenSlot = undefined;
+    if (due.length > 0) this.#writtenMs = timeMs;
+    await this.#append(due, timeMs, pace);
+    this.#writtenSlot = slot;
+  }
+
+  /**
+   * Leaves the groups to a scrape job, which may label them differently. The markers directly follow the last samples,
+   * so they do not end a series that the job has continued.
+   */
+  async handOver(): Promise<void> {
+    const writtenMs = this.#writtenMs;
+    await this.follow([]);
+    if (writtenMs === undefined) this.#ended.clear();
+    else await this.#append([], writtenMs + 1, newPace(this.#deps.clock));
+  }
+
+  /** Notes the series that have ended, and returns the new and changed groups. */
+  *#compare(entries: readonly KeyedEntry[]): Steps<KeyedEntry[]> {
+    const nowMs = this.#deps.clock.monotonicMs();
+    for (const [key, { keptUntilMs }] of this.#ended) if (keptUntilMs < nowMs) this.#ended.delete(key);
+    const changed = entries.filter((entry) => !this.#seen.has(entry));
+    if (changed.length === 0 && entries.length === this.#seen.size) return [];
+    const current = new Set(entries);
+    for (const { labels } of seriesOf([...this.#seen].filter((entry) => !current.has(entry)))) {
+      if (this.#ended.size < endedMax)
+        this.#ended.set(labels.key(), { labels, keptUntilMs: nowMs + endedKeptMs });
+      yield;
+    }
+    for (const { labels } of seriesOf(this.#ended.size > 0 ? changed : [])) {
+      this.#ended.delete(labels.key());
+      yield;
+    }
+    this.#seen = current;
+    return changed;
+  }
+
+  /** An unavailable shard fails the call, but does not keep the later batches from being written. */
+  async #append(entries: readonly KeyedEntry[], timeMs: number, pace: Pace): Promise<void> {
+    let batch = new WriteBatchBuilder();
+    const errors: unknown[] = [];
+    const flush = async (): Promise<void> => {
+      await this.#deps.append(batch.finish()).catch((error: unknown) => errors.push(error));
+      batch = new WriteBatchBuilder();
+    };
+    for (const { family, labels, value } of seriesOf(entries)) {
+      if (typeof value === 'number') batch.add(labels, timeMs, value);
+      else batch.addHistogram(labels, timeMs, value);
+      const type = family.type === 'untyped' ? 'unknown' : family.type;
+      batch.addMetadata({ metric: family.name, type, unit: '', help: family.help ?? '' });
+      if (batch.sampleCount >= batchSamplesMax) await flush();
+      if (pace.due) await pace.pause();
+    }
+    for (const { labels } of this.#ended.values()) {
+      batch.addFrom(labels, timeMs, staleMarker, 0);
+      if (batch.sampleCount >= batchSamplesMax) await flush();
+    }
+    if (batch.sampleCount > 0) await flush();
+    if (errors.length > 0) throw errors[0];
+    this.#ended.clear();
+  }
+}
