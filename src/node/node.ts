@@ -9,6 +9,7 @@ import { type ClusterNode, startCluster } from '../cluster/index.ts';
 import { MoveBudget } from '../replication/index.ts';
 import type { ThreadGroup } from '../runtime/index.ts';
 import { WebSettings } from '../web/index.ts';
+import { InSyncProbe } from './backends/in_sync.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
 import { ConfigAgreement } from './config/config_agreement.ts';
 import { diskFiles } from './config/config_files.ts';
@@ -18,6 +19,8 @@ import { reportIneffectiveSettings } from './config/ineffective_settings.ts';
 import type { LoadedConfig } from './config/load_config.ts';
 import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
+import { nodeZone } from './kubernetes/node_zone.ts';
+import type { OperatorResources } from './kubernetes/operator_resources.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
 import { PowerMark } from './storage/power_mark.ts';
@@ -52,6 +55,7 @@ export class TorchringNode {
   #cluster: ClusterNode | undefined;
   #services: NodeServices | undefined;
   #agreement: ConfigAgreement | undefined;
+  #operator: OperatorResources | undefined;
   #stopping: Promise<void> | undefined;
   #onQuit: () => void = () => undefined;
 
@@ -65,7 +69,7 @@ export class TorchringNode {
     this.#power = new PowerMark(flags.storagePath, flags.storageFsync);
     this.#reloader = new ConfigReloader({
       source,
-      apply: (config) => this.#apply(config),
+      apply: (config) => this.#operator?.applyFiles(config) ?? this.#apply(config),
       onReload: (isGood) => {
         if (isGood) this.#notifications.remove(notificationTexts.reloadFailed);
         else this.#notifications.add(notificationTexts.reloadFailed);
@@ -76,12 +80,17 @@ export class TorchringNode {
     const listenersMax = flags.webMaxNotificationsSubscribers;
     this.#notifications = new Notifications(listenersMax, () => clock.nowMs(), registry);
     this.#notifications.add(notificationTexts.starting);
+    const inSync = new InSyncProbe(clock);
     const backends = createBackends(this.#context, {
       services: () => this.#services,
       config: () => this.#services?.applier.config ?? initial,
       configStatus,
       notifications: this.#notifications,
       isReady: () => this.isReady,
+      pendingSync: async () => {
+        if (this.#operator?.isLoaded === false) return 'the Prometheus Operator objects';
+        return this.#cluster === undefined ? 'the cluster' : inSync.pending(this.#cluster);
+      },
       reload: () => this.reload(),
       reloadCluster: async () => (await this.#agreement?.reloadAll()) ?? [],
       quit: () => this.#onQuit(),
@@ -135,7 +144,9 @@ export class TorchringNode {
     // Heard of below, unless a listener fails first.
     threadsStarted.catch(() => undefined);
     await this.#http.start();
+    if (flags.operatorEnable) await this.#startOperator();
     const options = clusterOptions(this.#context, {
+      zone: await nodeZone(flags, this.#context.discoveryDeps),
       httpAddress: this.#http.address,
       hasWebAuthentication: this.#web.hasAuthentication,
       configHash: config.hash,
@@ -158,6 +169,12 @@ export class TorchringNode {
     if (autoReloads(flags.enableFeatures)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
     this.#notifications.remove(notificationTexts.starting);
     log.info({ node: settings.nodeId, version }, 'Node started');
+  }
+
+  async #startOperator(): Promise<void> {
+    const { OperatorResources } = await import('./kubernetes/operator_resources.ts');
+    this.#operator = new OperatorResources(this.#context, (config) => this.#apply(config));
+    await this.#operator.waitForObjects();
   }
 
   async #startThreads(early: EarlyWorkers): Promise<void> {
@@ -197,6 +214,7 @@ export class TorchringNode {
     this.#reloader.stop();
     this.#agreement?.stop();
     await this.#http.close();
+    await this.#operator?.stop();
     await this.#services?.stop();
     await this.#cluster?.leave();
     await this.#web.passwords.close();

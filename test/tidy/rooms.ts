@@ -15,6 +15,7 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/promql': ['src/model'],
   'src/scrape': ['src/http'],
   'src/discovery': ['src/http'],
+  'src/operator': [],
   'src/template': ['src/model'],
   'src/rules': ['src/config', 'src/template'],
   'src/ruletest': ['src/promql', 'src/rules'],
@@ -40,7 +41,7 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/api': ['src/model'],
   'src/web': ['src/api', 'src/config'],
   'src/exporters': ['src/model'],
-  'src/node': ['src/actors', 'src/pushgateway', 'src/web'],
+  'src/node': ['src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
   'src/cli': ['src/node', 'src/ruletest'],
 };
 

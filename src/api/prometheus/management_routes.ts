@@ -12,6 +12,8 @@ import { plainError } from '../refusals.ts';
 export interface ManagementOptions {
   /** --web.enable-lifecycle: whether /-/reload and /-/quit do anything. */
   readonly isLifecycleEnabled: boolean;
+  /** For /-/in-sync: what the node is still waiting for, if anything. */
+  readonly pendingSync?: () => Promise<string | undefined>;
 }
 
 function sendText(reply: FastifyReply, text: string): FastifyReply {
@@ -34,10 +36,16 @@ function registerHealth(app: FastifyInstance, url: string, isWell: () => boolean
 export function registerManagementRoutes(
   app: FastifyInstance,
   backend: PrometheusBackend,
-  { isLifecycleEnabled }: ManagementOptions,
+  { isLifecycleEnabled, pendingSync }: ManagementOptions,
 ): void {
   registerHealth(app, '/-/healthy', () => backend.healthy(), 'Prometheus Server is Healthy.\n');
   registerHealth(app, '/-/ready', () => backend.ready(), 'Prometheus Server is Ready.\n');
+  app.get('/-/in-sync', async (_request, reply) => {
+    if (!backend.ready()) return sendText(reply.code(503), 'Service Unavailable');
+    const pending = await pendingSync?.();
+    if (pending === undefined) return sendText(reply, 'Torchring is in sync.\n');
+    return sendText(reply.code(503), `Waiting for ${pending}.\n`);
+  });
   const lifecycle = (url: string, act: (reply: FastifyReply) => Promise<FastifyReply>): void => {
     app.route({
       method: ['POST', 'PUT'],

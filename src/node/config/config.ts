@@ -156,7 +156,7 @@ export function parsePrometheusConfig(text: string, options: DecodeOptions): Pro
   };
 }
 
-function placesOf(
+export function placesOf(
   jobs: readonly { readonly jobName: string }[],
   file: string,
   shownYaml: string,
@@ -179,7 +179,11 @@ export async function loadPrometheusConfig(
   const places = new Map(config.jobPlaces);
   for (const pattern of config.scrapeConfigFiles) {
     for (const file of await files.glob(pattern)) {
-      const { value: more, shownYaml } = await readExtraJobs(file, files, config.global, places, options);
+      const { value: more, shownYaml } = parseExtraJobs(await files.readText(file), config.global, places, {
+        ...options,
+        file,
+        directory: directoryOf(file),
+      });
       for (const [jobName, place] of placesOf(more, file, shownYaml)) places.set(jobName, place);
       jobs.push(...more);
     }
@@ -187,14 +191,13 @@ export async function loadPrometheusConfig(
   return { ...config, scrapeConfigs: jobs, jobPlaces: places };
 }
 
-async function readExtraJobs(
-  file: string,
-  files: FileReader,
+/** Reads a document with only `scrape_configs`. `places` has the jobs that exist already. Throws ConfigError. */
+export function parseExtraJobs(
+  text: string,
   global: GlobalConfig,
   places: ReadonlyMap<string, JobPlace>,
-  options: Omit<DecodeOptions, 'file' | 'directory'>,
-): Promise<Decoded<readonly ScrapeConfig<DiscoveryConfig>[]>> {
-  const text = await files.readText(file);
+  options: DecodeOptions,
+): Decoded<readonly ScrapeConfig<DiscoveryConfig>[]> {
   const decoder = decode.section<
     { readonly scrapeConfigs: readonly Pending[] },
     readonly ScrapeConfig<DiscoveryConfig>[]
@@ -208,11 +211,11 @@ async function readExtraJobs(
           'job_name',
         );
       }
-      firstIn.set(jobName, first ?? file);
+      firstIn.set(jobName, first ?? options.file);
     }
     return scrapeConfigs.map(({ resolve }) => resolve(global));
   });
-  return decodeYaml(text, decoder, { ...options, file, directory: directoryOf(file) }, []);
+  return decodeYaml(text, decoder, options, []);
 }
 
 export interface RuleFiles {

@@ -2,6 +2,7 @@
 import { Problems, type Registry } from '../../base/index.ts';
 import { featuresWithoutEffect } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
+import { ineffectiveOperatorFlags } from '../flags/kubernetes_flags.ts';
 import type { ConfigReloader } from './config_reloader.ts';
 
 /** The problem list is limited per code, so further settings share one entry. */
@@ -16,7 +17,12 @@ export function reportIneffectiveSettings(
     (name) => `--enable-feature=${name} has no effect`,
   );
   Problems.of(registry).watch(() => {
-    const messages = [...reloader.warnings, ...flags.notYetEffective, ...features];
+    const messages = [
+      ...reloader.warnings,
+      ...flags.notYetEffective,
+      ...features,
+      ...ineffectiveOperatorFlags(flags),
+    ];
     const rest = messages.splice(separateEntriesMax);
     if (rest.length > 0) messages.push(rest.join('; '));
     return messages.map((message) => ({ code: 'setting_without_effect', severity: 'warning', message }));

@@ -26,6 +26,7 @@ export type FlagGroup =
   | 'Rules and alerting'
   | 'Pushgateway'
   | 'Cluster'
+  | 'Kubernetes'
   | 'Logging and features';
 
 export type FlagsOf<Values> = { readonly [K in keyof Values]: FlagSpec<Values[K]> };

@@ -7,6 +7,7 @@ import { configurationFlags } from './configuration_flags.ts';
 import type { FlagsOf } from './flag_spec.ts';
 import type { NodeFlags } from './flags.ts';
 import { generalFlags } from './general_flags.ts';
+import { kubernetesFlags } from './kubernetes_flags.ts';
 import { pushgatewayFlags } from './pushgateway_flags.ts';
 import { queryFlags } from './query_flags.ts';
 import { scrapeFlags } from './scrape_flags.ts';
@@ -22,6 +23,7 @@ export const flagTable: FlagsOf<NodeFlags> = {
   ...alertingFlags,
   ...pushgatewayFlags,
   ...clusterFlags,
+  ...kubernetesFlags,
   ...generalFlags,
 };
 

@@ -5,6 +5,7 @@ import type { AlertingFlags } from './alerting_flags.ts';
 import type { ClusterFlags } from './cluster_flags.ts';
 import type { ConfigurationFlags } from './configuration_flags.ts';
 import type { GeneralFlags } from './general_flags.ts';
+import type { KubernetesFlags } from './kubernetes_flags.ts';
 import type { PushgatewayFlags } from './pushgateway_flags.ts';
 import type { QueryFlags } from './query_flags.ts';
 import type { ScrapeFlags } from './scrape_flags.ts';
@@ -20,6 +21,7 @@ export interface NodeFlags
     AlertingFlags,
     PushgatewayFlags,
     ClusterFlags,
+    KubernetesFlags,
     GeneralFlags {}
 
 /** The flags with what start-up wants to say about them. */

@@ -23,12 +23,15 @@ export interface NodeControl {
   readonly configStatus: () => ConfigStatus;
   readonly notifications: Notifications;
   readonly isReady: () => boolean;
+  /** What the node is waiting for before it is in sync, if anything. */
+  readonly pendingSync: () => Promise<string | undefined>;
   readonly reload: () => Promise<void>;
   readonly reloadCluster: ClusterParts['reloadCluster'];
   readonly quit: () => void;
 }
 
 export interface Backends {
+  readonly pendingSync: NodeControl['pendingSync'];
   readonly inspection: ReturnType<typeof inspectionBackend>;
   readonly prometheus: NodeBackend;
   readonly alertmanager: NodeAlertmanagerBackend;
@@ -63,6 +66,7 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
   });
   return {
     prometheus,
+    pendingSync: node.pendingSync,
     inspection: inspectionBackend(node),
     alertmanager: new NodeAlertmanagerBackend(common),
     pushgateway: pushgatewayBackend(context, node),

@@ -14,6 +14,7 @@ interface StartState {
   /** The address of the first HTTP listener. */
   readonly httpAddress: string;
   readonly hasWebAuthentication: boolean;
+  readonly zone: string;
   readonly configHash: string;
   readonly hasLostPower: boolean;
 }
@@ -28,7 +29,7 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     advertiseAddress: flags.clusterAdvertiseAddress === '' ? undefined : flags.clusterAdvertiseAddress,
     httpAddress: reachableAddress(state.httpAddress),
     alertmanagerAddress: reachableAddress(flags.alertmanagerListenAddress),
-    zone: flags.nodeZone,
+    zone: state.zone,
     role: flags.clusterRole,
     copies: flags.clusterReplicationFactor,
     version,

@@ -4,6 +4,7 @@ import { LocalWorkers } from '../../actors/index.ts';
 import type { Notifiers } from '../../alertmanager/index.ts';
 import { type Clock, type Logger, NodeClock, type Random, type Registry } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
+import { createDiscoveryMetrics, type DiscoveryDeps } from '../../discovery/index.ts';
 import { QueryMetrics } from '../../reads/index.ts';
 import type { MoveBudget } from '../../replication/index.ts';
 import { ActorSystem, type NodeLink } from '../../runtime/index.ts';
@@ -28,6 +29,7 @@ export interface NodeContext extends Environment {
   readonly clock: NodeClock;
   readonly system: ActorSystem;
   readonly workers: LocalWorkers;
+  readonly discoveryDeps: DiscoveryDeps;
   readonly queryMetrics: QueryMetrics;
   readonly queryLog: QueryLog;
   readonly tracing: Tracing;
@@ -58,6 +60,7 @@ export function createContext(environment: Environment): NodeContext {
     clock,
     system: new ActorSystem({ ...deps, name: 'control' }),
     workers: new LocalWorkers(settings.layout),
+    discoveryDeps: { clock, random, log, version, metrics: createDiscoveryMetrics(registry) },
     queryMetrics,
     queryLog: new QueryLog({ ...deps, metrics: queryMetrics }),
     tracing: new Tracing({ log, registry, version, nodeId: settings.nodeId }),

@@ -1,8 +1,6 @@
 /** Wires the discovery of scrape targets and of external Alertmanagers. */
 import { DiscoveryManager, SharedDiscoveries } from '../../actors/index.ts';
-import { createDiscoveryMetrics } from '../../discovery/index.ts';
 import { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
-import { version } from '../version.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface DiscoveryServices {
@@ -11,8 +9,7 @@ export interface DiscoveryServices {
 }
 
 export function wireDiscovery(context: ClusterContext): DiscoveryServices {
-  const { cluster, system, link, workers, clock, random, log, registry } = context;
-  const deps = { clock, random, log, version, metrics: createDiscoveryMetrics(registry) };
+  const { cluster, system, link, workers, registry, discoveryDeps: deps } = context;
   const shared = new SharedDiscoveries(system, link, deps);
   cluster.subscribe({ onTable: (table) => shared.setTable(table) });
   return {

@@ -67,6 +67,7 @@ export class HttpServer {
         acceptedMessages: flags.webRemoteWriteMessages,
       },
       otlp: { isEnabled: flags.webEnableOtlpReceiver },
+      pendingSync: this.#backends.pendingSync,
       isLifecycleEnabled: flags.webEnableLifecycle,
       isAdminEnabled: flags.webEnableAdminApi,
       corsOrigin: AnchoredRegex.compile(flags.webCorsOrigin),

@@ -1,0 +1,68 @@
+/** Validates one translated object like a configuration file, and adds valid ones to the node's configuration. */
+import { createSecureContext } from 'node:tls';
+import { errorText } from '../../base/index.ts';
+import { ConfigError, type TlsConfig } from '../../config/index.ts';
+import { openDispatcher } from '../../http/index.ts';
+import type { Translation } from '../../operator/index.ts';
+import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../rules/index.ts';
+import { Relabeler } from '../../scrape/settings.ts';
+import { type PrometheusConfig, parseExtraJobs, placesOf } from '../config/config.ts';
+import type { LoadedConfig } from '../config/load_config.ts';
+
+export interface ObjectConfig extends Pick<PrometheusConfig, 'scrapeConfigs' | 'jobPlaces'> {
+  readonly ruleGroups: readonly RuleGroupConfig[];
+}
+
+const unusedLimits = { perOriginMax: 1, idleMs: 1, connectTimeoutMs: 1 };
+
+/** `id` stands in for the file name. Rejects if the object is invalid. */
+export async function decodeObject(
+  id: string,
+  { scrapeConfigs, ruleGroups }: Translation,
+  { global, jobPlaces }: PrometheusConfig,
+  checks: RuleFileChecks,
+): Promise<ObjectConfig> {
+  const jobs = parseExtraJobs(JSON.stringify({ scrape_configs: scrapeConfigs }), global, jobPlaces, {
+    file: id,
+  });
+  // A worker refuses the whole configuration if it cannot set up one job.
+  for (const job of jobs.value) {
+    new Relabeler([...job.relabelConfigs, ...job.metricRelabelConfigs], job.metricNameValidationScheme);
+    await (await openDispatcher(job.httpClientConfig, unusedLimits)).destroy();
+    checkKeyPair(job.httpClientConfig.tlsConfig);
+  }
+  return {
+    scrapeConfigs: jobs.value,
+    jobPlaces: placesOf(jobs.value, id, jobs.shownYaml),
+    ruleGroups: parseRuleFile(JSON.stringify({ groups: ruleGroups }), id, checks),
+  };
+}
+
+function checkKeyPair({ cert, key }: TlsConfig): void {
+  try {
+    if (cert !== '') createSecureContext({ cert, key });
+  } catch (cause) {
+    throw new Error(`tlsConfig: invalid client certificate or key: ${errorText(cause)}`, { cause });
+  }
+}
+
+/** Without line numbers, which refer to generated text. */
+export function rejectionReason(error: unknown): string {
+  if (!(error instanceof ConfigError)) return errorText(error);
+  const more = error.problems.length > 1 ? ` (and ${error.problems.length - 1} more)` : '';
+  return `${error.field}: ${error.problems[0]?.message}${more}`;
+}
+
+/** The hash stays that of the files: nodes see a changed object at slightly different times, which is no mismatch. */
+export function withObjects(files: LoadedConfig, objects: readonly ObjectConfig[]): LoadedConfig {
+  const sources = [files.prometheus, ...objects];
+  return {
+    ...files,
+    prometheus: {
+      ...files.prometheus,
+      scrapeConfigs: sources.flatMap(({ scrapeConfigs }) => scrapeConfigs),
+      jobPlaces: new Map(sources.flatMap(({ jobPlaces }) => [...jobPlaces])),
+    },
+    ruleGroups: [files, ...objects].flatMap(({ ruleGroups }) => ruleGroups),
+  };
+}

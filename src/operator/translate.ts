@@ -1,0 +1,44 @@
+/** Translates a Prometheus Operator object into the contents of Prometheus' configuration files. */
+import type { ObjectContext } from './job_settings.ts';
+import { podMonitorJobs, serviceMonitorJobs } from './monitors.ts';
+import { probeJobs } from './probe.ts';
+import { type Json, Spec } from './spec.ts';
+
+export const operatorKinds = ['ServiceMonitor', 'PodMonitor', 'Probe', 'PrometheusRule'] as const;
+export type OperatorKind = (typeof operatorKinds)[number];
+
+export interface Translation {
+  readonly scrapeConfigs: readonly Json[];
+  readonly ruleGroups: readonly Json[];
+  /** The paths of the fields that have no effect. */
+  readonly ignoredFields: readonly string[];
+}
+
+const jobTranslators = { ServiceMonitor: serviceMonitorJobs, PodMonitor: podMonitorJobs, Probe: probeJobs };
+
+const setFields = (spec: Spec): Json =>
+  Object.fromEntries(spec.fields().map((field) => [field, spec.value(field)]));
+
+function ruleGroup(group: Spec): Json {
+  // Only Thanos uses partial_response_strategy; the operator removes it for Prometheus.
+  return {
+    ...setFields(group),
+    partial_response_strategy: undefined,
+    rules: group.objects('rules').map(setFields),
+  };
+}
+
+/** Rejects with an error that names the invalid field. The result still has to pass the configuration decoders. */
+export async function translate(
+  kind: OperatorKind,
+  json: unknown,
+  context: ObjectContext,
+): Promise<Translation> {
+  const spec = new Spec(json, 'spec');
+  const isRule = kind === 'PrometheusRule';
+  return {
+    scrapeConfigs: isRule ? [] : await jobTranslators[kind](spec, context),
+    ruleGroups: isRule ? spec.objects('groups').map(ruleGroup) : [],
+    ignoredFields: spec.unread(),
+  };
+}
