@@ -100,7 +100,7 @@ export class HttpConnections {
     const { origin, signal } = options;
     const { idleMs, perOriginMax } = this.#limits;
     const dialer = this.#dialer;
-    const proxy = this.#proxyFor(url);
+    const proxy = proxyServerFor(url, this.#rules, this.#config);
     const socket = await this.#dial(url, proxy, signal);
     const connection =
       'alpnProtocol' in socket && socket.alpnProtocol === 'h2'
@@ -139,22 +139,26 @@ export class HttpConnections {
     }
   }
 
-  #proxyFor(target: URL): ProxyServer | undefined {
-    const address = this.#rules === undefined ? '' : proxyFor(target, this.#rules);
-    if (address === '') return undefined;
-    const url = new URL(address.includes('://') ? address : `http://${address}`);
-    const headers = Object.fromEntries(
-      Object.entries(this.#config.proxyConnectHeader).map(([name, values]) => [name, values.join(', ')]),
-    );
-    const authorization = basicAuthOf(url);
-    if (authorization !== undefined) headers['Proxy-Authorization'] = authorization;
-    return { url, headers };
-  }
-
   async #reloadTls(): Promise<void> {
     const tls = await readTlsConfig(this.#config.tlsConfig);
     if (isDeepStrictEqual(tls, this.#dialer.tls)) return;
     this.#dialer = new Dialer(tls, this.#config.enableHttp2, this.#config.socketPath);
     this.retire();
   }
+}
+
+export function proxyServerFor(
+  target: URL,
+  rules: ProxyRules | undefined,
+  config: ProxyConfig,
+): ProxyServer | undefined {
+  const address = rules === undefined ? '' : proxyFor(target, rules);
+  if (address === '') return undefined;
+  const url = new URL(address.includes('://') ? address : `http://${address}`);
+  const headers = Object.fromEntries(
+    Object.entries(config.proxyConnectHeader).map(([name, values]) => [name, values.join(', ')]),
+  );
+  const authorization = basicAuthOf(url);
+  if (authorization !== undefined) headers['Proxy-Authorization'] = authorization;
+  return { url, headers };
 }

@@ -1,6 +1,10 @@
-export { type Connections, type HttpConnections, openDispatcher } from './dispatcher.ts';
+export { Dialer, isForwarded } from './dialer.ts';
+export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
 export { type Answer, BodyBeginning, type TakeChunk } from './exchange.ts';
+export { hasSecretHeaders, secretHeaders } from './headers.ts';
+export { proxyRules } from './proxy.ts';
 export { requestErrorText } from './request_error.ts';
+export { basicAuthOf, urlOf } from './request_url.ts';
 export { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';
 export { readSecret } from './secret.ts';
 export { secretReferenceWarnings } from './secret_references.ts';

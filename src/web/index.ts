@@ -1,4 +1,4 @@
 export { type HttpListener, hostAndPort, listen, routePrefix } from './http_server.ts';
 export { registerUi } from './ui_routes.ts';
 export { loadWebConfig } from './web_config.ts';
-export { WebSettings } from './web_server.ts';
+export { checkAccess, WebSettings, webServer } from './web_server.ts';

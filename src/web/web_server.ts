@@ -7,7 +7,7 @@ import { statSync } from 'node:fs';
 import type { RequestListener, Server } from 'node:http';
 import type { Http2SecureServer, ServerHttp2Session } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyInstance } from 'fastify';
 import { plainError } from '../api/index.ts';
 import { CodedError, errorText, type Logger } from '../base/index.ts';
 import { PasswordCheck } from './password_check.ts';
@@ -188,36 +188,41 @@ function clientProblem(socket: TLSSocket, { clientAuth, allowedSans }: WebTls): 
 /** Headers for every answer, and a door before every route. To be called before any route is added. */
 export function guard(app: FastifyInstance, settings: WebSettings): void {
   app.addHook('onRequest', async (request, reply) => {
-    let config: LoadedWebConfig;
-    try {
-      config = settings.current();
-    } catch {
-      return plainError(reply, 500, 'Internal Server Error');
-    }
-    for (const [name, value] of Object.entries(config.http.headers)) reply.header(name, value);
-    if (Object.keys(config.users).length === 0) return undefined;
-    return checkUser(request, reply, config.users, settings.passwords);
+    const refusal = await checkAccess(settings, request.headers.authorization, (name, value) =>
+      reply.header(name, value),
+    );
+    return refusal && plainError(reply, refusal.status, refusal.text);
   });
 }
 
-async function checkUser(
-  request: FastifyRequest,
-  reply: FastifyReply,
-  users: Readonly<Record<string, string>>,
-  passwords: PasswordCheck,
-): Promise<FastifyReply | undefined> {
-  const given = credentialsOf(request.headers.authorization);
+/** Sets the configured response headers and checks the credentials. Resolves with undefined if the request may proceed. */
+export async function checkAccess(
+  settings: WebSettings,
+  authorization: string | undefined,
+  setHeader: (name: string, value: string) => void,
+): Promise<{ status: number; text: string } | undefined> {
+  let config: LoadedWebConfig;
+  try {
+    config = settings.current();
+  } catch {
+    return { status: 500, text: 'Internal Server Error' };
+  }
+  const { http, users } = config;
+  for (const [name, value] of Object.entries(http.headers)) setHeader(name, value);
+  if (Object.keys(users).length === 0) return undefined;
+  const given = credentialsOf(authorization);
   if (given !== undefined) {
     const { user, password } = given;
     try {
       const hash = Object.hasOwn(users, user) ? users[user] : undefined;
-      if (await passwords.isRight(user, hash, password)) return undefined;
+      if (await settings.passwords.isRight(user, hash, password)) return undefined;
     } catch (error) {
-      if (error instanceof CodedError) return plainError(reply, 503, errorText(error));
+      if (error instanceof CodedError) return { status: 503, text: errorText(error) };
       throw error;
     }
   }
-  return plainError(reply.header('www-authenticate', 'Basic'), 401, 'Unauthorized');
+  setHeader('www-authenticate', 'Basic');
+  return { status: 401, text: 'Unauthorized' };
 }
 
 function credentialsOf(header: string | undefined): { user: string; password: string } | undefined {

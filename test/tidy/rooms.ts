@@ -40,9 +40,9 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/api': ['src/model'],
   'src/web': ['src/api', 'src/config'],
-  'src/exporters': ['src/model'],
+  'src/exporters': ['src/http', 'src/web'],
   'src/node': ['src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
-  'src/cli': ['src/node', 'src/ruletest'],
+  'src/cli': ['src/exporters', 'src/node', 'src/ruletest'],
 };
 
 /**

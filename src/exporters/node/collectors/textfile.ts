@@ -1,0 +1,52 @@
+/** Metrics that other programs write to *.prom files. A bad file is skipped as a whole. */
+import { glob, readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Exposition } from '../../exposition.ts';
+import type { Collector } from '../collector.ts';
+import { parseTextFormat } from '../text_format.ts';
+
+const fileMebibytesMax = 64;
+
+async function addFile(out: Exposition, file: string): Promise<void> {
+  const stats = await stat(file);
+  if (!stats.isFile()) throw new Error('not a regular file');
+  if (stats.size > fileMebibytesMax * 2 ** 20) throw new Error(`larger than ${fileMebibytesMax} MiB`);
+  const help = `Metric read from ${file.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}`;
+  out.merge(parseTextFormat(new TextDecoder('utf-8', { fatal: true }).decode(await readFile(file)), help));
+  out.set('node_textfile_mtime_seconds', 'Modification time of the file.', Math.floor(stats.mtimeMs / 1000), {
+    file,
+  });
+}
+
+async function expand(pattern: string): Promise<string[]> {
+  const matches: string[] = [];
+  if (/[*?[]/.test(pattern)) for await (const path of glob(pattern)) matches.push(path);
+  return matches.length > 0 ? matches.sort() : [pattern];
+}
+
+export const textfile: Collector =
+  ({ flags, log }) =>
+  async (out) => {
+    let hasFailed = false;
+    const skip =
+      (path: string) =>
+      (error: unknown): string[] => {
+        hasFailed = true;
+        log.error({ path, err: error }, 'Failed to read textfile metrics; skipping them');
+        return [];
+      };
+    const directories = await Promise.all(
+      flags.list('collector.textfile.directory').filter(Boolean).map(expand),
+    );
+    for (const directory of directories.flat()) {
+      for (const name of await readdir(directory).catch(skip(directory))) {
+        const file = join(directory, name);
+        if (name.endsWith('.prom')) await addFile(out, file).catch(skip(file));
+      }
+    }
+    out.set(
+      'node_textfile_scrape_error',
+      'Whether a file or directory could not be read.',
+      Number(hasFailed),
+    );
+  };
