@@ -28,7 +28,7 @@ const gunzipAsync = promisify(gunzip);
 export interface ApiRequest {
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Makes the request a POST. */
+  readonly method?: 'GET' | 'POST' | 'PUT';
   readonly body?: string;
   readonly timeoutMs?: number;
   /** Called when a successful response begins. The body is then streamed instead of returned. */
@@ -98,12 +98,15 @@ export class ApiClient {
     );
   }
 
-  #describe({ url, body }: ApiRequest): string {
+  #describe({ url, method = 'GET' }: ApiRequest): string {
     const socket = this.#socketPath === undefined ? '' : ` on ${this.#socketPath}`;
-    return `${body === undefined ? 'Get' : 'Post'} "${shownUrl(url).replace(/\?.*/, '')}"${socket}`;
+    return `${method} "${shownUrl(url).replace(/\?.*/, '')}"${socket}`;
   }
 
-  async #send({ url, headers, body, stream }: ApiRequest, signal: AbortSignal): Promise<ApiResponse> {
+  async #send(
+    { url, method = 'GET', headers, body, stream }: ApiRequest,
+    signal: AbortSignal,
+  ): Promise<ApiResponse> {
     this.#pool ??= openDispatcher({ ...this.#config, socketPath: this.#socketPath }, poolLimits).catch(
       (error: unknown) => {
         this.#pool = undefined;
@@ -115,7 +118,8 @@ export class ApiClient {
       {
         url,
         signal,
-        ...(body === undefined ? { method: 'GET' } : { method: 'POST', body }),
+        method,
+        ...(body === undefined ? {} : { body }),
         headers: {
           'user-agent': `Torchring/${this.#deps.version}`,
           'accept-encoding': stream ? 'identity' : 'gzip',

@@ -36,6 +36,7 @@ class FileDiscovery {
   readonly #config: FileSdConfig;
   readonly #deps: DiscoveryDeps;
   readonly #watchers = new Map<string, { readonly watcher: FSWatcher; readonly identity: string }>();
+  #failures: string[] = [];
   #wake: () => void = () => undefined;
   /** The last good groups of each file that exists. */
   #groups = new Map<string, readonly TargetGroup[]>();
@@ -51,6 +52,7 @@ class FileDiscovery {
         mechanism: 'file',
         intervalMs: this.#config.refreshIntervalMs,
         refresh: () => this.#refresh(),
+        partialFailures: () => this.#failures,
         onStart: (wake) => {
           this.#wake = wake;
         },
@@ -69,6 +71,7 @@ class FileDiscovery {
   async #refresh(): Promise<TargetGroup[]> {
     const { clock, metrics } = this.#deps;
     const startedAtMs = clock.monotonicMs();
+    this.#failures = [];
     // Before reading, so that no change falls between the reading and the watching.
     await this.#watchDirectories();
     const paths = new Set<string>();
@@ -102,7 +105,11 @@ class FileDiscovery {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       metrics.fileReadErrors.inc();
-      log.error({ path, err: errorText(error) }, 'Failed to read a target file; keeping its previous targets');
+      this.#failures.push(`${path}: ${errorText(error)}`);
+      log.error(
+        { path, err: errorText(error) },
+        'Failed to read a target file; keeping its previous targets',
+      );
       return this.#groups.get(path);
     }
   }

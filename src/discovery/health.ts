@@ -21,11 +21,19 @@ export class ProviderHealth {
     const mechanism = this.#mechanism;
     const err = errorText(error);
     this.#deps.log.error({ mechanism, err }, 'Service discovery failed; keeping the previous targets');
-    const message = `Service discovery (${mechanism}) failed; keeping the previous targets: ${err}`;
+    this.report([err]);
+  }
+
+  /** Replaces the reported problems, without logging. */
+  report(reasons: readonly string[]): void {
     this.clear();
-    this.#withdraw = this.#deps.metrics.problems.watch(() => [
-      { code: 'discovery_failed', severity: 'error', message },
-    ]);
+    this.#withdraw = this.#deps.metrics.problems.watch(() =>
+      reasons.map((reason) => ({
+        code: 'discovery_failed',
+        severity: 'error',
+        message: `Service discovery (${this.#mechanism}) failed: ${reason}`,
+      })),
+    );
   }
 
   /** Call after a success, and when the provider stops. */

@@ -23,6 +23,8 @@ export interface RefreshOptions {
   readonly mechanism: string;
   readonly intervalMs: number;
   readonly refresh: (signal: AbortSignal) => Promise<readonly TargetGroup[]>;
+  /** Why parts of the last refresh failed, if any did. The mechanism has logged them. */
+  readonly partialFailures?: () => readonly string[];
   /** Given a function that asks for a refresh now; calls while one runs are folded into one more. */
   readonly onStart?: (wake: () => void) => void;
 }
@@ -50,7 +52,7 @@ export async function runRefreshLoop(
 }
 
 async function refreshOnce(
-  { mechanism, refresh }: RefreshOptions,
+  { mechanism, refresh, partialFailures }: RefreshOptions,
   { clock, metrics }: DiscoveryDeps,
   health: ProviderHealth,
   publish: Publish,
@@ -59,7 +61,7 @@ async function refreshOnce(
   const startedAtMs = clock.monotonicMs();
   try {
     const groups = await refresh(signal);
-    health.clear();
+    health.report(partialFailures?.() ?? []);
     if (!signal.aborted) publish(groups);
   } catch (error) {
     if (signal.aborted) return;

@@ -1,7 +1,14 @@
 /** The registry of discovery mechanisms. To add one, write its file and list it in `mechanisms`. */
+
+import { createAzureDiscovery } from './azure/discovery.ts';
 import type { DiscoveryConfig, MechanismName } from './config/sections.ts';
+import { createConsulDiscovery } from './consul/discovery.ts';
 import { createDnsDiscovery } from './dns/discovery.ts';
+import { createDockerDiscovery, dockerScope } from './docker/containers.ts';
+import { createSwarmDiscovery } from './docker/swarm.ts';
+import { createEc2Discovery } from './ec2/discovery.ts';
 import { createFileDiscovery } from './file.ts';
+import { createGceDiscovery } from './gce/discovery.ts';
 import { createHttpDiscovery } from './http.ts';
 import { createKubernetesDiscovery, kubernetesScope } from './kubernetes/discovery.ts';
 import type { DiscoveryDeps } from './refresh.ts';
@@ -21,8 +28,14 @@ interface Mechanism<Config> {
 const everyNode = (): DiscoveryScope => ({ kind: 'everyNode' });
 
 const mechanisms: { readonly [Config in DiscoveryConfig as Config['mechanism']]?: Mechanism<Config> } = {
+  azure: { create: createAzureDiscovery },
+  consul: { create: createConsulDiscovery },
   dns: { create: createDnsDiscovery },
+  docker: { create: createDockerDiscovery, scope: dockerScope },
+  dockerswarm: { create: createSwarmDiscovery },
+  ec2: { create: createEc2Discovery },
   file: { create: createFileDiscovery, scope: everyNode },
+  gce: { create: createGceDiscovery },
   http: { create: createHttpDiscovery },
   kubernetes: { create: createKubernetesDiscovery, scope: kubernetesScope },
   static: { create: createStaticDiscovery, scope: everyNode },

@@ -12,6 +12,8 @@ export interface TargetGroup {
   readonly targets: readonly Labels[];
   /** Common to all targets; a target's own labels win. */
   readonly labels: Labels;
+  /** Only this node knows the targets, so it scrapes them whichever node owns their shards. */
+  readonly isLocal?: true;
 }
 
 /** Receives everything that the mechanism knows at present, not a difference. */

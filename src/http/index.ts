@@ -11,4 +11,5 @@ export { secretReferenceWarnings } from './secret_references.ts';
 export { type OutgoingRequest, send, shownUrl } from './send.ts';
 export { type AwsSigner, createAwsSigner } from './sigv4.ts';
 export { statusText } from './status.ts';
+export { trustSystemRoots } from './system_roots.ts';
 export { tlsOptions } from './tls.ts';

@@ -11,26 +11,32 @@ const handOffDeadlineMs = 2_000;
 
 export class KeyPlacement {
   #table: ShardTable = emptyTable(1);
+  readonly #placedBy: (key: string) => string;
+
+  /** Keys for which `placedBy` returns the same text run on the same node. */
+  constructor(placedBy: (key: string) => string = (key) => key) {
+    this.#placedBy = placedBy;
+  }
 
   setTable(table: ShardTable): void {
     this.#table = table;
   }
 
   shardOf(key: string): number {
-    return shardOf(this.#table, key);
+    return shardOf(this.#table, this.#placedBy(key));
   }
 
   get options(): Pick<VirtualOptions<never>, 'place' | 'handOff'> {
     return {
       place: (key) => {
-        const owner = entryOf(this.#table, key)?.owner;
+        const owner = entryOf(this.#table, this.#placedBy(key))?.owner;
         return owner === '' ? undefined : owner;
       },
       handOff: {
         // Not the owner in the table before: this node may have missed tables, or have started just now. Who owned the
         // shard and does not know yet that it no longer does still has data of it.
         previous: (key) => {
-          const { replicas = [], holders = [] } = entryOf(this.#table, key) ?? {};
+          const { replicas = [], holders = [] } = entryOf(this.#table, this.#placedBy(key)) ?? {};
           return [...replicas, ...holders];
         },
         version: () => this.#table.version,

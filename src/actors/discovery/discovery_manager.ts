@@ -10,7 +10,8 @@ import type { ScrapeConfig } from '../../scrape/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { GroupMessage, WorkerMessage } from '../worker/messages.ts';
 import { type DiscoveryMessage, discoveryProps } from './discovery_actor.ts';
-import { groupMessage, sameGroups } from './group_messages.ts';
+import { groupMessages, sameGroups } from './group_messages.ts';
+import { WorkerFeed } from './worker_feed.ts';
 
 type JobConfig = Pick<ScrapeConfig<{ readonly mechanism: string }>, 'jobName' | 'serviceDiscoveryConfigs'>;
 
@@ -54,6 +55,7 @@ export class DiscoveryManager {
   readonly #create: CreateDiscovery;
   readonly #providers = new Map<string, Provider>();
   readonly #jobs = new Map<string, RunningJob>();
+  readonly #feeds = new WeakMap<ActorRef<WorkerMessage>, WorkerFeed>();
   #started = 0;
 
   constructor(
@@ -138,7 +140,7 @@ export class DiscoveryManager {
     // Most refreshes find what was there before; nobody needs to hear of it again.
     if (provider.found === found) return;
     provider.found = found;
-    const groups = found.map(groupMessage);
+    const groups = groupMessages(found, provider.groups);
     if (provider.groups !== undefined && sameGroups(provider.groups, groups)) return;
     provider.groups = groups;
     for (const [jobName, job] of this.#jobs) if (job.providers.has(text)) this.#publish(jobName, job);
@@ -159,6 +161,9 @@ export class DiscoveryManager {
 
   #forget(jobName: string, { timer }: RunningJob): void {
     timer?.cancel();
+    for (const worker of this.#workers.running) {
+      if (this.#feeds.get(worker)?.hasBase(jobName)) this.#tell(worker, jobName, []);
+    }
     const { name } = this.#listener;
     this.#deps.metrics.manager.discoveredTargets.remove({ name, config: jobName });
     this.#deps.metrics.manager.lastUpdate.remove({ name, config: jobName });
@@ -179,11 +184,14 @@ export class DiscoveryManager {
 
   /** Everything known so far, for a worker that has just started. */
   replayTo(worker: ActorRef<WorkerMessage>): void {
+    this.#feeds.get(worker)?.reset();
     for (const [jobName, job] of this.#jobs) this.#tell(worker, jobName, groupsOf(job));
   }
 
   #tell(worker: ActorRef<WorkerMessage>, job: string, groups: readonly GroupMessage[]): void {
-    worker.tellWhenRoom({ type: 'groups', job, groups }).catch((error: unknown) => {
+    const feed = this.#feeds.get(worker) ?? new WorkerFeed(worker, this.#deps.clock);
+    this.#feeds.set(worker, feed);
+    feed.send(job, groups).catch((error: unknown) => {
       this.#deps.metrics.manager.delayedUpdates.inc({ name: this.#listener.name });
       this.#deps.log.error({ job, err: errorText(error) }, 'Failed to send targets to a worker');
     });

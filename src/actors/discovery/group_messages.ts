@@ -1,16 +1,45 @@
 /** Target groups as they cross threads and nodes, and whether there is news in them. */
 import type { TargetGroup } from '../../discovery/index.ts';
+import { fromFlat } from '../../model/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 
-export function groupMessage({ source, targets, labels }: TargetGroup): GroupMessage {
-  return { source, targets: targets.map((target) => target.flat), labels: labels.flat };
+const messages = new WeakMap<TargetGroup, GroupMessage>();
+const targetGroups = new WeakMap<GroupMessage, TargetGroup>();
+
+/** Groups that equal one in `previous` keep its identity, which is what deltas go by. */
+export function groupMessages(
+  found: readonly TargetGroup[],
+  previous: readonly GroupMessage[] = [],
+): GroupMessage[] {
+  let bySource: Map<string, GroupMessage> | undefined;
+  return found.map((group) => {
+    const known = messages.get(group);
+    if (known !== undefined) return known;
+    bySource ??= new Map(previous.map((message) => [message.source, message]));
+    const fresh = { ...group, targets: group.targets.map(({ flat }) => flat), labels: group.labels.flat };
+    const before = bySource.get(group.source);
+    const message = before !== undefined && sameGroup(fresh, before) ? before : fresh;
+    messages.set(group, message);
+    return message;
+  });
+}
+
+/** Returns the same object for the same message. */
+export function targetGroup(message: GroupMessage): TargetGroup {
+  const group = targetGroups.get(message) ?? {
+    source: message.source,
+    targets: message.targets.map(fromFlat),
+    labels: fromFlat(message.labels),
+  };
+  targetGroups.set(message, group);
+  return group;
 }
 
 const sameTexts = (a: readonly string[], b: readonly string[]): boolean =>
   a.length === b.length && a.every((text, i) => text === b[i]);
 
 export const sameGroups = (a: readonly GroupMessage[], b: readonly GroupMessage[]): boolean =>
-  a.length === b.length && a.every((group, i) => sameGroup(group, b[i]));
+  a.length === b.length && a.every((group, i) => group === b[i] || sameGroup(group, b[i]));
 
 function sameGroup(a: GroupMessage, b: GroupMessage | undefined): boolean {
   return (

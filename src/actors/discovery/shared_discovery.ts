@@ -10,28 +10,32 @@ import {
   createDiscovery,
   type Discovery,
   type DiscoveryDeps,
+  discoveryScope,
   type Publish,
-  type TargetGroup,
 } from '../../discovery/index.ts';
-import { fromFlat } from '../../model/index.ts';
 import type { ActorSystem, NodeLink, VirtualActors } from '../../runtime/index.ts';
 import { KeyPlacement } from '../../shards/index.ts';
 import { jsonMessages } from '../json_messages.ts';
-import type { GroupMessage } from '../worker/messages.ts';
 import type { CreateDiscovery } from './discovery_manager.ts';
+import { DeltaReceiver } from './group_delta.ts';
+import { targetGroup } from './group_messages.ts';
+import { MachineTargets } from './machine_targets.ts';
 import {
+  type Cursor,
   type FollowAnswer,
   holdMs,
   type SharedDiscoveryMessage,
   sharedDiscoveryProps,
 } from './shared_discovery_actor.ts';
 
-/** What a node has itself, or reads from its own disk, is nobody else's business. */
-const localMechanisms: readonly string[] = ['static', 'file'];
 const followDeadlineMs = holdMs + 5_000;
 const retryMs = 1_000;
 /** Without an answer for so long a node asks for itself: longer than a failover takes. */
 const aloneAfterMs = 30_000;
+
+const noTransfer: Cursor = { version: '', offset: 0 };
+
+const digest = (text: string): string => createHash('sha256').update(text).digest('hex');
 
 type Section = Parameters<CreateDiscovery>[0];
 
@@ -39,7 +43,9 @@ export class SharedDiscoveries {
   readonly #deps: DiscoveryDeps;
   readonly #createOwn: CreateDiscovery;
   readonly #virtual: VirtualActors<SharedDiscoveryMessage>;
-  readonly #placement = new KeyPlacement();
+  /** A key with an affinity is placed by that prefix alone. */
+  readonly #placement = new KeyPlacement((key) => key.replace(/-.*/, ''));
+  readonly #machine = new MachineTargets();
   /** Those that are followed here, and by how many, by their keys. */
   readonly #sections = new Map<string, { readonly section: Section; followers: number }>();
   #lives = 0;
@@ -69,6 +75,7 @@ export class SharedDiscoveries {
 
   setTable(table: ShardTable): void {
     this.#placement.setTable(table);
+    this.#machine.setTable(table);
     this.#virtual
       .placementChanged()
       .catch((error: unknown) =>
@@ -79,13 +86,17 @@ export class SharedDiscoveries {
   /** As createDiscovery. */
   readonly create: CreateDiscovery = (section, deps) => {
     const own = this.#createOwn(section, deps);
-    if (own === undefined || localMechanisms.includes(section.mechanism)) return own;
+    const { kind } = discoveryScope(section);
+    if (own === undefined || kind === 'everyNode') return own;
+    if (kind === 'machine') return this.#machine.wrap(own);
     return { start: (publish, signal) => this.#follow(section, own, publish, signal) };
   };
 
   /** Sections may hold secrets: a key tells nothing of them. */
   #keyOf(section: Section): string {
-    return createHash('sha256').update(JSON.stringify(section)).digest('hex');
+    const scope = discoveryScope(section);
+    const prefix = scope.kind === 'cluster' && scope.affinity ? `${digest(scope.affinity).slice(0, 8)}-` : '';
+    return prefix + digest(JSON.stringify(section));
   }
 
   #make(key: string): Discovery | undefined {
@@ -99,15 +110,21 @@ export class SharedDiscoveries {
     this.#sections.set(key, entry);
     entry.followers++;
     const standIn = new StandIn(own, publish, signal, this.#deps);
+    const receiver = new DeltaReceiver();
     let known = '';
+    let cursor = noTransfer;
     while (!signal.aborted) {
       standIn.arm();
       try {
-        const answer = await this.#ask(key, known, signal);
+        const answer = await this.#ask(key, known, cursor, signal);
         standIn.relieve();
         if (answer.version === '') continue;
-        known = answer.version;
-        publish(answer.groups.map(targetGroup));
+        const { version, delta } = answer;
+        const groups = delta === undefined ? answer.groups : receiver.receive(delta);
+        cursor = delta !== undefined && delta.end < delta.total ? { version, offset: delta.end } : noTransfer;
+        if (groups === undefined) continue;
+        known = version;
+        publish(groups.map(targetGroup));
       } catch (error) {
         if (signal.aborted) break;
         this.#deps.log.debug(
@@ -122,24 +139,18 @@ export class SharedDiscoveries {
   }
 
   /** Rejects at once when the signal is aborted. */
-  #ask(key: string, known: string, signal: AbortSignal): Promise<FollowAnswer> {
+  #ask(key: string, known: string, cursor: Cursor, signal: AbortSignal): Promise<FollowAnswer> {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => reject(signal.reason);
       signal.addEventListener('abort', onAbort, { once: true });
       this.#virtual
         .ref(key)
-        .ask<FollowAnswer>((replyTo) => ({ type: 'follow', known, replyTo }), followDeadlineMs)
+        .ask<FollowAnswer>((replyTo) => ({ type: 'follow', known, cursor, replyTo }), followDeadlineMs)
         .then(resolve, reject)
         .finally(() => signal.removeEventListener('abort', onAbort));
     });
   }
 }
-
-const targetGroup = ({ source, targets, labels }: GroupMessage): TargetGroup => ({
-  source,
-  targets: targets.map(fromFlat),
-  labels: fromFlat(labels),
-});
 
 /** The mechanism on this node itself, for as long as nobody answers. */
 class StandIn {

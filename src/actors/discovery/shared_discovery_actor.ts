@@ -8,31 +8,49 @@ import { CodedError } from '../../base/index.ts';
 import type { Discovery, TargetGroup } from '../../discovery/index.ts';
 import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../runtime/index.ts';
 import { actorErrorCodes } from '../../shards/index.ts';
-import type { GroupMessage } from '../worker/messages.ts';
-import { groupMessage, sameGroups } from './group_messages.ts';
+import type { GroupMessage, GroupsDelta } from '../worker/messages.ts';
+import { deltaPage } from './group_delta.ts';
+import { groupMessages, sameGroups } from './group_messages.ts';
 
 /** How long a follower waits at most for news. */
 export const holdMs = 20_000;
 /** Without followers the actor ends after this. */
 const idleMs = 3 * holdMs;
+/** A follower that is further behind gets the whole list again. */
+const versionsKept = 8;
 
 export interface FollowAnswer {
   /** Of the targets; empty when there is nothing new. */
   readonly version: string;
   readonly groups: readonly GroupMessage[];
+  /** Replaces `groups` for a follower that sent a cursor. */
+  readonly delta?: GroupsDelta;
+}
+
+/** Where a paged transfer continues. The version is empty when none is in progress. */
+export interface Cursor {
+  readonly version: string;
+  readonly offset: number;
+}
+
+interface Follow {
+  readonly type: 'follow';
+  /** The version that the follower has, empty at first. */
+  readonly known: string;
+  /** Release 0.1.0 neither sends nor reads this, and exchanges whole lists. */
+  readonly cursor?: Cursor;
+  readonly replyTo: ReplyTo<FollowAnswer>;
 }
 
 export type SharedDiscoveryMessage =
   | { readonly type: 'published'; readonly groups: readonly TargetGroup[] }
   | { readonly type: 'failed'; readonly error: unknown }
-  /** `known`: the version that the follower has, empty at first. */
-  | { readonly type: 'follow'; readonly known: string; readonly replyTo: ReplyTo<FollowAnswer> }
+  | Follow
   /** Answers all who have waited long enough. */
   | { readonly type: 'release' }
   | { readonly type: 'idle' };
 
-interface Waiting {
-  readonly replyTo: ReplyTo<FollowAnswer>;
+interface Waiting extends Follow {
   readonly sinceMs: number;
 }
 
@@ -43,6 +61,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   readonly #discovery: Discovery | undefined;
   /** Told apart from that of any other place or life. */
   readonly #life: string;
+  readonly #versions = new Map<string, readonly GroupMessage[]>();
   #count = 0;
   #current: FollowAnswer | undefined;
   #waiting: Waiting[] = [];
@@ -67,7 +86,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
       case 'failed':
         throw message.error;
       case 'follow':
-        this.#follow(message.known, message.replyTo, context);
+        this.#follow(message, context);
         break;
       case 'release':
         this.#release(context);
@@ -79,19 +98,27 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   }
 
   #publish(found: readonly TargetGroup[]): void {
-    const groups = found.map(groupMessage);
+    const groups = groupMessages(found, this.#current?.groups);
     // Most refreshes find what was there before.
     if (this.#current !== undefined && sameGroups(this.#current.groups, groups)) return;
     this.#current = { version: `${this.#life}/${++this.#count}`, groups };
-    for (const { replyTo } of this.#waiting) replyTo.ok(this.#current);
+    this.#versions.set(this.#current.version, groups);
+    this.#versions.delete(`${this.#life}/${this.#count - versionsKept}`);
+    for (const follow of this.#waiting) follow.replyTo.ok(this.#answer(follow, this.#current));
     this.#waiting = [];
   }
 
-  #follow(
-    known: string,
-    replyTo: ReplyTo<FollowAnswer>,
-    context: ActorContext<SharedDiscoveryMessage>,
-  ): void {
+  #answer({ known, cursor }: Follow, current: FollowAnswer): FollowAnswer {
+    if (cursor === undefined) return current;
+    const base = this.#versions.get(known) ?? [];
+    const resumed = this.#versions.get(cursor.version);
+    return resumed === undefined
+      ? { version: current.version, groups: [], delta: deltaPage(base, current.groups, 0) }
+      : { version: cursor.version, groups: [], delta: deltaPage(base, resumed, cursor.offset) };
+  }
+
+  #follow(follow: Follow, context: ActorContext<SharedDiscoveryMessage>): void {
+    const { known, replyTo } = follow;
     if (this.#discovery === undefined) {
       replyTo.fail(
         new CodedError(actorErrorCodes.notConfigured, 'the node is not configured for this discovery'),
@@ -101,10 +128,10 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
     }
     context.startTimer('idle', idleMs, { type: 'idle' });
     if (this.#current !== undefined && this.#current.version !== known) {
-      replyTo.ok(this.#current);
+      replyTo.ok(this.#answer(follow, this.#current));
       return;
     }
-    this.#waiting.push({ replyTo, sinceMs: context.clock.monotonicMs() });
+    this.#waiting.push({ ...follow, sinceMs: context.clock.monotonicMs() });
     if (this.#waiting.length === 1) context.startTimer('release', holdMs, { type: 'release' });
   }
 

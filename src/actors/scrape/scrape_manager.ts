@@ -33,7 +33,8 @@ import {
 } from '../../scrape/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
 import { lagMaxMs } from '../../tsdb/index.ts';
-import type { GroupMessage, ScrapeSettings } from '../worker/messages.ts';
+import { DeltaReceiver } from '../discovery/group_delta.ts';
+import type { GroupMessage, GroupsDelta, ScrapeSettings } from '../worker/messages.ts';
 import { ScrapeDrain } from './scrape_drain.ts';
 import { ScrapePool } from './scrape_pool.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
@@ -79,6 +80,7 @@ export class ScrapeManager {
   readonly #columns = new ColumnPool();
   readonly #bodyRoom = new BodyRoom();
   readonly #pools = new Map<string, ScrapePool>();
+  readonly #deltas = new Map<string, DeltaReceiver>();
   readonly #running = new Map<string, RunningTarget>();
   /** Gone from discovery, waiting to write their staleness markers. */
   readonly #ending = new Map<string, RunningTarget>();
@@ -212,6 +214,18 @@ export class ScrapeManager {
   }
 
   setGroups(job: string, groups: readonly GroupMessage[]): void {
+    this.#deltas.delete(job);
+    this.#sync(job, groups);
+  }
+
+  applyDelta(job: string, delta: GroupsDelta): void {
+    const receiver = this.#deltas.get(job) ?? new DeltaReceiver();
+    this.#deltas.set(job, receiver);
+    const groups = receiver.receive(delta);
+    if (groups !== undefined) this.#sync(job, groups);
+  }
+
+  #sync(job: string, groups: readonly GroupMessage[]): void {
     const pool = this.#pools.get(job);
     if (pool === undefined) return;
     const { clock, log } = this.#deps;
@@ -233,12 +247,12 @@ export class ScrapeManager {
     const discovered = new Set<string>();
     const wanted = new Set<string>();
     for (const [job, pool] of this.#pools) {
-      const { targets, refusal } = pool.discovered();
+      const { targets, local, refusal } = pool.discovered();
       let own = 0;
       for (const target of targets) {
         const key = `${job}\uffff${target.labels.key()}`;
         discovered.add(key);
-        if (!this.#isMine(target)) continue;
+        if (!this.#isMine(target, local.has(target))) continue;
         wanted.add(key);
         own++;
         this.#keepRunning(key, job, pool, target, refusal);
@@ -262,9 +276,9 @@ export class ScrapeManager {
     return this.#drain.run(this.#deps.clock, () => scraping().length > 0, abandon);
   }
 
-  #isMine(target: Target): boolean {
+  #isMine(target: Target, isLocal: boolean): boolean {
     const shard = this.#router.shardOf(target.publicLabels);
-    return this.#view.owns(shard) && this.#hosted.isMine(shard);
+    return (isLocal || this.#view.owns(shard)) && this.#hosted.isMine(shard);
   }
 
   #keepRunning(key: string, job: string, pool: ScrapePool, target: Target, refusal: string): void {

@@ -13,6 +13,8 @@ import type { GroupMessage } from '../worker/messages.ts';
 
 export interface DiscoveredTargets {
   readonly targets: readonly Target[];
+  /** The targets that only this node has discovered. */
+  readonly local: ReadonlySet<Target>;
   readonly others: readonly Exclude<TargetOrDropped, Target>[];
   /** Non-empty when the job has more targets than its target_limit: all of them then fail. */
   readonly refusal: string;
@@ -25,6 +27,8 @@ export class ScrapePool {
   /** Opened anew with every configuration. */
   failureLog: FailureLog | undefined;
   readonly #relabeler: Relabeler;
+  /** An unchanged group is not relabeled again. */
+  readonly #relabeled = new WeakMap<GroupMessage, readonly TargetOrDropped[]>();
   #groups: readonly GroupMessage[] = [];
   #discovered: DiscoveredTargets | undefined;
 
@@ -54,9 +58,14 @@ export class ScrapePool {
   #populate(): DiscoveredTargets {
     const byKey = new Map<string, Target>();
     const others: Exclude<TargetOrDropped, Target>[] = [];
+    const local = new Set<Target>();
     for (const group of this.#groups) {
-      for (const own of group.targets) {
-        const outcome = populateTarget(joined(group.labels, own), this.config, this.#relabeler);
+      const outcomes =
+        this.#relabeled.get(group) ??
+        group.targets.map((own) => populateTarget(joined(group.labels, own), this.config, this.#relabeler));
+      this.#relabeled.set(group, outcomes);
+      for (const outcome of outcomes) {
+        if (outcome.kind === 'target' && group.isLocal) local.add(outcome);
         if (outcome.kind === 'target') byKey.set(outcome.labels.key(), outcome);
         else others.push(outcome);
       }
@@ -64,7 +73,7 @@ export class ScrapePool {
     const limit = this.config.targetLimit;
     const isOver = limit > 0 && byKey.size > limit;
     const refusal = isOver ? `target_limit exceeded (number of targets: ${byKey.size}, limit: ${limit})` : '';
-    return { targets: [...byKey.values()], others, refusal };
+    return { targets: [...byKey.values()], local, others, refusal };
   }
 }
 

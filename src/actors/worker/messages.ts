@@ -24,6 +24,16 @@ export interface GroupMessage {
   readonly source: string;
   readonly targets: readonly LabelsFlat[];
   readonly labels: LabelsFlat;
+  /** See TargetGroup. */
+  readonly isLocal?: true;
+}
+
+/** Positions `offset` to `end` of a list of `total` groups. Each part is a new group or a range of the previous list. */
+export interface GroupsDelta {
+  readonly offset: number;
+  readonly end: number;
+  readonly total: number;
+  readonly parts: readonly (GroupMessage | { readonly from: number; readonly to: number })[];
 }
 
 export interface ScrapeSettings {
@@ -127,6 +137,7 @@ export type WorkerMessage =
   | { readonly type: 'scrape'; readonly settings: ScrapeSettings; readonly replyTo: ReplyTo<void> }
   /** The node is stopping: answered when the scrapes in flight are stored. */
   | { readonly type: 'drainScrapes'; readonly replyTo: ReplyTo<void> }
+  | { readonly type: 'groupsDelta'; readonly job: string; readonly delta: GroupsDelta }
   | { readonly type: 'groups'; readonly job: string; readonly groups: readonly GroupMessage[] }
   | {
       readonly type: 'report';

@@ -126,6 +126,9 @@ class WorkerBehavior implements Behavior<Message> {
       case 'scrape':
         settle(this.#configure(message.settings), message.replyTo);
         break;
+      case 'groupsDelta':
+        this.#parts.scrapes.applyDelta(message.job, message.delta);
+        break;
       case 'groups':
         this.#parts.scrapes.setGroups(message.job, message.groups);
         break;

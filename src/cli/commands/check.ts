@@ -1,6 +1,8 @@
 /** The subcommands and options of `torchring check`. */
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { parseGoDuration } from '../../config/index.ts';
 import { type CheckKind, runCheck } from '../check.ts';
+import { checkDiscovery } from '../check_discovery.ts';
 import type { Cli } from '../command.ts';
 import { addNames } from '../options.ts';
 
@@ -45,5 +47,26 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
         };
         cli.setExitCode(await run(kind, files, options, cli));
       });
+  }
+  check
+    .command('service-discovery')
+    .description("Run a job's service discovery, and print its targets before and after relabeling")
+    .argument('<file>', 'prometheus.yml')
+    .argument('<job>', 'name of the scrape job')
+    .addOption(
+      new Option('--timeout <duration>', 'Maximum time to wait for results.')
+        .argParser(timeoutMs)
+        .default(30_000, '30s'),
+    )
+    .action(async (file: string, job: string, { timeout }: { timeout: number }) => {
+      cli.setExitCode(await checkDiscovery(file, job, timeout, cli));
+    });
+}
+
+function timeoutMs(text: string): number {
+  try {
+    return parseGoDuration(text);
+  } catch {
+    throw new InvalidArgumentError('Expected a duration such as 30s.');
   }
 }

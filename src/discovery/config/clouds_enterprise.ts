@@ -40,14 +40,15 @@ export const azureSd: ObjectDecoder<AzureSdConfig> = mechanism<AzureSdConfig>(
     refreshIntervalMs: field('refresh_interval', duration, 5 * minuteMs),
     httpClientConfig: decode.inline(httpClient()),
   },
-  (config, report) => {
+  (config, report, scope) => {
     const method = config.authenticationMethod;
+    const isNewerMethod = method === 'WorkloadIdentity' && scope?.context.compatibility !== '3.5';
     require(config.subscriptionId, 'azure', 'subscription_id', report);
     if (method === 'OAuth') {
       require(config.tenantId, 'azure', 'tenant_id', report);
       require(config.clientId, 'azure', 'client_id', report);
       require(config.clientSecret, 'azure', 'client_secret', report);
-    } else if (method !== 'ManagedIdentity' && method !== 'SDK') {
+    } else if (method !== 'ManagedIdentity' && method !== 'SDK' && !isNewerMethod) {
       report(
         `unknown authentication_type "${method}". Supported types are "OAuth", "ManagedIdentity" or "SDK"`,
         'authentication_method',

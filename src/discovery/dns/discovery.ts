@@ -43,6 +43,7 @@ export function createDnsDiscovery(
           mechanism: 'dns',
           intervalMs: config.refreshIntervalMs,
           refresh: (stop) => lookups.refresh(stop),
+          partialFailures: () => lookups.failures,
         },
         deps,
         publish,
@@ -52,6 +53,7 @@ export function createDnsDiscovery(
 }
 
 class DnsLookups {
+  failures: string[] = [];
   readonly #config: DnsSdConfig;
   readonly #deps: DiscoveryDeps;
   readonly #resolver: Resolver;
@@ -65,6 +67,7 @@ class DnsLookups {
   }
 
   async refresh(signal: AbortSignal): Promise<readonly TargetGroup[]> {
+    this.failures = [];
     const names = [...new Set(this.#config.names)];
     const waiting = names.values();
     const work = async (): Promise<void> => {
@@ -87,6 +90,7 @@ class DnsLookups {
     } catch (error) {
       if (signal.aborted) return;
       metrics.dnsLookupFailures.inc();
+      this.failures.push(`${name}: ${errorText(error)}`);
       log.error({ name, err: errorText(error) }, 'DNS lookup failed; keeping the previous targets');
     }
   }

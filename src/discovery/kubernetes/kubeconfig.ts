@@ -1,8 +1,18 @@
-/** Credentials from a kubeconfig file, including exec plugins and OIDC. Loaded on first use. */
+/**
+ * Credentials from a kubeconfig file. Loaded on first use. It imports single modules of the Kubernetes library, because
+ * the library's entry point loads the generated client of every API.
+ */
 import { readFile } from 'node:fs/promises';
 import type { RequestOptions } from 'node:https';
 import { dirname, resolve } from 'node:path';
-import { KubeConfig } from '@kubernetes/client-node/dist/config.js';
+import {
+  type Cluster,
+  newClusters,
+  newContexts,
+  newUsers,
+  type User,
+} from '@kubernetes/client-node/dist/config_types.js';
+import { ExecAuth } from '@kubernetes/client-node/dist/exec_auth.js';
 import { parse } from 'yaml';
 import type { HttpClientConfig } from '../../config/index.ts';
 import { readSecret } from '../../http/index.ts';
@@ -13,54 +23,71 @@ export interface ServerConnection {
   readonly http: HttpClientConfig;
 }
 
+interface KubeconfigFile {
+  readonly 'current-context'?: string;
+  readonly contexts?: unknown;
+  readonly clusters?: unknown;
+  readonly users?: { name: string; user?: { tokenFile?: string } }[];
+}
+
 export class Kubeconfig {
   readonly #file: string;
-  #text: string | undefined;
-  /** Kept while the file is unchanged, because it caches the tokens of exec plugins. */
-  #config = new KubeConfig();
-  #tokenFile: string | undefined;
+  /** Caches a plugin's credentials until they expire. */
+  readonly #exec = new ExecAuth();
 
   constructor(file: string) {
     this.#file = file;
   }
 
   async connection(defaults: HttpClientConfig): Promise<ServerConnection> {
-    await this.#reload();
-    const cluster = this.#config.getCurrentCluster();
-    if (!cluster) throw new Error('current-context names no cluster');
+    const { cluster, user, tokenFile } = await this.#currentContext();
     const headers: Record<string, string> = {};
+    const token = tokenFile ? await readSecret(this.#path(tokenFile), 'tokenFile') : user.token;
+    if (token) headers['Authorization'] = `Bearer ${token}`;
+    else if (user.username)
+      headers['Authorization'] =
+        `Basic ${Buffer.from(`${user.username}:${user.password}`).toString('base64')}`;
+    if (user.impersonateUser) headers['Impersonate-User'] = user.impersonateUser;
     const options: RequestOptions = { headers };
-    // Like kubectl, send no credentials over plain HTTP.
-    if (!cluster.server.startsWith('http:')) {
-      await this.#config.applyToHTTPSOptions(options);
-      Object.assign(headers, options.headers);
-      if (options.auth) headers['Authorization'] = `Basic ${Buffer.from(options.auth).toString('base64')}`;
-      if (this.#tokenFile)
-        headers['Authorization'] = `Bearer ${await readSecret(this.#tokenFile, 'tokenFile')}`;
+    if (user.exec) {
+      if (user.exec.command?.includes('/')) user.exec.command = this.#path(user.exec.command);
+      await this.#exec.applyAuthentication(user, options);
     }
     const tlsConfig = {
       ...defaults.tlsConfig,
-      ca: String(options.ca ?? ''),
-      cert: String(options.cert ?? ''),
-      key: String(options.key ?? ''),
+      ca: await this.#pem(cluster.caData, cluster.caFile),
+      cert: String(options.cert ?? (await this.#pem(user.certData, user.certFile))),
+      key: String(options.key ?? (await this.#pem(user.keyData, user.keyFile))),
       serverName: cluster.tlsServerName ?? '',
       insecureSkipVerify: cluster.skipTLSVerify === true,
     };
-    const proxy = { proxyUrl: cluster.proxyUrl ?? '', proxyFromEnvironment: !cluster.proxyUrl };
-    return { server: cluster.server, headers, http: { ...defaults, ...proxy, tlsConfig } };
+    const http = {
+      ...defaults,
+      tlsConfig,
+      proxyUrl: cluster.proxyUrl ?? '',
+      proxyFromEnvironment: !cluster.proxyUrl,
+    };
+    // Like kubectl, send no credentials over plain HTTP.
+    return { server: cluster.server, headers: cluster.server.startsWith('http:') ? {} : headers, http };
   }
 
-  async #reload(): Promise<void> {
-    const text = await readFile(this.#file, 'utf8');
-    if (text === this.#text) return;
-    const config = new KubeConfig();
-    config.loadFromString(text);
-    config.makePathsAbsolute(dirname(this.#file));
-    // The library does not follow a rotating tokenFile.
-    const { users } = parse(text) as { users?: { name: string; user?: { tokenFile?: string } }[] };
-    const tokenFile = users?.find(({ name }) => name === config.getCurrentUser()?.name)?.user?.tokenFile;
-    this.#tokenFile = tokenFile && resolve(dirname(this.#file), tokenFile);
-    this.#config = config;
-    this.#text = text;
+  async #currentContext(): Promise<{ cluster: Cluster; user: User; tokenFile: string | undefined }> {
+    const file: KubeconfigFile = parse(await readFile(this.#file, 'utf8')) ?? {};
+    const context = newContexts(file.contexts).find(({ name }) => name === file['current-context']);
+    const cluster = newClusters(file.clusters).find(({ name }) => name === context?.cluster);
+    if (cluster === undefined) throw new Error('current-context names no cluster');
+    const entry = file.users?.find(({ name }) => name === context?.user);
+    const user: User = newUsers(entry ? [entry] : [])[0] ?? { name: '' };
+    if (user.authProvider) throw new Error('auth-provider is not supported; use an exec plugin');
+    return { cluster, user, tokenFile: entry?.user?.tokenFile };
+  }
+
+  #path(path: string): string {
+    return resolve(dirname(this.#file), path);
+  }
+
+  async #pem(base64: string | undefined, file: string | undefined): Promise<string> {
+    if (base64) return Buffer.from(base64, 'base64').toString();
+    return file ? readFile(this.#path(file), 'utf8') : '';
   }
 }
