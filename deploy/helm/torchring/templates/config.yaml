@@ -1,0 +1,37 @@
+{{- $jobs := tpl (.Files.Get "files/scrape_configs.yaml") . | fromYaml }}
+{{- with $jobs.Error }}{{ fail . }}{{ end }}
+{{- $config := deepCopy (.Values.config | default dict) }}
+{{- $_ := set $config "scrape_configs" (concat ($jobs.scrape_configs | default list) ($config.scrape_configs | default list)) }}
+{{- $_ = set $config "rule_files" (prepend ($config.rule_files | default list) "rules.yml") }}
+
+{{- $groups := .Values.ruleGroups }}
+{{- $defaults := .Values.defaultRules }}
+{{- if $defaults.enabled }}
+  {{- $text := .Files.Get "files/alerts.yaml" | replace "DOWN_FOR" $defaults.downFor | replace "USAGE_FOR" $defaults.usageFor | replace "USAGE_PERCENT" (toString $defaults.usagePercent) }}
+  {{- $rules := list }}
+  {{- range (fromYaml $text).rules }}
+    {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
+  {{- end }}
+  {{- $groups = prepend $groups (dict "name" "torchring-defaults" "rules" $rules) }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "torchring.metadata" (list . "") | nindent 2 }}
+data:
+  prometheus.yml: |
+    {{- toYaml $config | nindent 4 }}
+  rules.yml: |
+    {{- toYaml (dict "groups" $groups) | nindent 4 }}
+---
+# These depend on the number of replicas. They are outside the pod template so that scaling restarts no pod.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "torchring.metadata" (list . "-bootstrap") | nindent 2 }}
+data:
+  # All replicas, so that pods added later can never bootstrap a cluster of their own.
+  TORCHRING_CLUSTER_EXPECT: {{ quote .Values.replicas }}
+  {{- if gt (int .Values.replicas) 1 }}
+  TORCHRING_CLUSTER_JOIN: {{ include "torchring.name" . }}-headless.{{ .Release.Namespace }}.svc:{{ .Values.ports.cluster }}
+  {{- end }}

@@ -1,0 +1,25 @@
+{{- if .Values.operatorResources.installCRDs }}
+{{- range list "ServiceMonitor" "PodMonitor" "Probe" "PrometheusRule" }}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: {{ lower . }}s.monitoring.coreos.com
+  # Deleting a definition would delete the objects of other releases.
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  group: monitoring.coreos.com
+  scope: Namespaced
+  names: {kind: {{ . }}, singular: {{ lower . }}, plural: {{ lower . }}s}
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      schema:
+        openAPIV3Schema:
+          type: object
+          required: [spec]
+          properties:
+            spec: {type: object, x-kubernetes-preserve-unknown-fields: true}
+{{- end }}
+{{- end }}

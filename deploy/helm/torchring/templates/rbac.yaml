@@ -1,0 +1,55 @@
+{{- $account := include "torchring.name" . }}
+{{- $role := printf "%s-%s" $account .Release.Namespace }}
+{{- $subjects := list (dict "kind" "ServiceAccount" "name" $account "namespace" .Release.Namespace) | toJson }}
+{{- $operator := .Values.operatorResources }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "torchring.metadata" (list . "") | nindent 2 }}
+  annotations: {{ toJson .Values.serviceAccount.annotations }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: {{ $role }}}
+rules:
+  - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
+  - {apiGroups: [""], resources: [pods, services, endpoints, namespaces], verbs: [list, watch]}
+  - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
+  - {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list, watch]}
+  {{- if or .Values.scrape.kubelet .Values.scrape.cadvisor }}
+  - {apiGroups: [""], resources: [nodes/metrics], verbs: [get]}
+  {{- end }}
+  {{- if .Values.scrape.apiServer }}
+  - {nonResourceURLs: [/metrics], verbs: [get]}
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: {{ $role }}}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $role }}}
+subjects: {{ $subjects }}
+{{- if $operator.enabled }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: {{ $role }}-monitors}
+rules:
+  - apiGroups: [monitoring.coreos.com]
+    resources: [servicemonitors, podmonitors, probes, prometheusrules]
+    verbs: [list, watch]
+  {{- if $operator.readSecrets }}
+  - {apiGroups: [""], resources: [secrets, configmaps], verbs: [get]}
+  {{- end }}
+{{- range $operator.namespaces | default (list "") }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ if . }}RoleBinding{{ else }}ClusterRoleBinding{{ end }}
+metadata:
+  name: {{ $role }}-monitors
+  {{- with . }}
+  namespace: {{ quote . }}
+  {{- end }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $role }}-monitors}
+subjects: {{ $subjects }}
+{{- end }}
+{{- end }}

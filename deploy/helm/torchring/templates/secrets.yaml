@@ -1,0 +1,23 @@
+{{- if not .Values.existingClusterSecret }}
+{{- $existing := lookup "v1" "Secret" .Release.Namespace (printf "%s-cluster" (include "torchring.name" .)) }}
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "torchring.metadata" (list . "-cluster") | nindent 2 }}
+# Nodes with different secrets refuse each other, so a tool that renders a new one must fail instead.
+immutable: true
+data:
+  secret: {{ dig "data" "secret" (randAlphaNum 64 | b64enc) $existing | quote }}
+{{- end }}
+{{- if not .Values.alertmanager.existingSecret }}
+{{- $nobody := dict "route" (dict "receiver" "nobody") "receivers" (list (dict "name" "nobody")) }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "torchring.metadata" (list . "-alertmanager") | nindent 2 }}
+data:
+  alertmanager.yml: {{ .Values.alertmanager.config | default $nobody | toYaml | b64enc | quote }}
+{{- else if .Values.alertmanager.config }}
+{{- fail "Set only one of alertmanager.config and alertmanager.existingSecret" }}
+{{- end }}

@@ -1,0 +1,133 @@
+{{- $name := include "torchring.name" . }}
+{{- $selector := include "torchring.selector" (list . "server") | fromYaml }}
+{{- $ports := .Values.ports }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "torchring.metadata" (list . "") | nindent 2 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-headless
+  # A pod needs a quorum to become ready, so all start together. Updates still replace one at a time.
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  selector:
+    matchLabels: {{ toJson $selector }}
+  template:
+    metadata:
+      labels: {{ merge (dict) $selector .Values.podLabels | toJson }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      {{- include "torchring.pod" . | nindent 6 }}
+      serviceAccountName: {{ $name }}
+      terminationGracePeriodSeconds: 60
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      affinity: {{ toJson .Values.affinity }}
+      tolerations: {{ toJson .Values.tolerations }}
+      topologySpreadConstraints:
+        {{- range $key, $policy := dict "topology.kubernetes.io/zone" .Values.zoneSpread "kubernetes.io/hostname" "ScheduleAnyway" }}
+        - topologyKey: {{ $key }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $policy }}
+          labelSelector:
+            matchLabels: {{ toJson $selector }}
+        {{- end }}
+      containers:
+        - name: torchring
+          {{- include "torchring.container" . | nindent 10 }}
+          args:
+            - node
+            - --config.file=/etc/torchring/config/prometheus.yml
+            - --alertmanager.config.file=/etc/torchring/alertmanager/alertmanager.yml
+            - --enable-feature=auto-reload-config
+            - --config.auto-reload-interval={{ .Values.reloadInterval }}
+            - --storage.tsdb.path=/data/torchring
+            - --storage.tsdb.retention.time={{ .Values.retention }}
+            - --web.listen-address=0.0.0.0:{{ $ports.http }}
+            - --alertmanager.listen-address=0.0.0.0:{{ $ports.alertmanager }}
+            - {{ printf "--web.external-url=%s" (.Values.externalUrl | default (printf "http://%s.%s.svc:%v" $name .Release.Namespace $ports.http)) | quote }}
+            - --web.route-prefix=/
+            - --node.id=$(POD_NAME)
+            - --kubernetes.node-name=$(NODE_NAME)
+            - --cluster.name={{ $name }}
+            - --cluster.listen-address=[$(POD_IP)]:{{ $ports.cluster }}
+            - --cluster.advertise-address=[$(POD_IP)]:{{ $ports.cluster }}
+            - --cluster.worker-ports={{ add $ports.cluster 1 }}-{{ add $ports.cluster 8 }}
+            - --cluster.replication-factor={{ .Values.replicationFactor }}
+            - --cluster.secret-file=/etc/torchring/cluster/secret
+            {{- if .Values.operatorResources.enabled }}
+            - --operator.enable
+            {{- with .Values.operatorResources.selector }}
+            - {{ printf "--operator.selector=%s" . | quote }}
+            {{- end }}
+            {{- with .Values.operatorResources.namespaceSelector }}
+            - {{ printf "--operator.namespace-selector=%s" . | quote }}
+            {{- end }}
+            {{- range .Values.operatorResources.namespaces }}
+            - --operator.namespace={{ . }}
+            {{- end }}
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          envFrom:
+            - configMapRef: {name: {{ $name }}-bootstrap}
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - {name: http, containerPort: {{ $ports.http }}}
+            - {name: alertmanager, containerPort: {{ $ports.alertmanager }}}
+            - {name: cluster, containerPort: {{ $ports.cluster }}}
+          startupProbe:
+            httpGet: {path: /-/healthy, port: http}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 180
+          livenessProbe:
+            httpGet: {path: /-/healthy, port: http}
+            periodSeconds: 15
+            timeoutSeconds: 10
+            failureThreshold: 8
+          readinessProbe:
+            httpGet: {path: /-/in-sync, port: http}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          lifecycle:
+            # Keeps serving until the pod has been removed from the Service.
+            preStop:
+              exec: {command: [sleep, "5"]}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+            - {name: config, mountPath: /etc/torchring/config, readOnly: true}
+            - {name: alertmanager, mountPath: /etc/torchring/alertmanager, readOnly: true}
+            - {name: cluster, mountPath: /etc/torchring/cluster, readOnly: true}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - name: config
+          configMap: {name: {{ $name }}}
+        - name: alertmanager
+          secret: {secretName: {{ .Values.alertmanager.existingSecret | default (printf "%s-alertmanager" $name) | quote }}}
+        - name: cluster
+          secret: {secretName: {{ .Values.existingClusterSecret | default (printf "%s-cluster" $name) | quote }}}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}

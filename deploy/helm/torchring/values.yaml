@@ -1,0 +1,110 @@
+# Changing this with `helm upgrade` drains the nodes that are removed. See docs/kubernetes.md.
+replicas: 3
+replicationFactor: 2
+retention: 15d
+# The URL for links in notifications.
+externalUrl: ""
+
+image:
+  # Build the repository's Dockerfile and push it to your registry.
+  repository: ""
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# Kubernetes does not allow changing these after the install.
+storage:
+  size: 20Gi
+  className: ""
+
+resources:
+  requests: { cpu: 250m, memory: 1Gi }
+  limits: { memory: 2Gi }
+
+ports: { http: 9090, alertmanager: 9093, cluster: 7946 }
+service:
+  type: ClusterIP
+  annotations: {}
+serviceAccount:
+  annotations: {}
+
+# A Secret with the key `secret`, instead of a generated one. Required with `helm template` and Argo CD.
+existingClusterSecret: ""
+
+# prometheus.yml. Its scrape_configs and rule_files are added to those of the chart.
+config:
+  global:
+    scrape_interval: 30s
+    evaluation_interval: 30s
+reloadInterval: 10s
+
+scrape:
+  apiServer: true
+  kubelet: true
+  cadvisor: true
+  # Pods and services with the annotation prometheus.io/scrape: "true".
+  pods: true
+  services: true
+  self: true
+  # Many distributions give kubelets self-signed certificates. Set to false if the cluster CA signs yours.
+  kubeletInsecureSkipVerify: true
+
+defaultRules:
+  enabled: true
+  # Names of alerts to leave out.
+  disabled: []
+  downFor: 2m
+  usageFor: 15m
+  usagePercent: 90
+# Your own rule groups, as under `groups` in a rule file.
+ruleGroups: []
+
+alertmanager:
+  # alertmanager.yml, stored in a Secret. Without it, alerts notify nobody.
+  config: {}
+  # A Secret with the key `alertmanager.yml`, instead of `config`.
+  existingSecret: ""
+
+# ServiceMonitor, PodMonitor, Probe and PrometheusRule objects. See docs/operator-resources.md.
+operatorResources:
+  enabled: false
+  # For clusters without the Prometheus Operator's CustomResourceDefinitions.
+  installCRDs: false
+  # Label selectors, in kubectl's syntax.
+  selector: ""
+  namespaceSelector: ""
+  # Limits the objects, and the permission to read Secrets, to these namespaces.
+  namespaces: []
+  # Grants `get` on Secrets and ConfigMaps, for objects that refer to them.
+  readSecrets: true
+
+nodeExporter:
+  enabled: false
+  port: 9100
+  extraArgs: []
+  resources:
+    requests: { cpu: 20m, memory: 80Mi }
+    limits: { memory: 160Mi }
+  tolerations:
+    - operator: Exists
+
+# DoNotSchedule enforces the spread, and needs the topology.kubernetes.io/zone label on the nodes.
+zoneSpread: ScheduleAnyway
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+affinity: {}
+tolerations: []
+priorityClassName: ""
+extraArgs: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
