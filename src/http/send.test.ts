@@ -148,3 +148,9 @@ test('a GET whose idle connection was closed is sent once more, a first connecti
   await assert.rejects(status(`${url}/closed`, fresh, 'GET'));
   assert.equal(requests, 5);
 });
+
+test('a shown URL hides the whole password when the user name or the password contains @', () => {
+  assert.equal(shownUrl('http://me:ab@TAIL@host/a@b'), 'http://me:***@host/a@b');
+  assert.equal(shownUrl('http://me@example.org:secret@host/'), 'http://me@example.org:***@host/');
+  assert.equal(shownUrl('http://me@host:80/a@b'), 'http://me@host:80/a@b');
+});

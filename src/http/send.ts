@@ -8,7 +8,7 @@ import { type OutgoingRequest, sendAndFollow } from './redirects.ts';
 export type { OutgoingRequest };
 
 /** A URL for logs and errors, without its password. */
-export const shownUrl = (url: string): string => url.replace(/^(\w+:\/\/[^/:@]*):[^/@]*@/, '$1:***@');
+export const shownUrl = (url: string): string => url.replace(/^(\w+:\/\/[^/?#:]*):[^/]*@/, '$1:***@');
 
 /** Resolves with the final response. Rejects when none came, or not all of it, or after too many redirects. */
 export async function send(
