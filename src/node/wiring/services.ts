@@ -9,6 +9,7 @@ import { NodeLink } from '../../runtime/index.ts';
 import { Reports } from '../backends/reports.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
 import { watchClusterWarnings } from '../peers/cluster_warnings.ts';
+import { onMemberDeath } from '../peers/dead_members.ts';
 import { ClusterTransport } from '../peers/node_transport.ts';
 import { peerHandlers } from '../peers/peer_handlers.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
@@ -54,6 +55,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
 
   watchClusterWarnings(context);
+  context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => context.link.nodeLost(nodeId)) }));
   cluster.handle(peerHandlers({ ...context, ...services, tracer: context.tracing }));
   wireMonitors(context, reports);
   const applier = new ConfigApplier({ ...context, ...services }, context.flags);
