@@ -6,7 +6,8 @@
  */
 import { execFileSync } from 'node:child_process';
 import { Labels, type WriteBatch } from '../../src/model/index.ts';
-import { encodeRemoteWrite, RemoteWriteDecoder } from '../../src/remote/index.ts';
+import { RemoteWriteDecoder } from '../../src/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import type { ScrapeLoop } from '../../src/scrape/index.ts';
 import { clientOf, loopOver, scrapeConfig } from '../../src/scrape/testing/fixtures.ts';
 import type { Figure } from '../figure.ts';

@@ -22,7 +22,7 @@ export { explain } from './explain.ts';
 export * from './language.ts';
 export type { HistogramUse } from './parse/tree.ts';
 export { type Charge, MemoryScope, queryMemory } from './query_memory.ts';
-export { resultBlocks, resultToJson } from './result_json.ts';
+export { resultBlocks } from './result_json.ts';
 export type {
   EngineLimits,
   EvaluationTimings,

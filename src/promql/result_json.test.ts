@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { formatFloatJson, Labels } from '../model/index.ts';
-import { resultBlocks, resultToJson } from './result_json.ts';
+import { resultBlocks } from './result_json.ts';
+import { resultToJson } from './testing/result_to_json.ts';
 
 const labels = Labels.fromRecord({ a: 'x' });
 const vector = { type: 'vector', timestampMs: 1000 } as const;

@@ -18,15 +18,7 @@ const blockBytes = 1 << 16;
  */
 const firstBytes = 1000;
 
-/** `{"resultType":...,"result":...}`. A range query's result is always a matrix. */
-export function resultToJson(result: Pick<QueryResult, 'value'>, instant: boolean): string {
-  const decoder = new TextDecoder();
-  let json = '';
-  for (const block of resultBlocks(result, instant)) json += decoder.decode(block, { stream: true });
-  return `${json}}`;
-}
-
-/** The same in UTF-8, without the brace that ends it, block by block: the whole may be too large for a string. */
+/** `{"resultType":...,"result":...` without its closing brace, in UTF-8 blocks: the whole may be too large for a string. */
 export function* resultBlocks(
   { value }: Pick<QueryResult, 'value'>,
   instant: boolean,

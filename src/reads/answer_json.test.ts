@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Labels } from '../model/index.ts';
-import { type MatrixSeries, MemoryLimitError, resultToJson } from '../promql/index.ts';
+import { type MatrixSeries, MemoryLimitError } from '../promql/index.ts';
+import { resultToJson } from '../promql/testing/result_to_json.ts';
 import { VirtualClock } from '../runtime/testing/index.ts';
 import { answerJson } from './answer_json.ts';
 

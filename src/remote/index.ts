@@ -1,6 +1,5 @@
 export { RemoteWriteDecoder, type RemoteWriteOptions } from './decode_write.ts';
 export { RemoteWrite2Decoder, type RemoteWrite2Options } from './decode_write2.ts';
-export { encodeRemoteWrite, encodeWriteRequest } from './encode_write.ts';
 export { RemoteRequestError, remoteErrorCodes } from './errors.ts';
 export { federateFamilies } from './federate/families.ts';
 export { federateProtobuf } from './federate/protobuf.ts';

@@ -5,9 +5,9 @@ import fc from 'fast-check';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
 import { Labels, type WriteBatch } from '../model/index.ts';
 import { RemoteWriteDecoder } from './decode_write.ts';
-import { encodeRemoteWrite, encodeWriteRequest } from './encode_write.ts';
 import { RemoteRequestError } from './errors.ts';
 import { snappyCompress } from './snappy_compress.ts';
+import { encodeRemoteWrite, encodeWriteRequest } from './testing/encode_write.ts';
 import type { DecodedRemoteWrite } from './write_assembly.ts';
 
 const options = { sizeMax: 1 << 20, hashSeed: 1 };

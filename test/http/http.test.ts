@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { type HttpNode, startNode } from './node.ts';
 import { type Probes, startProbing } from './probe_thread.ts';
 

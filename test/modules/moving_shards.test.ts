@@ -19,7 +19,7 @@ import { dataNodes, type ShardEntry, type ShardTable, singleEntry } from '../../
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { startWorker } from '../../src/node/index.ts';
 import type { VectorMessage } from '../../src/reads/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/runtime/index.ts';
 import type { RemoteWriteOutcome } from '../../src/shards/index.ts';
 import type { AppendOutcome } from '../../src/tsdb/index.ts';

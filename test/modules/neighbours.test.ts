@@ -11,7 +11,7 @@ import type { ShardTable } from '../../src/cluster/index.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { startWorker } from '../../src/node/index.ts';
 import type { AnswerMessage } from '../../src/reads/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/runtime/index.ts';
 import type { Doors } from '../../src/shards/messages.ts';
 import type { RemoteWriteOutcome } from '../../src/shards/remote_messages.ts';

@@ -2,13 +2,8 @@
  * Answers of two Prometheus APIs to the same request, brought into a form in which they can be compared: sorted by
  * labels where the order is open, numbers equal within a tolerance.
  */
-import {
-  type Engine,
-  type EvaluationRange,
-  QueryError,
-  resultToJson,
-  type Storage,
-} from '../../src/promql/index.ts';
+import { type Engine, type EvaluationRange, QueryError, type Storage } from '../../src/promql/index.ts';
+import { resultToJson } from '../../src/promql/testing/result_to_json.ts';
 
 const requestTimeoutMs = 20_000;
 /** What is left of numbers that cancel each other out depends on the order of summing. */

@@ -11,7 +11,8 @@ import { RequestSchema } from '../../proto/gen/io/prometheus/write/v2/types_pb.t
 import { seededRandom } from '../../src/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
-import { encodeRemoteWrite, snappyCompress } from '../../src/remote/index.ts';
+import { snappyCompress } from '../../src/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { api } from './compare.ts';
 import { startCluster, startReal, testDirectory } from './programs.ts';
 

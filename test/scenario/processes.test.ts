@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { reportFigure } from '../../src/base/testing/measure.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { cluster as clusterView, query, until } from './api.ts';
 import { allCopied, runMainJob, type ScenarioNode } from './main_job.ts';
 import { ProcessCluster } from './process_cluster.ts';

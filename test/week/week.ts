@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { until } from '../scenario/api.ts';
 import { Child, freePorts } from '../scenario/child.ts';
 

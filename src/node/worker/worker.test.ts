@@ -23,7 +23,7 @@ import {
 } from '../../cluster/index.ts';
 import { encodeWriteBatch, Labels, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
 import type { AnswerMessage, QuerySpec, VectorMessage } from '../../reads/index.ts';
-import { encodeRemoteWrite } from '../../remote/index.ts';
+import { encodeRemoteWrite } from '../../remote/testing/encode_write.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../runtime/index.ts';
 import type { RemoteWriteOutcome } from '../../shards/index.ts';
 import { startWorker } from './start_worker.ts';

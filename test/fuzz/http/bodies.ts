@@ -7,8 +7,9 @@ import type { RawRequest } from '../../../src/api/testing/raw_http.ts';
 import type { Random } from '../../../src/base/index.ts';
 import { pick } from '../../../src/base/testing/pick.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/model/index.ts';
-import { encodeRemoteWrite, snappyCompress } from '../../../src/remote/index.ts';
+import { snappyCompress } from '../../../src/remote/index.ts';
 import { encodeOtlp } from '../../../src/remote/otlp/testing/encode.ts';
+import { encodeRemoteWrite } from '../../../src/remote/testing/encode_write.ts';
 
 const bombBytes = 256 * 1024 * 1024;
 const nestingLevels = 100_000;

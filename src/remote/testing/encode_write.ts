@@ -1,8 +1,8 @@
 /** A write batch as the body of a remote write 1.0 request. */
-import type { Labels, WriteBatch } from '../model/index.ts';
-import { ProtoWriter } from './proto_writer.ts';
-import { snappyCompress } from './snappy_compress.ts';
-import { writeHistogram } from './write_histogram.ts';
+import type { Labels, WriteBatch } from '../../model/index.ts';
+import { ProtoWriter } from '../proto_writer.ts';
+import { snappyCompress } from '../snappy_compress.ts';
+import { writeHistogram } from '../write_histogram.ts';
 
 const requestSeries = 0x0a;
 const seriesLabel = 0x0a;
