@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
+import type { AlertmanagerConfig } from '../../alertmanager/index.ts';
 import { groupsById, type RuleGroupConfig } from '../../rules/index.ts';
 import type { PrometheusConfig } from './config.ts';
 
@@ -35,13 +36,14 @@ export function summarize(
   paths: { readonly prometheus: string; readonly alertmanager: string },
   prometheus: Pick<PrometheusConfig, 'shownYaml' | 'scrapeConfigs'>,
   ruleGroups: readonly RuleGroupConfig[],
-  alertmanagerYaml: string | undefined,
+  alertmanager: (Pick<AlertmanagerConfig, 'templateFiles'> & { readonly shownYaml: string }) | undefined,
 ): ConfigSummary {
   const sections = new Map(Object.entries(valuesOf(prometheus.shownYaml, paths.prometheus)));
   // Jobs from scrape_config_files follow those of the main file, and are compared by name.
   const jobs = (sections.get('scrape_configs') ?? []) as readonly unknown[];
   for (const name of ['scrape_configs', 'scrape_config_files', 'rule_files']) sections.delete(name);
-  const files = alertmanagerYaml === undefined ? [] : [valuesOf(alertmanagerYaml, paths.alertmanager)];
+  const files = alertmanager === undefined ? [] : [valuesOf(alertmanager.shownYaml, paths.alertmanager)];
+  const templates = (alertmanager?.templateFiles ?? []).map(({ text }) => text);
   return [
     ...[...groupsById(ruleGroups)].map(
       ([id, { file, ...group }]) => ['rule groups', id.replace(/^;/, ''), digestOf(group)] as const,
@@ -51,6 +53,7 @@ export function summarize(
     ),
     ...[...sections].map(([name, text]) => ['sections', name, digestOf(text)] as const),
     ...files.map((text) => ['files', 'alertmanager.yml', digestOf(text)] as const),
+    ...(templates.length > 0 ? [['files', 'notification templates', digestOf(templates)] as const] : []),
   ].sort();
 }
 

@@ -50,8 +50,7 @@ export async function loadConfig(
   const setup =
     paths.alertmanager === '' ? undefined : await loadAlertmanagerConfig({ file: paths.alertmanager }, files);
   const alertmanager = setup?.config;
-  const templates = (alertmanager?.templateFiles ?? []).map(({ text }) => text);
-  const summary = summarize(paths, prometheus, ruleGroups, alertmanager?.shownYaml.concat(...templates));
+  const summary = summarize(paths, prometheus, ruleGroups, alertmanager);
   const isUnheard =
     alertmanager === undefined &&
     prometheus.alerting.alertmanagers.length === 0 &&
