@@ -46,7 +46,8 @@ export class ApiClient {
   /** Rejects with what is wrong with the file, or with one that it names. To be closed. */
   static async open({ url, httpConfigFile = '' }: AskedNode): Promise<ApiClient> {
     const config = httpConfigFile === '' ? httpClient().initial() : read(httpConfigFile);
-    return new ApiClient(url.replace(/\/$/, ''), config, await openDispatcher(config, connections));
+    const withScheme = /^[^/]+:\d+(\/|$)/.test(url) ? `http://${url}` : url;
+    return new ApiClient(withScheme.replace(/\/$/, ''), config, await openDispatcher(config, connections));
   }
 
   /** `form`: the body. Rejects with what to tell the user when no answer comes in time. */

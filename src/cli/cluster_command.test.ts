@@ -191,5 +191,24 @@ test('a node that is starting, is none of ours, or is not there: exit code 1 and
   const askAt = (url: string) => run(context, [], () => ({ action: 'status', json: false, url }));
   const away = await askAt('http://127.0.0.1:2');
   assert.match(away.error, /^torchring: no response from http:\/\/127.0.0.1:2: .*connection refused/);
-  assert.match((await askAt('nonsense')).error, /did not answer: .*scheme/);
+  assert.match((await askAt('nonsense')).error, /no response from nonsense: .*scheme/);
+});
+
+test('a drain that leaves two voters says that a crash would cost the quorum', async (context) => {
+  const drain = async (...remaining: string[]): Promise<string> => {
+    const members = [member('b', { status: 'drained' }), ...remaining.map((id) => member(id))];
+    const answers = [204, { data: view({ members }) }];
+    return (await run(context, answers, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }))).out;
+  };
+  assert.match(await drain('a', 'c'), /lose their quorum if either crashes/);
+  assert.doesNotMatch(await drain('a', 'c', 'd'), /quorum/);
+});
+
+test('HOST:PORT without a scheme means HTTP', async (context) => {
+  const { code, requests } = await run(context, [{ data: view() }], (url) => ({
+    action: 'status',
+    json: false,
+    url: new URL(url).host,
+  }));
+  assert.deepEqual([code, requests], [0, ['GET /api/v1/cluster']]);
 });

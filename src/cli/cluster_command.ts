@@ -74,12 +74,18 @@ function show(
   return action === 'status' && problems.length > 0 ? exitUnwell : 0;
 }
 
+const twoVotersNote =
+  'A drained node does not vote. The two remaining nodes lose their quorum if either crashes; add a node or a witness\n';
+
 /** Tells every change. Rejects when the drain was called off. */
 async function waitUntilDrained(client: ApiClient, nodeId: string, output: ClusterOutput): Promise<void> {
   for (let told = ''; ; await delay(systemClock, lookMs)) {
     const { members, shards, movements } = await askCluster(client);
     const member = members.find(({ id }) => id === nodeId);
-    if (member?.status === 'drained') break;
+    if (member?.status === 'drained') {
+      if (members.filter(({ status }) => status === 'active').length === 2) output.out(twoVotersNote);
+      break;
+    }
     if (member?.status !== 'draining')
       throw new Error(`${nodeId} is ${member?.status ?? 'gone'}, not draining`);
     const needed = shards.filter((one) => named(one).includes(nodeId)).map(({ shard }) => shard);

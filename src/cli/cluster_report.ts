@@ -112,7 +112,7 @@ export function shardsText({ shards }: ClusterView): string {
 
 /** By pair of nodes: single shards are too many to read. */
 function movementsText({ movements }: ClusterView): string {
-  if (movements.length === 0) return 'Nothing moves.';
+  if (movements.length === 0) return 'No shard transfers are in progress.';
   const pairs = Map.groupBy(movements, ({ from, to }) => JSON.stringify([from, to]));
   const rows = [...pairs.values()].map((moves) => {
     const [{ from, to, waiting }] = moves as [MovementView];
