@@ -1,0 +1,106 @@
+/** Kubernetes watches and Consul blocking queries, in situations that real servers do not produce on demand. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { kubernetesSd } from '../../src/discovery/config/kubernetes.ts';
+import { createKubernetesDiscovery } from '../../src/discovery/kubernetes/discovery.ts';
+import { RunningDiscovery } from '../../src/discovery/testing/running.ts';
+import { firstIdentity } from '../../src/http/testing/identities.ts';
+import { testDirectory } from '../peers/programs.ts';
+import { until } from '../scenario/api.ts';
+import { PodApi } from './pod_api.ts';
+import { runProvider, serveProvider } from './provider.ts';
+
+test('in a pod: pages, resumes at a bookmark with the rotated token, and lists again after 410', async (context) => {
+  const api = new PodApi();
+  for (let i = 0; i < 501; i++) api.put(`pod-${i}`);
+  const { hostname, port } = new URL(await serveProvider(context, api.handle, { tls: firstIdentity }));
+  const directory = testDirectory(context);
+  for (const [name, text] of Object.entries({ token: 'old', namespace: 'own', 'ca.crt': firstIdentity.cert }))
+    writeFileSync(join(directory, name), text);
+  Object.assign(process.env, {
+    KUBERNETES_SERVICE_HOST: hostname,
+    KUBERNETES_SERVICE_PORT: port,
+    TORCHRING_SERVICE_ACCOUNT_DIR: directory,
+  });
+  const provider = runProvider(context, 'kubernetes', { role: 'pod', namespaces: { own_namespace: true } });
+  await provider.until(() => provider.targets.length === 501 && api.watches.size === 1);
+  writeFileSync(join(directory, 'token'), 'new');
+  api.emit('BOOKMARK', { metadata: { resourceVersion: '502' } });
+  for (const watch of api.watches) watch.end();
+  await provider.until(() => api.requests.length === 4);
+  const resumed = api.requests[3];
+  assert.deepEqual(
+    [resumed?.path, resumed?.query.get('resourceVersion'), resumed?.headers.authorization],
+    ['/api/v1/namespaces/own/pods', '502', 'Bearer new'],
+  );
+  api.pods.delete('pod-0');
+  api.emit('ERROR', { code: 410, message: 'too old resource version' });
+  await provider.until(() => provider.targets.length === 500);
+  assert.equal(provider.problems(), '');
+});
+
+test('with an exec plugin, a forbidden namespace is reported and does not hide the others', async (context) => {
+  const api = new PodApi();
+  api.put('a');
+  const server = await serveProvider(
+    context,
+    (request, response) =>
+      request.path.includes('closed')
+        ? void response.writeHead(403).end('{"message":"pods is forbidden"}')
+        : api.handle(request, response),
+    { tls: firstIdentity },
+  );
+  const directory = testDirectory(context);
+  writeFileSync(join(directory, 'ca.crt'), firstIdentity.cert);
+  const kubeconfig = {
+    'current-context': 'c',
+    contexts: [{ name: 'c', context: { cluster: 'c', user: 'u' } }],
+    clusters: [{ name: 'c', cluster: { server, 'certificate-authority': 'ca.crt' } }],
+    users: [{ name: 'u', user: { exec: { command: 'echo', args: ['{"status":{"token":"plugin"}}'] } } }],
+  };
+  writeFileSync(join(directory, 'config'), JSON.stringify(kubeconfig));
+  const provider = runProvider(context, 'kubernetes', {
+    role: 'pod',
+    kubeconfig_file: join(directory, 'config'),
+    namespaces: { names: ['closed', 'default'] },
+  });
+  await provider.until(() => provider.targets.length === 1);
+  assert.equal(api.requests[0]?.headers.authorization, 'Bearer plugin');
+  assert.match(provider.problems(), /^discovery_failed: .*closed\/pods.*403 Forbidden: pods is forbidden/);
+});
+
+test('Consul gets each filter on its own endpoint, and an index that goes backwards is reset', async (context) => {
+  const indexes = [7, 3, 3];
+  const seen: string[] = [];
+  const server = await serveProvider(context, ({ path, query }, response) => {
+    if (path === '/prefix/v1/catalog/services') return query.get('filter') === 'a' ? { web: [] } : {};
+    seen.push(`${query.get('filter')} ${query.get('index')}`);
+    if (indexes.length === 0) return undefined;
+    response.setHeader('x-consul-index', String(indexes.shift()));
+    return [];
+  });
+  const provider = runProvider(context, 'consul', {
+    server,
+    path_prefix: '/prefix',
+    datacenter: 'dc',
+    filter: 'a',
+    health_filter: 'b',
+    refresh_interval: '10ms',
+  });
+  await provider.until(() => seen.length === 4);
+  assert.deepEqual(seen, ['b null', 'b 7', 'b null', 'b 3']);
+});
+
+test('a request that hangs fails at its deadline', async (context) => {
+  const received = Promise.withResolvers<void>();
+  const apiServer = await serveProvider(context, () => received.resolve());
+  const config = { ...kubernetesSd.initial(), role: 'pod', apiServer } as const;
+  const running = new RunningDiscovery(context, (deps) => createKubernetesDiscovery(config, deps));
+  const failures = (): Promise<number> => running.value('prometheus_sd_kubernetes_failures_total');
+  await received.promise;
+  assert.equal(await failures(), 0);
+  running.ring();
+  await until('a failure', 30_000, async () => (await failures()) === 1 || undefined);
+});
