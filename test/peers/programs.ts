@@ -5,7 +5,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -72,8 +72,8 @@ export function startReal(
   readyPath = '/-/ready',
   wrapper: readonly string[] = [],
 ): Promise<Program> {
-  const logFile = join(testDirectory(context), `${program}.log`);
-  const [command = '', ...rest] = [...wrapper, join(peersDirectory, program)];
+  const logFile = join(testDirectory(context), `${basename(program)}.log`);
+  const [command = '', ...rest] = [...wrapper, resolve(peersDirectory, program)];
   const all = [...rest, `--web.listen-address=127.0.0.1:${port}`, ...flags];
   return run(context, command, all, { port, readyPath, logFile });
 }

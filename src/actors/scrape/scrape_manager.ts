@@ -81,6 +81,8 @@ export class ScrapeManager {
   readonly #bodyRoom = new BodyRoom();
   readonly #pools = new Map<string, ScrapePool>();
   readonly #deltas = new Map<string, DeltaReceiver>();
+  /** Building and hashing every key again would dominate the reconciliation of a large job. */
+  readonly #keys = new WeakMap<Target, string>();
   readonly #running = new Map<string, RunningTarget>();
   /** Gone from discovery, waiting to write their staleness markers. */
   readonly #ending = new Map<string, RunningTarget>();
@@ -250,7 +252,8 @@ export class ScrapeManager {
       const { targets, local, refusal } = pool.discovered();
       let own = 0;
       for (const target of targets) {
-        const key = `${job}\uffff${target.labels.key()}`;
+        const key = this.#keys.get(target) ?? `${job}\uffff${target.labels.key()}`;
+        this.#keys.set(target, key);
         discovered.add(key);
         if (!this.#isMine(target, local.has(target))) continue;
         wanted.add(key);
