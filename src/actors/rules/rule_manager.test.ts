@@ -3,8 +3,13 @@ import test from 'node:test';
 import { Registry, silentLogger } from '../../base/index.ts';
 import { type ShardTable, singleEntry } from '../../cluster/index.ts';
 import { isStaleNaN, Labels, type WriteBatch } from '../../model/index.ts';
-import type { PostedAlert, QueryAnswer, RuleGroupConfig, RuleGroupOptions } from '../../rules/index.ts';
-import { createRuleMetrics } from '../../rules/metrics.ts';
+import {
+  createRuleMetrics,
+  type PostedAlert,
+  type QueryAnswer,
+  type RuleGroupConfig,
+  type RuleGroupOptions,
+} from '../../rules/index.ts';
 import { groupConfig, ruleConfig } from '../../rules/testing/world.ts';
 import { NodeLink } from '../../runtime/index.ts';
 import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
