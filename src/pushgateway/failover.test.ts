@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock as clock, silentLogger } from '../base/index.ts';
+import { type EntryUpdate, type KeyedEntry, ProposalError, proposalErrorCodes } from '../cluster/index.ts';
+import { isStaleNaN } from '../model/index.ts';
+import { type Change, neverMs } from './changes.ts';
+import { Committer } from './committer.ts';
+import { encodeGroup } from './group.ts';
+import { Sampler } from './sampler.ts';
+
+const emptyGroup = (job: string): Buffer =>
+  encodeGroup({ labels: [['job', job]], families: [], pushedMs: 0, failedMs: 0 });
+
+const pushOf = (job: string): Change => ({
+  kind: 'replace',
+  group: emptyGroup(job).toString('base64'),
+  ttlMs: 0,
+  limits: { groups: 1, series: 1 },
+});
+
+/** A leader in term 2. With `fault`, its first push times out, and is lost or committed with the next proposal. */
+function leader(fault?: 'lost' | 'late'): Committer {
+  const entries = new Map<string, KeyedEntry>();
+  const log: EntryUpdate[] = [];
+  let isFaultDue = fault !== undefined;
+  return new Committer({
+    clock,
+    log: silentLogger,
+    cluster: {
+      isLeader: () => true,
+      term: () => 2,
+      supports: () => true,
+      keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
+      proposer: {
+        probeQuorum: () => assert.fail('not used'),
+        proposeAsLeader: async (command) => {
+          assert.equal(command.kind, 'updateEntries');
+          log.push(...command.updates.filter(({ space }) => space === 'push'));
+          if (isFaultDue && log.length > 0) {
+            isFaultDue = false;
+            if (fault === 'lost') log.length = 0;
+            throw new ProposalError(proposalErrorCodes.uncertain, 'timeout');
+          }
+          for (const update of log) if ('put' in update) entries.set(update.put.key, update.put);
+        },
+      },
+    },
+  });
+}
+
+test('a push from an earlier term is dropped, and concurrent pushes are checked against each other', async () => {
+  const committer = leader();
+  const outcomes = await Promise.all(
+    [2, 1, 2].map((term, index) => committer.submit(pushOf(`job-${index}`), term)),
+  );
+  assert.deepEqual(
+    outcomes.map(({ kind }) => kind),
+    ['committed', 'retry', 'refused'],
+  );
+});
+
+test('a proposal that timed out counts towards the limits only if it was committed', async () => {
+  for (const [fault, expected] of [
+    ['lost', 'committed'],
+    ['late', 'refused'],
+  ] as const) {
+    const committer = leader(fault);
+    assert.equal((await committer.submit(pushOf('a'), 2)).kind, 'retry');
+    assert.equal((await committer.submit(pushOf('b'), 2)).kind, expected);
+  }
+});
+
+test('a new leader marks the series stale that were deleted while it followed', async () => {
+  const stale: boolean[] = [];
+  const sampler = new Sampler({
+    clock,
+    intervalMs: () => 60_000,
+    append: async ({ values }) => {
+      for (const index of values.keys()) stale.push(isStaleNaN(values, index));
+    },
+  });
+  const entry = (job: string): KeyedEntry => ({ key: job, payload: emptyGroup(job), expiresAtMs: neverMs });
+  await sampler.follow([entry('deleted'), entry('pushed again')]);
+  await sampler.follow([]);
+  await sampler.write([entry('pushed again')]);
+  assert.deepEqual(stale, [false, false, true, true]);
+});
