@@ -16,6 +16,7 @@ import {
   nodeArguments,
   selfScrapeConfig,
 } from './local/layout.ts';
+import { startMachineExporter } from './local/machine.ts';
 import { portProblem } from './local/ports.ts';
 import { ensureSecretFile } from './local/secret.ts';
 import { exampleQuery, lookAtCluster, type Readiness } from './local/wait.ts';
@@ -134,7 +135,7 @@ function lastWords({ node }: RunningNode): string {
   return line.startsWith(prefix) ? line.slice(prefix.length) : `see ${node.logFile}`;
 }
 
-async function stopAll(running: readonly RunningNode[]): Promise<void> {
+async function stopAll(running: readonly { readonly child: ChildProcess }[]): Promise<void> {
   const exits = running.map(({ child }) => exitOf(child));
   for (const { child } of running) child.kill('SIGTERM');
   const late = systemClock.after(stopDeadlineMs, () => {
@@ -156,12 +157,14 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   }
   mkdirSync(options.dataPath, { recursive: true });
   ensureSecretFile(options.dataPath);
+  const machine = options.configFile === undefined ? await startMachineExporter(program, options) : undefined;
   if (options.configFile === undefined) {
-    writeFileSync(join(options.dataPath, 'prometheus.yml'), selfScrapeConfig(nodes));
+    writeFileSync(join(options.dataPath, 'prometheus.yml'), selfScrapeConfig(nodes, machine?.address));
   }
   print(`Starting ${nodes.length} nodes ...`);
   const stop = new AbortController();
   const running = nodes.map((node) => startNode(node, nodes, options));
+  const processes = machine === undefined ? running : [...running, machine];
   const stopped = new Promise<void>((resolve) => {
     // Not once: on a terminal Ctrl-C comes to the whole group, and once more by way of the launcher.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => resolve());
@@ -184,7 +187,7 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   isStarting = false;
   if (refused !== undefined) {
     print(`${refused.node.id} could not start: ${lastWords(refused)}`);
-    await stopAll(running);
+    await stopAll(processes);
     return exitRefused;
   }
   if (seen !== undefined) printWelcome(running, seen, options);
@@ -196,6 +199,6 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   const onItsOwn = !stop.signal.aborted;
   stop.abort();
   print(onItsOwn ? 'All nodes have exited.' : 'Stopping ...');
-  await stopAll(running);
+  await stopAll(processes);
   return onItsOwn ? 1 : 0;
 }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { freePortRange } from '../../src/base/testing/ports.ts';
+import { bindProblem } from '../../src/cli/local/ports.ts';
 import { until } from './api.ts';
 import { Child } from './child.ts';
 
@@ -44,9 +45,14 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
         return found.length === 2 ? found : undefined;
       });
       assert.ok(pids.every(isRunning));
+      await until('metrics of this machine', startMs, async () => {
+        const response = await fetch(`http://127.0.0.1:${basePort}/api/v1/query?query=node_cpu_seconds_total`);
+        return (await response.text()).includes('"job":"node"') || undefined;
+      });
       if (signal === 'SIGTERM') assert.equal(await local.stop(), 0);
       else await local.kill();
       await until('no node', endMs, async () => (pids.some(isRunning) ? undefined : true));
+      await until('no exporter', endMs, async () => ((await bindProblem([basePort + 8])) ? undefined : true));
     } catch (error) {
       process.stderr.write(`${local.logTail()}\n`);
       throw error;

@@ -73,8 +73,8 @@ export function nodeArguments(node: LocalNode, all: readonly LocalNode[], option
   ];
 }
 
-/** A prometheus.yml that has the cluster scrape itself. */
-export function selfScrapeConfig(all: readonly LocalNode[]): string {
+/** A prometheus.yml that has the cluster scrape itself, and the node exporter at `machine`. */
+export function selfScrapeConfig(all: readonly LocalNode[], machine: string | undefined): string {
   const targets = all.map((node) => `          - localhost:${node.httpPort}`).join('\n');
   return [
     '# Written by "torchring local": the cluster scrapes itself. Give your own with --config.file.',
@@ -87,6 +87,7 @@ export function selfScrapeConfig(all: readonly LocalNode[]): string {
     '    static_configs:',
     '      - targets:',
     targets,
+    ...(machine === undefined ? [] : ['  - job_name: node', '    static_configs:', `      - targets: ['${machine}']`]),
     '',
   ].join('\n');
 }

@@ -5,8 +5,12 @@ import { errorText } from '../../base/index.ts';
 import type { LocalNode } from './layout.ts';
 
 /** Describes the first port that cannot be bound; undefined if all are free. */
-export async function portProblem(nodes: readonly LocalNode[]): Promise<string | undefined> {
-  for (const port of nodes.flatMap((node) => [node.httpPort, node.alertmanagerPort, node.grpcPort])) {
+export function portProblem(nodes: readonly LocalNode[]): Promise<string | undefined> {
+  return bindProblem(nodes.flatMap((node) => [node.httpPort, node.alertmanagerPort, node.grpcPort]));
+}
+
+export async function bindProblem(ports: readonly number[]): Promise<string | undefined> {
+  for (const port of ports) {
     try {
       const server = createServer((socket) => socket.destroy()).listen(port, '127.0.0.1');
       await once(server, 'listening');
