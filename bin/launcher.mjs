@@ -27,6 +27,16 @@ export const nodeFlags = [
   '--disable-warning=DEP0123',
 ];
 
+/**
+ * An exporter is mostly idle, so it trades speed for memory. The blackbox exporter keeps the optimizing compilers, which RE2
+ * needs to match large bodies.
+ */
+function flagsFor([command, name]) {
+  if (command !== 'exporter') return nodeFlags;
+  const compilers = name === 'blackbox' ? [] : ['--no-turbofan', '--no-maglev'];
+  return ['--max-semi-space-size=1', '--optimize-for-size', '--no-parallel-scavenge', ...compilers];
+}
+
 /** The path of a suitable Node binary, or undefined where there is none. */
 export function findNode() {
   if (Number.parseInt(process.versions.node, 10) >= nodeMajorMin) return process.execPath;
@@ -47,11 +57,11 @@ function findInstalled(path) {
 }
 
 /** Flags for Node that neither the command line nor NODE_OPTIONS has in any form. */
-export function missingFlags() {
+export function missingFlags(words) {
   const given = [...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(' ')];
   const nameOf = (flag) => flag.split('=')[0]?.replaceAll('_', '-');
   const names = new Set(given.map(nameOf));
-  return nodeFlags.filter((flag) => !names.has(nameOf(flag)));
+  return flagsFor(words).filter((flag) => !names.has(nameOf(flag)));
 }
 
 /** Names the process that a node must not outlive, for its child's environment. */

@@ -46,7 +46,9 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
       });
       assert.ok(pids.every(isRunning));
       await until('metrics of this machine', startMs, async () => {
-        const response = await fetch(`http://127.0.0.1:${basePort}/api/v1/query?query=node_cpu_seconds_total`);
+        const response = await fetch(
+          `http://127.0.0.1:${basePort}/api/v1/query?query=node_cpu_seconds_total`,
+        );
         return (await response.text()).includes('"job":"node"') || undefined;
       });
       if (signal === 'SIGTERM') assert.equal(await local.stop(), 0);

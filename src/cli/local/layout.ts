@@ -87,7 +87,9 @@ export function selfScrapeConfig(all: readonly LocalNode[], machine: string | un
     '    static_configs:',
     '      - targets:',
     targets,
-    ...(machine === undefined ? [] : ['  - job_name: node', '    static_configs:', `      - targets: ['${machine}']`]),
+    ...(machine === undefined
+      ? []
+      : ['  - job_name: node', '    static_configs:', `      - targets: ['${machine}']`]),
     '',
   ].join('\n');
 }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { errorText } from '../../base/index.ts';
-import { shownUrl } from '../../http/index.ts';
+import { requestErrorText, shownUrl } from '../../http/index.ts';
 import { type Exporter, HttpError, type Route } from '../exporter.ts';
 import { Exposition } from '../exposition.ts';
 import { scrapeTimeoutMs, stopwatch, withTimeout } from '../timing.ts';
@@ -18,7 +18,9 @@ async function runProbe(probe: Probe, module: Module, scrapeMs: number): Promise
   const timeoutMs = module.timeoutMs > 0 ? Math.min(module.timeoutMs, scrapeMs) : scrapeMs;
   const elapsed = stopwatch();
   probe.log(`Beginning ${module.kind} probe with a timeout of ${timeoutMs / 1000}s`);
-  const failure = await withTimeout(module.prober(probe), timeoutMs).then(() => undefined, errorText);
+  // requestErrorText assumes a TCP connection.
+  const describe = module.kind === 'dns' || module.kind === 'icmp' ? errorText : requestErrorText;
+  const failure = await withTimeout(module.prober(probe), timeoutMs).then(() => undefined, describe);
   probe.out.set('probe_duration_seconds', 'Duration of the probe.', elapsed());
   probe.out.set('probe_success', 'Whether the probe succeeded.', Number(failure === undefined));
   probe.end();

@@ -7,7 +7,7 @@ function addArray(out: Exposition, device: string, members: string, details: str
   const count = (pattern: RegExp): number => members.match(pattern)?.length ?? 0;
   const [, required, active] = /\[(\d+)\/(\d+)\]/.exec(details) ?? [];
   // Arrays without redundancy have no [n/m].
-  const plainDisks = /raid0|linear/.test(members) ? count(/\[/g) : 0;
+  const plainDisks = /^active .*(raid0|linear)/.test(members) ? count(/\[/g) : 0;
   const disks = { active: Number(active ?? plainDisks), failed: count(/\(F\)/g), spare: count(/\(S\)/g) };
   for (const [state, value] of Object.entries(disks))
     out.set('node_md_disks', 'Disks by state.', value, { device, state });
