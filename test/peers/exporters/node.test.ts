@@ -81,6 +81,9 @@ md1 : active raid0 sde1[0] sdf1[1]
 md2 : inactive raid0 sdg1[0]
       500 blocks
 
+md3 : inactive raid1 sdh1[0](S)
+      500 blocks [2/2] [UU]
+
 unused devices: <none>`,
   }),
   ...inDirectory('sys/class/hwmon/hwmon0', {

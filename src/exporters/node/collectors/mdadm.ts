@@ -5,9 +5,9 @@ import { list, read, readNumber } from '../files.ts';
 
 function addArray(out: Exposition, device: string, members: string, details: string): void {
   const count = (pattern: RegExp): number => members.match(pattern)?.length ?? 0;
-  const [, required, active] = /\[(\d+)\/(\d+)\]/.exec(details) ?? [];
+  const [, required, active] = (members.startsWith('active') && /\[(\d+)\/(\d+)\]/.exec(details)) || [];
   // Arrays without redundancy have no [n/m].
-  const plainDisks = /^active .*(raid0|linear)/.test(members) ? count(/\[/g) : 0;
+  const plainDisks = /raid0|linear/.test(members) ? count(/\[/g) : 0;
   const disks = { active: Number(active ?? plainDisks), failed: count(/\(F\)/g), spare: count(/\(S\)/g) };
   for (const [state, value] of Object.entries(disks))
     out.set('node_md_disks', 'Disks by state.', value, { device, state });
