@@ -65,12 +65,10 @@ class AzureLister implements Lister {
       const machines = await this.#machines(signal);
       const objects: ListedObject[] = [];
       while (machines.length > 0) {
-        const batch = machines
-          .splice(0, parallelRequests)
-          .map(async (machine) => ({
-            id: machine.id,
-            targets: await this.#targets(machine, AbortSignal.any([signal])),
-          }));
+        const batch = machines.splice(0, parallelRequests).map(async (machine) => ({
+          id: machine.id,
+          targets: await this.#targets(machine, AbortSignal.any([signal])),
+        }));
         objects.push(...(await Promise.all(batch)));
       }
       return objects;

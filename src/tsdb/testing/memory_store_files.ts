@@ -60,7 +60,8 @@ export class MemoryStoreFiles implements StoreFiles {
 
   async repairTables(_: readonly string[], record: RecordDamage): Promise<void> {
     const [first, ...rest] = this.lostKeys.splice(0);
-    if (first !== undefined) await record('a table is damaged', [{ kind: 'keys', first, last: rest.at(-1) ?? first }]);
+    if (first !== undefined)
+      await record('a table is damaged', [{ kind: 'keys', first, last: rest.at(-1) ?? first }]);
   }
 
   rebuild(reason: string): Promise<void> {
