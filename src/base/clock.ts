@@ -15,6 +15,8 @@ export interface Clock {
   monotonicMs(): number;
   /** Calls `run` once after `delayMs`. */
   after(delayMs: number, run: () => void): Timer;
+  /** Calls `run` in the next turn of the event loop. Without it, `after(0)` serves, which may idle for a millisecond. */
+  readonly soon?: ((run: () => void) => void) | undefined;
 }
 
 /** The longest delay that a platform timer takes: 2^31 - 1 ms. */
@@ -39,6 +41,7 @@ export const systemClock: Clock = {
   after(delayMs, run) {
     return new SystemTimer(setTimeout(run, Math.min(Math.max(0, delayMs), platformDelayMsMax)));
   },
+  soon: (run) => void setImmediate(run),
 };
 
 /** Resolves after `delayMs` on the given clock; rejects with the signal's reason when aborted before. */

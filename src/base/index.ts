@@ -17,7 +17,7 @@ export {
   Summary,
 } from './metrics.ts';
 export { clockToleranceMs, NodeClock } from './node_clock.ts';
-export { Pace } from './pace.ts';
+export { nextTurn, Pace } from './pace.ts';
 export { type Problem, Problems } from './problems.ts';
 export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';

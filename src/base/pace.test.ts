@@ -17,3 +17,44 @@ test('other events come in after each slice, however many work, and all have the
   await Promise.all(['a', 'b', 'c'].map(work));
   assert.equal(order.join(''), 'a.b.c.a.b.c');
 });
+
+/** The order in which the slices of `slices` each run, when all begin with a pause. */
+async function orderOf(works: Record<string, { pace: Pace; slices: number }>): Promise<string> {
+  let order = '';
+  await Promise.all(
+    Object.entries(works).map(async ([name, { pace, slices }]) => {
+      for (let slice = 0; slice < slices; slice++) {
+        await pace.pause();
+        order += name;
+      }
+    }),
+  );
+  return order;
+}
+
+const newPace = (isUrgent = false): Pace => new Pace(systemClock, new AbortController().signal, isUrgent);
+
+test('urgent work goes first, and leaves every fourth turn to the rest', async () => {
+  const order = await orderOf({
+    a: { pace: newPace(), slices: 1 },
+    b: { pace: newPace(), slices: 1 },
+    U: { pace: newPace(true), slices: 7 },
+  });
+  assert.equal(order, 'UUUaUUUbU');
+});
+
+test('new work overtakes work that has had many slices', async () => {
+  const old = newPace();
+  await orderOf({ o: { pace: old, slices: 10 } });
+  assert.equal(await orderOf({ o: { pace: old, slices: 1 }, n: { pace: newPace(), slices: 2 } }), 'nno');
+});
+
+test('new work waits for a turn while other work is waiting, unless it is urgent', async () => {
+  const clock = { ...systemClock, monotonicMs: () => 0 };
+  const { signal } = new AbortController();
+  const first = new Pace(clock, signal);
+  assert.equal(first.due, false);
+  const paused = first.pause();
+  assert.deepEqual([new Pace(clock, signal).due, new Pace(clock, signal, true).due], [true, false]);
+  await paused;
+});

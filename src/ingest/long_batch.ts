@@ -141,7 +141,7 @@ export async function ingestPieces(
   clock: Clock,
 ): Promise<IngestOutcome> {
   const sum = emptyOutcome();
-  const pace = new Pace(clock, new AbortController().signal);
+  const pace = new Pace(clock, new AbortController().signal, true);
   let verdicts: Uint8Array | undefined;
   let done = 0;
   for (const { from, batch } of pieces) {

@@ -143,12 +143,15 @@ interface PartialEvaluation {
 }
 
 /** What rules and dashboards ask comes again and again; trees never change. */
-const rememberedTextsMax = 256;
+const rememberedTextsMax = 4_096;
 const rememberedLengthMax = 4_096;
+/** Of all texts together. A tree takes about twenty times as many bytes. */
+const rememberedCharactersMax = 1 << 20;
 
 /** Evaluates queries; of these only the trees of the latest texts stay. */
 export class Engine {
   readonly #trees = new Map<string, Expr>();
+  #rememberedCharacters = 0;
   readonly #limits: EngineLimits;
   readonly #features: EngineFeatures;
   readonly #subqueryStepMs: number;
@@ -177,9 +180,14 @@ export class Engine {
     if (known !== undefined) return known;
     const expr = parseExpr(text, this.#features);
     if (text.length > rememberedLengthMax) return expr;
-    const [oldest] = this.#trees.keys();
-    if (this.#trees.size === rememberedTextsMax && oldest !== undefined) this.#trees.delete(oldest);
     this.#trees.set(text, expr);
+    this.#rememberedCharacters += text.length;
+    for (const oldest of this.#trees.keys()) {
+      if (this.#trees.size <= rememberedTextsMax && this.#rememberedCharacters <= rememberedCharactersMax)
+        break;
+      this.#trees.delete(oldest);
+      this.#rememberedCharacters -= oldest.length;
+    }
     return expr;
   }
 
@@ -250,6 +258,7 @@ export class Engine {
       const context = this.#context(range, annotations, limits, options, {
         clock: this.#clock,
         signal: guard.signal,
+        isUrgent: limits.isEssential,
         profile: options.profile,
       });
       const perStep = options.countsSteps === true ? new Float64Array(grid.steps) : undefined;
@@ -257,6 +266,7 @@ export class Engine {
       const timings = new RunTimings(this.#clock);
       const fetch = async (sources: Sources): Promise<void> => {
         context.releaseData();
+        if (context.due) await context.pause();
         await timings.prepare(() => guard.race(prefetch(expr, grid, context, sources, guard.signal)));
       };
       return await evaluate({ expr, grid, context, evaluator, timings, fetch });

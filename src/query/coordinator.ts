@@ -137,7 +137,7 @@ export class Coordinator {
                   (attempt) => this.#fetch(fragment, attempt, query, memory.charge, abort),
                 ),
               );
-              const pace = new Pace(this.#clock, abort);
+              const pace = new Pace(this.#clock, abort, query.limits.isEssential);
               return finishPartial(partial, fragment, pace, query.expr).finally(() => memory.resize(0));
             },
           },
@@ -192,7 +192,7 @@ export class Coordinator {
       }).catch(throwUnwrapped),
     ]);
     attempt.tellNear([...scattered, ...near], fragment.text, here.samples);
-    const pace = new Pace(this.#clock, signal);
+    const pace = new Pace(this.#clock, signal, limits.isEssential);
     let merged = here;
     for (const payload of payloads) {
       merged = await mergePartials(merged, decodePartial(payload, here), pace);

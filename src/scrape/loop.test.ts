@@ -327,6 +327,7 @@ test('a large exposition lets others in, and may be called off between its piece
       if (delayMs === 0) pauses.push(run);
       return { cancel: () => undefined };
     },
+    soon: undefined,
   };
   const client = clientOf([small, large, large]);
   const loop = await loopOver('h:1', scrapeConfig(), { client, clock });

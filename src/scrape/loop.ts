@@ -310,7 +310,7 @@ export class ScrapeLoop {
 
   /** A large exposition holds up nobody else in this thread. */
   async #readOn(reader: ExpositionReader, signal: AbortSignal | undefined): Promise<void> {
-    const pace = new Pace(this.#deps.clock, signal ?? new AbortController().signal);
+    const pace = new Pace(this.#deps.clock, signal ?? new AbortController().signal, true);
     do {
       if (pace.due) await pace.pause();
     } while (reader.read(bytesAtOnce));

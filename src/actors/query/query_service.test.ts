@@ -184,3 +184,16 @@ test('what a query looked at is counted and told when it is over, with how long 
   assert.match(metrics, /^prometheus_engine_queries_concurrent_max 1$/m);
   assert.match(metrics, /^prometheus_engine_query_samples_total 7$/m);
 });
+
+test("a rule's query starts while users' queries take every slot", async () => {
+  const world = new World(1);
+  const users = [1, 2].map(() => world.service.query(spec, never, {}).catch(() => undefined));
+  const rule = world.service.vector(spec, never, {});
+  const [first, second, ...more] = await world.messages();
+  assert.ok(first?.type === 'query' && second?.type === 'vector' && more.length === 0);
+  second.replyTo.ok({ samples: [], warnings: [], isUnsettled: false });
+  await rule;
+  first.replyTo.ok(answer);
+  (await world.queries())[0]?.replyTo.ok(answer);
+  await Promise.all(users);
+});

@@ -49,6 +49,8 @@ export class QueryService {
   readonly activity: QueryActivity;
   readonly #workers: LocalWorkers;
   readonly #gate: Gate;
+  /** Rules never wait behind users' queries. A group runs one request at a time, which bounds this queue. */
+  readonly #ruleGate: Gate;
   readonly #clock: Clock;
   readonly #metrics: QueryMetrics;
   readonly #onDone: (record: QueryRecord) => void;
@@ -69,19 +71,21 @@ export class QueryService {
     this.#tracer = tracer;
     this.#ready = ready;
     this.#workers = workers;
+    const whenFull = (): Error =>
+      new CodedError(actorErrorCodes.tooManyQueries, 'too many queries are waiting, try again later');
     this.#gate = new Gate({
       max: concurrencyMax,
       waitingMax: concurrencyMax * waitingPerRunningMax,
-      whenFull: () =>
-        new CodedError(actorErrorCodes.tooManyQueries, 'too many queries are waiting, try again later'),
+      whenFull,
     });
+    this.#ruleGate = new Gate({ max: concurrencyMax, waitingMax: Number.POSITIVE_INFINITY, whenFull });
     this.#clock = clock;
     this.#metrics = metrics;
     this.#onDone = onDone;
   }
 
   get running(): number {
-    return this.#gate.inside;
+    return this.#gate.inside + this.#ruleGate.inside;
   }
 
   query(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<AnswerMessage> {
@@ -94,13 +98,13 @@ export class QueryService {
         spec: within(traced, left),
         replyTo,
       });
-      return this.#run(spec.limits.timeoutMs, signal, turn, ask, worker);
+      return this.#run(this.#gate, spec.limits.timeoutMs, signal, turn, ask, worker);
     });
   }
 
   vector(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<VectorMessage> {
     return this.#recorded(spec, origin, (turn, traced) =>
-      this.#run(spec.limits.timeoutMs, signal, turn, (id, left) => (replyTo) => ({
+      this.#run(this.#ruleGate, spec.limits.timeoutMs, signal, turn, (id, left) => (replyTo) => ({
         type: 'vector',
         id,
         spec: within(traced, left),
@@ -111,7 +115,7 @@ export class QueryService {
 
   lookup(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
     const turn = { queueSeconds: 0 };
-    return this.#run(lookupTimeoutMs, signal, turn, (id, { isTableOld }) => (replyTo) => ({
+    return this.#run(this.#gate, lookupTimeoutMs, signal, turn, (id, { isTableOld }) => (replyTo) => ({
       type: 'lookup',
       id,
       spec: { ...spec, isTableOld },
@@ -163,15 +167,15 @@ export class QueryService {
   }
 
   /** Rejects with `too_many_queries`, QueryCanceledError, or QueryTimeoutError after `waitMs`. */
-  async #enter(signal: AbortSignal, waitMs: number): Promise<void> {
+  async #enter(gate: Gate, signal: AbortSignal, waitMs: number): Promise<void> {
     signal.throwIfAborted();
-    if (this.#gate.tryEnter()) return;
+    if (gate.tryEnter()) return;
     const waiting = new AbortController();
     const onAbort = (): void => waiting.abort(new QueryCanceledError('query queue'));
     const timer = this.#clock.after(waitMs, () => waiting.abort(new QueryTimeoutError('query queue')));
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      await this.#gate.enter(waiting.signal);
+      await gate.enter(waiting.signal);
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', onAbort);
@@ -180,6 +184,7 @@ export class QueryService {
 
   /** The time in the line counts. */
   async #run<R>(
+    gate: Gate,
     timeoutMs: number,
     signal: AbortSignal,
     turn: Turn,
@@ -188,7 +193,7 @@ export class QueryService {
   ): Promise<R> {
     const startedMs = this.#clock.monotonicMs();
     try {
-      await this.#enter(signal, timeoutMs);
+      await this.#enter(gate, signal, timeoutMs);
     } finally {
       turn.queueSeconds = (this.#clock.monotonicMs() - startedMs) / 1000;
     }
@@ -214,7 +219,7 @@ export class QueryService {
         signal.removeEventListener('abort', cancel);
       }
     } finally {
-      this.#gate.leave();
+      gate.leave();
     }
   }
 }

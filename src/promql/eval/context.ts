@@ -75,10 +75,11 @@ export class QueryContext extends Pace {
     deps: {
       clock: Clock;
       signal: AbortSignal;
+      isUrgent?: boolean | undefined;
       profile?: QueryProfile | undefined;
     },
   ) {
-    super(deps.clock, deps.signal);
+    super(deps.clock, deps.signal, deps.isUrgent);
     this.profile = deps.profile;
     this.options = options;
     this.dataMemory = new MemoryScope(options.charge);

@@ -4,7 +4,6 @@
  * costs nothing and dropping one is deleting a key range.
  */
 
-import { setImmediate } from 'node:timers/promises';
 import {
   AssertionError,
   assert,
@@ -13,6 +12,7 @@ import {
   errorText,
   Gate,
   type Logger,
+  nextTurn,
   type Registry,
   systemClock,
   systemRandom,
@@ -240,7 +240,7 @@ class EngineStoreDirectory implements StoreDirectory {
       cache: new ByteCache(options.cacheBytes ?? cacheBytesDefault),
       clock,
       log,
-      breathe: setImmediate,
+      breathe: () => nextTurn(systemClock),
       metrics: windowMetrics(registry),
       onDamage: (shard) => options.integrity?.suspects.add(shard),
     };
