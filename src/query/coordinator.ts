@@ -25,6 +25,7 @@ import {
 } from '../promql/index.ts';
 import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
 import { IncompleteAnswerError, StaleTableError } from './errors.ts';
+import { type ExternalSeries, withExternal } from './external_series.ts';
 import { type Attempt, FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
 import { type NodeCall, NodeCalls } from './node_calls.ts';
@@ -52,6 +53,8 @@ export interface CoordinatedQuery {
   readonly explains?: boolean;
   /** Gives what each node did. Default false. */
   readonly tellsNodes?: boolean;
+  /** Joined with the cluster's series, so nothing is pushed down. */
+  readonly external?: ExternalSeries | undefined;
 }
 
 export interface CoordinatedResult extends QueryResult {
@@ -115,7 +118,8 @@ export class Coordinator {
     const plan = distribute(parsed, query.range, {
       text: query.expr,
       subqueryStepMs: query.subqueryStepMs,
-      canPush: (selectors) => selectors.every(({ matchers }) => liesWhole(matchers)),
+      canPush: (selectors) =>
+        query.external === undefined && selectors.every(({ matchers }) => liesWhole(matchers)),
       maySet: (label) => setsLabels && !['job', 'instance', ...labels].includes(label),
     });
     const fragments = new SharedFragments(plan.fragments);
@@ -126,7 +130,7 @@ export class Coordinator {
         plan.expr,
         query.range,
         {
-          storage: new ClusterStorage(fanOut, query.limits, liesWhole),
+          storage: withExternal(new ClusterStorage(fanOut, query.limits, liesWhole), query.external),
           remote: {
             fetch: async (fragment, abort) => {
               const memory = new MemoryScope(charge);
@@ -151,7 +155,7 @@ export class Coordinator {
     return {
       value: result.value,
       infos: result.infos,
-      warnings: [...gapWarnings, ...result.warnings],
+      warnings: [...gapWarnings, ...(query.external?.warnings ?? []), ...result.warnings],
       isUnsettled: gaps.isUnsettled,
       stats: result.stats,
       ...(calls === undefined ? {} : { nodes: calls.list }),

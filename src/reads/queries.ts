@@ -7,6 +7,8 @@ import {
   askPastChanges,
   type CoordinatedResult,
   Coordinator,
+  type ExternalSeries,
+  type ExternalSources,
   isCacheable,
   plannedReads,
   type RangeCache,
@@ -23,6 +25,8 @@ import type { AskingQuery } from './remote_replicas.ts';
 const subqueryStepMsDefault = 60_000;
 
 export class Queries {
+  /** Set while `remote_read` is configured. */
+  externalSources: ExternalSources | undefined;
   readonly #engine: Engine;
   /** Follows the global evaluation interval. */
   #subqueryStepMs = subqueryStepMsDefault;
@@ -76,15 +80,25 @@ export class Queries {
 
   async #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
     const replicas = this.#replicasFor(spec.limits.timeoutMs, spec);
-    const result = await this.#evaluate(spec, replicas, signal);
+    const external = this.externalSources && (await this.externalSources(() => this.#plannedReads(spec)));
+    const result = await this.#evaluate(spec, replicas, external, signal);
     const { unevenRetention = [] } = replicas;
     if (unevenRetention.length === 0) return result;
-    const options = { limits: spec.limits, subqueryStepMs: this.#subqueryStepMs };
-    const reads = await plannedReads(this.#engine, this.#engine.parse(spec.expr), spec, options);
+    const reads = await this.#plannedReads(spec);
     return { ...result, warnings: [...result.warnings, ...retentionWarnings(unevenRetention, reads)] };
   }
 
-  #evaluate(spec: QuerySpec, replicas: Replicas, signal: AbortSignal): Promise<CoordinatedResult> {
+  #plannedReads(spec: QuerySpec): ReturnType<typeof plannedReads> {
+    const options = { limits: spec.limits, subqueryStepMs: this.#subqueryStepMs };
+    return plannedReads(this.#engine, this.#engine.parse(spec.expr), spec, options);
+  }
+
+  #evaluate(
+    spec: QuerySpec,
+    replicas: Replicas,
+    external: ExternalSeries | undefined,
+    signal: AbortSignal,
+  ): Promise<CoordinatedResult> {
     const { expr, startMs, endMs, stepMs, instant, limits, partialResponse, explains = false } = spec;
     const { timeoutMs, lookbackMs } = limits;
     const coordinator = new Coordinator(this.#engine, replicas, this.#clock);
@@ -102,10 +116,11 @@ export class Queries {
         countsSteps,
         explains,
         tellsNodes,
+        external,
       };
       return coordinator.run(query, signal);
     };
-    const selections = this.#rememberedSelections(spec);
+    const selections = external === undefined ? this.#rememberedSelections(spec) : undefined;
     if (selections === undefined) return evaluate(startMs);
     // What was read at one place may be known at another a moment later: who remembers must ask the same ones.
     const { isNear = false } = replicas.assignment(undefined, selections);
