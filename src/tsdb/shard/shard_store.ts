@@ -16,6 +16,7 @@ import type { RecordPage } from '../log/record_pages.ts';
 import type { ChargeRead } from '../sample_bytes.ts';
 import type { WindowCopy, WindowIntake } from '../window/window_copy.ts';
 import type { ExportedBatch } from './export.ts';
+import type { ShardObserver } from './observer.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
 export interface AppendOptions {
@@ -74,6 +75,8 @@ export interface ShardStats {
 
 export interface ShardStore {
   readonly shard: number;
+  /** Set on the owner while remote write is configured. */
+  observer: ShardObserver | undefined;
   /**
    * Takes the good samples of a batch and counts the others. Resolves when the record is in the log as the fsync policy
    * demands; one record per batch. Throws StoreError: `bad_batch`, `store_overloaded` (nothing was taken),
@@ -154,6 +157,8 @@ export interface ShardStore {
   deleteAll(): Promise<void>;
   /** Seals what is due, compacts, and deletes what is older than the retention time. */
   maintain(nowMs: number): Promise<void>;
+  /** Deletes older samples ahead of the retention time. */
+  expireBefore(timeMs: number): Promise<void>;
   /** Seals everything in memory, due or not; nothing older than the newest sample's window is taken in order then. */
   sealNow(): Promise<void>;
 }

@@ -40,6 +40,7 @@ import { type Admission, assertEpoch, oldestOf } from './admission.ts';
 import { Changes } from './changes.ts';
 import { type ExportedBatch, exportShard } from './export.ts';
 import type { HeadImaging } from './imaging.ts';
+import { type ShardObserver, withNotes } from './observer.ts';
 import { HeadReplay } from './replay.ts';
 import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
@@ -82,6 +83,7 @@ const compactionsMax = 4;
 
 export class TsdbShard implements ShardStore {
   readonly shard: number;
+  observer: ShardObserver | undefined;
   readonly #deps: ShardDeps;
   readonly #metadata = new Map<string, BatchMetadata>();
   readonly #counts: ShardCounts;
@@ -146,7 +148,11 @@ export class TsdbShard implements ShardStore {
     const isReplica = options.isReplica === true;
     const admitRules = this.#time.admitRules(options);
     const place = { shard: this.shard, nextId: () => log.nextId(), metadata: this.#metadata };
-    const { outcome, parts, newestMs } = admission.admit(place, batch, admitRules);
+    const { outcome, parts: admitted, newestMs } = admission.admit(place, batch, admitRules);
+    const parts =
+      this.observer === undefined
+        ? admitted
+        : withNotes(this.observer, { ...place, head: this.#deps.head, batch, parts: admitted });
     this.#counts.appended(outcome, batch);
     this.#deps.imaging.note(outcome.appended);
     if (outcome.appended > 0) {
@@ -337,10 +343,11 @@ export class TsdbShard implements ShardStore {
         // What is in memory in order counts as the newest of all, also where a window has another value for an instant.
         await this.#changes.make(() => this.#raiseFloor(startMs + lengthMs));
       },
-      after: ({ minTimeMs }) => {
+      after: ({ minTimeMs, maxTimeMs }) => {
         // Whoever had all up to the last record lacks this.
         this.#unloggedThrough = log.lastSequence + 1;
         pastChanges.note(minTimeMs, clock.nowMs());
+        this.observer?.blockReceived(minTimeMs, maxTimeMs);
       },
     });
   }
@@ -436,6 +443,10 @@ export class TsdbShard implements ShardStore {
   /** Deletes what is older than the retention time: in memory to the sample, on the disk by whole windows. */
   enforceRetention(nowMs: number): Promise<void> {
     return this.#changes.make(() => this.#dropBefore(this.#time.expiryMs(nowMs)));
+  }
+
+  expireBefore(timeMs: number): Promise<void> {
+    return this.#changes.make(() => this.#dropBefore(timeMs));
   }
 
   sealNow(): Promise<void> {
