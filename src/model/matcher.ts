@@ -10,17 +10,19 @@ import { AnchoredRegex } from './regex/anchored_regex.ts';
 export const MatchType = { Equal: '=', NotEqual: '!=', Regexp: '=~', NotRegexp: '!~' } as const;
 export type MatchType = (typeof MatchType)[keyof typeof MatchType];
 
+type Pattern = Pick<AnchoredRegex, 'test' | 'setMatches'>;
+
 export class Matcher {
   readonly name: string;
   readonly type: MatchType;
   readonly value: string;
   /** The finite set of values it can match, when that is known: for lookups in an index. */
   readonly setMatches: readonly string[] | undefined;
-  readonly #regex: AnchoredRegex | undefined;
+  readonly #regex: Pattern | undefined;
   #text: string | undefined;
   #dotMatchesNewline = true;
 
-  private constructor(type: MatchType, name: string, value: string, regex: AnchoredRegex | undefined) {
+  private constructor(type: MatchType, name: string, value: string, regex: Pattern | undefined) {
     this.type = type;
     this.name = name;
     this.value = value;
@@ -35,6 +37,14 @@ export class Matcher {
     return new Matcher(type, name, value, isRegex ? AnchoredRegex.compile(value) : undefined);
   }
 
+  /** Matches exactly these values, however many and long they are. */
+  static oneOf(name: string, values: ReadonlySet<string>): Matcher {
+    const setMatches = [...values];
+    if (setMatches.length === 1) return new Matcher(MatchType.Equal, name, setMatches.join(), undefined);
+    const pattern = setMatches.map((value) => value.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|');
+    return new Matcher(MatchType.Regexp, name, pattern, { setMatches, test: (value) => values.has(value) });
+  }
+
   /** Like `create`, but `.` does not match a newline, as in Alertmanager. */
   static createSingleLine(type: MatchType, name: string, value: string): Matcher {
     const matcher = Matcher.create(type, name, value);
@@ -43,7 +53,7 @@ export class Matcher {
   }
 
   /** Values without a newline keep the fast paths, which a flag in the pattern would disable. */
-  #regexFor(value: string): AnchoredRegex | undefined {
+  #regexFor(value: string): Pattern | undefined {
     return this.#dotMatchesNewline || !value.includes('\n')
       ? this.#regex
       : AnchoredRegex.compile(`(?-s)${this.value}`);

@@ -16,6 +16,7 @@ import type { RecordPage } from '../log/record_pages.ts';
 import type { ChargeRead } from '../sample_bytes.ts';
 import type { WindowCopy, WindowIntake } from '../window/window_copy.ts';
 import type { ExportedBatch } from './export.ts';
+import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
@@ -130,6 +131,8 @@ export interface ShardStore {
   /** Of what is in memory, as Prometheus' status page counts its head. */
   cardinality(topMax: number): Promise<Cardinality>;
   stats(): ShardStats;
+  /** The time ranges of the blocks and of the head; they may overlap. */
+  extents(): Extent[];
   /**
    * Deletes the samples, between the times, both included, of series that pass all matchers. Holds, and survives a crash,
    * when it has resolved. When the disk refuses it goes on holding, and is written when the trouble ends; a crash before

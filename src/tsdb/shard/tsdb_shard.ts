@@ -29,7 +29,7 @@ import type { Sealed } from '../log/state.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { TsdbMetrics } from '../metrics.ts';
 import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
-import { windowMs } from '../window/limits.ts';
+import { blocksOfDayMax, importedEpoch, joinedWindowMs, windowMs } from '../window/limits.ts';
 import { Pace } from '../window/pace.ts';
 import type { Overlay } from '../window/select_windows.ts';
 import { assertDeletion } from '../window/tombstone.ts';
@@ -39,6 +39,7 @@ import type { WindowSet } from '../window/window_set.ts';
 import { type Admission, assertEpoch, oldestOf } from './admission.ts';
 import { Changes } from './changes.ts';
 import { type ExportedBatch, exportShard } from './export.ts';
+import { type Extent, extentsOf } from './extents.ts';
 import type { HeadImaging } from './imaging.ts';
 import { type ShardObserver, withNotes } from './observer.ts';
 import { HeadReplay } from './replay.ts';
@@ -291,6 +292,10 @@ export class TsdbShard implements ShardStore {
     };
   }
 
+  extents(): Extent[] {
+    return extentsOf(this.shard, this.#deps.head, this.#deps.windows);
+  }
+
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void> {
     const { commit, head, log, windows } = this.#deps;
     // While a window is being sealed, what is deleted could be in it or not.
@@ -336,18 +341,25 @@ export class TsdbShard implements ShardStore {
     this.#deps.commit.assertHasRoom();
     const { windows, pastChanges, clock, log } = this.#deps;
     return windows.receive(head, {
-      before: async ({ startMs, lengthMs }, copy) => {
+      before: async ({ startMs, lengthMs, epoch }, copy) => {
         await passOn?.(copy);
+        // It loses to every sample in the head anyway, and writers may still be sending samples of its range.
+        if (epoch === importedEpoch) return;
         // A block from a replica whose clock is ahead must not raise the floor above the present.
         if (this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs()) return;
         // What is in memory in order counts as the newest of all, also where a window has another value for an instant.
         await this.#changes.make(() => this.#raiseFloor(startMs + lengthMs));
       },
-      after: ({ minTimeMs, maxTimeMs }) => {
+      after: ({ minTimeMs, maxTimeMs, epoch }) => {
         // Whoever had all up to the last record lacks this.
         this.#unloggedThrough = log.lastSequence + 1;
         pastChanges.note(minTimeMs, clock.nowMs());
-        this.observer?.blockReceived(minTimeMs, maxTimeMs);
+        if (epoch !== importedEpoch) this.observer?.blockReceived(minTimeMs, maxTimeMs);
+        const dayMs = minTimeMs - (minTimeMs % joinedWindowMs);
+        const ofDay = windows
+          .windows()
+          .filter(({ startMs }) => startMs - (startMs % joinedWindowMs) === dayMs);
+        if (ofDay.length >= blocksOfDayMax) void this.#deps.requestMaintenance(this);
       },
     });
   }

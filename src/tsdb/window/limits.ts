@@ -5,6 +5,10 @@ import { assert } from '../../base/index.ts';
 export const windowMs = 7_200_000;
 /** What compaction joins windows to; joined windows end at multiples of it. */
 export const joinedWindowMs = 86_400_000;
+/** The epoch of imported and restored samples: below that of every owner, so they never replace another sample. */
+export const importedEpoch = 0;
+/** With this many blocks in one day, compaction does not wait for its turn: it holds a few pages of each in memory. */
+export const blocksOfDayMax = 32;
 /** Pages are closed when their blocks have this size before compression. */
 export const pageBytesTarget: number = 64 * 1024;
 /** Pages and index chunks that are read at once; opening them is a part of a slice. */

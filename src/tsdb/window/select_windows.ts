@@ -155,14 +155,14 @@ function isFilled({ timestamps }: SeriesColumns): boolean {
   return timestamps.length > 0;
 }
 
-function partOf(
+export function partOf(
   { labels, timestamps, values, histograms, startTimes }: SeriesColumns,
   from: Precedence,
 ): SeriesPart {
   return { labels, times: timestamps, values, from, epochs: undefined, histograms, startTimes };
 }
 
-function columnsOf({ labels, times, values, histograms, startTimes }: SeriesPart): SeriesColumns {
+export function columnsOf({ labels, times, values, histograms, startTimes }: SeriesPart): SeriesColumns {
   if (histograms === undefined && startTimes === undefined) return { labels, timestamps: times, values };
   return {
     ...{ labels, timestamps: times, values },

@@ -17,7 +17,7 @@ import { epochOf, mergedStream, planCompaction } from './compaction.ts';
 import { isDamage, WindowError, windowErrorCodes } from './errors.ts';
 import { isSameWindow, KeyKind, kindRange, tombstoneKey, windowKey } from './keys.ts';
 import { type Listing, listNames, listSeries, listValues } from './label_lists.ts';
-import { joinedWindowMs, tombstonesMax, windowMs } from './limits.ts';
+import { importedEpoch, joinedWindowMs, tombstonesMax, windowMs } from './limits.ts';
 import { SetGauges, timed, type WindowMetrics } from './metrics.ts';
 import { Pace } from './pace.ts';
 import { SealedWindow } from './sealed_window.ts';
@@ -143,8 +143,7 @@ export class WindowSet {
   }
 
   async *#copies(copied: Set<WindowHeader>): AsyncGenerator<WindowCopy> {
-    const isWhole = ({ header }: SealedWindow): boolean =>
-      !copied.has(header) && !this.#tombstones.some((one) => covers(one, header));
+    const isWhole = ({ header }: SealedWindow): boolean => !copied.has(header) && !this.hasDeletions(header);
     for await (const window of this.#held(isWhole)) {
       const copy = await copyOfWindow(window, this.#deps.engine);
       yield { ...copy, pieces: () => this.#countingDamage(copy.pieces()) };
@@ -206,11 +205,16 @@ export class WindowSet {
     return intake;
   }
 
-  /** Whether there is the same window as a copied one. What can't be read is not. */
+  hasDeletions(header: WindowHeader): boolean {
+    return this.#tombstones.some((one) => covers(one, header));
+  }
+
+  /** Whether there is the same window as a copied one. What can't be read is not, nor an import that was deleted from. */
   async has(head: Uint8Array): Promise<boolean> {
-    const { startMs } = readHead(head);
+    const { startMs, epoch } = readHead(head);
+    const isIntact = (header: WindowHeader): boolean => epoch !== importedEpoch || !this.hasDeletions(header);
     try {
-      for await (const window of this.#held(({ header }) => header.startMs === startMs))
+      for await (const window of this.#held(({ header }) => header.startMs === startMs && isIntact(header)))
         if (await isHeadOf(head, window, this.#deps.engine)) return true;
     } catch (error) {
       this.#countDamage(error);
@@ -311,7 +315,7 @@ export class WindowSet {
         (this.#blockedUntilMs.get(window) ?? nowMs) > nowMs;
       const group = planCompaction(this.#shown, this.#tombstones, nowMs, isBlocked);
       if (group.length === 0) return false;
-      const isCleanup = group.some(({ header }) => this.#tombstones.some((one) => covers(one, header)));
+      const isCleanup = group.some(({ header }) => this.hasDeletions(header));
       try {
         await timed(this.#deps, 'compactionSeconds', () => this.#join(group, sequence), isCleanup);
       } catch (error) {
