@@ -2,6 +2,7 @@ export { decodeLabelSets, encodeLabelSets } from './codec/label_table.ts';
 export { decodePartial, encodePartial } from './codec/partial.ts';
 export { decodeSeries, encodeSeries } from './codec/series.ts';
 export { type DistributedPlan, distribute, type NotPushed } from './distribute/distribute.ts';
+export { emptyWithout, type SelectorReach } from './distribute/empty_without.ts';
 export {
   evaluatePartial,
   finishPartial,

@@ -13,6 +13,7 @@ import {
 } from '../promql/index.ts';
 import { type ExemplarSeries, encodeExemplars } from './exemplars.ts';
 import { decodePayload, encodePastChanges, encodeStrings, matchersOf, selectRequestOf } from './payload.ts';
+import { presenceIn } from './presence.ts';
 
 /** What an executor needs of the shards it answers for. */
 export interface LocalShards extends Storage {
@@ -107,6 +108,8 @@ export async function execute(
       const sets = anyOf.map(({ matchers }) => matchersOf(matchers));
       return encodeExemplars(await shards.exemplars(sets, Number(fromMs), Number(toMs)));
     }
+    case 'presence':
+      return presenceIn(shards, engine, part.value, signal);
     case 'pastChanges':
       return encodePastChanges(shards.pastChanges);
     default:

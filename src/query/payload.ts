@@ -19,6 +19,8 @@ export const ExecuteKind = {
   LabelValues: 'label_values',
   Exemplars: 'exemplars',
   PastChanges: 'past_changes',
+  Presence: 'presence',
+  Batch: 'batch',
 } as const;
 export type ExecuteKind = (typeof ExecuteKind)[keyof typeof ExecuteKind];
 

@@ -72,6 +72,8 @@ export interface NodeSet {
 
 export interface Replicas {
   readonly unevenRetention?: readonly UnevenRetention[];
+  /** Whether every node understands batches and presence requests. Default false. */
+  readonly takesBatches?: boolean;
   /** Where the asking thread has shards. */
   readonly near?: NearReplicas | undefined;
   /**

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/query.proto.
  */
 export const file_torchring_v1_query: GenFile = /*@__PURE__*/
-  fileDesc("Chh0b3JjaHJpbmcvdjEvcXVlcnkucHJvdG8SDHRvcmNocmluZy52MSI5CgxMYWJlbE1hdGNoZXISDAoEdHlwZRgBIAEoCRIMCgRuYW1lGAIgASgJEg0KBXZhbHVlGAMgASgJIjgKCE1hdGNoZXJzEiwKCG1hdGNoZXJzGAEgAygLMhoudG9yY2hyaW5nLnYxLkxhYmVsTWF0Y2hlciLdAQoKU2VsZWN0UGFydBIsCghtYXRjaGVycxgBIAMoCzIaLnRvcmNocmluZy52MS5MYWJlbE1hdGNoZXISDwoHZnJvbV9tcxgCIAEoEhINCgV0b19tcxgDIAEoEhIXCg9uZXdlc3RfZmlyc3RfbXMYBCABKBISFgoObmV3ZXN0X3N0ZXBfbXMYBSABKAQSFAoMbmV3ZXN0X3N0ZXBzGAYgASgNEhIKCm1lbW9yeV9tYXgYByABKAQSEAoIdW5uZWVkZWQYCCABKA0SFAoMaXNfZXNzZW50aWFsGAkgASgIIukBCgtQYXJ0aWFsUGFydBIMCgRleHByGAEgASgJEhAKCHN0YXJ0X21zGAIgASgSEg4KBmVuZF9tcxgDIAEoEhIPCgdzdGVwX21zGAQgASgEEhMKC2xvb2tiYWNrX21zGAUgASgEEhMKC3NhbXBsZXNfbWF4GAYgASgEEhgKEHN1YnF1ZXJ5X3N0ZXBfbXMYByABKAQSFAoMY291bnRzX3N0ZXBzGAggASgIEhIKCm1lbW9yeV9tYXgYCSABKAQSFQoNaGlzdG9ncmFtX3VzZRgKIAEoDRIUCgxpc19lc3NlbnRpYWwYCyABKAgicgoKTG9va3VwUGFydBImCgZhbnlfb2YYASADKAsyFi50b3JjaHJpbmcudjEuTWF0Y2hlcnMSDwoHZnJvbV9tcxgCIAEoEhINCgV0b19tcxgDIAEoEhINCgVsYWJlbBgEIAEoCRINCgVsaW1pdBgFIAEoDSIRCg9QYXN0Q2hhbmdlc1BhcnQiVAoOUGFzdENoYW5nZUxpc3QSDAoEbGlmZRgBIAEoBBIQCghzZXF1ZW5jZRgCIAEoBBIRCglzZXF1ZW5jZXMYAyADKAQSDwoHZnJvbV9tcxgEIAMoEiKpAwoORXhlY3V0ZVBheWxvYWQSFQoNdGFibGVfdmVyc2lvbhgBIAEoBBITCgtkZWFkbGluZV9tcxgCIAEoDRIqCgZzZWxlY3QYAyABKAsyGC50b3JjaHJpbmcudjEuU2VsZWN0UGFydEgAEiwKB3BhcnRpYWwYBCABKAsyGS50b3JjaHJpbmcudjEuUGFydGlhbFBhcnRIABIqCgZzZXJpZXMYBSABKAsyGC50b3JjaHJpbmcudjEuTG9va3VwUGFydEgAEi8KC2xhYmVsX25hbWVzGAYgASgLMhgudG9yY2hyaW5nLnYxLkxvb2t1cFBhcnRIABIwCgxsYWJlbF92YWx1ZXMYByABKAsyGC50b3JjaHJpbmcudjEuTG9va3VwUGFydEgAEi0KCWV4ZW1wbGFycxgIIAEoCzIYLnRvcmNocmluZy52MS5Mb29rdXBQYXJ0SAASNQoMcGFzdF9jaGFuZ2VzGAkgASgLMh0udG9yY2hyaW5nLnYxLlBhc3RDaGFuZ2VzUGFydEgAEhQKDHRlbGxzX3NoYXJkcxgKIAEoCEIGCgRwYXJ0IhwKClN0cmluZ0xpc3QSDgoGdmFsdWVzGAEgAygJYgZwcm90bzM");
+  fileDesc("Chh0b3JjaHJpbmcvdjEvcXVlcnkucHJvdG8SDHRvcmNocmluZy52MSI5CgxMYWJlbE1hdGNoZXISDAoEdHlwZRgBIAEoCRIMCgRuYW1lGAIgASgJEg0KBXZhbHVlGAMgASgJIjgKCE1hdGNoZXJzEiwKCG1hdGNoZXJzGAEgAygLMhoudG9yY2hyaW5nLnYxLkxhYmVsTWF0Y2hlciLdAQoKU2VsZWN0UGFydBIsCghtYXRjaGVycxgBIAMoCzIaLnRvcmNocmluZy52MS5MYWJlbE1hdGNoZXISDwoHZnJvbV9tcxgCIAEoEhINCgV0b19tcxgDIAEoEhIXCg9uZXdlc3RfZmlyc3RfbXMYBCABKBISFgoObmV3ZXN0X3N0ZXBfbXMYBSABKAQSFAoMbmV3ZXN0X3N0ZXBzGAYgASgNEhIKCm1lbW9yeV9tYXgYByABKAQSEAoIdW5uZWVkZWQYCCABKA0SFAoMaXNfZXNzZW50aWFsGAkgASgIIukBCgtQYXJ0aWFsUGFydBIMCgRleHByGAEgASgJEhAKCHN0YXJ0X21zGAIgASgSEg4KBmVuZF9tcxgDIAEoEhIPCgdzdGVwX21zGAQgASgEEhMKC2xvb2tiYWNrX21zGAUgASgEEhMKC3NhbXBsZXNfbWF4GAYgASgEEhgKEHN1YnF1ZXJ5X3N0ZXBfbXMYByABKAQSFAoMY291bnRzX3N0ZXBzGAggASgIEhIKCm1lbW9yeV9tYXgYCSABKAQSFQoNaGlzdG9ncmFtX3VzZRgKIAEoDRIUCgxpc19lc3NlbnRpYWwYCyABKAgicgoKTG9va3VwUGFydBImCgZhbnlfb2YYASADKAsyFi50b3JjaHJpbmcudjEuTWF0Y2hlcnMSDwoHZnJvbV9tcxgCIAEoEhINCgV0b19tcxgDIAEoEhINCgVsYWJlbBgEIAEoCRINCgVsaW1pdBgFIAEoDSJVCgxQcmVzZW5jZVBhcnQSEQoJc2VsZWN0b3JzGAEgAygJEg8KB2Zyb21fbXMYAiADKAESDQoFdG9fbXMYAyABKAESEgoKbWVtb3J5X21heBgEIAEoASIRCg9QYXN0Q2hhbmdlc1BhcnQiVAoOUGFzdENoYW5nZUxpc3QSDAoEbGlmZRgBIAEoBBIQCghzZXF1ZW5jZRgCIAEoBBIRCglzZXF1ZW5jZXMYAyADKAQSDwoHZnJvbV9tcxgEIAMoEiLZAwoORXhlY3V0ZVBheWxvYWQSFQoNdGFibGVfdmVyc2lvbhgBIAEoBBITCgtkZWFkbGluZV9tcxgCIAEoDRIqCgZzZWxlY3QYAyABKAsyGC50b3JjaHJpbmcudjEuU2VsZWN0UGFydEgAEiwKB3BhcnRpYWwYBCABKAsyGS50b3JjaHJpbmcudjEuUGFydGlhbFBhcnRIABIqCgZzZXJpZXMYBSABKAsyGC50b3JjaHJpbmcudjEuTG9va3VwUGFydEgAEi8KC2xhYmVsX25hbWVzGAYgASgLMhgudG9yY2hyaW5nLnYxLkxvb2t1cFBhcnRIABIwCgxsYWJlbF92YWx1ZXMYByABKAsyGC50b3JjaHJpbmcudjEuTG9va3VwUGFydEgAEi0KCWV4ZW1wbGFycxgIIAEoCzIYLnRvcmNocmluZy52MS5Mb29rdXBQYXJ0SAASNQoMcGFzdF9jaGFuZ2VzGAkgASgLMh0udG9yY2hyaW5nLnYxLlBhc3RDaGFuZ2VzUGFydEgAEi4KCHByZXNlbmNlGAsgASgLMhoudG9yY2hyaW5nLnYxLlByZXNlbmNlUGFydEgAEhQKDHRlbGxzX3NoYXJkcxgKIAEoCEIGCgRwYXJ0IhwKClN0cmluZ0xpc3QSDgoGdmFsdWVzGAEgAygJYgZwcm90bzM");
 
 /**
  * @generated from message torchring.v1.LabelMatcher
@@ -252,6 +252,45 @@ export const LookupPartSchema: GenMessage<LookupPart> = /*@__PURE__*/
   messageDesc(file_torchring_v1_query, 4);
 
 /**
+ * Which selectors match a series with a sample in their range. The answer has a byte for each: 1 or 0.
+ * Needs the capability query-batches.
+ *
+ * @generated from message torchring.v1.PresencePart
+ */
+export type PresencePart = Message<"torchring.v1.PresencePart"> & {
+  /**
+   * @generated from field: repeated string selectors = 1;
+   */
+  selectors: string[];
+
+  /**
+   * For each selector.
+   *
+   * @generated from field: repeated double from_ms = 2;
+   */
+  fromMs: number[];
+
+  /**
+   * @generated from field: double to_ms = 3;
+   */
+  toMs: number;
+
+  /**
+   * Bytes that the samples of one selector may take; 0: any number.
+   *
+   * @generated from field: double memory_max = 4;
+   */
+  memoryMax: number;
+};
+
+/**
+ * Describes the message torchring.v1.PresencePart.
+ * Use `create(PresencePartSchema)` to create a new message.
+ */
+export const PresencePartSchema: GenMessage<PresencePart> = /*@__PURE__*/
+  messageDesc(file_torchring_v1_query, 5);
+
+/**
  * What has changed of the past, for who remembers it.
  *
  * @generated from message torchring.v1.PastChangesPart
@@ -264,7 +303,7 @@ export type PastChangesPart = Message<"torchring.v1.PastChangesPart"> & {
  * Use `create(PastChangesPartSchema)` to create a new message.
  */
 export const PastChangesPartSchema: GenMessage<PastChangesPart> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_query, 5);
+  messageDesc(file_torchring_v1_query, 6);
 
 /**
  * @generated from message torchring.v1.PastChangeList
@@ -298,7 +337,7 @@ export type PastChangeList = Message<"torchring.v1.PastChangeList"> & {
  * Use `create(PastChangeListSchema)` to create a new message.
  */
 export const PastChangeListSchema: GenMessage<PastChangeList> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_query, 6);
+  messageDesc(file_torchring_v1_query, 7);
 
 /**
  * @generated from message torchring.v1.ExecutePayload
@@ -363,6 +402,12 @@ export type ExecutePayload = Message<"torchring.v1.ExecutePayload"> & {
      */
     value: PastChangesPart;
     case: "pastChanges";
+  } | {
+    /**
+     * @generated from field: torchring.v1.PresencePart presence = 11;
+     */
+    value: PresencePart;
+    case: "presence";
   } | { case: undefined; value?: undefined };
 
   /**
@@ -378,7 +423,7 @@ export type ExecutePayload = Message<"torchring.v1.ExecutePayload"> & {
  * Use `create(ExecutePayloadSchema)` to create a new message.
  */
 export const ExecutePayloadSchema: GenMessage<ExecutePayload> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_query, 7);
+  messageDesc(file_torchring_v1_query, 8);
 
 /**
  * @generated from message torchring.v1.StringList
@@ -395,5 +440,5 @@ export type StringList = Message<"torchring.v1.StringList"> & {
  * Use `create(StringListSchema)` to create a new message.
  */
 export const StringListSchema: GenMessage<StringList> = /*@__PURE__*/
-  messageDesc(file_torchring_v1_query, 8);
+  messageDesc(file_torchring_v1_query, 9);
 

@@ -1,0 +1,68 @@
+/**
+ * Expressions that give an empty vector at any time while their selectors match no series. Most alerting rules of a shared rule
+ * set are about software that a site does not run, and one lookup then replaces the evaluation of many of them.
+ */
+import { typeOf } from '../parse/check.ts';
+import { printExpr } from '../parse/print.ts';
+import { childrenOf, type DurationNode, type Expr, unwrapParens } from '../parse/tree.ts';
+
+export interface SelectorReach {
+  /** The selector without modifiers. */
+  readonly selector: string;
+  /** How far before the evaluation time it reads at most, not counting the lookback delta. It reads nothing later. */
+  readonly reachMs: number;
+}
+
+/** All selectors of the expression, or undefined if it may have a result without series, or its reads are not that simple. */
+export function emptyWithout(expr: Expr): readonly SelectorReach[] | undefined {
+  const selectors: SelectorReach[] = [];
+  return isEmpty(expr) && collect(expr, 0, selectors) ? selectors : undefined;
+}
+
+/** `info` is here because it selects more than its arguments. */
+const makingSeries: ReadonlySet<string> = new Set(['absent', 'absent_over_time', 'info']);
+
+function isEmpty(expr: Expr): boolean {
+  switch (expr.kind) {
+    case 'vector':
+    case 'matrix':
+      return true;
+    case 'subquery':
+    case 'unary':
+    case 'paren':
+      return isEmpty(expr.expr);
+    case 'aggregate':
+      // A computed parameter may be invalid at some times only.
+      return (expr.param === undefined || isLiteral(expr.param)) && isEmpty(expr.expr);
+    case 'call':
+      return typeOf(expr) === 'vector' && !makingSeries.has(expr.func) && expr.args.some(isEmpty);
+    case 'binary': {
+      const isFilled = expr.matching?.fillLeft !== undefined || expr.matching?.fillRight !== undefined;
+      if (expr.op === 'or' || isFilled) return isEmpty(expr.rhs) && isEmpty(expr.lhs);
+      return (expr.op !== 'unless' && isEmpty(expr.rhs)) || isEmpty(expr.lhs);
+    }
+    default:
+      return false;
+  }
+}
+
+const isLiteral = (expr: Expr): boolean => ['number', 'string'].includes(unwrapParens(expr).kind);
+
+/** NaN for a duration that is computed or negative. */
+function plainMs(node: DurationNode | undefined): number {
+  if (node === undefined) return 0;
+  return node.kind === 'seconds' && node.seconds >= 0 ? Math.ceil(node.seconds * 1000) : Number.NaN;
+}
+
+function collect(expr: Expr, outerMs: number, found: SelectorReach[]): boolean {
+  if ('at' in expr && expr.at !== undefined) return false;
+  const reachMs =
+    outerMs +
+    plainMs('range' in expr ? expr.range : undefined) +
+    plainMs('offset' in expr ? expr.offset : undefined);
+  if (Number.isNaN(reachMs) || (expr.kind === 'call' && expr.func === 'info')) return false;
+  if (expr.kind !== 'vector') return childrenOf(expr).every((child) => collect(child, reachMs, found));
+  const { kind, span, name, matchers } = expr;
+  found.push({ selector: printExpr({ kind, span, name, matchers }), reachMs });
+  return expr.extension === undefined;
+}
