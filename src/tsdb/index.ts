@@ -16,7 +16,7 @@ export type { CheckScope } from './integrity/store_check.ts';
 export type { StoreFiles } from './integrity/store_files.ts';
 export { StoreIntegrity } from './integrity/store_integrity.ts';
 export type { NewSeries, SampleParts } from './log/record.ts';
-export { lagMaxMs } from './shard/admission.ts';
+export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';
 export { notePrefix, type ShardObserver } from './shard/observer.ts';
@@ -38,4 +38,13 @@ export {
   type StoreSettings,
 } from './shard/store_directory.ts';
 export { type AppendOutcome, emptyOutcome, SampleVerdict } from './shard/verdicts.ts';
+export { joinedWindowMs, windowMs } from './window/limits.ts';
+export { compareMetricFirst, sortInSlices } from './window/order.ts';
+export {
+  type BlockSpan,
+  encodeBlock,
+  mergeColumns,
+  type Pausing,
+  PortableBlock,
+} from './window/portable_block.ts';
 export type { WindowCopy, WindowIntake } from './window/window_copy.ts';

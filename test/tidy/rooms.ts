@@ -30,6 +30,8 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/reads': ['src/shards'],
   'src/replication': ['src/ingest'],
   'src/remote_storage': ['src/scrape', 'src/shards'],
+  'src/transfer': ['src/replication'],
+  'src/backup': ['src/http', 'src/transfer'],
   'src/alerting': ['src/alertmanager', 'src/cluster', 'src/rules'],
   'src/actors': [
     'src/alerting',
@@ -39,12 +41,13 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
     'src/replication',
     'src/scrape',
     'src/tracing',
+    'src/transfer',
   ],
   'src/api': ['src/model'],
   'src/web': ['src/api', 'src/config'],
   'src/exporters': ['src/http', 'src/web'],
   'src/node': ['src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
-  'src/cli': ['src/exporters', 'src/node', 'src/ruletest'],
+  'src/cli': ['src/backup', 'src/exporters', 'src/node', 'src/ruletest'],
 };
 
 /**
@@ -87,6 +90,7 @@ export const injectedTimeFolders: readonly string[] = [
   'src/reads',
   'src/replication',
   'src/remote_storage',
+  'src/transfer',
   'src/alerting',
   'src/pushgateway',
   'src/actors',
