@@ -9,6 +9,8 @@ import type { Member } from './gossip/types.ts';
 export const capabilities = [
   // Responds to the `problems` report.
   'problems',
+  // Moves ownership away from a member that announces `isStopping`.
+  'stopping',
   // Responds to the `clock` and `retention` reports.
   'clocks',
   // Replicates alerts and rule state with the updateEntries command.
@@ -19,6 +21,10 @@ export const capabilities = [
   'scrub',
   // Replicates pushed groups in the `push` entry space, and commits them for peers.
   'pushgateway',
+  // Reads and writes blocks for import, export, backup and restore.
+  'transfer',
+  // Executes batches of query parts, and presence requests.
+  'query-batches',
 ] as const;
 
 export type Capability = (typeof capabilities)[number];
