@@ -20,9 +20,10 @@ const tables: readonly Uint32Array[] = (() => {
   return made;
 })();
 
-export function crc32c(bytes: Uint8Array): number {
+/** `previous` is the checksum of the preceding bytes, for data that is read in pieces. */
+export function crc32c(bytes: Uint8Array, previous = 0): number {
   const [t0, t1, t2, t3] = tables as [Uint32Array, Uint32Array, Uint32Array, Uint32Array];
-  let crc = 0xffff_ffff;
+  let crc = ~previous;
   let i = 0;
   for (; i + slices <= bytes.length; i += slices) {
     const word =

@@ -25,7 +25,7 @@ const chunkType = 0x18;
 const chunkData = 0x22;
 const encodings = { xor: 1, histogram: 2, floatHistogram: 3 } as const;
 
-interface Chunk {
+export interface Chunk {
   readonly type: number;
   readonly data: Uint8Array;
   /** The first sample behind it. */
@@ -67,7 +67,8 @@ export function* frames(
   }
 }
 
-function chunkAt(series: SeriesColumns, words: Uint32Array, at: number): Chunk {
+/** The chunk that starts at sample `at`. `words` are the values as pairs of low and high words. */
+export function chunkAt(series: SeriesColumns, words: Uint32Array, at: number): Chunk {
   const { timestamps, histograms } = series;
   const first = histograms?.[at] ?? null;
   const endMax = Math.min(timestamps.length, at + chunkSamplesMax);
