@@ -1,0 +1,13 @@
+export { TransferClient } from './client.ts';
+export { ClusterApi, type NodeConnection } from './cluster_api.ts';
+export { coordinateTransfer } from './coordinator.ts';
+export {
+  type ClusterInfo,
+  requestDeadlineMs,
+  type Selection,
+  type StoredRange,
+  shardOfRequest,
+  transferKind,
+} from './protocol.ts';
+export type { SeriesWriter, WriteCounts } from './series_writer.ts';
+export { WorkerTransfers } from './worker_transfers.ts';

@@ -1,0 +1,151 @@
+/**
+ * The messages of bulk transfer. The client, the node that it calls and the worker that has the shard all use one
+ * envelope: a version byte, a JSON header and a binary body, which is a portable block or empty.
+ */
+import { ByteReader, ByteWriter, CodedError, errorText } from '../base/index.ts';
+import type { ShardTable } from '../cluster/index.ts';
+
+/** Marks these messages among the requests that nodes execute for each other. */
+export const transferKind = 'transfer';
+/** Below the limit of a message between nodes. */
+export const blockBytesMax: number = 48 << 20;
+/** How long a node works on one request. */
+export const requestDeadlineMs = 120_000;
+
+const protocolVersion = 1;
+
+export interface ClusterInfo {
+  readonly clusterId: string;
+  readonly shards: number;
+  readonly placement?: ShardTable['placement'];
+  /** Of the called node; 0: no limit. */
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+  readonly nowMs: number;
+}
+
+export interface TimeRange {
+  readonly fromMs: number;
+  /** Inclusive. */
+  readonly toMs: number;
+}
+
+export interface Selection extends TimeRange {
+  readonly shard: number;
+  /** Series that match any of them; all series if there is none. */
+  readonly selectors?: readonly string[] | undefined;
+  /** The node to read from as long as it is in sync. Default: the owner. */
+  readonly replica?: string | undefined;
+}
+
+export interface StoredRange extends TimeRange {
+  /** Stays the same only while the samples do. Absent while the range is in the head or has a pending deletion. */
+  readonly fingerprint?: string | undefined;
+  readonly replica: string;
+}
+
+export type ShardRequest =
+  | { readonly type: 'ranges'; readonly shard: number }
+  | ({ readonly type: 'count' } & Selection)
+  /** `after`: the `next` of the previous response. */
+  | ({ readonly type: 'read'; readonly after?: readonly string[] | undefined } & Selection)
+  | {
+      readonly type: 'write';
+      readonly shard: number;
+      /** `check` stores nothing, `ifMissing` stores the block if the replica lacks a sample of it. */
+      readonly mode: 'check' | 'ifMissing' | 'always';
+      /** The version of the placement rules that the client knows. */
+      readonly placedSince: number;
+    };
+
+export type Request = ShardRequest | { readonly type: 'info' };
+
+export interface BlockCounts {
+  /** Samples that the replica did not have. */
+  added: number;
+  present: number;
+  /** The replica has another value for the timestamp, which stays. */
+  conflicting: number;
+}
+
+export interface Responses {
+  readonly info: ClusterInfo;
+  readonly ranges: { readonly ranges: readonly StoredRange[] };
+  readonly count: { readonly samples: number };
+  /** `next` is absent in the last response. */
+  readonly read: { readonly next?: readonly string[] | undefined };
+  /** `isMisplaced`: a series belongs to another shard, and nothing was stored. */
+  readonly write: BlockCounts & { readonly isMisplaced?: boolean };
+}
+
+export interface Message<Header> {
+  readonly header: Header;
+  readonly body: Uint8Array;
+}
+
+export function encodeMessage(header: object, body: Uint8Array = new Uint8Array()): Uint8Array<ArrayBuffer> {
+  const prefix = new ByteWriter();
+  prefix.u8(protocolVersion);
+  prefix.text(JSON.stringify(header));
+  const bytes = new Uint8Array(prefix.length + body.length);
+  bytes.set(prefix.finish());
+  bytes.set(body, bytes.length - body.length);
+  return bytes;
+}
+
+export const badRequest = (reason: string): CodedError => new CodedError('bad_data', reason);
+/** The same request may succeed later. */
+export const unavailable = (reason: string): CodedError => new CodedError('unavailable', reason);
+
+/** The body shares the memory of `bytes`. Throws CodedError `bad_data`. */
+export function decodeMessage<Header>(bytes: Uint8Array): Message<Header> {
+  try {
+    const reader = new ByteReader(bytes);
+    const version = reader.u8();
+    if (version !== protocolVersion)
+      throw new Error(`version ${version} is not supported; use the same release as the cluster`);
+    return { header: JSON.parse(reader.text()) as Header, body: reader.raw(reader.remaining) };
+  } catch (error) {
+    throw badRequest(`invalid transfer message: ${errorText(error)}`);
+  }
+}
+
+const isTexts = (value: unknown): boolean =>
+  value === undefined || (Array.isArray(value) && value.every((text) => typeof text === 'string'));
+
+/** Like `decodeMessage`, for what a client sent. */
+export function decodeRequest(bytes: Uint8Array, shards: number): Message<Request> {
+  const message = decodeMessage<Request | null>(bytes);
+  const { header, body } = message;
+  if (header?.type === 'info') return { header, body };
+  if (header === null || !hasValidFields(header)) throw badRequest('invalid transfer request');
+  if (!Number.isInteger(header.shard) || header.shard < 0 || header.shard >= shards)
+    throw badRequest(`invalid shard ${header.shard}: the cluster has ${shards} shards`);
+  return { header, body };
+}
+
+/** Throws as `decodeRequest` does. */
+export function shardOfRequest(bytes: Uint8Array, shards: number): number {
+  const { header } = decodeRequest(bytes, shards);
+  if (header.type === 'info') throw badRequest('the transfer request names no shard');
+  return header.shard;
+}
+
+function hasValidFields(request: ShardRequest): boolean {
+  switch (request.type) {
+    case 'ranges':
+      return true;
+    case 'write':
+      return ['check', 'ifMissing', 'always'].includes(request.mode) && Number.isInteger(request.placedSince);
+    case 'count':
+    case 'read':
+      return (
+        Number.isFinite(request.fromMs) &&
+        Number.isFinite(request.toMs) &&
+        isTexts(request.selectors) &&
+        (request.type === 'count' || isTexts(request.after))
+      );
+    default:
+      return false;
+  }
+}
