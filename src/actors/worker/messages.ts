@@ -82,6 +82,12 @@ export type WorkerMessage =
     }
   /** Frames of shards' owners, for this worker's replicas; the answer is a status for each shard. */
   | { readonly type: 'replicate'; readonly payload: Uint8Array; readonly replyTo: ReplyTo<Uint8Array> }
+  /** A request of bulk transfer for one of this worker's shards. */
+  | {
+      readonly type: 'transfer';
+      readonly payload: Uint8Array;
+      readonly replyTo: ReplyTo<Uint8Array<ArrayBuffer>>;
+    }
   /** The owner's question of what this worker's replica has; the answer is a digest. */
   | { readonly type: 'compare'; readonly payload: Uint8Array; readonly replyTo: ReplyTo<Uint8Array> }
   | {

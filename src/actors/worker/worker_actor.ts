@@ -27,6 +27,7 @@ import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../.
 import { settle } from '../../runtime/index.ts';
 import type { ClusterState, ClusterView, HostedShards, Neighbours } from '../../shards/index.ts';
 import { actOnStores, actorErrorCodes } from '../../shards/index.ts';
+import { WorkerTransfers } from '../../transfer/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind, ScrapeSettings, WorkerMessage } from './messages.ts';
@@ -64,11 +65,13 @@ type Message = WorkerMessage | { readonly type: 'maintain' };
 class WorkerBehavior implements Behavior<Message> {
   readonly #parts: WorkerParts;
   readonly #running = new Map<number, ActorRef<QueryMessage>>();
+  readonly #transfers: WorkerTransfers;
   /** A slow disk makes it last longer than its interval. */
   #isMaintaining = false;
 
   constructor(parts: WorkerParts) {
     this.#parts = parts;
+    this.#transfers = new WorkerTransfers(parts);
   }
 
   started(context: ActorContext<Message>): void {
@@ -142,6 +145,9 @@ class WorkerBehavior implements Behavior<Message> {
     switch (message.type) {
       case 'report':
         settle(this.#report(message.kind, message.filter), message.replyTo);
+        break;
+      case 'transfer':
+        settle(this.#transfers.respond(message.payload), message.replyTo, ({ buffer }) => [buffer]);
         break;
       case 'drainScrapes':
         settle(this.#parts.scrapes.drain(), message.replyTo);
