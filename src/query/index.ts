@@ -1,4 +1,4 @@
-export { errorAnswer, okAnswer, type Unreadable } from './answer.ts';
+export { errorAnswer, okAnswer, openAnswer, type Unreadable } from './answer.ts';
 export { askPastChanges } from './cache/ask_changes.ts';
 export { isCacheable } from './cache/cacheable.ts';
 export { RangeCache } from './cache/range_cache.ts';
@@ -12,7 +12,7 @@ export { findSeries, findStrings, type LookupResult, selectSeries } from './look
 export { joinRepeated } from './merge.ts';
 export { formatShards, lostSamplesReason } from './missing.ts';
 export type { LookupRequest } from './payload.ts';
-export { ExecuteKind } from './payload.ts';
+export { ExecuteKind, encodeSelect } from './payload.ts';
 export type {
   Assignment,
   AwayShards,
