@@ -13,6 +13,7 @@ export { joinRepeated } from './merge.ts';
 export { formatShards, lostSamplesReason } from './missing.ts';
 export type { LookupRequest } from './payload.ts';
 export { ExecuteKind, encodeSelect } from './payload.ts';
+export { type BatchedQuery, runBatch } from './query_batch.ts';
 export type {
   Assignment,
   AwayShards,
@@ -23,6 +24,7 @@ export type {
   SeriesPlacement,
   ShardsAt,
 } from './replicas.ts';
+export { decodeBatch, encodeBatch, isBatch } from './request_batches.ts';
 export { type ShardRead, ShardReads } from './shard_reads.ts';
 export { retentionWarnings, type UnevenRetention } from './uneven_retention.ts';
 export { plannedReads } from './whole_selections.ts';
