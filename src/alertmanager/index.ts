@@ -1,5 +1,6 @@
 export { AggregationGroup } from './aggregation_group.ts';
 export { isResolved, mergeAlerts, type StoredAlert } from './alert.ts';
+export { asCanary } from './canary.ts';
 export type {
   AlertmanagerConfig,
   AlertmanagerGlobalConfig,

@@ -4,6 +4,7 @@
  */
 import { type Labels, type Matcher, matchesAll } from '../model/index.ts';
 import { isResolved, type StoredAlert } from './alert.ts';
+import { isCanary } from './canary.ts';
 import type { InhibitRule } from './config.ts';
 import { compileMatchers } from './matchers.ts';
 
@@ -33,6 +34,7 @@ export class Inhibitor {
 
   /** Learns an alert, or its newer state. */
   put(alert: StoredAlert): void {
+    if (isCanary(alert.labels)) return;
     for (const rule of this.#rules) {
       if (!matchesAll(rule.source, alert.labels)) continue;
       const key = equalKey(alert.labels, rule.equal);

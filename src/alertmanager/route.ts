@@ -1,5 +1,6 @@
 /** The routing tree: options inherited from parent to child, and which routes an alert takes. */
 import { type Labels, type Matcher, matchesAll } from '../model/index.ts';
+import { isCanary } from './canary.ts';
 import type { Route } from './config.ts';
 import { compileMatchers, matchersText } from './matchers.ts';
 
@@ -59,7 +60,7 @@ export class RouteNode {
 
   /** Depth first, the first matching child wins unless it continues; the node itself when no child matches. */
   match(labels: Labels): RouteNode[] {
-    if (!matchesAll(this.matchers, labels)) return [];
+    if (isCanary(labels) || !matchesAll(this.matchers, labels)) return [];
     const found: RouteNode[] = [];
     for (const child of this.children) {
       const matched = child.match(labels);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseMatchers } from './config.ts';
 import type { LogEntry, Outcome } from './notification_log.ts';
 import { alertmanagerConfig, receiverConfig, routeConfig, webhookConfig } from './testing/config.ts';
 import { type CrashPoint, Timeline } from './testing/timeline.ts';
@@ -383,4 +384,14 @@ test('an alert that fires again while its resolution is under way stays in its g
     [1],
   );
   assert.match(line.pass(6 * minute, () => line.push({ id: 'a' })).join(), /: \+a$/);
+});
+
+test('a canary alert is kept, but joins no notification and inhibits nothing', () => {
+  const only = (id: string) => parseMatchers(`id="${id}"`);
+  const inhibitRules = [{ name: '', sourceMatchers: only('canary'), targetMatchers: only('a'), equal: [] }];
+  const line = new Timeline(alertmanagerConfig({ inhibitRules }));
+  line.push({ id: 'canary', labels: { __canary__: 'true' } }, { id: 'a' });
+  assert.deepEqual(line.pass(minute), ['team first notification: +a']);
+  assert.equal([...line.leader.alerts].length, 2);
+  assert.deepEqual(line.pass(10 * minute), ['team all alerts resolved: -a']);
 });

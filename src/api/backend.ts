@@ -280,6 +280,8 @@ export interface AlertmanagerBackend {
   notifications(query: NotificationsQuery): Promise<unknown>;
   /** The list as posted, each an object with labels; the message says which alert is malformed. */
   postAlerts(alerts: readonly unknown[]): Promise<void>;
+  /** The same for alerts that must reach no receiver. */
+  postCanaryAlerts(alerts: readonly unknown[]): Promise<void>;
   silences(filter: readonly string[]): Promise<unknown>;
   silence(id: string): Promise<unknown>;
   /** The object as posted, with all required fields. */

@@ -111,6 +111,10 @@ export function registerApiRoutes(app: FastifyInstance, backend: AlertmanagerBac
     await backend.postAlerts(alertsBody(request));
     return reply.send();
   });
+  app.post('/alerts/canary', async (request, reply) => {
+    await backend.postCanaryAlerts(alertsBody(request));
+    return reply.send();
+  });
   app.get('/silences', async (request, reply) =>
     sendValue(reply, await backend.silences(Params.of(request).all('filter'))),
   );

@@ -66,6 +66,7 @@ function fakeAlertmanager(overrides: Partial<AlertmanagerBackend> = {}): FakeAle
     postAlerts: async (alerts) => {
       posted.push(...alerts);
     },
+    postCanaryAlerts: async () => undefined,
     silences: async (filter) => {
       checkFilter(filter);
       return [...silences.values()];

@@ -1,8 +1,9 @@
 /** The Alertmanager API's questions: alerts go to and come from the leader, silences are the control group's. */
 import type { AlertService } from '../../actors/index.ts';
-import type { AlertsViewQuery, SilenceStore } from '../../alerting/index.ts';
+import { type AlertsViewQuery, isReplicated, type SilenceStore } from '../../alerting/index.ts';
 import {
   type AlertmanagerConfig,
+  asCanary,
   compileMatchers,
   parseMatcher,
   receiversView,
@@ -16,7 +17,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 import { alertmanagerVersion, version } from '../version.ts';
 
 export interface AlertmanagerParts {
-  readonly cluster: Pick<ClusterNode, 'leader' | 'members'>;
+  readonly cluster: Pick<ClusterNode, 'leader' | 'members' | 'keyed' | 'supports'>;
   readonly alerts: Pick<AlertService, 'isConfigured' | 'post' | 'view'> & {
     readonly history: Pick<AlertService['history'], 'list'>;
   };
@@ -91,6 +92,13 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     if (!service.isConfigured)
       throw new CodedError('not_supported', 'this node has no --alertmanager.config.file');
     await service.post(alerts);
+  }
+
+  async postCanaryAlerts(alerts: readonly unknown[]): Promise<void> {
+    // A leader of release 0.1.0 would route them.
+    if (!isReplicated(this.#parts.cluster))
+      throw new CodedError('not_supported', 'canary alerts are unavailable until all nodes are upgraded');
+    await this.postAlerts(alerts.map(asCanary));
   }
 
   async silences(filter: readonly string[]): Promise<unknown> {

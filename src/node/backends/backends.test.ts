@@ -40,7 +40,12 @@ function silence(clock: Clock): object {
 
 function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBackend {
   const parts: AlertmanagerParts = {
-    cluster: { leader: () => 'a', members: () => [] },
+    cluster: {
+      leader: () => 'a',
+      members: () => [],
+      keyed: () => ({ get: () => undefined, entries: () => [].values() }),
+      supports: () => false,
+    },
     alerts: {
       isConfigured: true,
       history: { list: () => [] },
@@ -65,6 +70,12 @@ test('a silence ends when it is expired; to expire it again is well and changes 
   await backend.expireSilence(silenceID);
   assert.equal(proposals(), before);
   await assert.rejects(backend.expireSilence('unknown'), { code: 'silence_not_found' });
+});
+
+test('canary alerts are refused while a node may run a release that would route them', async () => {
+  const { clock, store } = silenceWorld();
+  const posted = alertmanager(store, clock).postCanaryAlerts([{ labels: { alertname: 'A' } }]);
+  await assert.rejects(posted, /until all nodes are upgraded/);
 });
 
 test('a filter that is no matcher is told so', async () => {
