@@ -19,6 +19,16 @@ export interface AskedNode {
   readonly httpConfigFile?: string | undefined;
 }
 
+export interface NodeRequest {
+  readonly method: 'GET' | 'POST';
+  /** Below the node's URL, with a leading slash. */
+  readonly path: string;
+  readonly deadlineMs: number;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array;
+  readonly signal?: AbortSignal;
+}
+
 export interface NodeAnswer {
   readonly status: number;
   /** Undefined when the body is no JSON. */
@@ -27,7 +37,7 @@ export interface NodeAnswer {
   readonly line: string;
 }
 
-const connections = { perOriginMax: 1, idleMs: 5_000, connectTimeoutMs: 10_000 };
+const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
 /** A table of 65,536 shards is some 20 MB. */
 const answerBytesMax = 256 * 1024 * 1024;
 const lineLengthMax = 200;
@@ -51,29 +61,40 @@ export class ApiClient {
   }
 
   /** `form`: the body. Rejects with what to tell the user when no answer comes in time. */
-  async ask(
-    method: 'GET' | 'POST',
-    path: string,
-    deadlineMs: number,
-    form?: URLSearchParams,
-  ): Promise<NodeAnswer> {
-    const body = new BodyBeginning(answerBytesMax);
-    const request = {
+  ask(method: 'GET' | 'POST', path: string, deadlineMs: number, form?: URLSearchParams): Promise<NodeAnswer> {
+    const content = { headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: String(form) };
+    return this.request({
       method,
-      url: `${this.#url}/api/v1/${path}`,
-      headers: form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' },
-      signal: AbortSignal.timeout(deadlineMs),
+      path: `/api/v1/${path}`,
+      deadlineMs,
+      ...(form === undefined ? {} : content),
+    });
+  }
+
+  /** Like `ask`, for any path and body. */
+  async request({ path, deadlineMs, signal, headers = {}, ...rest }: NodeRequest): Promise<NodeAnswer> {
+    const body = new BodyBeginning(answerBytesMax);
+    const timeout = AbortSignal.timeout(deadlineMs);
+    const request = {
+      ...rest,
+      url: `${this.#url}${path}`,
+      headers,
+      signal: signal === undefined ? timeout : AbortSignal.any([timeout, signal]),
       receive: () => body.take,
-      ...(form === undefined ? {} : { body: String(form) }),
     };
     try {
       const { status } = await send(request, this.#config, this.#connections);
       const text = body.bytes.toString('utf8');
       return { status, json: parsed(text), line: text.split('\n', 1)[0]?.slice(0, lineLengthMax) ?? '' };
     } catch (error) {
-      const why = request.signal.aborted ? `timed out after ${deadlineMs / 1000} s` : requestErrorText(error);
+      const why = timeout.aborted ? `timed out after ${deadlineMs / 1000} s` : requestErrorText(error);
       throw new Error(`no response from ${shownUrl(this.#url)}: ${why}`, { cause: error });
     }
+  }
+
+  /** With a scheme, and with the password if it was given one. */
+  get url(): string {
+    return this.#url;
   }
 
   close(): Promise<void> {

@@ -3,21 +3,13 @@
  * newcomer needs and stays in the foreground; Ctrl-C stops all nodes. A node that dies is not started again: the
  * command to do so is printed, so that one can watch the others cope.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { parentVariable } from '../../bin/launcher.mjs';
 import { delay, systemClock } from '../base/index.ts';
-import {
-  type LocalNode,
-  type LocalOptions,
-  localNodes,
-  nodeArguments,
-  selfScrapeConfig,
-} from './local/layout.ts';
+import { type LocalNode, type LocalOptions, localNodes, selfScrapeConfig } from './local/layout.ts';
 import { startMachineExporter } from './local/machine.ts';
 import { portProblem } from './local/ports.ts';
+import { exitOf, lastWords, program, type RunningNode, startNode, stopAll } from './local/processes.ts';
 import { ensureSecretFile } from './local/secret.ts';
 import { exampleQuery, lookAtCluster, type Readiness } from './local/wait.ts';
 
@@ -27,19 +19,9 @@ const ownTargetsDeadlineMs = 10_000;
 /** The exit code when a node could not start. */
 const exitRefused = 2;
 const lookIntervalMs = 500;
-/** How long nodes may take to stop before they are killed. */
-const stopDeadlineMs = 15_000;
-
-const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
-}
-
-interface RunningNode {
-  readonly node: LocalNode;
-  readonly child: ChildProcess;
-  readonly arguments_: readonly string[];
 }
 
 /** Arguments as they can be pasted into a shell. */
@@ -47,24 +29,6 @@ function shellWords(words: readonly string[]): string {
   return words
     .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`))
     .join(' ');
-}
-
-function startNode(node: LocalNode, all: readonly LocalNode[], options: LocalOptions): RunningNode {
-  mkdirSync(node.dataPath, { recursive: true });
-  const arguments_ = nodeArguments(node, all, options);
-  const log = openSync(node.logFile, 'a');
-  const env = { ...process.env, [parentVariable]: String(process.pid) };
-  const child = spawn(process.execPath, [program, ...arguments_], { stdio: ['ignore', log, log], env });
-  return { node, child, arguments_ };
-}
-
-function exitOf(child: ChildProcess): Promise<string> {
-  return new Promise((resolve) => {
-    if (child.exitCode !== null || child.signalCode !== null)
-      resolve(String(child.signalCode ?? child.exitCode));
-    child.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
-    child.once('error', (error) => resolve(error.message));
-  });
 }
 
 /**
@@ -126,23 +90,6 @@ function onRefused(running: readonly RunningNode[], run: (one: RunningNode) => v
       if (signal === null) run(one);
     });
   }
-}
-
-/** What a node said last about why it ended, from its log. */
-function lastWords({ node }: RunningNode): string {
-  const prefix = 'torchring: ';
-  const line = readFileSync(node.logFile, 'utf8').trimEnd().split('\n').at(-1) ?? '';
-  return line.startsWith(prefix) ? line.slice(prefix.length) : `see ${node.logFile}`;
-}
-
-async function stopAll(running: readonly { readonly child: ChildProcess }[]): Promise<void> {
-  const exits = running.map(({ child }) => exitOf(child));
-  for (const { child } of running) child.kill('SIGTERM');
-  const late = systemClock.after(stopDeadlineMs, () => {
-    for (const { child } of running) child.kill('SIGKILL');
-  });
-  await Promise.all(exits);
-  late.cancel();
 }
 
 /** Resolves with the exit code once the cluster has been stopped by a signal, or could not start. */

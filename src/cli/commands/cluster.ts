@@ -5,6 +5,7 @@ import { runCluster } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';
 import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from '../options.ts';
 import { runVerify } from '../verify_command.ts';
+import { registerDrill } from './cluster_drill.ts';
 import { registerReload } from './cluster_reload.ts';
 
 const clusterViews = {
@@ -46,6 +47,7 @@ export function register(program: Command, cli: Cli): void {
       });
   }
   registerReload(cluster, cli);
+  registerDrill(cluster, cli);
   cluster
     .command('verify')
     .description(

@@ -1,6 +1,7 @@
 /** The options of `torchring local`. */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { Cli } from '../command.ts';
+import { allFaults, type Fault } from '../local/faults.ts';
 import { runLocal } from '../local_command.ts';
 import { basePortDefault, wholeNumber } from '../options.ts';
 
@@ -14,6 +15,15 @@ interface LocalValues {
   readonly data: string;
   readonly 'config.file'?: string;
   readonly 'alertmanager.config.file'?: string;
+  readonly drill?: true | readonly Fault[];
+}
+
+function faultList(text: string): Fault[] {
+  return text.split(',').map((name) => {
+    const fault = allFaults.find((known) => known === name);
+    if (fault === undefined) throw new InvalidArgumentError(`The faults are ${allFaults.join(', ')}.`);
+    return fault;
+  });
 }
 
 export function register(program: Command, cli: Cli, run: typeof runLocal = runLocal): void {
@@ -30,8 +40,13 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
     .option('--data <dir>', 'Directory for data and logs.', 'data')
     .option('--config.file <path>', 'Prometheus configuration file; default: the cluster scrapes itself.')
     .option('--alertmanager.config.file <path>', 'Alertmanager configuration file.')
+    .option(
+      '--drill [faults]',
+      `Run a drill on a throwaway cluster, injecting these faults in turn; default: ${allFaults.join(',')}.`,
+      faultList,
+    )
     .argument('[node-flags...]', 'after --: further flags of "torchring node", given to every node')
-    .action(async (extraArguments: readonly string[], values: LocalValues) => {
+    .action(async (extraArguments: readonly string[], values: LocalValues, command: Command) => {
       const options = {
         nodes: values.nodes,
         basePort: values.basePort,
@@ -40,6 +55,10 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
         alertmanagerConfigFile: values['alertmanager.config.file'],
         extraArguments,
       };
-      cli.setExitCode(await run(options));
+      if (values.drill === undefined) return cli.setExitCode(await run(options));
+      const { runLocalDrill } = await import('../local/drill.ts');
+      const dataPath = command.getOptionValueSource('data') === 'default' ? undefined : values.data;
+      const faults = values.drill === true ? allFaults : values.drill;
+      cli.setExitCode(await runLocalDrill({ ...options, dataPath, faults }, cli));
     });
 }

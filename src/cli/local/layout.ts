@@ -74,12 +74,16 @@ export function nodeArguments(node: LocalNode, all: readonly LocalNode[], option
 }
 
 /** A prometheus.yml that has the cluster scrape itself, and the node exporter at `machine`. */
-export function selfScrapeConfig(all: readonly LocalNode[], machine: string | undefined): string {
+export function selfScrapeConfig(
+  all: readonly LocalNode[],
+  machine: string | undefined,
+  interval = '5s',
+): string {
   const targets = all.map((node) => `          - localhost:${node.httpPort}`).join('\n');
   return [
     '# Written by "torchring local": the cluster scrapes itself. Give your own with --config.file.',
     'global:',
-    '  scrape_interval: 5s',
+    `  scrape_interval: ${interval}`,
     '  evaluation_interval: 5s',
     '',
     'scrape_configs:',

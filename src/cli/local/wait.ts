@@ -23,9 +23,12 @@ async function getJson(url: string): Promise<unknown> {
   return response.json();
 }
 
-async function isReady(node: LocalNode): Promise<boolean> {
+const isReady = (node: LocalNode): Promise<boolean> => respondsOk(node, '/-/ready');
+export const isInSync = (node: LocalNode): Promise<boolean> => respondsOk(node, '/-/in-sync');
+
+async function respondsOk(node: LocalNode, path: string): Promise<boolean> {
   try {
-    const url = `http://127.0.0.1:${node.httpPort}/-/ready`;
+    const url = `http://127.0.0.1:${node.httpPort}${path}`;
     return (await fetch(url, { signal: AbortSignal.timeout(requestTimeoutMs) })).ok;
   } catch {
     // Not listening yet: that is what we are here to find out.

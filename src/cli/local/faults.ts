@@ -1,0 +1,76 @@
+/** The faults of `torchring local --drill`. One at a time: the cluster recovers before the next. */
+import { delay, systemClock } from '../../base/index.ts';
+import type { DrillCluster } from './drill_cluster.ts';
+import type { LocalNode } from './layout.ts';
+
+/** Long enough for the others to declare a node dead and take over its shards. */
+const downMs = 10_000;
+const calmMs = 2_000;
+
+interface Scene {
+  readonly cluster: DrillCluster;
+  readonly leader: LocalNode;
+  /** The leader, if there is no other node. */
+  readonly follower: LocalNode;
+  readonly tell: (text: string) => void;
+  readonly wait: () => Promise<void>;
+}
+
+export const allFaults = ['kill', 'pause', 'add', 'restart', 'wipe'] as const;
+export type Fault = (typeof allFaults)[number];
+
+const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
+  async kill({ cluster, leader, tell, wait }) {
+    tell(`> Killing the leader, ${leader.id}, with SIGKILL`);
+    await cluster.end(leader, 'SIGKILL');
+    await wait();
+    tell(`> Starting ${leader.id} again`);
+    cluster.start(leader);
+  },
+  async pause({ cluster, follower, tell, wait }) {
+    tell(`> Pausing ${follower.id} with SIGSTOP`);
+    cluster.signal(follower, 'SIGSTOP');
+    await wait().finally(() => cluster.signal(follower, 'SIGCONT'));
+    tell(`> Resumed ${follower.id}`);
+  },
+  async add({ cluster, tell }) {
+    tell(`> Adding ${cluster.add().id}`);
+  },
+  async restart({ cluster, leader, tell }) {
+    tell(`> Restarting the leader, ${leader.id}, with SIGTERM`);
+    await cluster.end(leader, 'SIGTERM');
+    cluster.start(leader);
+  },
+  async wipe({ cluster, follower, tell, wait }) {
+    tell(`> Killing ${follower.id} and deleting its data directory`);
+    await cluster.end(follower, 'SIGKILL');
+    cluster.wipe(follower);
+    await wait();
+    tell(`> Starting ${follower.id} with an empty disk`);
+    cluster.start(follower);
+  },
+};
+
+/** Rejects when the signal is aborted, or the cluster does not recover. */
+export async function injectFaults(
+  cluster: DrillCluster,
+  faults: readonly Fault[],
+  tell: (text: string) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const wait = (): Promise<void> => delay(systemClock, downMs, signal);
+  for (const [index, fault] of faults.entries()) {
+    await delay(systemClock, calmMs, signal);
+    const leader = await cluster.leader(signal);
+    const others = cluster.nodes.filter((node) => node !== leader);
+    await injectors[fault]({
+      cluster,
+      leader,
+      follower: others[index % others.length] ?? leader,
+      tell,
+      wait,
+    });
+    await cluster.waitUntilInSync(signal);
+    tell('> All nodes are in sync');
+  }
+}
