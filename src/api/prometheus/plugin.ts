@@ -20,11 +20,12 @@ import { registerQueryRoutes } from './query_routes.ts';
 import { registerRemoteReadRoute } from './remote_read_route.ts';
 import { type RemoteWriteOptions, registerRemoteWriteRoute } from './remote_write_route.ts';
 import { registerStatusRoutes } from './status_routes.ts';
+import { registerTransferRoute, type TransferOptions } from './transfer_route.ts';
 
 /** Bytes of a form body. */
 const formBytesMax = 10 * 1024 * 1024;
 
-export interface PrometheusApiOptions extends ManagementOptions, AdminOptions {
+export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
   readonly inspection?: InspectionBackend;
   /** Adds `/` and the other pages of the web UI. */
@@ -86,6 +87,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
       await registerRemoteWriteRoute(api, backend.remote, remoteWrite);
       await registerOtlpRoute(api, backend.remote, otlp);
       await registerRemoteReadRoute(api, backend.remote);
+      await registerTransferRoute(api, options);
       await api.register(async (readable) => {
         registerCors(readable, corsOrigin);
         registerQueryRoutes(readable, backend, clock);

@@ -8,7 +8,8 @@ import type { LocalWorkers } from '../../actors/index.ts';
 import { type Clock, CodedError, errorText, type Random } from '../../base/index.ts';
 import { type ClusterNode, dataNodes } from '../../cluster/index.ts';
 import type { Deletion, Deletions } from '../../replication/index.ts';
-import type { StoreAction } from '../../shards/index.ts';
+import { type StoreAction, workerOfShard } from '../../shards/index.ts';
+import { requestDeadlineMs, shardOfRequest } from '../../transfer/index.ts';
 import { executeRequest } from '../peers/peer_calls.ts';
 import { copyIdentity } from '../storage/data_directory.ts';
 
@@ -104,8 +105,7 @@ export class Admin {
 
   /** This node's part; `bytes` are what a peer sent. */
   async local(bytes: Uint8Array): Promise<void> {
-    if (!this.#deps.isAdminAllowed)
-      throw new CodedError('unavailable', 'admin APIs disabled; start the node with --web.enable-admin-api');
+    this.#assertAllowed();
     const action = JSON.parse(decoder.decode(bytes)) as AdminAction;
     switch (action.type) {
       case 'check':
@@ -120,6 +120,20 @@ export class Admin {
         copyIdentity(this.#dataPath, path);
       }
     }
+  }
+
+  /** Has the worker with the shard respond to a request of bulk transfer. */
+  async transfer(payload: Uint8Array): Promise<Uint8Array> {
+    this.#assertAllowed();
+    const { layout } = this.#workers;
+    return this.#workers
+      .get(workerOfShard(shardOfRequest(payload, layout.shards), layout))
+      .ask<Uint8Array>((replyTo) => ({ type: 'transfer', payload, replyTo }), requestDeadlineMs);
+  }
+
+  #assertAllowed(): void {
+    if (this.#deps.isAdminAllowed) return;
+    throw new CodedError('unavailable', 'admin APIs disabled; start the node with --web.enable-admin-api');
   }
 
   #newSnapshot(name: string): string {

@@ -16,6 +16,7 @@ import type { ClusterNode, UpperHandlers } from '../../cluster/index.ts';
 import { hasStored } from '../../replication/index.ts';
 import { chunksOf, packed, withSignsOfLife } from '../../rpc/index.ts';
 import { type Tracer, traced } from '../../tracing/index.ts';
+import { transferKind } from '../../transfer/index.ts';
 import { type Admin, adminKind } from '../backends/admin.ts';
 import { type Reports, reportPrefix } from '../backends/reports.ts';
 import { writeResponse } from './peer_calls.ts';
@@ -29,7 +30,7 @@ interface Parts {
   readonly cluster: Pick<ClusterNode, 'noteShared' | 'isProvisional'>;
   readonly workers: LocalWorkers;
   readonly reports: Pick<Reports, 'local'>;
-  readonly admin: Pick<Admin, 'local'>;
+  readonly admin: Pick<Admin, 'local' | 'transfer'>;
   readonly clock: Clock;
   readonly tracer: Tracer;
 }
@@ -44,16 +45,18 @@ async function* execute(
     await admin.local(payload);
     return;
   }
-  const work: Promise<readonly Uint8Array[]> = kind.startsWith(reportPrefix)
-    ? reports.local(kind.slice(reportPrefix.length), payload)
-    : traced(
-        tracer.beginPart('execute', 'server', traceparent, {
-          'torchring.part': kind,
-          'torchring.shards': shards.length,
-        }),
-        () => workers.executeForPeer({ kind, shards, payload, deadlineMs: executeDeadlineMs, signal }),
-      );
-  const sent = work.then((answers) => Promise.all(answers.map((answer) => packed(answer, wantsZstd))));
+  const work = (): Promise<readonly Uint8Array[]> => {
+    if (kind === transferKind) return admin.transfer(payload).then((response) => [response]);
+    if (kind.startsWith(reportPrefix)) return reports.local(kind.slice(reportPrefix.length), payload);
+    return traced(
+      tracer.beginPart('execute', 'server', traceparent, {
+        'torchring.part': kind,
+        'torchring.shards': shards.length,
+      }),
+      () => workers.executeForPeer({ kind, shards, payload, deadlineMs: executeDeadlineMs, signal }),
+    );
+  };
+  const sent = work().then((answers) => Promise.all(answers.map((answer) => packed(answer, wantsZstd))));
   const signs = withSignsOfLife(sent, signOfLifeMs, clock);
   let next = await signs.next();
   for (; next.done !== true; next = await signs.next()) yield create(ExecuteChunkSchema, { isAtWork: true });

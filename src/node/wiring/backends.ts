@@ -7,6 +7,7 @@ import type { Notifications } from '../backends/notifications.ts';
 import { type ClusterParts, NodeBackend } from '../backends/prometheus_backend.ts';
 import { pushgatewayBackend } from '../backends/pushgateway_backend.ts';
 import { NodeRemoteBackend } from '../backends/remote_backend.ts';
+import { transferBackend } from '../backends/transfer_backend.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import { featureList } from '../flags/feature_list.ts';
 import { countsSteps } from '../flags/features.ts';
@@ -35,6 +36,7 @@ export interface Backends {
   readonly inspection: ReturnType<typeof inspectionBackend>;
   readonly prometheus: NodeBackend;
   readonly alertmanager: NodeAlertmanagerBackend;
+  readonly transfer: ReturnType<typeof transferBackend>;
   readonly pushgateway: ReturnType<typeof pushgatewayBackend>;
 }
 
@@ -69,6 +71,7 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
     pendingSync: node.pendingSync,
     inspection: inspectionBackend(node),
     alertmanager: new NodeAlertmanagerBackend(common),
+    transfer: transferBackend(context, node),
     pushgateway: pushgatewayBackend(context, node),
   };
 }

@@ -67,6 +67,7 @@ export class HttpServer {
         acceptedMessages: flags.webRemoteWriteMessages,
       },
       otlp: { isEnabled: flags.webEnableOtlpReceiver },
+      transfer: this.#backends.transfer,
       pendingSync: this.#backends.pendingSync,
       isLifecycleEnabled: flags.webEnableLifecycle,
       isAdminEnabled: flags.webEnableAdminApi,

@@ -1,0 +1,32 @@
+/** /api/v1/admin/transfer: the binary protocol that the import, export, backup and restore commands use. */
+import type { FastifyInstance } from 'fastify';
+import { ByteBudget } from '../../base/index.ts';
+import { limitBodies } from '../body_budget.ts';
+import { ApiError } from '../errors.ts';
+import type { AdminOptions } from './admin_routes.ts';
+
+const bodyBytesMax = 50 << 20;
+/** Of all requests at a time. */
+const bodiesBytesMax = 128 << 20;
+
+export interface TransferOptions {
+  readonly transfer?: (request: Uint8Array) => Promise<Uint8Array>;
+}
+
+export async function registerTransferRoute(
+  app: FastifyInstance,
+  { transfer, isAdminEnabled }: TransferOptions & AdminOptions,
+): Promise<void> {
+  if (transfer === undefined) return;
+  await app.register(async (route) => {
+    route.addHook('onRequest', async () => {
+      const message = 'admin APIs disabled; start the node with --web.enable-admin-api';
+      if (!isAdminEnabled) throw new ApiError('unavailable', message, { status: 500 });
+    });
+    limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
+    route.post('/admin/transfer', { bodyLimit: bodyBytesMax }, async ({ body }, reply) => {
+      const response = await transfer(body instanceof Uint8Array ? body : new Uint8Array());
+      return reply.type('application/octet-stream').send(response);
+    });
+  });
+}

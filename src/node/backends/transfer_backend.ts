@@ -1,0 +1,51 @@
+/** What the bulk transfer endpoint needs from the node. */
+import { type Clock, CodedError } from '../../base/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { askNode } from '../../rpc/index.ts';
+import { coordinateTransfer, requestDeadlineMs, transferKind } from '../../transfer/index.ts';
+import type { LoadedConfig } from '../config/load_config.ts';
+import type { ParsedNodeFlags } from '../flags/flags.ts';
+import { onMemberDeath } from '../peers/dead_members.ts';
+import { executeRequest } from '../peers/peer_calls.ts';
+import { storageSettings } from '../storage/storage_settings.ts';
+import type { Admin } from './admin.ts';
+
+interface Node {
+  /** Undefined while the node starts. */
+  readonly services: () => { readonly cluster: ClusterNode; readonly admin: Admin } | undefined;
+  readonly config: () => LoadedConfig;
+}
+
+export function transferBackend(
+  { flags, clock }: { readonly flags: ParsedNodeFlags; readonly clock: Clock },
+  node: Node,
+): (request: Uint8Array) => Promise<Uint8Array> {
+  const retention = (): ReturnType<typeof storageSettings> =>
+    storageSettings(node.config().prometheus.storage, flags);
+  return async (request) => {
+    const services = node.services();
+    if (services === undefined) throw new CodedError('unavailable', 'the node is starting');
+    const { cluster, admin } = services;
+    const execute = (nodeId: string, payload: Uint8Array): Promise<Uint8Array> =>
+      nodeId === cluster.nodeId ? admin.transfer(payload) : executeAt(cluster, nodeId, payload);
+    return coordinateTransfer(request, { cluster, clock, retention, execute });
+  };
+}
+
+/** A node that hangs is given up when gossip declares it dead. */
+async function executeAt(cluster: ClusterNode, nodeId: string, payload: Uint8Array): Promise<Uint8Array> {
+  const abort = new AbortController();
+  const onMembers = onMemberDeath((dead) => {
+    if (dead === nodeId) abort.abort(new CodedError('unavailable', 'the node is down'));
+  });
+  const unsubscribe = cluster.subscribe({ onMembers });
+  try {
+    const request = executeRequest({ kind: transferKind, shards: [], payload });
+    const options = { deadlineMs: requestDeadlineMs, signal: abort.signal };
+    const [response] = await askNode(cluster.client(nodeId), request, options);
+    if (response === undefined) throw new CodedError('unavailable', 'empty response');
+    return response;
+  } finally {
+    unsubscribe();
+  }
+}
