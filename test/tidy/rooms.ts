@@ -46,8 +46,10 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/api': ['src/model'],
   'src/web': ['src/api', 'src/config'],
   'src/exporters': ['src/http', 'src/web'],
+  'src/drill': ['src/api', 'src/http', 'src/remote'],
+  'src/compare': ['src/http', 'src/promql', 'src/rules'],
   'src/node': ['src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
-  'src/cli': ['src/backup', 'src/exporters', 'src/node', 'src/ruletest'],
+  'src/cli': ['src/compare', 'src/drill', 'src/backup', 'src/exporters', 'src/node', 'src/ruletest'],
 };
 
 /**
