@@ -8,7 +8,7 @@ export { loadOtlp } from './load_otlp.ts';
 export { createRemoteWriteMetrics, type RemoteWriteMetrics } from './metrics.ts';
 export type { OtlpBody } from './otlp/decode.ts';
 export type { OtlpRules, TranslatedOtlp } from './otlp/translate.ts';
-export { type FrameOptions, frames } from './read/chunks.ts';
+export { chunkAt, type FrameOptions, frames } from './read/chunks.ts';
 export {
   decodeReadRequest,
   type ReadQuery,
