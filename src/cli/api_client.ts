@@ -72,7 +72,15 @@ export class ApiClient {
   }
 
   /** Like `ask`, for any path and body. */
-  async request({ path, deadlineMs, signal, headers = {}, ...rest }: NodeRequest): Promise<NodeAnswer> {
+  async request(request: NodeRequest): Promise<NodeAnswer> {
+    const { status, body } = await this.exchange(request);
+    const text = body.toString('utf8');
+    return { status, json: parsed(text), line: text.split('\n', 1)[0]?.slice(0, lineLengthMax) ?? '' };
+  }
+
+  /** Like `request`, for a response of any type. */
+  async exchange(asked: NodeRequest): Promise<{ status: number; body: Buffer }> {
+    const { path, deadlineMs, signal, headers = {}, ...rest } = asked;
     const body = new BodyBeginning(answerBytesMax);
     const timeout = AbortSignal.timeout(deadlineMs);
     const request = {
@@ -84,8 +92,7 @@ export class ApiClient {
     };
     try {
       const { status } = await send(request, this.#config, this.#connections);
-      const text = body.bytes.toString('utf8');
-      return { status, json: parsed(text), line: text.split('\n', 1)[0]?.slice(0, lineLengthMax) ?? '' };
+      return { status, body: body.bytes };
     } catch (error) {
       const why = timeout.aborted ? `timed out after ${deadlineMs / 1000} s` : requestErrorText(error);
       throw new Error(`no response from ${shownUrl(this.#url)}: ${why}`, { cause: error });
