@@ -100,7 +100,11 @@ export class TorchringNode {
 
   /** Rejects with ConfigError or CodedError when the node can't start; nothing is left running then. */
   static async start(flags: ParsedNodeFlags, deps: NodeDeps): Promise<TorchringNode> {
-    const paths = { prometheus: flags.configFile, alertmanager: flags.alertmanagerConfigFile };
+    const paths = {
+      prometheus: flags.configFile,
+      alertmanager: flags.alertmanagerConfigFile,
+      isAgent: flags.isAgent,
+    };
     const source = new ConfigSource(paths, diskFiles, flags.enableFeatures, process.env);
     const config = await source.load();
     // Before the data directory is marked with it. The default needs no look and loads nothing here.

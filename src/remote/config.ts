@@ -39,11 +39,16 @@ export interface MetadataConfig {
 
 export interface AzureAdConfig {
   readonly managedIdentity: { readonly clientId: string } | undefined;
+  readonly workloadIdentity:
+    | { readonly clientId: string; readonly tenantId: string; readonly tokenFilePath: string }
+    | undefined;
   readonly oauth:
     | { readonly clientId: string; readonly clientSecret: string; readonly tenantId: string }
     | undefined;
   readonly sdk: { readonly tenantId: string } | undefined;
   readonly cloud: string;
+  /** Empty: that of Azure Monitor in the cloud. */
+  readonly scope: string;
 }
 
 export interface RemoteWriteConfig {
@@ -164,6 +169,16 @@ const azuread = decode.section<AzureAdConfig, AzureAdConfig>(
       'managed_identity',
       decode.optional(decode.object<{ clientId: string }>({ clientId: field('client_id', string) })),
     ),
+    workloadIdentity: newerField(
+      'workload_identity',
+      decode.optional(
+        decode.object<{ clientId: string; tenantId: string; tokenFilePath: string }>({
+          clientId: field('client_id', string),
+          tenantId: field('tenant_id', string),
+          tokenFilePath: field('token_file_path', string),
+        }),
+      ),
+    ),
     oauth: field(
       'oauth',
       decode.optional(
@@ -179,6 +194,7 @@ const azuread = decode.section<AzureAdConfig, AzureAdConfig>(
       decode.optional(decode.object<{ tenantId: string }>({ tenantId: field('tenant_id', string) })),
     ),
     cloud: field('cloud', string),
+    scope: newerField('scope', string),
   },
   (raw, report) => {
     checkAzure(raw, report);
@@ -186,8 +202,11 @@ const azuread = decode.section<AzureAdConfig, AzureAdConfig>(
   },
 );
 
-function checkAzure({ managedIdentity, oauth, sdk, cloud }: AzureAdConfig, report: Report): void {
-  const given = [managedIdentity, oauth, sdk].filter((part) => part !== undefined).length;
+function checkAzure(
+  { managedIdentity, workloadIdentity, oauth, sdk, cloud }: AzureAdConfig,
+  report: Report,
+): void {
+  const given = [managedIdentity, workloadIdentity, oauth, sdk].filter((part) => part !== undefined).length;
   if (cloud !== '' && !azureClouds.includes(cloud)) {
     report('must provide a cloud in the Azure AD config', 'cloud');
   }
@@ -203,6 +222,13 @@ function checkAzure({ managedIdentity, oauth, sdk, cloud }: AzureAdConfig, repor
     !uuid.test(managedIdentity.clientId)
   ) {
     report('the provided Azure Managed Identity client_id is invalid', 'managed_identity');
+  }
+  for (const [name, id] of [
+    ['client_id', workloadIdentity?.clientId],
+    ['tenant_id', workloadIdentity?.tenantId],
+  ]) {
+    if (id !== undefined && !uuid.test(id))
+      report(`the provided Azure Workload Identity ${name} is missing or invalid`, 'workload_identity');
   }
   if (oauth === undefined) return;
   if (!uuid.test(oauth.clientId)) report('the provided Azure OAuth client_id is missing or invalid', 'oauth');

@@ -9,6 +9,8 @@ export { createRemoteWriteMetrics, type RemoteWriteMetrics } from './metrics.ts'
 export type { OtlpBody } from './otlp/decode.ts';
 export type { OtlpRules, TranslatedOtlp } from './otlp/translate.ts';
 export { chunkAt, type FrameOptions, frames } from './read/chunks.ts';
+export { ProtoWriter } from './proto_writer.ts';
+export { chunkedSeries, encodeReadRequest, type RemoteSelection, sampledSeries } from './read/client.ts';
 export {
   decodeReadRequest,
   type ReadQuery,
@@ -20,3 +22,4 @@ export * from './settings.ts';
 export { snappyUncompress } from './snappy.ts';
 export { snappyCompress } from './snappy_compress.ts';
 export type { DecodedRemoteWrite } from './write_assembly.ts';
+export { writeHistogram as writeRemoteHistogram } from './write_histogram.ts';

@@ -92,6 +92,18 @@ export class ProtoWriter {
     this.#length += value.length;
   }
 
+  /** Bytes `[from, to)` of what another writer holds. For short pieces this is faster than making a view of them. */
+  copy(source: ProtoWriter, from: number, to: number): void {
+    this.#ensure(to - from);
+    const view = this.#view;
+    const other = source.#view;
+    let at = this.#length;
+    let next = from;
+    for (; next + 4 <= to; next += 4, at += 4) view.setInt32(at, other.getInt32(next, true), true);
+    for (; next < to; next++, at++) view.setUint8(at, other.getUint8(next));
+    this.#length = at;
+  }
+
   text(tag: number, value: string): void {
     const start = this.open(tag);
     this.#ensure(value.length * utf8BytesMax);

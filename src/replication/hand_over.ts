@@ -16,10 +16,11 @@ import {
 } from '../base/index.ts';
 import { dataNodes, type ShardEntry } from '../cluster/index.ts';
 import type { Router } from '../ingest/index.ts';
+import { type BatchMetadata, WriteBatchBuilder } from '../model/index.ts';
 import type { ActorRef, ReplyTo } from '../runtime/index.ts';
 import type { ClusterView, ControlMessage, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, isListed, shardsToHandOver } from '../shards/index.ts';
-import type { ExportedBatch, WindowCopy } from '../tsdb/index.ts';
+import type { ExportedBatch, ShardStore, WindowCopy } from '../tsdb/index.ts';
 import type { ReplicaFrame } from './frames.ts';
 import { encodeFrames } from './frames.ts';
 import { assertDeletable } from './invariants.ts';
@@ -46,6 +47,8 @@ interface Deps {
   readonly moves: Pick<Moves, 'begin' | 'leave'>;
   /** How long a query may run, and so read what was handed over. */
   readonly queryTimeoutMs: number;
+  /** What remote write has not sent of the shard, for the owner to send. */
+  readonly notesOf?: (store: ShardStore) => readonly BatchMetadata[];
 }
 
 export class HandOver {
@@ -246,12 +249,15 @@ export class HandOver {
     this.#deps.moves.begin(shard, owner);
     try {
       await this.#hosted.settled(shard);
-      for await (const part of this.#hosted.store(shard)?.copy(samplesPerBatch) ?? []) {
+      const store = this.#hosted.store(shard);
+      const notes = store === undefined ? [] : (this.#deps.notesOf?.(store) ?? []);
+      for await (const part of store?.copy(samplesPerBatch) ?? []) {
         if ('head' in part) await this.#giveWindow(shard, owner, epoch, part);
         else await this.#giveBatch(shard, owner, part);
         // Another owner, who has to be given all of it: the change of the table that said so starts a round.
         if (this.#epochOf(shard) !== epoch) return;
       }
+      await this.#giveNotes(shard, owner, notes);
     } catch (error) {
       if (this.#isStopped || this.#epochOf(shard) !== epoch) return;
       this.#deps.log.warn({ shard, err: errorText(error) }, 'Handoff failed; retrying');
@@ -259,6 +265,12 @@ export class HandOver {
       return;
     }
     if (this.#giving.delete(shard)) this.#given.set(shard, epoch);
+  }
+
+  /** After the samples that they refer to. */
+  async #giveNotes(shard: number, owner: string, metadata: readonly BatchMetadata[]): Promise<void> {
+    if (metadata.length > 0)
+      await this.#giveBatch(shard, owner, { ...new WriteBatchBuilder().finish(), metadata, epoch: 0 });
   }
 
   async #giveBatch(shard: number, owner: string, batch: ExportedBatch): Promise<void> {

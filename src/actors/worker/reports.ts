@@ -4,6 +4,7 @@ import { type Matcher, matchesAll } from '../../model/index.ts';
 import { parseSelector } from '../../promql/index.ts';
 import type { Moves, Repair } from '../../replication/index.ts';
 import { type ClusterView, type HostedShards, retentionReport } from '../../shards/index.ts';
+import { notePrefix } from '../../tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
 
@@ -72,7 +73,7 @@ function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
   }
   for (const shard of hosted.hosted) {
     for (const { metric, type, help, unit } of hosted.store(shard)?.metadata().values() ?? []) {
-      add({ metric, type: type === '' ? 'unknown' : type, help, unit });
+      if (!metric.startsWith(notePrefix)) add({ metric, type: type === '' ? 'unknown' : type, help, unit });
     }
   }
   const metrics = [...byMetric.keys()].sort().slice(0, filter.limit ?? byMetric.size);

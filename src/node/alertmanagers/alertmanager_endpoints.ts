@@ -11,6 +11,7 @@ import { fromFlat, LabelsBuilder } from '../../model/index.ts';
 import type { ActorSystem } from '../../runtime/index.ts';
 import { Relabeler } from '../../scrape/settings.ts';
 import type { AlertmanagerEndpointConfig } from '../config/config_types.ts';
+import { withSigV4 } from './signed_client.ts';
 
 /** Targets and their common labels, each as names and values in turn. */
 interface FoundGroup {
@@ -77,7 +78,7 @@ export class AlertmanagerEndpoints {
           endpoint,
           relabeler: new Relabeler(endpoint.relabelConfigs),
           alertRelabeler: new Relabeler(endpoint.alertRelabelConfigs),
-          client: createPostClient(endpoint.httpClientConfig),
+          client: withSigV4(createPostClient(endpoint.httpClientConfig), endpoint.sigv4, this.#deps.clock),
         },
       ]),
     );

@@ -35,9 +35,9 @@ test('sections without effect are named, unless they ask for nothing', async () 
   assert.match((await said('runtime: {gogc: 50}')).join(), /runtime.gogc has no effect/);
   assert.deepEqual(
     await said(
-      'alerting: {alertmanagers: [{static_configs: [{targets: [a]}], sigv4: {region: r}}]}\nstorage: {tsdb: {chunk_encoding: {floats: xor2}}}\n',
+      'remote_write: [{url: "http://a", round_robin_dns: true}]\nstorage: {tsdb: {chunk_encoding: {floats: xor2}}}\n',
     ),
-    ['alerting.alertmanagers.sigv4', 'storage.tsdb.chunk_encoding'].map(
+    ['remote_write.round_robin_dns', 'storage.tsdb.chunk_encoding'].map(
       (name) => `section ${name} has no effect yet`,
     ),
   );

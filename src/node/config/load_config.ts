@@ -14,11 +14,14 @@ import {
 } from './config.ts';
 import { ruleFileChecks } from './config_files.ts';
 import { type ConfigSummary, digestOf, summarize } from './config_summary.ts';
+import { checkAgentConfig } from './remote_storage_settings.ts';
 
 export interface ConfigPaths {
   readonly prometheus: string;
   /** Empty: none. */
   readonly alertmanager: string;
+  /** The files are read for agent mode, which allows fewer sections. */
+  readonly isAgent?: boolean;
 }
 
 export interface LoadedConfig {
@@ -45,6 +48,7 @@ export async function loadConfig(
   environment: Readonly<Record<string, string | undefined>> = {},
 ): Promise<LoadedConfig> {
   const prometheus = await loadPrometheusConfig(paths.prometheus, files, { environment });
+  const agentWarnings = paths.isAgent === true ? checkAgentConfig(paths.prometheus, prometheus) : [];
   const ruleFiles = await findRuleFiles(prometheus, files);
   const ruleGroups = await loadRuleGroups(ruleFiles.found, files, ruleFileChecks(enabledFeatures));
   const setup =
@@ -65,6 +69,7 @@ export async function loadConfig(
     notYetEffective: [
       ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
       ...notYetEffective(prometheus),
+      ...agentWarnings,
       ...(setup?.warnings ?? []),
       ...(isUnheard ? [unheardAlerts] : []),
     ],
@@ -82,10 +87,14 @@ export function notYetEffective(prometheus: PrometheusConfig): string[] {
   const section = (isUsed: boolean, name: string): void => {
     if (isUsed) sentences.push(`section ${name} has no effect yet`);
   };
-  section(prometheus.remoteWrite.length > 0, 'remote_write');
-  section(prometheus.remoteRead.length > 0, 'remote_read');
-  const isSigned = prometheus.alerting.alertmanagers.some(({ sigv4 }) => sigv4 !== undefined);
-  section(isSigned, 'alerting.alertmanagers.sigv4');
+  section(
+    prometheus.remoteWrite.some((one) => one.roundRobinDns),
+    'remote_write.round_robin_dns',
+  );
+  section(
+    prometheus.remoteWrite.some((one) => one.failedRequestLogging),
+    'remote_write.failed_request_logging',
+  );
   const { retention, staleSeriesCompactionThreshold, floatChunkEncoding } = prometheus.storage;
   if (retention.percentage > 0 && retention.sizeBytes > 0)
     sentences.push(

@@ -21,6 +21,7 @@ export type FlagGroup =
   | 'Configuration'
   | 'Web'
   | 'Storage'
+  | 'Agent'
   | 'Queries'
   | 'Scraping'
   | 'Rules and alerting'

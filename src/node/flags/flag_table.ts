@@ -1,6 +1,7 @@
 // Every flag of `torchring node` in one table: name, value, default, help, and whether it does anything yet.
 // Names and defaults are Prometheus' own where Prometheus has the flag.
 import { formatDuration } from '../../model/index.ts';
+import { agentFlags } from './agent_flags.ts';
 import { alertingFlags } from './alerting_flags.ts';
 import { clusterFlags } from './cluster_flags.ts';
 import { configurationFlags } from './configuration_flags.ts';
@@ -18,6 +19,7 @@ export const flagTable: FlagsOf<NodeFlags> = {
   ...configurationFlags,
   ...webFlags,
   ...storageFlags,
+  ...agentFlags,
   ...queryFlags,
   ...scrapeFlags,
   ...alertingFlags,

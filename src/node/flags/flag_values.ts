@@ -2,6 +2,7 @@
 // environment, the environment over the default.
 
 import { errorText } from '../../base/index.ts';
+import { agentStorage } from './agent_flags.ts';
 import { parseSwitch } from './flag_parsers.ts';
 import type { FlagSpec } from './flag_spec.ts';
 import { environmentName, flagTable, flagText } from './flag_table.ts';
@@ -30,6 +31,7 @@ export function resolveNodeFlags(
   const flagTexts: Record<string, string> = {};
   const notYetEffective: string[] = [];
   const missing: string[] = [];
+  const givenNames = new Set<string>();
   let hasClusterFlags = false;
   for (const [key, spec] of Object.entries(flagTable) as [keyof NodeFlags, FlagSpec<unknown>][]) {
     const initial = spec.derived?.(values) ?? spec.initial;
@@ -39,6 +41,7 @@ export function resolveNodeFlags(
     }
     const known = value as NodeFlags[keyof NodeFlags];
     values[key] = known;
+    if (isGiven) givenNames.add(spec.name);
     hasClusterFlags ||= isGiven && value !== '' && spec.name.startsWith('cluster.');
     flagTexts[spec.name] = flagText(key, known);
     const notYet = spec.notYet?.(value);
@@ -55,7 +58,20 @@ export function resolveNodeFlags(
   checkTlsFiles(flags);
   if (flags.clusterTlsServerName !== '' && flags.clusterTlsCertFile === '')
     throw new FlagError('--cluster.tls-server-name requires --cluster.tls-cert-file');
-  return { ...flags, flagTexts, hasClusterFlags, notYetEffective };
+  checkMode(flags, givenNames);
+  const storage = flags.isAgent ? agentStorage(flags, givenNames) : {};
+  return { ...flags, ...storage, flagTexts, hasClusterFlags, notYetEffective };
+}
+
+/** Either mistake would keep samples for another time than the operator believes. */
+function checkMode({ isAgent }: NodeFlags, given: ReadonlySet<string>): void {
+  const agentOnly = [...given].find((name) => name.startsWith('storage.agent.'));
+  if (!isAgent && agentOnly !== undefined)
+    throw new FlagError(`--${agentOnly} can only be used with --agent`);
+  if (isAgent && given.has('storage.tsdb.retention.time'))
+    throw new FlagError(
+      '--storage.tsdb.retention.time cannot be used with --agent; use --storage.agent.retention.max-time',
+    );
 }
 
 /** With one of them forgotten nodes would talk in the clear, and their operator believe otherwise. */

@@ -1,6 +1,7 @@
 // What `torchring node` was told on its command line and by its environment, as one typed value. The table of
 // flags is in flag_table.ts, the command line's grammar in cli.ts.
 
+import type { AgentFlags } from './agent_flags.ts';
 import type { AlertingFlags } from './alerting_flags.ts';
 import type { ClusterFlags } from './cluster_flags.ts';
 import type { ConfigurationFlags } from './configuration_flags.ts';
@@ -16,6 +17,7 @@ export interface NodeFlags
   extends ConfigurationFlags,
     WebFlags,
     StorageFlags,
+    AgentFlags,
     QueryFlags,
     ScrapeFlags,
     AlertingFlags,

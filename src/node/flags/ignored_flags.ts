@@ -2,7 +2,6 @@
 
 /** true: a switch. */
 export const ignoredFlags: Readonly<Record<string, boolean>> = {
-  agent: true,
   'alertmanager.drain-notification-queue-on-shutdown': true,
   'alertmanager.notification-batch-size': false,
   'alertmanager.notification-queue-capacity': false,
@@ -11,7 +10,12 @@ export const ignoredFlags: Readonly<Record<string, boolean>> = {
   'auto-gomemlimit.ratio': false,
   'rules.max-concurrent-evals': false,
   'scrape.discovery-reload-interval': false,
-  'storage.remote.flush-deadline': false,
+  'storage.agent.checkpoint-batch-size': false,
+  'storage.agent.checkpoint-from-in-memory-series': true,
+  'storage.agent.no-lockfile': true,
+  'storage.agent.wal-compression': true,
+  'storage.agent.wal-compression-type': false,
+  'storage.agent.wal-segment-size': false,
   'storage.tsdb.allow-overlapping-compaction': true,
   'storage.tsdb.delayed-compaction.max-percent': false,
   'storage.tsdb.head-chunks-write-queue-size': false,

@@ -21,6 +21,7 @@ export interface StorageFlags {
   /** 0: no limit. */
   readonly remoteReadConcurrentLimit: number;
   readonly remoteReadMaxBytesInFrame: number;
+  readonly remoteFlushDeadlineMs: number;
 }
 
 export const storageFlags: FlagsOf<StorageFlags> = {
@@ -71,6 +72,14 @@ export const storageFlags: FlagsOf<StorageFlags> = {
     value: 'level|rocksdb',
     initial: 'level',
     parse: oneOf(['level', 'rocksdb']),
+  },
+  remoteFlushDeadlineMs: {
+    name: 'storage.remote.flush-deadline',
+    group: 'Storage',
+    help: 'How long a stopping node may keep sending to remote_write. At most 2s while other nodes are up.',
+    value: 'duration',
+    initial: 60_000,
+    parse: parseDuration,
   },
   remoteReadSampleLimit: {
     name: 'storage.remote.read-sample-limit',

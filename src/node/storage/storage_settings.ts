@@ -10,6 +10,9 @@ type RetentionFlags = Pick<ParsedNodeFlags, 'retentionTimeMs' | 'retentionSizeBy
 
 const defaultRetention: Retention = { timeMs: 15 * 86_400_000, sizeBytes: 0, percentage: 0 };
 
+/** An agent deletes recent samples, after which anything older counts as out of order. A server would accept it for an hour. */
+const agentWindowMs = 3_600_000;
+
 /** As in Prometheus: 0 is unset, a percentage replaces the size, and the default applies only when nothing is set. */
 function effectiveRetention({ retention }: StorageConfig, flags: RetentionFlags): Retention {
   const { percentage } = retention;
@@ -22,14 +25,14 @@ function effectiveRetention({ retention }: StorageConfig, flags: RetentionFlags)
 /** The data directory must exist. */
 export function storageSettings(
   storage: StorageConfig,
-  flags: RetentionFlags & Pick<ParsedNodeFlags, 'storagePath'>,
+  flags: RetentionFlags & Pick<ParsedNodeFlags, 'storagePath'> & { readonly isAgent?: boolean },
 ): StoreSettings {
   const { timeMs, sizeBytes, percentage } = effectiveRetention(storage, flags);
   return {
     retentionMs: timeMs,
     retentionBytes:
       percentage > 0 ? Math.ceil((fileSystemBytes(flags.storagePath) * percentage) / 100) : sizeBytes,
-    outOfOrderWindowMs: storage.outOfOrderTimeWindowMs,
+    outOfOrderWindowMs: Math.max(storage.outOfOrderTimeWindowMs, flags.isAgent === true ? agentWindowMs : 0),
     exemplarsMax: Math.max(0, storage.maxExemplars),
   };
 }

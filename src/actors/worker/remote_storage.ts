@@ -1,0 +1,80 @@
+/** A worker's `remote_write`, `remote_read` and agent mode. Their module is loaded when a configuration first uses them. */
+import type { Clock, Logger, Registry, Timer } from '../../base/index.ts';
+import type { BatchMetadata } from '../../model/index.ts';
+import type { ExternalSources } from '../../query/index.ts';
+import type { RemoteStorageSettings, RemoteWriter } from '../../remote_storage/index.ts';
+import type { ClusterView, HostedShards } from '../../shards/index.ts';
+import { notePrefix, type ShardStore } from '../../tsdb/index.ts';
+import type { ScrapeManager } from '../scrape/scrape_manager.ts';
+
+interface Deps {
+  readonly view: ClusterView;
+  readonly hosted: HostedShards;
+  readonly scrapes: Pick<ScrapeManager, 'metadata'>;
+  /** Those that join the sources' series with the cluster's. */
+  readonly readers: readonly { externalSources: ExternalSources | undefined }[];
+  readonly workers: number;
+  readonly version: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+export class RemoteStorage {
+  readonly #deps: Deps;
+  #writer: RemoteWriter | undefined;
+  #agent: Timer | undefined;
+  #isStopped = false;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  async configure(settings: RemoteStorageSettings | undefined): Promise<void> {
+    if (settings === undefined) return;
+    const { write, read, agent, externalLabels, nameScheme } = settings;
+    if (write.length + read.length === 0 && this.#writer === undefined) return;
+    const { RemoteWriter, deleteSentSamples } = await import('../../remote_storage/index.ts');
+    if (this.#isStopped) return;
+    if (write.length > 0)
+      this.#writer ??= new RemoteWriter({ ...this.#deps, metadata: () => this.#metadata() });
+    const writer = this.#writer;
+    writer?.configure(write, { externalLabels, nameScheme });
+    if (agent !== undefined && writer !== undefined)
+      this.#agent ??= deleteSentSamples(agent, {
+        ...this.#deps,
+        sentBeforeMs: (store) => writer.sentBeforeMs(store),
+      });
+  }
+
+  /** To be called when the shard table changes, and when a shard is opened. */
+  reconcile(): void {
+    this.#writer?.reconcile();
+  }
+
+  handoffNotes(store: ShardStore): readonly BatchMetadata[] {
+    return this.#writer?.handoffNotes(store) ?? [];
+  }
+
+  async flush(): Promise<void> {
+    await this.#writer?.flush();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#agent?.cancel();
+    this.#writer?.stop();
+  }
+
+  #metadata(): ReadonlyMap<string, BatchMetadata> {
+    const { scrapes, hosted } = this.#deps;
+    const all = new Map<string, BatchMetadata>();
+    for (const { families } of scrapes.metadata())
+      for (const { family: metric, type, help, unit } of families)
+        if (!all.has(metric)) all.set(metric, { metric, type, help, unit });
+    for (const shard of hosted.hosted)
+      for (const [metric, entry] of hosted.store(shard)?.metadata() ?? [])
+        if (!all.has(metric) && !metric.startsWith(notePrefix)) all.set(metric, entry);
+    return all;
+  }
+}

@@ -1,0 +1,73 @@
+import { parseDuration } from '../../model/index.ts';
+import { nonEmpty, parseSwitch } from './flag_parsers.ts';
+import type { FlagsOf } from './flag_spec.ts';
+import type { StorageFlags } from './storage_flags.ts';
+
+export interface AgentFlags {
+  readonly isAgent: boolean;
+  readonly agentPath: string;
+  readonly agentMinTimeMs: number;
+  readonly agentMaxTimeMs: number;
+  readonly agentTruncateIntervalMs: number;
+}
+
+function positiveDuration(text: string): number {
+  const durationMs = parseDuration(text);
+  if (durationMs <= 0) throw new Error('must be positive');
+  return durationMs;
+}
+
+export const agentFlags: FlagsOf<AgentFlags> = {
+  isAgent: {
+    name: 'agent',
+    group: 'Agent',
+    help: 'Only scrape and send to remote_write: no queries, rules or alerts. Samples are deleted once they are sent.',
+    initial: false,
+    parse: parseSwitch,
+  },
+  agentPath: {
+    name: 'storage.agent.path',
+    group: 'Agent',
+    help: 'Data directory in agent mode, unless only --storage.tsdb.path is set.',
+    value: 'path',
+    initial: 'data-agent/',
+    parse: nonEmpty,
+  },
+  agentMinTimeMs: {
+    name: 'storage.agent.retention.min-time',
+    group: 'Agent',
+    help: 'Minimum age at which sent samples are deleted.',
+    value: 'duration',
+    initial: 300_000,
+    parse: parseDuration,
+  },
+  agentMaxTimeMs: {
+    name: 'storage.agent.retention.max-time',
+    group: 'Agent',
+    help: 'Age at which samples are deleted even if they have not been sent.',
+    value: 'duration',
+    initial: 14_400_000,
+    parse: positiveDuration,
+  },
+  agentTruncateIntervalMs: {
+    name: 'storage.agent.wal-truncate-frequency',
+    group: 'Agent',
+    help: 'How often sent samples are deleted.',
+    value: 'duration',
+    initial: 900_000,
+    parse: positiveDuration,
+  },
+};
+
+/** The storage flags that agent mode replaces. `given` has the names of the flags that were set. */
+export function agentStorage(
+  flags: AgentFlags & StorageFlags,
+  given: ReadonlySet<string>,
+): Pick<StorageFlags, 'storagePath' | 'retentionTimeMs'> {
+  // Container images and charts set --storage.tsdb.path to their volume.
+  const keepsPath = given.has('storage.tsdb.path') && !given.has('storage.agent.path');
+  return {
+    storagePath: keepsPath ? flags.storagePath : flags.agentPath,
+    retentionTimeMs: Math.max(flags.agentMaxTimeMs, flags.agentMinTimeMs),
+  };
+}

@@ -1,0 +1,3 @@
+export { deleteSentSamples } from './agent.ts';
+export type { RemoteStorageSettings } from './settings.ts';
+export { RemoteWriter } from './write/remote_writer.ts';

@@ -1,0 +1,171 @@
+/** Connects the shards that a worker owns to its `remote_write` queues, and stores their positions. */
+import { isDeepStrictEqual } from 'node:util';
+import { Problems, type Registry, type Timer } from '../../base/index.ts';
+import { type BatchMetadata, WriteBatchBuilder } from '../../model/index.ts';
+import type { RemoteWriteConfig } from '../../remote/index.ts';
+import type { ClusterView, HostedShards } from '../../shards/index.ts';
+import type { NewSeries, SampleParts, ShardStore } from '../../tsdb/index.ts';
+import { withNames } from '../names.ts';
+import type { LabelSettings } from './chunk_builder.ts';
+import { WriteMetrics } from './metrics.ts';
+import { decodePosition, encodePosition, noteName, type Range, TimeRanges } from './position.ts';
+import { Queue, type QueueDeps } from './queue.ts';
+
+export interface WriterDeps extends Omit<QueueDeps, 'metrics'> {
+  readonly view: Pick<ClusterView, 'owns' | 'sampleEpoch'>;
+  readonly hosted: Pick<HostedShards, 'hosted' | 'store'>;
+  readonly registry: Registry;
+}
+
+/** After a crash, what was sent within this time is sent again. */
+const saveDelayMs = 1_000;
+const emptyBatch = new WriteBatchBuilder().finish();
+
+export class RemoteWriter {
+  readonly #deps: WriterDeps & QueueDeps;
+  #queues: Queue[] = [];
+  /** The observed shards, each with the ownership in which its feeds were made. */
+  readonly #observed = new Map<ShardStore, number>();
+  #saveTimer: Timer | undefined;
+
+  constructor(deps: WriterDeps) {
+    this.#deps = { ...deps, metrics: new WriteMetrics(deps.registry) };
+    Problems.of(deps.registry).watch(() => this.#queues.flatMap((queue) => queue.problems()));
+  }
+
+  /** Queues with unchanged settings keep running. The others start again at their stored positions. */
+  configure(configs: readonly RemoteWriteConfig[], labels: LabelSettings): void {
+    const named = withNames(configs);
+    const kept = named.map((config) =>
+      this.#queues.find((queue) => isDeepStrictEqual([queue.config, queue.labels], [config, labels])),
+    );
+    void this.#savePositions();
+    for (const queue of this.#queues) if (!kept.includes(queue)) queue.close();
+    this.#queues = named.map((config, i) => kept[i] ?? new Queue(config, labels, this.#deps));
+    this.reconcile();
+    this.#saveLater();
+  }
+
+  /** To be called when the shard table changes, and when a shard is opened. */
+  reconcile(): void {
+    const { view, hosted } = this.#deps;
+    for (const [store, epoch] of this.#observed) {
+      if (this.#queues.length > 0 && view.owns(store.shard) && view.sampleEpoch(store.shard) === epoch)
+        continue;
+      store.observer = undefined;
+      this.#observed.delete(store);
+      for (const queue of this.#queues) queue.detach(store.shard);
+    }
+    if (this.#queues.length === 0) return;
+    for (const shard of hosted.hosted) {
+      const store = hosted.store(shard);
+      if (store === undefined || !view.owns(shard)) continue;
+      for (const queue of this.#queues) queue.attach(store);
+      this.#observed.set(store, view.sampleEpoch(shard));
+      store.observer ??= {
+        accepted: (parts, series) => this.#accepted(shard, parts, series),
+        blockReceived: (fromMs, toMs) => this.#blockReceived(store, fromMs, toMs),
+      };
+    }
+  }
+
+  /** The positions that go with a handoff of the shard, limited to the samples that this node has. */
+  handoffNotes(store: ShardStore): BatchMetadata[] {
+    const { maxTimeMs } = store.stats();
+    return this.#queues.flatMap(({ config: { name } }) => {
+      const position = decodePosition(store.metadata().get(noteName(name)));
+      if (position === undefined) return [];
+      const unsent = new TimeRanges(
+        position.unsent.list.map(([fromMs, toMs]) => [fromMs, Math.min(toMs, maxTimeMs)]),
+      );
+      return unsent.first === undefined ? [] : encodePosition(name, { ...position, unsent }, 0);
+    });
+  }
+
+  /** Every destination has been sent the shard's samples before this time. Works on any replica. */
+  sentBeforeMs(store: ShardStore): number {
+    const starts = this.#queues.map(({ config: { name } }) => {
+      // A replica without a position may not have received it yet.
+      const position = decodePosition(store.metadata().get(noteName(name)));
+      return position?.unsent.first?.[0] ?? Number.NEGATIVE_INFINITY;
+    });
+    return starts.length === 0 ? Number.NEGATIVE_INFINITY : Math.min(...starts);
+  }
+
+  async flush(): Promise<void> {
+    await Promise.all(this.#queues.map((queue) => queue.flush()));
+    await this.#savePositions();
+  }
+
+  stop(): void {
+    for (const queue of this.#queues.splice(0)) queue.close();
+    this.reconcile();
+    this.#saveTimer?.cancel();
+  }
+
+  #accepted(shard: number, parts: SampleParts, series: () => Iterable<NewSeries>): BatchMetadata[] {
+    const range = rangeOf(parts);
+    const { metrics } = this.#deps;
+    const histograms = parts.histograms?.reduce((count, one) => count + (one === null ? 0 : 1), 0) ?? 0;
+    metrics.incoming.samples += parts.count - histograms;
+    metrics.incoming.histograms += histograms;
+    metrics.incoming.exemplars += parts.exemplars?.length ?? 0;
+    metrics.highestMs = Math.max(metrics.highestMs, range[1]);
+    const notes: BatchMetadata[] = [];
+    for (const queue of this.#queues) {
+      const feed = queue.feedOf(shard);
+      if (feed === undefined) continue;
+      const { queued } = feed;
+      const note = feed.accept(parts, series, range);
+      if (note !== undefined) notes.push(note);
+      if (feed.queued > queued || feed.needsRead) queue.noteMore(feed, feed.queued - queued);
+    }
+    return notes;
+  }
+
+  #blockReceived(store: ShardStore, fromMs: number, toMs: number): void {
+    for (const queue of this.#queues) {
+      const feed = queue.feedOf(store.shard);
+      if (feed?.acceptBlock(fromMs, toMs) !== true) continue;
+      feed.hasAdvanced = true;
+      queue.noteMore(feed, 0);
+    }
+    void this.#savePosition(store);
+  }
+
+  #saveLater(): void {
+    this.#saveTimer?.cancel();
+    if (this.#queues.length === 0) return;
+    this.#saveTimer = this.#deps.clock.after(saveDelayMs, () => {
+      void this.#savePositions();
+      this.#saveLater();
+    });
+  }
+
+  async #savePositions(): Promise<void> {
+    await Promise.all([...this.#observed.keys()].map((store) => this.#savePosition(store)));
+  }
+
+  /** An empty append makes the observer return the positions. If it fails, the stored ones only cause more repeats. */
+  #savePosition(store: ShardStore): Promise<unknown> | undefined {
+    const feeds = this.#queues
+      .flatMap((queue) => queue.feedOf(store.shard) ?? [])
+      .filter((feed) => feed.hasAdvanced);
+    if (feeds.length === 0) return undefined;
+    for (const feed of feeds) feed.wantRewrite();
+    const options = { epoch: this.#observed.get(store) ?? 0, nowMs: this.#deps.clock.nowMs(), mayWait: true };
+    return store.append(emptyBatch, options).catch(() => undefined);
+  }
+}
+
+/** Empty, from Infinity to -Infinity, without samples. */
+function rangeOf({ count, times }: SampleParts): Range {
+  let fromMs = Number.POSITIVE_INFINITY;
+  let toMs = Number.NEGATIVE_INFINITY;
+  for (let i = 0; i < count; i++) {
+    const timeMs = times[i] as number;
+    if (timeMs < fromMs) fromMs = timeMs;
+    if (timeMs > toMs) toMs = timeMs;
+  }
+  return [fromMs, toMs];
+}
