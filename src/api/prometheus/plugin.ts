@@ -9,6 +9,7 @@ import { countRequests } from '../http_metrics.ts';
 import { plainError, plainErrorHandler, plainRefusal, refuseOtherMethods, statusOf } from '../refusals.ts';
 import { sendError } from '../respond.ts';
 import { type AdminOptions, registerAdminRoutes } from './admin_routes.ts';
+import { refuseServerRoutes } from './agent_mode.ts';
 import { registerClusterReloadRoute } from './cluster_reload_route.ts';
 import { registerClusterRoutes } from './cluster_routes.ts';
 import { registerFederateRoute } from './federate_route.ts';
@@ -31,6 +32,7 @@ export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, T
   /** Adds `/` and the other pages of the web UI. */
   readonly registerPages?: (app: FastifyInstance) => void;
   readonly clock: Clock;
+  readonly isAgent?: boolean;
   readonly remoteWrite: RemoteWriteOptions;
   readonly otlp: OtlpOptions;
   /** --web.cors.origin, anchored at both ends. */
@@ -75,6 +77,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
   const { backend, clock, remoteWrite, otlp, corsOrigin, registry } = options;
   registerBodyParsers(app);
   countRequests(app, registry);
+  if (options.isAgent === true) refuseServerRoutes(app);
   const refuseTheRest = refuseOtherMethods(app, plainRefusal);
   app.setNotFoundHandler((_request, reply) => plainError(reply, 404, '404 page not found'));
   app.setErrorHandler(plainErrorHandler);

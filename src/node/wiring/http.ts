@@ -71,6 +71,7 @@ export class HttpServer {
       pendingSync: this.#backends.pendingSync,
       isLifecycleEnabled: flags.webEnableLifecycle,
       isAdminEnabled: flags.webEnableAdminApi,
+      isAgent: flags.isAgent,
       corsOrigin: AnchoredRegex.compile(flags.webCorsOrigin),
       ...(prefix === '' ? {} : { prefix }),
     });
