@@ -25,6 +25,8 @@ export const capabilities = [
   'transfer',
   // Executes batches of query parts, and presence requests.
   'query-batches',
+  // Evaluates aggregations over joins, given the broadcast side.
+  'broadcast-joins',
 ] as const;
 
 export type Capability = (typeof capabilities)[number];

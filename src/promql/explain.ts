@@ -35,6 +35,11 @@ export function explain(
       visit(node.expr, depth);
       return;
     }
+    if (node.kind === 'remote' && node.isBroadcast === true) {
+      lines.push(`${indent}broadcast`);
+      visit(pushedOf(node), depth + 1);
+      return;
+    }
     const shown = node.kind === 'remote' ? pushedOf(node) : node;
     const parts = [`${indent}${shown.kind} ${shortened(text.slice(shown.span.start, shown.span.end))}`];
     const reason = shown.kind === 'aggregate' ? reasons.get(shown.span.start) : undefined;

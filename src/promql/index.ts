@@ -1,6 +1,7 @@
 export { decodeLabelSets, encodeLabelSets } from './codec/label_table.ts';
 export { decodePartial, encodePartial } from './codec/partial.ts';
 export { decodeSeries, encodeSeries } from './codec/series.ts';
+export { encodeSide } from './codec/side.ts';
 export { type DistributedPlan, distribute, type NotPushed } from './distribute/distribute.ts';
 export { emptyWithout, type SelectorReach } from './distribute/empty_without.ts';
 export {
@@ -8,6 +9,7 @@ export {
   finishPartial,
   mergePartials,
   type PartialAggregate,
+  withSideStats,
 } from './distribute/partial.ts';
 export {
   Engine,

@@ -11,6 +11,7 @@ import {
   type EngineLimits,
   evaluatePartial,
   explain,
+  type Expr,
   type Fragment,
   finishPartial,
   MemoryScope,
@@ -21,8 +22,10 @@ import {
   type QueryRange,
   type QueryResult,
   SeriesApartError,
+  type Sources,
   selectorsOf,
 } from '../promql/index.ts';
+import { BroadcastRefusedError, throwForPlan, withBroadcastSides } from './broadcast_sides.ts';
 import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
 import { IncompleteAnswerError, StaleTableError } from './errors.ts';
 import { type ExternalSeries, withExternal } from './external_series.ts';
@@ -79,7 +82,7 @@ export class Coordinator {
   async run(query: CoordinatedQuery, signal: AbortSignal): Promise<CoordinatedResult> {
     // Whether there is anything to ask at all is no matter of the expression: told before the engine wraps it.
     this.#replicas.assignment();
-    let setsLabels = true;
+    const may = { setLabels: true, broadcast: this.#replicas.takesJoins === true };
     for (let changes = 0; ; changes++) {
       const placement = this.#replicas.placement?.() ?? oneShardEach;
       // What was planned and read while series got other places may have seen some of them twice.
@@ -88,10 +91,11 @@ export class Coordinator {
         signal.aborted ||
         (this.#replicas.placement?.() ?? oneShardEach).since === placement.since;
       try {
-        const result = await this.#run(query, placement, setsLabels, signal);
+        const result = await this.#run(query, placement, may, signal);
         if (isRight()) return result;
       } catch (error) {
-        if (error instanceof SeriesApartError && setsLabels) setsLabels = false;
+        if (error instanceof SeriesApartError && may.setLabels) may.setLabels = false;
+        else if (error instanceof BroadcastRefusedError) may.broadcast = false;
         else if (isRight()) throw error;
       }
     }
@@ -100,7 +104,7 @@ export class Coordinator {
   async #run(
     query: CoordinatedQuery,
     { mixed, labels = [] }: SeriesPlacement,
-    setsLabels: boolean,
+    may: { readonly setLabels: boolean; readonly broadcast: boolean },
     signal: AbortSignal,
   ): Promise<CoordinatedResult> {
     const gaps = new Gaps();
@@ -120,36 +124,36 @@ export class Coordinator {
       subqueryStepMs: query.subqueryStepMs,
       canPush: (selectors) =>
         query.external === undefined && selectors.every(({ matchers }) => liesWhole(matchers)),
-      maySet: (label) => setsLabels && !['job', 'instance', ...labels].includes(label),
+      maySet: (label) => may.setLabels && !['job', 'instance', ...labels].includes(label),
+      broadcasts: may.broadcast,
     });
     const fragments = new SharedFragments(plan.fragments);
     const profile = query.explains === true ? new QueryProfile(this.#clock) : undefined;
     const charge = this.#engine.memoryFor(query.limits);
-    const result = await this.#engine
-      .evaluate(
-        plan.expr,
-        query.range,
-        {
-          storage: withExternal(new ClusterStorage(fanOut, query.limits, liesWhole), query.external),
-          remote: {
-            fetch: async (fragment, abort) => {
-              const memory = new MemoryScope(charge);
-              const partial = await fragments.get(fragment, () =>
-                fanOut.underOneTable(
-                  abort,
-                  selectorsOf(fragment.expr).map(({ matchers }) => matchers),
-                  (attempt) => this.#fetch(fragment, attempt, query, memory.charge, abort),
-                ),
-              );
-              const pace = new Pace(this.#clock, abort, query.limits.isEssential);
-              return finishPartial(partial, fragment, pace, query.expr).finally(() => memory.resize(0));
-            },
-          },
+    const evaluate = (expr: Expr, abort: AbortSignal): Promise<QueryResult> =>
+      this.#engine
+        .evaluate(expr, query.range, sources, abort, { ...options, charge, ...(profile && { profile }) })
+        .catch(throwUnwrapped);
+    const sources: Sources = {
+      storage: withExternal(new ClusterStorage(fanOut, query.limits, liesWhole), query.external),
+      remote: {
+        fetch: async (fragment, abort) => {
+          const memory = new MemoryScope(charge);
+          const partial = await fragments.get(fragment, () =>
+            withBroadcastSides(fragment, (side) => evaluate(side, abort), (sides) =>
+              fanOut.underOneTable(
+                abort,
+                selectorsOf(fragment.expr).map(({ matchers }) => matchers),
+                (attempt) => this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
+              ),
+            ),
+          );
+          const pace = new Pace(this.#clock, abort, query.limits.isEssential);
+          return finishPartial(partial, fragment, pace, query.expr).finally(() => memory.resize(0));
         },
-        signal,
-        { ...options, charge, ...(profile === undefined ? {} : { profile }) },
-      )
-      .catch(throwUnwrapped);
+      },
+    };
+    const result = await evaluate(plan.expr, signal).catch((error: unknown) => throwForPlan(error, plan));
     const gapWarnings = gaps.warnings();
     if (gapWarnings.length > 0 && !query.partialResponse) throw new IncompleteAnswerError(gapWarnings);
     return {
@@ -168,6 +172,7 @@ export class Coordinator {
   /** Partial aggregates from where shards lie whole; shards on the move are aggregated here, from raw series. */
   async #fetch(
     fragment: Fragment,
+    sides: Uint8Array[],
     attempt: Attempt,
     { limits, subqueryStepMs, countsSteps = false }: CoordinatedQuery,
     charge: Charge,
@@ -179,7 +184,7 @@ export class Coordinator {
       payload: (tableVersion: number): Uint8Array =>
         encodePartialRequest(
           { tableVersion, deadlineMs: limits.timeoutMs, tellsShards: attempt.calls !== undefined },
-          { ...fragment, expr: fragment.text, ...limits, subqueryStepMs, countsSteps },
+          { ...fragment, expr: fragment.text, ...limits, subqueryStepMs, countsSteps, sides },
         ),
     };
     const { whole, scattered } = attempt.assignment;
@@ -193,6 +198,7 @@ export class Coordinator {
         subqueryStepMs,
         countsSteps,
         charge,
+        sides,
       }).catch(throwUnwrapped),
     ]);
     attempt.tellNear([...scattered, ...near], fragment.text, here.samples);

@@ -80,7 +80,7 @@ export async function execute(
       return encodeSeries(series, part.value.unneeded);
     }
     case 'partial': {
-      const { expr, startMs, endMs, stepMs, lookbackMs, samplesMax, countsSteps } = part.value;
+      const { expr, startMs, endMs, stepMs, lookbackMs, samplesMax, countsSteps, sides } = part.value;
       const subqueryStepMs = Number(part.value.subqueryStepMs);
       const memoryMax = Number(part.value.memoryMax);
       const limits = {
@@ -96,7 +96,7 @@ export async function execute(
         histogramUse: part.value.histogramUse as HistogramUse,
       };
       return encodePartial(
-        await evaluatePartial(engine, expr, range, storage, signal, { limits, subqueryStepMs, countsSteps }),
+        await evaluatePartial(engine, expr, range, storage, signal, { limits, subqueryStepMs, countsSteps, sides }),
       );
     }
     case 'series':

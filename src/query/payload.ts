@@ -104,6 +104,8 @@ export interface PartialRequest {
   readonly histogramUse?: HistogramUse;
   readonly memoryMax?: number;
   readonly isEssential?: boolean;
+  /** The encoded sides of its joins. */
+  readonly sides?: Uint8Array[];
 }
 
 export function encodePartialRequest(envelope: Envelope, part: PartialRequest): Uint8Array {
@@ -121,6 +123,7 @@ export function encodePartialRequest(envelope: Envelope, part: PartialRequest): 
       histogramUse: part.histogramUse ?? 0,
       memoryMax: BigInt(part.memoryMax ?? 0),
       isEssential: part.isEssential === true,
+      sides: part.sides ?? [],
     },
   });
 }

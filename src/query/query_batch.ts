@@ -37,8 +37,8 @@ export async function runBatch(
   signal: AbortSignal,
 ): Promise<BatchOutcome[]> {
   const isEmpty = await findEmpty(queries, shared, engine, replicas, signal);
-  const collected = (): Promise<void> => new Pace(clock, signal, true).pause();
-  const execute = batching(replicas.execute.bind(replicas), collected, signal);
+  const nextTurn = (): Promise<void> => new Pace(clock, signal, true).pause();
+  const execute = batching(replicas.execute.bind(replicas), nextTurn, signal);
   const coordinator = new Coordinator(engine, withExecute(replicas, execute), clock);
   return Promise.all(
     queries.map(({ expr }, i) =>
@@ -76,6 +76,7 @@ function withExecute(replicas: Replicas, execute: Replicas['execute']): Replicas
   return {
     execute,
     near: replicas.near,
+    takesJoins: replicas.takesJoins === true,
     assignment: (silent, selections) => replicas.assignment(silent, selections),
     shardOfTarget: (job, instance) => replicas.shardOfTarget?.(job, instance),
     ...(replicas.placement && { placement: replicas.placement.bind(replicas) }),

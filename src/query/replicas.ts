@@ -74,6 +74,8 @@ export interface Replicas {
   readonly unevenRetention?: readonly UnevenRetention[];
   /** Whether every node understands batches and presence requests. Default false. */
   readonly takesBatches?: boolean;
+  /** Whether every node can evaluate a join with a broadcast side. Default false. */
+  readonly takesJoins?: boolean;
   /** Where the asking thread has shards. */
   readonly near?: NearReplicas | undefined;
   /**

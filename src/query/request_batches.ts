@@ -38,17 +38,21 @@ interface Batch {
 }
 
 /**
- * An `execute` that collects the calls for the same shards until `collected` resolves, and sends them as one. That request ends
- * with `signal`, not with the signal of a single call.
+ * An `execute` that collects the calls for the same shards until a turn passes without a new one, and sends them as one.
+ * That request ends with `signal`, not with the signal of a single call.
  */
-export function batching(execute: Execute, collected: () => Promise<void>, signal: AbortSignal): Execute {
+export function batching(execute: Execute, nextTurn: () => Promise<void>, signal: AbortSignal): Execute {
   const open = new Map<string, Batch>();
   const send = async (
     key: string,
     at: ShardsAt,
     payloads: readonly Uint8Array[],
   ): Promise<Uint8Array[][]> => {
-    await collected().finally(() => open.delete(key));
+    try {
+      for (let seen = -1; seen < payloads.length; await nextTurn()) seen = payloads.length;
+    } finally {
+      open.delete(key);
+    }
     const answers = await execute(at, ExecuteKind.Batch, encodeBatch(payloads), signal);
     return answers.map((answer) => {
       const parts = decodeBatch(openAnswer(answer).payload);

@@ -16,8 +16,10 @@ import {
   type SubqueryExpr,
   selectorsOf,
   type VectorSelector,
+  walk,
 } from '../parse/tree.ts';
 import type { QueryRange } from '../types.ts';
+import { type Join, mapJoins, sideLeaf } from './broadcast.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';
 import { aggregateRefusal, type MaySet, namesQueryRange, perSeriesRefusal, setsNone } from './pushable.ts';
 
@@ -49,6 +51,8 @@ export interface PlanOptions {
   readonly canPush?: (selectors: readonly VectorSelector[]) => boolean;
   /** True of labels by which no series with an instance is placed; see SeriesApartError for the others. Default: of none. */
   readonly maySet?: MaySet;
+  /** Pushes aggregations over joins, too; see broadcast.ts. Default false. */
+  readonly broadcasts?: boolean;
 }
 
 type PlannedRange = QueryRange & { readonly instant?: boolean };
@@ -65,6 +69,15 @@ interface Scope {
   /** The steps of the query, or of the nearest subquery. */
   readonly range: QueryRange;
   readonly histogramUse: HistogramUse;
+}
+
+/** Whether buckets are then read depends on the expressions around it, which a query of its own does not have. */
+function readsHistogramTotals(side: Expr): boolean {
+  let reads = false;
+  walk(side, (node) => {
+    reads ||= useBelow(node, HistogramUse.unknown) === HistogramUse.totals;
+  });
+  return reads;
 }
 
 class Planner {
@@ -107,15 +120,38 @@ class Planner {
   #aggregate(expr: AggregateExpr, scope: Scope): Expr {
     const reason = aggregateRefusal(expr, this.#options.maySet ?? setsNone) ?? this.#refusal(expr, scope);
     if (reason === undefined) return this.#push(expr, scope);
+    const joined = this.#options.broadcasts === true ? this.#pushJoins(expr, scope) : undefined;
+    if (joined !== undefined) return joined;
     this.notPushed.push({ span: expr.span, text: printExpr(expr), reason });
     const param = expr.param === undefined ? {} : { param: this.rewrite(expr.param, scope) };
     return { ...expr, ...param, expr: this.rewrite(expr.expr, scope) };
   }
 
-  #push(expr: AggregateExpr, { range: { startMs, endMs, stepMs }, histogramUse }: Scope): Expr {
+  /** Undefined where the aggregation has no joins, or cannot be pushed even with their sides given. */
+  #pushJoins(expr: AggregateExpr, scope: Scope): Expr | undefined {
+    const { maySet = setsNone, text } = this.#options;
+    // A side is evaluated as a query of its own, over the query's range.
+    if (scope.range !== this.#range || text === undefined) return undefined;
+    const joins: Join[] = [];
+    const spine = mapJoins(expr, (join, many) => {
+      joins.push(join);
+      return many;
+    });
+    const fits = ({ side, include }: Join): boolean => include.every(maySet) && !readsHistogramTotals(side);
+    if (joins.length === 0 || !joins.every(fits)) return undefined;
+    if ((aggregateRefusal(spine, maySet) ?? this.#refusal(spine, scope)) !== undefined) return undefined;
+    const sides: Expr[] = [];
+    const planned = mapJoins(expr, ({ side }, _many, withSide) => {
+      const rewritten = this.rewrite(side, scope);
+      return withSide(sideLeaf(sides.push(rewritten) - 1, rewritten, scope.range));
+    });
+    return this.#push(planned, scope, sides);
+  }
+
+  #push(expr: AggregateExpr, { range: { startMs, endMs, stepMs }, histogramUse }: Scope, sides?: readonly Expr[]): Expr {
     const { span } = expr;
     const text = this.#options.text?.slice(span.start, span.end) ?? printExpr(seriesOfEvery(expr) ?? expr);
-    const fragment = { id: this.fragments.length + 1, text, expr, startMs, endMs, stepMs, histogramUse };
+    const fragment = { id: this.fragments.length + 1, text, expr, startMs, endMs, stepMs, histogramUse, ...(sides && { sides }) };
     this.fragments.push(fragment);
     return { kind: 'remote', span, fragment };
   }

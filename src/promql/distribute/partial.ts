@@ -2,14 +2,17 @@
  * Partial aggregates: what a node answers for the series that it holds, merged by whoever asked. Both do what the engine
  * does in one place (AggregateState); here are the range it is for, and the annotations that come with it.
  */
+import { decodeSide } from '../codec/side.ts';
 import type { Engine, EvaluationOptions } from '../engine.ts';
 import { lineAndColumn } from '../errors.ts';
 import type { AggregateState, Pacing } from '../eval/aggregate/aggregate_state.ts';
 import { Annotations } from '../eval/annotations.ts';
 import { lastPairNotes, type PairNote } from '../eval/pair_notes.ts';
+import type { Sources } from '../eval/prefetch.ts';
 import { joinStats } from '../eval/sample_counts.ts';
-import { type Fragment, unwrapParens } from '../parse/tree.ts';
+import { type AggregateExpr, type Fragment, unwrapParens } from '../parse/tree.ts';
 import type { QueryRange, RemoteResult, SampleStats, StepSeries, Storage } from '../types.ts';
+import { type Join, joinedStorage, mapJoins, sideLeaf, sideSource } from './broadcast.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';
 
 export interface PartialAggregate {
@@ -24,21 +27,41 @@ export interface PartialAggregate {
   readonly samples: SampleStats;
 }
 
-/** Evaluates a fragment over the series of `storage`. Rejects with a QueryError as Engine.evaluate does. */
+/** Evaluates a fragment over the series of `storage`, with the encoded `sides` of its joins. Rejects with a QueryError as Engine.evaluate does. */
 export async function evaluatePartial(
   engine: Engine,
   fragmentText: string,
   range: QueryRange & Partial<Pick<Fragment, 'histogramUse'>>,
   storage: Storage,
   signal: AbortSignal,
-  options: EvaluationOptions = {},
+  { sides = [], ...options }: EvaluationOptions & { readonly sides?: readonly Uint8Array[] } = {},
 ): Promise<PartialAggregate> {
   const text = positionedText(fragmentText);
   const parsed = unwrapParens(engine.parse(text));
-  const expr = parsed.kind === 'aggregate' ? parsed : everySeries(parsed);
+  const whole = parsed.kind === 'aggregate' ? parsed : everySeries(parsed);
+  const { expr, sources } = sides.length === 0 ? { expr: whole, sources: { storage } } : withSides(whole, sides, range, storage);
   const positioned = { ...options, text, fragment: range };
-  const { grid, ...partial } = await engine.evaluatePartial(expr, range, { storage }, signal, positioned);
+  const { grid, ...partial } = await engine.evaluatePartial(expr, range, sources, signal, positioned);
   return { startMs: grid.startMs, stepMs: grid.stepMs, ...partial };
+}
+
+function withSides(
+  whole: AggregateExpr,
+  encoded: readonly Uint8Array[],
+  range: QueryRange,
+  storage: Storage,
+): { expr: AggregateExpr; sources: Sources } {
+  const joins: Join[] = [];
+  const expr = mapJoins(whole, (join, _many, withSide) => withSide(sideLeaf(joins.push(join) - 1, join.side, range)));
+  if (joins.length !== encoded.length) throw new RangeError(`${encoded.length} sides for ${joins.length} joins`);
+  const sides = encoded.map((bytes) => decodeSide(bytes, range));
+  return { expr, sources: { storage: joinedStorage(storage, joins, sides), remote: sideSource(sides) } };
+}
+
+/** Adds what the coordinator read for a broadcast side. */
+export function withSideStats(partial: PartialAggregate, side: SampleStats): PartialAggregate {
+  const { peakSamples, peakShared } = side.peakSamples > partial.samples.peakSamples ? side : partial.samples;
+  return { ...partial, samples: { ...joinStats(partial.samples, side), peakSamples, peakShared } };
 }
 
 /** Joins two partial aggregates of one fragment. The operands' states are used up. Rejects with what `pacing` throws. */

@@ -57,17 +57,17 @@ export class TreeEvaluator implements Evaluator {
     context.columnMemory.resize(
       heldBytes + (value.type === 'vector' ? vectorBytes(value.series) : this.grid.steps * 8),
     );
-    const result = this.#samplesOf(value);
+    const result = this.#samplesOf(value, expr.kind === 'remote' && expr.isBroadcast === true);
     if (readsTimes(expr)) context.holdBriefly(result.atLastStep);
     context.settle(mark, result, isStepwise(expr));
     tell?.(value.type === 'vector' ? value.series.length : 0, result.samples);
     return value;
   }
 
-  #samplesOf(value: Value): ResultSamples {
+  #samplesOf(value: Value, isBroadcast: boolean): ResultSamples {
     if (value.type === 'vector') {
       const { series } = value;
-      return { samples: sampleCount(series), isShared: false, atLastStep: atLastStep(series) };
+      return { samples: sampleCount(series), isShared: isBroadcast, atLastStep: atLastStep(series) };
     }
     if (value.type === 'string') return { samples: 0, isShared: true, atLastStep: 0 };
     return { samples: this.grid.steps, isShared: true, atLastStep: 1 };

@@ -86,6 +86,9 @@ function isOfSingleSeries(expr: Expr): boolean {
       return isOfSingleSeries(node.expr);
     case 'call':
       return functionTable[node.func].pass !== undefined && node.args.every(isOfSingleSeries);
+    case 'binary':
+      if (node.rhs.kind === 'remote') return node.rhs.isBroadcast === true && isOfSingleSeries(node.lhs);
+      return node.lhs.kind === 'remote' && node.lhs.isBroadcast === true && isOfSingleSeries(node.rhs);
     default:
       return false;
   }

@@ -156,6 +156,8 @@ export interface RemoteExpr {
   readonly kind: 'remote';
   readonly span: Span;
   readonly fragment: Fragment;
+  /** The side of a join inside another fragment, which brings its rows along; see distribute/broadcast.ts. */
+  readonly isBroadcast?: true;
 }
 
 /** What the expressions around one read of its native histograms; the greater holds. See eval/bucketless.ts. */
@@ -169,6 +171,8 @@ export interface Fragment {
   readonly text: string;
   /** Of a fragment that combines no series, the aggregation that picks all series of its text; see distribute/every_series.ts. */
   readonly expr: AggregateExpr;
+  /** What the coordinator evaluates first and sends along, for each join in `expr`. */
+  readonly sides?: readonly Expr[];
   readonly histogramUse: HistogramUse;
   readonly startMs: number;
   readonly endMs: number;

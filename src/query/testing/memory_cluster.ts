@@ -29,6 +29,7 @@ import type {
   SeriesPlacement,
   ShardsAt,
 } from '../replicas.ts';
+import { decodeBatch, encodeBatch, isBatch } from '../request_batches.ts';
 
 /** That the asking thread reads at a time. */
 const shardsOfGroup = 8;
@@ -112,6 +113,8 @@ export class MemoryCluster implements Replicas {
   /** Runs before a node answers. */
   onExecute: (nodeId: string) => void = () => undefined;
 
+  takesJoins = true;
+
   /** Whether a node makes one partial aggregate of those of its workers. */
   combines = false;
 
@@ -178,7 +181,11 @@ export class MemoryCluster implements Replicas {
           },
         };
         const unreadable = this.unreadable.get(at.nodeId);
-        return execute(payload, context, signal).then((part) => okAnswer(part, unreadable), errorAnswer);
+        const run = (one: Uint8Array): Promise<Uint8Array> =>
+          execute(one, context, signal).then((part) => okAnswer(part, unreadable), errorAnswer);
+        return isBatch(payload)
+          ? Promise.all(decodeBatch(payload).map(run)).then((parts) => okAnswer(encodeBatch(parts)))
+          : run(payload);
       }),
     );
     const isCombined = this.combines && kind === ExecuteKind.Partial;
