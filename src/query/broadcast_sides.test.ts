@@ -12,7 +12,12 @@ const steps = { startMs: 0, endMs: 1_800_000, stepMs: 120_000, instant: false };
 const instant = { startMs: 900_000, endMs: 900_000, stepMs: 1, instant: true };
 
 /** Small whole numbers, so that sums are exact, over a part of the range. */
-function seriesOf(labels: Record<string, string>, random: Random, from = random.below(8), to = 31): SeriesColumns {
+function seriesOf(
+  labels: Record<string, string>,
+  random: Random,
+  from = random.below(8),
+  to = 31,
+): SeriesColumns {
   const timestamps = Float64Array.from({ length: to - from }, (_, i) => (from + i) * 60_000);
   return { labels: Labels.fromRecord(labels), timestamps, values: timestamps.map(() => random.below(3)) };
 }
@@ -21,7 +26,9 @@ function dataset(random: Random): SeriesColumns[] {
   const all = [0, 1, 2, 3, 4, 5].flatMap((i) => {
     const instance = `i${i}`;
     return [
-      ...['a', 'b', 'c'].map((queue) => seriesOf({ __name__: 'x', job: `j${i % 2}`, instance, queue }, random)),
+      ...['a', 'b', 'c'].map((queue) =>
+        seriesOf({ __name__: 'x', job: `j${i % 2}`, instance, queue }, random),
+      ),
       // An upgrade: two series of one instance, at different times.
       seriesOf({ __name__: 'info', instance, version: `v${i % 2}` }, random, 0, 8),
       seriesOf({ __name__: 'info', instance, version: `v${(i % 2) + 1}` }, random, 14),
@@ -66,7 +73,12 @@ const outcomeOf = (result: Promise<QueryResult>): Promise<unknown> =>
     return { rows, warnings, infos, samples: stats.samples.totalSamples };
   }, String);
 
-function coordinate(cluster: MemoryCluster, expr: string, range = steps, explains = false): Promise<CoordinatedResult> {
+function coordinate(
+  cluster: MemoryCluster,
+  expr: string,
+  range = steps,
+  explains = false,
+): Promise<CoordinatedResult> {
   const query = { expr, range, limits: testLimits, subqueryStepMs: 60_000, partialResponse: true, explains };
   return new Coordinator(testEngine(), cluster, systemClock).run(query, signal);
 }
@@ -80,7 +92,10 @@ test('joins give the results, annotations, sample counts and errors of one engin
     for (const expr of [...pushed, ...others]) {
       for (const range of [steps, instant]) {
         const expected = testEngine().evaluate(expr, range, { storage: new GivenStorage(series) }, signal);
-        assert.deepEqual(...(await Promise.all([outcomeOf(coordinate(cluster, expr, range)), outcomeOf(expected)])), expr);
+        assert.deepEqual(
+          ...(await Promise.all([outcomeOf(coordinate(cluster, expr, range)), outcomeOf(expected)])),
+          expr,
+        );
       }
     }
   }

@@ -9,9 +9,9 @@ import {
   distribute,
   type Engine,
   type EngineLimits,
+  type Expr,
   evaluatePartial,
   explain,
-  type Expr,
   type Fragment,
   finishPartial,
   MemoryScope,
@@ -140,12 +140,15 @@ export class Coordinator {
         fetch: async (fragment, abort) => {
           const memory = new MemoryScope(charge);
           const partial = await fragments.get(fragment, () =>
-            withBroadcastSides(fragment, (side) => evaluate(side, abort), (sides) =>
-              fanOut.underOneTable(
-                abort,
-                selectorsOf(fragment.expr).map(({ matchers }) => matchers),
-                (attempt) => this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
-              ),
+            withBroadcastSides(
+              fragment,
+              (side) => evaluate(side, abort),
+              (sides) =>
+                fanOut.underOneTable(
+                  abort,
+                  selectorsOf(fragment.expr).map(({ matchers }) => matchers),
+                  (attempt) => this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
+                ),
             ),
           );
           const pace = new Pace(this.#clock, abort, query.limits.isEssential);

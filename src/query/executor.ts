@@ -96,7 +96,12 @@ export async function execute(
         histogramUse: part.value.histogramUse as HistogramUse,
       };
       return encodePartial(
-        await evaluatePartial(engine, expr, range, storage, signal, { limits, subqueryStepMs, countsSteps, sides }),
+        await evaluatePartial(engine, expr, range, storage, signal, {
+          limits,
+          subqueryStepMs,
+          countsSteps,
+          sides,
+        }),
       );
     }
     case 'series':

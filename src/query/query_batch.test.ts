@@ -21,7 +21,10 @@ function newCluster(): MemoryCluster {
     })),
   );
   const shards = scatter(series, { nodes: 1, shards: 9, random: seededRandom(1) });
-  const cluster = new MemoryCluster(shards.map((one, i) => new Map([[`n${i % 3}`, one.get('n0') ?? []]])), 2);
+  const cluster = new MemoryCluster(
+    shards.map((one, i) => new Map([[`n${i % 3}`, one.get('n0') ?? []]])),
+    2,
+  );
   cluster.nearNode = 'n0';
   return cluster;
 }
@@ -80,7 +83,10 @@ test('a batch sends each node one lookup and one request', async () => {
 });
 
 test('a query that fails leaves the others their results', async () => {
-  const [failed, good] = await batch(newCluster(), ['sum(label_replace(up, "x", "", "y", "("))', 'count(up)']);
+  const [failed, good] = await batch(newCluster(), [
+    'sum(label_replace(up, "x", "", "y", "("))',
+    'count(up)',
+  ]);
   assert.equal(failed, 'failed');
   assert.ok(typeof good === 'object' && good.value.type === 'vector' && good.value.values[0] === 12);
 });
@@ -103,7 +109,9 @@ test('nothing counts as absent while a shard cannot be read', async () => {
 test('a batch follows a shard table that moves', async () => {
   const cluster = newCluster();
   const labels = Labels.fromRecord({ __name__: 'none' });
-  cluster.move([new Map([['n2', [{ labels, timestamps: Float64Array.of(range.endMs), values: Float64Array.of(7) }]]])]);
+  cluster.move([
+    new Map([['n2', [{ labels, timestamps: Float64Array.of(range.endMs), values: Float64Array.of(7) }]]]),
+  ]);
   const [outcome] = await batch(cluster, ['none > 1']);
   assert.ok(typeof outcome === 'object' && outcome.value.type === 'vector' && outcome.value.values[0] === 7);
 });

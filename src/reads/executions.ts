@@ -1,13 +1,24 @@
 /** What this worker does over its shards for queries that others coordinate: other workers of the node, and other nodes. */
-import { type Clock, CodedError, errorText, type Logger } from '../base/index.ts';
+import { type Clock, CodedError, errorText, type Logger, Pace } from '../base/index.ts';
 import type { Engine, Storage } from '../promql/index.ts';
-import { errorAnswer, execute, okAnswer, ShardReads, StaleTableError } from '../query/index.ts';
+import {
+  decodeBatch,
+  encodeBatch,
+  errorAnswer,
+  execute,
+  isBatch,
+  okAnswer,
+  ShardReads,
+  StaleTableError,
+} from '../query/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { lineQueryMs, noTableError, type ShardsRequest } from '../shards/index.ts';
 
 /** More would hold up the samples that go the same way. */
 const lineBytesMax = 1 << 20;
+
+const tooLong = (): CodedError => new CodedError('timeout', 'the query took too long');
 
 interface Deps {
   readonly engine: Engine;
@@ -57,14 +68,40 @@ export class Executions {
   }
 
   /** What goes wrong is in the answer. */
-  async #run(
+  #run(request: ShardsRequest, deadlineMs: number, abort: AbortController): Promise<Uint8Array<ArrayBuffer>> {
+    return isBatch(request.payload)
+      ? this.#runBatch(request, deadlineMs, abort).catch(errorAnswer)
+      : this.#runOne(request, deadlineMs, abort);
+  }
+
+  /** One part after the other. Only rules send batches, so they are urgent. */
+  async #runBatch(
+    { shards, payload }: ShardsRequest,
+    deadlineMs: number,
+    abort: AbortController,
+  ): Promise<Uint8Array<ArrayBuffer>> {
+    const { clock } = this.#deps;
+    const endMs = clock.monotonicMs() + deadlineMs;
+    const pace = new Pace(clock, abort.signal, true);
+    const answers: Uint8Array[] = [];
+    for (const part of decodeBatch(payload)) {
+      if (pace.due) await pace.pause();
+      const leftMs = endMs - clock.monotonicMs();
+      if (leftMs <= 0) abort.abort(tooLong());
+      abort.signal.throwIfAborted();
+      answers.push(await this.#runOne({ shards, payload: part }, leftMs, abort));
+    }
+    return okAnswer(encodeBatch(answers));
+  }
+
+  async #runOne(
     { shards, payload }: ShardsRequest,
     deadlineMs: number,
     abort: AbortController,
   ): Promise<Uint8Array<ArrayBuffer>> {
     const { engine, hosted, view, clock, log } = this.#deps;
     const own = hosted.view(shards.filter((shard) => hosted.isMine(shard)));
-    const stop = (): void => abort.abort(new CodedError('timeout', 'the query took too long'));
+    const stop = (): void => abort.abort(tooLong());
     let reads: ShardReads | undefined;
     let timer = clock.after(deadlineMs, stop);
     const context = {

@@ -3,6 +3,8 @@ export { federate } from './federation.ts';
 export { Lookups } from './lookups.ts';
 export type {
   AnswerMessage,
+  BatchMessage,
+  BatchSpec,
   LookupSpec,
   QueryLimits,
   QuerySpec,

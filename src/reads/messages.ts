@@ -1,6 +1,7 @@
 /** Queries and their results as they travel between threads. */
 import type { HistogramFields, LabelsFlat, MatchType } from '../model/index.ts';
 import type { QueryStats } from '../promql/index.ts';
+import type { BatchedQuery } from '../query/index.ts';
 
 export interface QueryLimits {
   readonly samplesMax: number;
@@ -53,7 +54,17 @@ export interface VectorMessage {
   /** Data of the present may be missing. */
   readonly isUnsettled: boolean;
   readonly stats?: QueryStats;
+  /** The metric names that the query selects. Absent: it may select any, or it ran in a batch. */
+  readonly metrics?: readonly string[];
 }
+
+/** Small instant queries at one time. */
+export interface BatchSpec extends Omit<QuerySpec, 'expr'> {
+  readonly queries: readonly BatchedQuery[];
+}
+
+/** For each query of a batch; see BatchOutcome. Queries beyond its end were not run. */
+export type BatchMessage = readonly (VectorMessage | 'empty' | 'failed')[];
 
 export interface VectorSampleMessage {
   readonly labels: LabelsFlat;

@@ -1,7 +1,7 @@
 /** Runs queries over the cluster in this worker, and turns results into what the control thread hands out. */
 
 import type { Clock } from '../base/index.ts';
-import { Matcher } from '../model/index.ts';
+import { Matcher, MatchType, metricNameLabel } from '../model/index.ts';
 import { type Engine, ExecutionError, type QueryValue, selectorsOf } from '../promql/index.ts';
 import {
   askPastChanges,
@@ -14,10 +14,19 @@ import {
   type RangeCache,
   type Replicas,
   retentionWarnings,
+  runBatch,
   selectSeries,
 } from '../query/index.ts';
 import { answerJson } from './answer_json.ts';
-import type { AnswerMessage, QuerySpec, SelectMessage, SelectSpec, VectorMessage } from './messages.ts';
+import type {
+  AnswerMessage,
+  BatchMessage,
+  BatchSpec,
+  QuerySpec,
+  SelectMessage,
+  SelectSpec,
+  VectorMessage,
+} from './messages.ts';
 import { statsJson } from './query_stats.ts';
 import type { AskingQuery } from './remote_replicas.ts';
 
@@ -75,7 +84,26 @@ export class Queries {
   /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
   async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorMessage> {
     const { value, warnings, isUnsettled, stats } = await this.#run(spec, signal);
-    return { samples: vectorOf(value), warnings, isUnsettled, stats };
+    const metrics = selectorsOf(this.#engine.parse(spec.expr)).map(({ matchers }) => metricNameOf(matchers));
+    const isNamed = metrics.every((name) => name !== undefined);
+    return { samples: vectorOf(value), warnings, isUnsettled, stats, ...(isNamed && { metrics }) };
+  }
+
+  /** The same for several queries that were small the last time. */
+  async vectors({ queries, ...spec }: BatchSpec, signal: AbortSignal): Promise<BatchMessage> {
+    const { startMs, endMs, stepMs, instant, limits, partialResponse } = spec;
+    const replicas = this.#replicasFor(limits.timeoutMs, { ...spec, isSmall: true });
+    // Retention warnings and remote reads are worked out query by query.
+    const isPlain = (replicas.unevenRetention?.length ?? 0) === 0 && this.externalSources === undefined;
+    if (replicas.takesBatches !== true || !isPlain) return [];
+    const range = { startMs, endMs, stepMs, instant };
+    const shared = { range, limits, partialResponse, subqueryStepMs: this.#subqueryStepMs };
+    const deps = { engine: this.#engine, replicas, clock: this.#clock };
+    return (await runBatch(queries, shared, deps, signal)).map((outcome) => {
+      if (typeof outcome === 'string') return outcome;
+      const { value, warnings, isUnsettled, stats } = outcome;
+      return { samples: vectorOf(value), warnings, isUnsettled, stats };
+    });
   }
 
   async #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
@@ -164,6 +192,9 @@ export class Queries {
     };
   }
 }
+
+const metricNameOf = (matchers: readonly Matcher[]): string | undefined =>
+  matchers.find(({ type, name }) => type === MatchType.Equal && name === metricNameLabel)?.value;
 
 function limited(value: QueryValue, seriesMax: number): { value: QueryValue; isCut: boolean } {
   if (seriesMax <= 0) return { value, isCut: false };

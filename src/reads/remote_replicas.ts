@@ -50,7 +50,10 @@ class OwnShards implements NearReplicas {
 /** What there is to know of the query that asks; absent where no query does. */
 export type AskingQuery = Partial<
   Pick<QuerySpec, 'traceparent' | 'isTableOld' | 'startMs' | 'endMs' | 'stepMs' | 'limits'>
->;
+> & {
+  /** It is known to be small, so its series need not be counted. */
+  readonly isSmall?: boolean;
+};
 
 /**
  * Series times milliseconds that a small query looks at in the whole cluster at most: some two milliseconds of work. Others are read by the
@@ -72,6 +75,8 @@ interface Deps {
 export class RemoteReplicas implements Replicas {
   readonly near: NearReplicas;
   readonly unevenRetention: readonly UnevenRetention[];
+  readonly takesBatches: boolean;
+  readonly takesJoins: boolean;
   readonly #view: ClusterView;
   readonly #deps: Deps;
   readonly #deadlineMs: number;
@@ -82,6 +87,8 @@ export class RemoteReplicas implements Replicas {
   constructor(deps: Deps, deadlineMs: number, query: AskingQuery = {}) {
     this.#query = query;
     this.unevenRetention = deps.hosted.unevenRetention;
+    this.takesBatches = deps.view.supports('query-batches');
+    this.takesJoins = deps.view.supports('broadcast-joins');
     this.near = new OwnShards(deps.view, deps.hosted);
     this.#view = deps.view;
     this.#deps = deps;
@@ -95,7 +102,7 @@ export class RemoteReplicas implements Replicas {
   ): Assignment {
     if (this.#view.table.version === 0) throw noTableError();
     const assignment = this.#assignment(silent, selections);
-    this.#isNear = assignment.isNear === true;
+    this.#isNear = assignment.isNear === true || this.#query.isSmall === true;
     return this.#query.isTableOld === true ? { ...assignment, isFrozen: true } : assignment;
   }
 
@@ -109,7 +116,9 @@ export class RemoteReplicas implements Replicas {
   }
 
   /** By what of it is in this thread: targets are spread evenly over the shards. */
-  #isSmall(near: Assignment, selections: readonly (readonly Matcher[])[] = []): boolean {
+  #isSmall(near: Assignment, selections: readonly (readonly Matcher[])[] | undefined): boolean {
+    if (selections === undefined) return false;
+    if (this.#query.isSmall === true) return true;
     const { hosted, clock } = this.#deps;
     const { startMs, endMs, stepMs = 0, limits } = this.#query;
     if (startMs === undefined || endMs === undefined || limits === undefined) return false;
@@ -160,7 +169,7 @@ export class RemoteReplicas implements Replicas {
       traceparent: this.#query.traceparent,
     };
     const answers = await peers.execute(execution, { isSmall: this.#isNear, signal });
-    const isLittle = this.#isNear || kind === ExecuteKind.PastChanges;
+    const isLittle = (this.#isNear && kind !== ExecuteKind.Batch) || kind === ExecuteKind.PastChanges;
     if (isLittle && at.nodeId !== this.#view.self)
       this.#view.notePace(at.nodeId, clock.monotonicMs() - startMs);
     return answers;

@@ -13,6 +13,7 @@ import { PartialDataError, RuleSuspendedError } from './errors.ts';
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
+import { QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
 import { resumeRule } from './resume.ts';
@@ -23,9 +24,11 @@ import { type GroupSnapshot, readSnapshot, writeSnapshot } from './snapshot.ts';
 import type {
   AlertSink,
   Appender,
+  BatchQueryFunc,
   GroupQueryFunc,
   PartialDataPolicy,
   PostedAlert,
+  QueryAnswer,
   SeriesReader,
   VectorSample,
 } from './types.ts';
@@ -44,6 +47,8 @@ export const defaultResendDelayMs = 60_000;
 
 export interface RuleGroupDeps {
   readonly query: GroupQueryFunc;
+  /** Without it every query runs alone. */
+  readonly queryBatch?: BatchQueryFunc;
   readonly append: Appender;
   readonly sendAlerts: AlertSink;
   /** Without it nothing is restored. */
@@ -86,6 +91,7 @@ export class RuleGroup {
   #restoreAttempts = 0;
   #restorePending: boolean;
   readonly #missedSteps: MissedSteps | undefined;
+  readonly #batches: QueryBatches | undefined;
   /** Rules whose saved alerts are loaded and not yet resumed. */
   #unresumed = new Set<AlertingRule>();
   /** Rules that skip the current step, with the reason. */
@@ -111,6 +117,7 @@ export class RuleGroup {
     this.#seriesBefore = this.rules.map(() => new Map());
     this.#publishMetrics();
     this.#missedSteps = this.#trackMissedSteps();
+    this.#batches = deps.queryBatch && new QueryBatches(config, this.rules, deps.queryBatch, deps.clock);
     deps.shared?.attach(this.alertingRules);
   }
 
@@ -267,7 +274,8 @@ export class RuleGroup {
     sends: Promise<void>[],
   ): Promise<number> {
     const { clock, metrics, log } = this.#deps;
-    const startMs = clock.monotonicMs();
+    const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal);
+    const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
     rule.status.lastEvaluationMs = clock.nowMs();
     // Said when it begins and when it ends; in between health and metrics tell.
     const wasFailing = rule.status.health === 'err';
@@ -275,7 +283,7 @@ export class RuleGroup {
     let written = 0;
     try {
       await this.#prepare(rule, slotMs, signal);
-      const samples = await rule.evaluate(this.#context(slotMs, signal));
+      const samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, slotMs, signal));
       rule.status.succeed();
       if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
       // Staleness markers would hide the state that is still to be restored.
@@ -306,6 +314,27 @@ export class RuleGroup {
     return written;
   }
 
+  /** The first query of an evaluation is the rule's own; later ones come from its templates. */
+  #ruleContext(
+    index: number,
+    batched: QueryAnswer | undefined,
+    slotMs: number,
+    signal: AbortSignal,
+  ): EvaluationContext {
+    const context = this.#context(slotMs, signal);
+    let isFirst = true;
+    return {
+      ...context,
+      query: async (expr, timeMs, querySignal) => {
+        if (!isFirst) return context.query(expr, timeMs, querySignal);
+        isFirst = false;
+        const answer = batched ?? (await context.query(expr, timeMs, querySignal));
+        this.#batches?.answered(index, answer);
+        return answer;
+      },
+    };
+  }
+
   #context(slotMs: number, signal: AbortSignal): EvaluationContext {
     return {
       timeMs: slotMs,
@@ -323,6 +352,7 @@ export class RuleGroup {
 
   /** Writes a rule's samples, and stale markers for the series that it no longer has. */
   async #write(index: number, samples: readonly VectorSample[], slotMs: number): Promise<void> {
+    if (samples.length === 0 && this.#seriesBefore[index]?.size === 0) return;
     const timestampMs = slotMs - this.queryOffsetMs;
     const builder = new WriteBatchBuilder();
     const series = new Map<string, Labels>();

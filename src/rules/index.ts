@@ -29,6 +29,7 @@ export { checkRuleTemplate } from './template_check.ts';
 export type {
   AlertSink,
   Appender,
+  BatchQueryFunc,
   PartialDataPolicy,
   PostedAlert,
   QueryAnswer,

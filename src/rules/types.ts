@@ -15,6 +15,10 @@ export interface QueryAnswer {
   /** Older data is missing, even if the present is complete. */
   readonly lacksPast?: boolean;
   readonly warnings: readonly string[];
+  /** Absent: unknown, so the query never joins a batch. */
+  readonly samplesRead?: number | undefined;
+  /** The metric names that a query which ran alone selects. Absent: any. */
+  readonly metricsRead?: readonly string[] | undefined;
 }
 
 /** An instant query at `timeMs`; a scalar result is a vector of one element without labels. */
@@ -27,6 +31,15 @@ export type GroupQueryFunc = (
   signal: AbortSignal,
   group: { readonly file: string; readonly name: string },
 ) => Promise<QueryAnswer>;
+
+/** Several small queries at once. An answer is undefined where its query has to run alone. */
+export type BatchQueryFunc = (
+  /** `wasEmpty`: the query read no sample the last time. */
+  queries: readonly { readonly expr: string; readonly wasEmpty: boolean }[],
+  timeMs: number,
+  signal: AbortSignal,
+  group: Parameters<GroupQueryFunc>[3],
+) => Promise<readonly (QueryAnswer | undefined)[]>;
 
 /** Writes rule results; rejects when they were not accepted. */
 export type Appender = (batch: WriteBatch) => Promise<void>;

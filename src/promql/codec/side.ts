@@ -31,7 +31,10 @@ export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<Arr
   const writer = new ByteWriter(64 + series.length * 64);
   writer.u8(sideVersion);
   writer.varint(steps);
-  writeLabelTable(writer, series.map(({ labels }) => labels));
+  writeLabelTable(
+    writer,
+    series.map(({ labels }) => labels),
+  );
   for (const { timestamps, values } of series) {
     const stepOf = (i: number): number => (steps === 1 ? 0 : ((timestamps[i] as number) - startMs) / stepMs);
     const starts: number[] = [];
@@ -52,10 +55,14 @@ export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
   const { startMs, stepMs, steps } = gridOf(range.startMs, range.endMs, range.stepMs);
   const reader = new ByteReader(bytes);
   checkVersion(reader, sideVersion, 'the side of a join');
-  if (reader.varint() !== steps) throw new ByteFormatError('the side of a join has other steps than its fragment');
+  if (reader.varint() !== steps)
+    throw new ByteFormatError('the side of a join has other steps than its fragment');
   const sets = readLabelTable(reader);
   if (sets.length * steps > cellsMax) throw new ByteFormatError('the side of a join is too large');
-  const [allValues, allPresent] = [new Float64Array(sets.length * steps), new Uint8Array(sets.length * steps)];
+  const [allValues, allPresent] = [
+    new Float64Array(sets.length * steps),
+    new Uint8Array(sets.length * steps),
+  ];
   const series = sets.map((labels, i) => {
     const values = allValues.subarray(i * steps, (i + 1) * steps);
     const present = allPresent.subarray(i * steps, (i + 1) * steps);

@@ -6,7 +6,13 @@
 import { metadataLabels } from '../../model/index.ts';
 import { SeriesApartError } from '../errors.ts';
 import { typeOf } from '../parse/check.ts';
-import { type AggregateExpr, type BinaryExpr, type Expr, HistogramUse, type RemoteExpr } from '../parse/tree.ts';
+import {
+  type AggregateExpr,
+  type BinaryExpr,
+  type Expr,
+  HistogramUse,
+  type RemoteExpr,
+} from '../parse/tree.ts';
 import type { QueryRange, RemoteSource, StepMatrix, Storage } from '../types.ts';
 import { everySeries } from './every_series.ts';
 
@@ -19,7 +25,8 @@ export interface Join {
 
 /** Which operand can be broadcast. A one-to-one match cannot: only all series together show that it is one. */
 function broadcastOperand({ op, matching }: BinaryExpr): 'lhs' | 'rhs' | undefined {
-  if (matching === undefined || matching.fillLeft !== undefined || matching.fillRight !== undefined) return undefined;
+  if (matching === undefined || matching.fillLeft !== undefined || matching.fillRight !== undefined)
+    return undefined;
   // Whether a series still has these depends on when names are dropped.
   if ([...matching.labels, ...matching.include].some((name) => metadataLabels.has(name))) return undefined;
   if (op === 'and' || op === 'unless') return matching.on || matching.labels.length > 0 ? 'rhs' : undefined;
@@ -37,7 +44,8 @@ export function mapJoins(
 ): AggregateExpr {
   const map = (node: Expr): Expr => {
     if (node.kind === 'paren' || node.kind === 'unary') return { ...node, expr: map(node.expr) };
-    if (node.kind === 'call') return { ...node, args: node.args.map((arg) => (typeOf(arg) === 'vector' ? map(arg) : arg)) };
+    if (node.kind === 'call')
+      return { ...node, args: node.args.map((arg) => (typeOf(arg) === 'vector' ? map(arg) : arg)) };
     if (node.kind !== 'binary') return node;
     if (typeOf(node.rhs) === 'scalar') return { ...node, lhs: map(node.lhs) };
     if (typeOf(node.lhs) === 'scalar') return { ...node, rhs: map(node.rhs) };
@@ -58,7 +66,11 @@ const partedSeriesMax = 512;
  * The storage for a fragment with joins. Series without an instance are placed by all their labels, so two of them in different
  * shards could become equal when a join overwrites a label: reading one that has such a label throws SeriesApartError.
  */
-export function joinedStorage(storage: Storage, joins: readonly Join[], sides: readonly StepMatrix[]): Storage {
+export function joinedStorage(
+  storage: Storage,
+  joins: readonly Join[],
+  sides: readonly StepMatrix[],
+): Storage {
   const included = joins.flatMap(({ include }) => include);
   const isParted = sides.every(({ series }) => series.length <= partedSeriesMax);
   const guarded = (inner: Storage): Storage => ({
@@ -76,7 +88,15 @@ export function joinedStorage(storage: Storage, joins: readonly Join[], sides: r
 /** The leaf that stands for the side of the join with this index. */
 export function sideLeaf(index: number, side: Expr, { startMs, endMs, stepMs }: QueryRange): RemoteExpr {
   const histogramUse = HistogramUse.unknown;
-  const fragment = { id: -1 - index, text: '', expr: everySeries(side), histogramUse, startMs, endMs, stepMs };
+  const fragment = {
+    id: -1 - index,
+    text: '',
+    expr: everySeries(side),
+    histogramUse,
+    startMs,
+    endMs,
+    stepMs,
+  };
   return { kind: 'remote', span: side.span, fragment, isBroadcast: true };
 }
 

@@ -148,10 +148,23 @@ class Planner {
     return this.#push(planned, scope, sides);
   }
 
-  #push(expr: AggregateExpr, { range: { startMs, endMs, stepMs }, histogramUse }: Scope, sides?: readonly Expr[]): Expr {
+  #push(
+    expr: AggregateExpr,
+    { range: { startMs, endMs, stepMs }, histogramUse }: Scope,
+    sides?: readonly Expr[],
+  ): Expr {
     const { span } = expr;
     const text = this.#options.text?.slice(span.start, span.end) ?? printExpr(seriesOfEvery(expr) ?? expr);
-    const fragment = { id: this.fragments.length + 1, text, expr, startMs, endMs, stepMs, histogramUse, ...(sides && { sides }) };
+    const fragment = {
+      id: this.fragments.length + 1,
+      text,
+      expr,
+      startMs,
+      endMs,
+      stepMs,
+      histogramUse,
+      ...(sides && { sides }),
+    };
     this.fragments.push(fragment);
     return { kind: 'remote', span, fragment };
   }

@@ -39,7 +39,8 @@ export async function evaluatePartial(
   const text = positionedText(fragmentText);
   const parsed = unwrapParens(engine.parse(text));
   const whole = parsed.kind === 'aggregate' ? parsed : everySeries(parsed);
-  const { expr, sources } = sides.length === 0 ? { expr: whole, sources: { storage } } : withSides(whole, sides, range, storage);
+  const { expr, sources } =
+    sides.length === 0 ? { expr: whole, sources: { storage } } : withSides(whole, sides, range, storage);
   const positioned = { ...options, text, fragment: range };
   const { grid, ...partial } = await engine.evaluatePartial(expr, range, sources, signal, positioned);
   return { startMs: grid.startMs, stepMs: grid.stepMs, ...partial };
@@ -52,8 +53,11 @@ function withSides(
   storage: Storage,
 ): { expr: AggregateExpr; sources: Sources } {
   const joins: Join[] = [];
-  const expr = mapJoins(whole, (join, _many, withSide) => withSide(sideLeaf(joins.push(join) - 1, join.side, range)));
-  if (joins.length !== encoded.length) throw new RangeError(`${encoded.length} sides for ${joins.length} joins`);
+  const expr = mapJoins(whole, (join, _many, withSide) =>
+    withSide(sideLeaf(joins.push(join) - 1, join.side, range)),
+  );
+  if (joins.length !== encoded.length)
+    throw new RangeError(`${encoded.length} sides for ${joins.length} joins`);
   const sides = encoded.map((bytes) => decodeSide(bytes, range));
   return { expr, sources: { storage: joinedStorage(storage, joins, sides), remote: sideSource(sides) } };
 }
