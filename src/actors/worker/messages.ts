@@ -14,6 +14,7 @@ import type {
   SelectSpec,
   VectorMessage,
 } from '../../reads/index.ts';
+import type { RemoteStorageSettings } from '../../remote_storage/index.ts';
 import type { ReplyTo } from '../../runtime/index.ts';
 import type { ScrapeConfig } from '../../scrape/index.ts';
 import type { ClusterState, RemoteMessage, StoreAction } from '../../shards/index.ts';
@@ -45,6 +46,7 @@ export interface ScrapeSettings {
   /** How late a scrape may be and still have the timestamp of its schedule. */
   readonly timestampToleranceMs?: number;
   readonly storage: StoreSettings;
+  readonly remoteStorage?: RemoteStorageSettings;
 }
 
 export type ReportKind =
@@ -143,6 +145,8 @@ export type WorkerMessage =
   | { readonly type: 'scrape'; readonly settings: ScrapeSettings; readonly replyTo: ReplyTo<void> }
   /** The node is stopping: answered when the scrapes in flight are stored. */
   | { readonly type: 'drainScrapes'; readonly replyTo: ReplyTo<void> }
+  /** The node is stopping: answered when remote write has sent what it can. */
+  | { readonly type: 'flushRemoteWrite'; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'groupsDelta'; readonly job: string; readonly delta: GroupsDelta }
   | { readonly type: 'groups'; readonly job: string; readonly groups: readonly GroupMessage[] }
   | {

@@ -32,6 +32,7 @@ import { type QueryMessage, queryProps } from '../query/query_actor.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind, ScrapeSettings, WorkerMessage } from './messages.ts';
 import type { RemoteDoor } from './remote_door.ts';
+import type { RemoteStorage } from './remote_storage.ts';
 import { reportOf } from './reports.ts';
 
 const workerMailboxMax = 4096;
@@ -45,6 +46,7 @@ export interface WorkerParts {
   readonly received: ReceivedWrites;
   readonly neighbours: Neighbours;
   readonly remote: RemoteDoor;
+  readonly remoteStorage: RemoteStorage;
   readonly handOver: HandOver;
   readonly moves: Moves;
   readonly repair: Repair;
@@ -152,6 +154,9 @@ class WorkerBehavior implements Behavior<Message> {
       case 'drainScrapes':
         settle(this.#parts.scrapes.drain(), message.replyTo);
         break;
+      case 'flushRemoteWrite':
+        settle(this.#parts.remoteStorage.flush(), message.replyTo);
+        break;
       case 'storeAction':
         settle(actOnStores(this.#parts.hosted, message.action), message.replyTo);
         break;
@@ -173,6 +178,7 @@ class WorkerBehavior implements Behavior<Message> {
     view.update(state);
     neighbours.reconcile();
     replication.reconcile();
+    this.#parts.remoteStorage.reconcile();
     scrapes.reconcile();
     handOver.check();
   }
@@ -188,11 +194,13 @@ class WorkerBehavior implements Behavior<Message> {
     void hosted.shareSizeLimit(message.nodeBytes);
   }
 
-  #configure(settings: ScrapeSettings): Promise<void> {
+  async #configure(settings: ScrapeSettings): Promise<void> {
     const { view, hosted, queries, scrapes } = this.#parts;
     view.setSettleTime(settings.settleMs);
     hosted.configure(settings.storage);
     queries.setSubqueryStep(settings.evaluationIntervalMs);
+    // First, so that the samples of new targets are sent.
+    await this.#parts.remoteStorage.configure(settings.remoteStorage);
     return scrapes.configure(settings);
   }
 

@@ -69,6 +69,9 @@ class World {
       log: silentLogger,
     },
     {
+      isAgent: false,
+      agentMinTimeMs: 0,
+      agentTruncateIntervalMs: 0,
       clusterShards: 4,
       enableFeatures: [],
       rulesResendDelayMs: 1,

@@ -25,6 +25,7 @@ import type { QueryLog } from '../query_log.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import type { PrometheusConfig } from './config.ts';
 import type { LoadedConfig } from './load_config.ts';
+import { remoteStorageSettings } from './remote_storage_settings.ts';
 
 /** Of a machine that is busy: a node that starts has nothing better to do than to wait. */
 const configureDeadlineMs = 60_000;
@@ -51,6 +52,9 @@ interface Parts {
 
 type Flags = Pick<
   ParsedNodeFlags,
+  | 'isAgent'
+  | 'agentMinTimeMs'
+  | 'agentTruncateIntervalMs'
   | 'clusterShards'
   | 'enableFeatures'
   | 'rulesResendDelayMs'
@@ -179,6 +183,7 @@ export class ConfigApplier {
       evaluationIntervalMs: prometheus.global.evaluationIntervalMs,
       timestampToleranceMs: scrapeAdjustTimestamps ? scrapeTimestampToleranceMs : 0,
       storage: storageSettings(prometheus.storage, this.#flags),
+      remoteStorage: remoteStorageSettings(prometheus, this.#flags),
     };
     await worker.ask<void>((replyTo) => ({ type: 'scrape', settings, replyTo }), configureDeadlineMs);
     this.#taken.set(worker, config);

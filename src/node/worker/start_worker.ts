@@ -4,6 +4,7 @@ import {
   controlName,
   diskName,
   RemoteDoor,
+  RemoteStorage,
   ScrapeManager,
   workerName,
   workerProps,
@@ -133,11 +134,17 @@ export async function startWorker(
   const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
-  const handOver = new HandOver(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs });
+  const handOver = new HandOver(view, hosted, router, {
+    ...shared,
+    peers,
+    moves,
+    queryTimeoutMs,
+    notesOf: (store) => remoteStorage.handoffNotes(store),
+  });
   const replication = new Replication(view, hosted, { ...shared, moves, peers });
-  hosted.onOpened = () => replication.reconcile();
   const comparisons = new Comparisons(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
   comparisons.start();
+  const repairParts = { view, hosted, comparisons, router, peers, disk };
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const parts = {
@@ -145,7 +152,7 @@ export async function startWorker(
     received: new ReceivedWrites(view, hosted, router, clock),
     replication,
     comparisons,
-    repair: startRepair(index, settings, { ...deps, ...shared, view, hosted, comparisons, disk }),
+    repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
     moves,
     followed: new FollowedShards(view, hosted, { clock, log, replication }),
     ...{ view, hosted, router, handOver },
@@ -159,9 +166,20 @@ export async function startWorker(
     remote: new RemoteDoor({ router, replicasFor, memoryMax, registry, clock, log }),
     ...shared,
   };
-  system.spawn(workerProps(parts), workerName);
+  const remoteStorage: RemoteStorage = new RemoteStorage({
+    ...parts,
+    readers: [parts.queries],
+    workers: layout.workers,
+    version,
+  });
+  hosted.onOpened = () => {
+    replication.reconcile();
+    remoteStorage.reconcile();
+  };
+  system.spawn(workerProps({ ...parts, remoteStorage }), workerName);
   return async () => {
-    for (const part of [parts.repair, neighbours, handOver, router, replication, comparisons]) part.stop();
+    for (const part of [remoteStorage, parts.repair, neighbours, handOver, router, replication, comparisons])
+      part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await hosted.close();
   };
