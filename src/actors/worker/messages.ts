@@ -8,6 +8,8 @@ import type { LabelsFlat } from '../../model/index.ts';
 import type { UnevenRetention } from '../../query/index.ts';
 import type {
   AnswerMessage,
+  BatchMessage,
+  BatchSpec,
   LookupSpec,
   QuerySpec,
   SelectMessage,
@@ -132,6 +134,12 @@ export type WorkerMessage =
       readonly id: number;
       readonly spec: QuerySpec;
       readonly replyTo: ReplyTo<VectorMessage>;
+    }
+  | {
+      readonly type: 'vectors';
+      readonly id: number;
+      readonly spec: BatchSpec;
+      readonly replyTo: ReplyTo<BatchMessage>;
     }
   | {
       readonly type: 'lookup';

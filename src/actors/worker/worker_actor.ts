@@ -116,6 +116,7 @@ class WorkerBehavior implements Behavior<Message> {
         break;
       case 'query':
       case 'vector':
+      case 'vectors':
       case 'lookup':
         this.#startQuery(message, context);
         break;
@@ -205,7 +206,7 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   #startQuery(
-    message: Extract<WorkerMessage, { type: 'query' | 'vector' | 'lookup' }>,
+    message: Extract<WorkerMessage, { type: 'query' | 'vector' | 'vectors' | 'lookup' }>,
     context: ActorContext<Message>,
   ): void {
     const { queries, lookups } = this.#parts;
@@ -219,6 +220,11 @@ class WorkerBehavior implements Behavior<Message> {
       case 'vector': {
         const { spec, replyTo } = message;
         this.#query(context, id, replyTo, (signal) => queries.vector(spec, signal));
+        break;
+      }
+      case 'vectors': {
+        const { spec, replyTo } = message;
+        this.#query(context, id, replyTo, (signal) => queries.vectors(spec, signal));
         break;
       }
       case 'lookup': {
