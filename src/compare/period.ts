@@ -1,0 +1,78 @@
+/** Chooses the time range of a comparison. */
+import { formatDuration } from '../model/index.ts';
+import type { Result } from './results.ts';
+import { both, type Pair, type Server, timeParameter } from './server.ts';
+import { type Period, timeText } from './setting.ts';
+
+/** A point in time, or a duration before now. */
+export type When = { readonly timeMs: number } | { readonly agoMs: number };
+
+export interface PeriodWish {
+  readonly start: When | undefined;
+  readonly end: When | undefined;
+  readonly isExact: boolean;
+  readonly scrapeIntervalMs: number;
+  readonly lagMs: number;
+}
+
+const rangeMsDefault = 30 * 60_000;
+const stepsMax = 60;
+/** Fewer steps tell no difference from noise. */
+const judgedStepsMin = 5;
+
+async function nowOf(server: Server): Promise<number> {
+  return (await server.get<{ result: [number, string] }>('query', { query: 'time()' })).result[0] * 1000;
+}
+
+/** When the server has its first scrape in the range. */
+async function firstScrapeMs(server: Server, startMs: number, endMs: number): Promise<number | undefined> {
+  const range = {
+    start: timeParameter(startMs),
+    end: timeParameter(endMs),
+    step: timeParameter(stepOf(endMs - startMs, 1_000) / 2),
+  };
+  const { result } = await server.get<Result>('query_range', { query: 'count(up)', ...range });
+  const time = result[0]?.values?.[0]?.[0];
+  return time === undefined ? undefined : time * 1000;
+}
+
+const stepOf = (rangeMs: number, minMs: number): number =>
+  Math.max(minMs, Math.ceil(rangeMs / stepsMax / 1000) * 1000);
+
+export async function choosePeriod(
+  servers: Pair<Server>,
+  wish: PeriodWish,
+): Promise<Period & { notes: string[] }> {
+  const { start, end, isExact, scrapeIntervalMs, lagMs } = wish;
+  const nowMs = Math.floor(Math.min(...(await both(servers, nowOf))) / 1000) * 1000;
+  const timeOf = (when: When): number => ('agoMs' in when ? nowMs - when.agoMs : when.timeMs);
+  // The newest samples may have reached only one of the servers.
+  const endMs = end === undefined ? nowMs - lagMs : timeOf(end);
+  let startMs = start === undefined ? endMs - rangeMsDefault : timeOf(start);
+  if (startMs >= endMs)
+    throw new Error(`--start ${timeText(startMs)} is not before the end, ${timeText(endMs)}`);
+  const notes: string[] = [];
+  if (start === undefined && !isExact) {
+    const firsts = await both(servers, (server) => firstScrapeMs(server, startMs, endMs));
+    const [a = startMs, b = startMs] = firsts;
+    if (Math.max(a, b) > startMs) {
+      // Targets and rules begin one after another, and a rate needs some samples.
+      startMs = Math.ceil(Math.max(a, b) / 1000) * 1000 + 2 * lagMs;
+      notes.push(
+        `The range is shortened, because ${a > b ? 'A' : 'B'} has no scrapes before ${timeText(Math.max(a, b))}`,
+      );
+    } else if ((firsts[0] === undefined) !== (firsts[1] === undefined))
+      notes.push(`${firsts[0] === undefined ? 'A' : 'B'} has no scrapes in this range`);
+  }
+  const stepMs = stepOf(endMs - startMs, scrapeIntervalMs);
+  const neededMs = (2 * Math.ceil(lagMs / stepMs) + judgedStepsMin) * stepMs;
+  if (!isExact && endMs - startMs < neededMs) {
+    const more = formatDuration(Math.ceil((neededMs - (endMs - startMs)) / 1000) * 1000);
+    throw new Error(
+      start === undefined
+        ? `the servers have not been scraping side by side for long enough; try again in ${more}`
+        : `the time range is too short to tell differences from scrape offsets; add ${more}`,
+    );
+  }
+  return { startMs, endMs, stepMs, notes };
+}
