@@ -17,6 +17,7 @@ const allCommands: Commands = {
   alertmanager: () => import('./commands/alertmanager.ts'),
   query: () => import('./commands/query.ts'),
   cluster: () => import('./commands/cluster.ts'),
+  compare: () => import('./commands/compare.ts'),
   exporter: () => import('./commands/exporter.ts'),
   version: () => import('./commands/version.ts'),
 };
