@@ -30,6 +30,8 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/reads': ['src/shards'],
   'src/replication': ['src/ingest'],
   'src/remote_storage': ['src/scrape', 'src/shards'],
+  'src/promdata': ['src/remote'],
+  'src/migrate': ['src/promdata', 'src/scrape', 'src/transfer'],
   'src/transfer': ['src/replication'],
   'src/backup': ['src/http', 'src/transfer'],
   'src/alerting': ['src/alertmanager', 'src/cluster', 'src/rules'],
@@ -49,7 +51,15 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/drill': ['src/api', 'src/http', 'src/remote'],
   'src/compare': ['src/http', 'src/promql', 'src/rules'],
   'src/node': ['src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
-  'src/cli': ['src/compare', 'src/drill', 'src/backup', 'src/exporters', 'src/node', 'src/ruletest'],
+  'src/cli': [
+    'src/migrate',
+    'src/compare',
+    'src/drill',
+    'src/backup',
+    'src/exporters',
+    'src/node',
+    'src/ruletest',
+  ],
 };
 
 /**
