@@ -1,0 +1,73 @@
+/** A block's meta.json. */
+import { DamageError } from '../errors.ts';
+
+export interface BlockMeta {
+  readonly ulid: string;
+  readonly minTimeMs: number;
+  /** Exclusive. */
+  readonly maxTimeMs: number;
+  /** The average, for estimates. */
+  readonly samplesPerChunk: number;
+  /** The blocks that this one was compacted from. Prometheus deletes them soon after. */
+  readonly parents: readonly string[];
+  /** Everything in it was deleted. */
+  readonly isDeletable: boolean;
+  /** It holds all in-order samples of its time range, so that the WAL's samples before its end are obsolete. */
+  readonly endsHead: boolean;
+  readonly isDownsampled: boolean;
+  /** Thanos keeps the external labels here and not in the series. */
+  readonly externalLabels: Readonly<Record<string, string>>;
+}
+
+interface MetaJson {
+  readonly version?: unknown;
+  readonly ulid?: unknown;
+  readonly minTime?: unknown;
+  readonly maxTime?: unknown;
+  readonly stats?: { readonly numSamples?: unknown; readonly numChunks?: unknown };
+  readonly compaction?: {
+    readonly parents?: unknown;
+    readonly hints?: unknown;
+    readonly deletable?: unknown;
+  };
+  readonly thanos?: {
+    readonly labels?: Record<string, string>;
+    readonly downsample?: { readonly resolution?: unknown };
+  };
+}
+
+const partialHints: readonly unknown[] = ['from-out-of-order', 'from-stale-series', 'from-selected-series'];
+const usualSamplesPerChunk = 120;
+
+export function parseMeta(text: string): BlockMeta {
+  const { version, ulid, minTime, maxTime, stats, compaction, thanos } = parseJson(text) ?? {};
+  if (typeof ulid !== 'string' || typeof minTime !== 'number' || typeof maxTime !== 'number') {
+    throw new DamageError('ulid, minTime or maxTime is missing');
+  }
+  // Prometheus 2.1 wrote version 2, with the same fields.
+  if (version !== 1 && version !== 2) throw new DamageError(`unsupported version ${version}`);
+  const average = Number(stats?.numSamples) / Number(stats?.numChunks);
+  return {
+    ulid,
+    minTimeMs: minTime,
+    maxTimeMs: maxTime,
+    samplesPerChunk: Number.isFinite(average) && average > 0 ? average : usualSamplesPerChunk,
+    parents: listOf<{ ulid?: unknown } | null>(compaction?.parents).map((parent) => String(parent?.ulid)),
+    isDeletable: compaction?.deletable === true,
+    endsHead: !listOf(compaction?.hints).some((hint) => partialHints.includes(hint)),
+    isDownsampled: Number(thanos?.downsample?.resolution) > 0,
+    externalLabels: thanos?.labels ?? {},
+  };
+}
+
+function parseJson(text: string): MetaJson | null {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new DamageError('not valid JSON');
+  }
+}
+
+function listOf<T>(value: unknown): readonly T[] {
+  return Array.isArray(value) ? value : [];
+}

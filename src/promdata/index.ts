@@ -1,0 +1,12 @@
+export type { Block } from './block/block.ts';
+export type { SeriesEntry } from './block/index_file.ts';
+export { readChunk } from './chunks/chunk.ts';
+export { Cursor } from './cursor.ts';
+export { DataDirectory } from './data_directory.ts';
+export { damageText, type OnDamage } from './errors.ts';
+export { type HeadChunk, headChunks } from './head/head_chunks.ts';
+export { RecordSample, type RecordVisitor, readRecord } from './head/records.ts';
+export { segmentRecords } from './head/segment.ts';
+export { Samples, type TimeRange } from './samples.ts';
+export type { SourceFile } from './source_file.ts';
+export { BlockWriter } from './write/block_writer.ts';
