@@ -1,7 +1,9 @@
 export { BodyRoom } from './body.ts';
 export type { ScrapeCounts } from './collector.ts';
 export { ExpositionError, ScrapeError, type ScrapeErrorCode } from './errors.ts';
-export type { ExpositionSink, MetadataKind } from './exposition/sink.ts';
+export { formatOpenMetricsFloat } from './exposition/number.ts';
+export { OpenMetricsReader } from './exposition/openmetrics.ts';
+export { type ExpositionSink, type MetadataKind, plainExposition, SampleNumber } from './exposition/sink.ts';
 export { FailureLog } from './failure_log.ts';
 export { createHttpClient, type HttpAnswer, type HttpClient, type HttpGet } from './http_client.ts';
 export { createLateClient } from './late_client.ts';

@@ -1,0 +1,118 @@
+/** Parses an OpenMetrics file piece by piece, with the parser of scrapes, and sorts its samples by day and group. */
+import { errorText } from '../../base/index.ts';
+import { ByteTable, decodeUtf8, Labels, setNormalNaN } from '../../model/index.ts';
+import { RecordSample } from '../../promdata/index.ts';
+import { type ExpositionSink, OpenMetricsReader, plainExposition, SampleNumber } from '../../scrape/index.ts';
+import type { Scope } from './scope.ts';
+import type { SeriesSorter } from './series_sorter.ts';
+import { dayMs, groupCount } from './source.ts';
+
+const eof = Buffer.from('# EOF\n');
+const lineFeed = 0x0a;
+/** When more series than this are known, they are forgotten and defined again as they come. */
+const knownSeriesMax = 100_000;
+
+interface KnownSeries {
+  /** Undefined if it is not selected. */
+  readonly labels: Labels | undefined;
+  readonly group: number;
+  /** The day in whose partition it was last defined. */
+  day: number;
+}
+
+export class OpenMetricsLines {
+  /** Those to import. */
+  samples = 0;
+  readonly days: Map<number, { samples: number }> = new Map();
+  readonly #scope: Scope;
+  readonly #sorter: SeriesSorter;
+  readonly #sample = new RecordSample();
+  readonly #value = new Float64Array(1);
+  readonly #words = new Int32Array(this.#value.buffer);
+  #ids = new ByteTable(0);
+  #series: KnownSeries[] = [];
+  #line = 0;
+  /** Repeated at the start of each piece, because the type decides how `le` and `quantile` are read. */
+  #typeLine: Uint8Array = new Uint8Array(0);
+  #hasEnded = false;
+
+  constructor(scope: Scope, sorter: SeriesSorter) {
+    this.#scope = scope;
+    this.#sorter = sorter;
+  }
+
+  /** `piece` consists of whole lines. Throws with the number of the first bad line. */
+  parse(piece: Buffer): void {
+    if (this.#hasEnded) throw new Error(`line ${this.#line + 1}: unexpected data after # EOF`);
+    if (this.#series.length > knownSeriesMax) {
+      this.#ids = new ByteTable(0);
+      this.#series = [];
+    }
+    this.#hasEnded =
+      piece.subarray(-eof.length).equals(eof) && (piece.at(-eof.length - 1) ?? lineFeed) === lineFeed;
+    const body = Buffer.concat([this.#typeLine, piece, ...(this.#hasEnded ? [] : [eof])]);
+    if (this.#typeLine.length > 0) this.#line--;
+    try {
+      new OpenMetricsReader(body, this.#sink, plainExposition).read(body.length);
+    } catch (error) {
+      throw new Error(`line ${this.#line + 1}: ${errorText(error)}`);
+    }
+  }
+
+  end(): void {
+    if (!this.#hasEnded) throw new Error(`no "# EOF" after line ${this.#line}; the file may be truncated`);
+  }
+
+  readonly #sink: ExpositionSink = {
+    expectedEnd: () => -1,
+    expectedId: -1,
+    toldEnd: () => -1,
+    toldType: '',
+    text: decodeUtf8,
+    find: (body, start, end) => this.#ids.find(body, start, end),
+    define: (body, start, end, flat) => {
+      const pairs = Array.from(
+        { length: flat.length / 2 },
+        (_, i) => flat.slice(2 * i, 2 * i + 2) as [string, string],
+      );
+      const labels = this.#scope.admit(Labels.fromPairs(pairs));
+      this.#series.push({ labels, group: labels === undefined ? 0 : this.#scope.groupOf(labels), day: -1 });
+      return this.#ids.add(body, start, end);
+    },
+    sample: (id, numbers) => this.#add(id, numbers),
+    histogram: () => {},
+    exemplar: () => {
+      this.#scope.findings.warnings.add('Skipping the exemplars in the file: only samples are imported.');
+    },
+    metadata: (kind, body, { start, end }) => {
+      if (kind === 'type') this.#typeLine = Buffer.from(body.subarray(start, end + 1));
+      this.#line++;
+    },
+  };
+
+  #add(id: number, numbers: Float64Array): void {
+    const timeMs = numbers[SampleNumber.timestampMs] as number;
+    if (Number.isNaN(timeMs)) throw new Error('expected a timestamp in seconds after the value');
+    this.#line++;
+    const series = this.#series[id] as KnownSeries;
+    if (series.labels === undefined || !this.#scope.admitTime(timeMs)) return;
+    const number = Math.floor(timeMs / dayMs);
+    const partition = number * groupCount + series.group;
+    if (series.day !== number) {
+      series.day = number;
+      this.#sorter.addSeries(partition, id, series.labels);
+      if (!this.days.has(number)) this.days.set(number, { samples: 0 });
+    }
+    (this.days.get(number) as { samples: number }).samples++;
+    this.samples++;
+    const sample = this.#sample;
+    const value = numbers[SampleNumber.value] as number;
+    if (Number.isNaN(value)) setNormalNaN(this.#value, 0);
+    else this.#value[0] = value;
+    sample.ref = id;
+    sample.timeMs = timeMs;
+    sample.low = this.#words[0] as number;
+    sample.high = this.#words[1] as number;
+    this.#sorter.addSample(partition, sample, false);
+  }
+}
