@@ -17,12 +17,9 @@ const allCommands: Commands = {
   alertmanager: () => import('./commands/alertmanager.ts'),
   query: () => import('./commands/query.ts'),
   cluster: () => import('./commands/cluster.ts'),
-<<<<<<< Updated upstream
   compare: () => import('./commands/compare.ts'),
-=======
   import: () => import('./commands/import.ts'),
   export: () => import('./commands/export.ts'),
->>>>>>> Stashed changes
   exporter: () => import('./commands/exporter.ts'),
   version: () => import('./commands/version.ts'),
 };
