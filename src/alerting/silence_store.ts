@@ -10,6 +10,7 @@ import {
   type SilenceLimits,
   silenceForgettable,
   silenceState,
+  silenceView,
 } from '../alertmanager/index.ts';
 import { type Clock, CodedError } from '../base/index.ts';
 import type { ClusterNode } from '../cluster/index.ts';
@@ -57,6 +58,25 @@ export class SilenceStore {
   async put(posted: unknown): Promise<string> {
     const request = parsePostedSilence(posted);
     return this.#commit(putSilence(this.#byId(), request, this.#clock.nowMs(), randomUUID, this.#limits));
+  }
+
+  /** Adds an entry of `all` from a backup under its old ID, unless that is known. Rejects like `put`. */
+  async restore(backedUp: object): Promise<'added' | 'present' | 'expired'> {
+    const silence = backedUp as Silence;
+    const nowMs = this.#clock.nowMs();
+    const { id, ...request } = parsePostedSilence(silenceView(silence, nowMs));
+    if (this.#cluster.keyed('silence').get(id) !== undefined) return 'present';
+    const wasNeverActive = request.endsAtMs <= request.startsAtMs;
+    if (wasNeverActive || silenceForgettable(silence, nowMs, this.#limits.retentionMs)) return 'expired';
+    const { put } = putSilence(
+      this.#byId(),
+      { ...request, id: '' },
+      request.startsAtMs,
+      () => id,
+      this.#limits,
+    );
+    await this.#commit({ id, put: put.map((one) => ({ ...one, updatedAtMs: silence.updatedAtMs })) });
+    return 'added';
   }
 
   /** One that has expired already stays as it is. Rejects with SilenceNotFoundError, ProposalError. */

@@ -15,7 +15,17 @@ interface Push {
   readonly limits: PushLimits;
 }
 
-export type Change = Push | { readonly kind: 'delete'; readonly key: string } | { readonly kind: 'wipe' };
+/** Adds a group from a backup with its old times, unless the group exists. */
+interface Restore extends Pick<Push, 'group' | 'limits'> {
+  readonly kind: 'restore';
+  readonly expiresAtMs: number;
+}
+
+export type Change =
+  | Push
+  | Restore
+  | { readonly kind: 'delete'; readonly key: string }
+  | { readonly kind: 'wipe' };
 
 export interface Decision {
   readonly updates: readonly EntryUpdate[];
@@ -34,12 +44,23 @@ export function* decide(index: GroupIndex, change: Change, nowMs: number): Steps
   if (change.kind === 'wipe') return yield* removeGroups(index, index.keysExpiredAt(neverMs));
   if (change.kind === 'delete') return yield* removeGroups(index, [change.key]);
   try {
+    if (change.kind === 'restore') return { updates: yield* restore(index, change, nowMs) };
     return { updates: [yield* put(index, change, nowMs)] };
   } catch (refusal) {
     if (!(refusal instanceof PushError)) throw refusal;
-    if (change.kind === 'fail' || !(refusal instanceof InconsistentPush)) return { updates: [], refusal };
+    const isPush = change.kind === 'replace' || change.kind === 'merge';
+    if (!isPush || !(refusal instanceof InconsistentPush)) return { updates: [], refusal };
     return { ...(yield* decide(index, { ...change, kind: 'fail' }, nowMs)), refusal };
   }
+}
+
+function* restore(index: GroupIndex, change: Restore, nowMs: number): Steps<EntryUpdate[]> {
+  const payload = new Uint8Array(Buffer.from(change.group, 'base64'));
+  const group = decodeGroup(payload);
+  const entry = { key: keyOf(group.labels), payload, expiresAtMs: change.expiresAtMs };
+  if ((index.get(entry.key)?.expiresAtMs ?? 0) > nowMs) return [];
+  yield* index.put(entry, group, change.limits);
+  return [{ space: 'push', put: entry }];
 }
 
 function* put(index: GroupIndex, push: Push, nowMs: number): Steps<EntryUpdate> {

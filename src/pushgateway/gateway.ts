@@ -7,7 +7,7 @@ import { Committer, isSupported, type Outcome } from './committer.ts';
 import { decompress } from './decompress.ts';
 import { InconsistentPush, PushError } from './errors.ts';
 import { renderExposition } from './exposition.ts';
-import { encodeGroup, type Group, keyOf, type LabelPairs, type StoredFamily } from './group.ts';
+import { decodeGroup, encodeGroup, type Group, keyOf, type LabelPairs, type StoredFamily } from './group.ts';
 import type { PushLimits } from './group_index.ts';
 import { parseGroupingKey } from './grouping_key.ts';
 import { renderGroupsJson } from './groups_json.ts';
@@ -100,6 +100,24 @@ export class Gateway {
 
   async delete(path: string): Promise<void> {
     await this.#commit({ kind: 'delete', key: keyOf(parseGroupingKey(path)) });
+  }
+
+  /** Adds a stored group from a backup, unless the group exists. */
+  async restore(backedUp: { group: string; expiresAtMs: number }): Promise<'added' | 'present' | 'expired'> {
+    const { cluster, clock, limits } = this.#deps;
+    const { expiresAtMs } = backedUp;
+    if (!Number.isSafeInteger(expiresAtMs) || expiresAtMs <= clock.nowMs()) return 'expired';
+    const group = decodeGroup(Buffer.from(backedUp.group, 'base64'));
+    if ((cluster.keyed('push').get(keyOf(group.labels))?.expiresAtMs ?? 0) > clock.nowMs()) return 'present';
+    // A group that cannot be rendered must not reach the Raft log.
+    await this.#rendering(() => runSteps(newPace(clock), renderGroupsJson([group])));
+    await this.#commit({
+      kind: 'restore',
+      group: encodeGroup(group).toString('base64'),
+      expiresAtMs,
+      limits,
+    });
+    return 'added';
   }
 
   wipe(): Promise<void> {

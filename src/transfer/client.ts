@@ -1,9 +1,10 @@
 /** The client of bulk transfer, which import, export, backup and restore share. docs/design/transfer.md has the rules. */
-import { setImmediate } from 'node:timers/promises';
+import { nextTurn } from '../base/index.ts';
 import type { Labels, SeriesColumns } from '../model/index.ts';
 import { type Pausing, PortableBlock } from '../tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
 import type { ClusterApi } from './cluster_api.ts';
+import type { ClusterState, StateItem } from './cluster_state.ts';
 import {
   type ClusterInfo,
   decodeMessage,
@@ -28,14 +29,14 @@ async function call<R extends Request>(
 
 /** Every method rejects with a message for the user, after it has retried what may pass. */
 export class TransferClient {
-  readonly api: ClusterApi;
+  readonly #api: ClusterApi;
   readonly #pausing: Pausing;
   #info: ClusterInfo;
   #shardOf: (labels: Labels) => number;
 
   private constructor(api: ClusterApi, info: ClusterInfo) {
-    this.api = api;
-    this.#pausing = { clock: api.clock, breathe: () => setImmediate() };
+    this.#api = api;
+    this.#pausing = { clock: api.clock, breathe: () => nextTurn(api.clock) };
     this.#info = info;
     this.#shardOf = shardFinder(info.shards, info.placement);
   }
@@ -57,7 +58,7 @@ export class TransferClient {
     const mode = isCheckOnly ? 'check' : 'ifMissing';
     const send = async (shard: number, block: Uint8Array): Promise<Responses['write']> => {
       const placedSince = this.#info.placement?.since ?? 0;
-      const { header } = await call(this.api, { type: 'write', shard, mode, placedSince }, block);
+      const { header } = await call(this.#api, { type: 'write', shard, mode, placedSince }, block);
       if (header.isMisplaced) await this.#refreshPlacement();
       return header;
     };
@@ -69,7 +70,7 @@ export class TransferClient {
   }
 
   async #refreshPlacement(): Promise<void> {
-    const { header: info } = await call(this.api, { type: 'info' });
+    const { header: info } = await call(this.#api, { type: 'info' });
     if ((info.placement?.since ?? 0) <= (this.#info.placement?.since ?? 0)) return;
     this.#info = info;
     this.#shardOf = shardFinder(info.shards, info.placement);
@@ -77,14 +78,14 @@ export class TransferClient {
 
   /** The time ranges in which the shard may have samples: ascending, disjoint and within one UTC day each. */
   async ranges(shard: number): Promise<readonly StoredRange[]> {
-    return (await call(this.api, { type: 'ranges', shard })).header.ranges;
+    return (await call(this.#api, { type: 'ranges', shard })).header.ranges;
   }
 
   /** The selected samples, which must lie within one UTC day, as portable blocks. */
   async *blocks(selection: Selection): AsyncGenerator<Uint8Array> {
     let after: readonly string[] | undefined;
     do {
-      const { header, body } = await call(this.api, { ...selection, type: 'read', after });
+      const { header, body } = await call(this.#api, { ...selection, type: 'read', after });
       if (body.length > 0) yield body;
       after = header.next;
     } while (after !== undefined);
@@ -92,7 +93,11 @@ export class TransferClient {
 
   /** The same as series, each once, by metric name and then by labels. */
   async *read(selection: Selection): AsyncGenerator<SeriesColumns> {
-    for await (const bytes of this.blocks(selection)) yield* new PortableBlock(bytes).series(this.#pausing);
+    for await (const bytes of this.blocks(selection)) yield* this.decode(bytes);
+  }
+
+  decode(block: Uint8Array): AsyncGenerator<SeriesColumns> {
+    return new PortableBlock(block).series(this.#pausing);
   }
 
   /** Counts the samples on a replica, in a range of any length. */
@@ -102,12 +107,20 @@ export class TransferClient {
       const [fromMs, toMs] = [Math.max(range.fromMs, selection.fromMs), Math.min(range.toMs, selection.toMs)];
       if (fromMs > toMs) continue;
       const request = { ...selection, type: 'count', fromMs, toMs, replica: range.replica } as const;
-      samples += (await call(this.api, request)).header.samples;
+      samples += (await call(this.#api, request)).header.samples;
     }
     return { samples };
   }
 
+  async state(): Promise<ClusterState> {
+    return (await call(this.#api, { type: 'state' })).header;
+  }
+
+  async restoreState(item: StateItem): Promise<Responses['restoreState']> {
+    return (await call(this.#api, { type: 'restoreState', item })).header;
+  }
+
   close(): Promise<void> {
-    return this.api.close();
+    return this.#api.close();
   }
 }

@@ -1,11 +1,14 @@
 /** The called node's side of a transfer request: chooses the replicas that execute it. The client repeats what fails. */
 import { type Clock, CodedError, errorText } from '../base/index.ts';
-import type { ClusterNode, ShardEntry } from '../cluster/index.ts';
+import type { ClusterNode, ShardEntry, ShardTable } from '../cluster/index.ts';
+import type { StateKeeper } from './cluster_state.ts';
 import {
   type ClusterInfo,
+  type ClusterRequest,
   decodeMessage,
   decodeRequest,
   encodeMessage,
+  isForCluster,
   type Responses,
   type ShardRequest,
   unavailable,
@@ -14,6 +17,7 @@ import {
 export interface CoordinatorDeps {
   readonly cluster: Pick<ClusterNode, 'table' | 'supports' | 'member' | 'nodeId'>;
   readonly clock: Clock;
+  readonly state: StateKeeper;
   readonly retention: () => Pick<ClusterInfo, 'retentionMs' | 'retentionBytes'>;
   /** Has the worker of that node, which may be this one, respond. */
   readonly execute: (nodeId: string, payload: Uint8Array) => Promise<Uint8Array>;
@@ -21,20 +25,13 @@ export interface CoordinatorDeps {
 
 /** Rejects with CodedError `bad_data` or `unavailable`. */
 export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDeps): Promise<Uint8Array> {
-  const { cluster, clock } = deps;
+  const { cluster } = deps;
   const table = cluster.table();
   if (table === undefined || table.version === 0) throw unavailable('the node has no shard table yet');
   if (!cluster.supports('transfer'))
     throw unavailable('not every node is known to support bulk transfer; start and upgrade all nodes');
   const { header: request, body } = decodeRequest(bytes, table.shards.length);
-  if (request.type === 'info') {
-    const { retentionMs, retentionBytes } = deps.retention();
-    const { shards, placement } = table;
-    return encodeMessage({
-      ...{ clusterId: cluster.member(cluster.nodeId)?.meta.groupId ?? '', shards: shards.length, placement },
-      ...{ retentionMs, retentionBytes, nowMs: Math.floor(clock.nowMs()) },
-    } satisfies ClusterInfo);
-  }
+  if (isForCluster(request)) return encodeMessage(await respondForCluster(request, table, deps));
   const { owner, inSync } = table.shards[request.shard] as ShardEntry;
   if (owner === '') throw unavailable(`shard ${request.shard} has no owner`);
   const others = inSync.filter((node) => node !== owner);
@@ -59,6 +56,24 @@ export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDep
   const lacking = checks.find((check) => countsOf(check).added > added);
   if (lacking === undefined) return response;
   return request.mode === 'check' ? lacking : call(owner, { ...request, mode: 'always' });
+}
+
+function respondForCluster(request: ClusterRequest, table: ShardTable, deps: CoordinatorDeps): object {
+  const { cluster, clock, state } = deps;
+  if (request.type === 'restoreState') return state.restore(request.item);
+  if (request.type === 'state') return state.read();
+  const { retentionMs, retentionBytes } = deps.retention();
+  const { shards, placement } = table;
+  const ofNodes = Map.groupBy(
+    shards.flatMap(({ replicas }) => replicas),
+    (node) => node,
+  ).values();
+  return {
+    clusterId: cluster.member(cluster.nodeId)?.meta.groupId ?? '',
+    ...{ shards: shards.length, placement, retentionMs, retentionBytes },
+    bytesShare: Math.max(0, ...Array.from(ofNodes, ({ length }) => length)) / shards.length,
+    nowMs: Math.floor(clock.nowMs()),
+  } satisfies ClusterInfo;
 }
 
 const countsOf = (response: Uint8Array): Responses['write'] =>

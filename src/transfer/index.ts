@@ -1,5 +1,6 @@
 export { TransferClient } from './client.ts';
 export { ClusterApi, type NodeConnection } from './cluster_api.ts';
+export type { ClusterState, StateItem, StateKeeper, StateOutcome } from './cluster_state.ts';
 export { coordinateTransfer } from './coordinator.ts';
 export {
   type ClusterInfo,
@@ -9,5 +10,5 @@ export {
   shardOfRequest,
   transferKind,
 } from './protocol.ts';
-export type { SeriesWriter, WriteCounts } from './series_writer.ts';
+export { type SeriesWriter, sliceOf, type WriteCounts } from './series_writer.ts';
 export { WorkerTransfers } from './worker_transfers.ts';

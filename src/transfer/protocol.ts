@@ -4,6 +4,7 @@
  */
 import { ByteReader, ByteWriter, CodedError, errorText } from '../base/index.ts';
 import type { ShardTable } from '../cluster/index.ts';
+import type { ClusterState, StateItem, StateKeeper } from './cluster_state.ts';
 
 /** Marks these messages among the requests that nodes execute for each other. */
 export const transferKind = 'transfer';
@@ -21,6 +22,8 @@ export interface ClusterInfo {
   /** Of the called node; 0: no limit. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
+  /** The share of the shards that the fullest node stores. */
+  readonly bytesShare: number;
   readonly nowMs: number;
 }
 
@@ -58,7 +61,15 @@ export type ShardRequest =
       readonly placedSince: number;
     };
 
-export type Request = ShardRequest | { readonly type: 'info' };
+/** The called node responds to these itself. */
+export type ClusterRequest =
+  | { readonly type: 'info' | 'state' }
+  | { readonly type: 'restoreState'; readonly item: StateItem };
+
+export type Request = ShardRequest | ClusterRequest;
+
+export const isForCluster = (request: Request): request is ClusterRequest =>
+  ['info', 'state', 'restoreState'].includes(request.type);
 
 export interface BlockCounts {
   /** Samples that the replica did not have. */
@@ -70,6 +81,8 @@ export interface BlockCounts {
 
 export interface Responses {
   readonly info: ClusterInfo;
+  readonly state: ClusterState;
+  readonly restoreState: Awaited<ReturnType<StateKeeper['restore']>>;
   readonly ranges: { readonly ranges: readonly StoredRange[] };
   readonly count: { readonly samples: number };
   /** `next` is absent in the last response. */
@@ -117,7 +130,7 @@ const isTexts = (value: unknown): boolean =>
 export function decodeRequest(bytes: Uint8Array, shards: number): Message<Request> {
   const message = decodeMessage<Request | null>(bytes);
   const { header, body } = message;
-  if (header?.type === 'info') return { header, body };
+  if (header !== null && isForCluster(header)) return { header, body };
   if (header === null || !hasValidFields(header)) throw badRequest('invalid transfer request');
   if (!Number.isInteger(header.shard) || header.shard < 0 || header.shard >= shards)
     throw badRequest(`invalid shard ${header.shard}: the cluster has ${shards} shards`);
@@ -127,7 +140,7 @@ export function decodeRequest(bytes: Uint8Array, shards: number): Message<Reques
 /** Throws as `decodeRequest` does. */
 export function shardOfRequest(bytes: Uint8Array, shards: number): number {
   const { header } = decodeRequest(bytes, shards);
-  if (header.type === 'info') throw badRequest('the transfer request names no shard');
+  if (isForCluster(header)) throw badRequest('the transfer request names no shard');
   return header.shard;
 }
 

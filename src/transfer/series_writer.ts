@@ -212,7 +212,8 @@ function assertWellFormed({ labels, timestamps, values, histograms, startTimes }
   }
 }
 
-function sliceOf(series: SeriesColumns, from: number, to: number): SeriesColumns {
+/** A copy of samples `[from, to)`. */
+export function sliceOf(series: SeriesColumns, from: number, to: number): SeriesColumns {
   const { labels, timestamps, values, histograms, startTimes } = series;
   return {
     labels,

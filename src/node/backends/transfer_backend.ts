@@ -9,10 +9,11 @@ import { onMemberDeath } from '../peers/dead_members.ts';
 import { executeRequest } from '../peers/peer_calls.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import type { Admin } from './admin.ts';
+import { type StateServices, stateKeeper } from './transfer_state.ts';
 
 interface Node {
   /** Undefined while the node starts. */
-  readonly services: () => { readonly cluster: ClusterNode; readonly admin: Admin } | undefined;
+  readonly services: () => (StateServices & { readonly admin: Admin }) | undefined;
   readonly config: () => LoadedConfig;
 }
 
@@ -28,7 +29,13 @@ export function transferBackend(
     const { cluster, admin } = services;
     const execute = (nodeId: string, payload: Uint8Array): Promise<Uint8Array> =>
       nodeId === cluster.nodeId ? admin.transfer(payload) : executeAt(cluster, nodeId, payload);
-    return coordinateTransfer(request, { cluster, clock, retention, execute });
+    return coordinateTransfer(request, {
+      cluster,
+      clock,
+      retention,
+      execute,
+      state: stateKeeper(services, clock),
+    });
   };
 }
 

@@ -1,0 +1,23 @@
+/** Where backups are kept: a directory or a bucket. Keys are relative paths with forward slashes. */
+
+export interface StoredObject {
+  readonly key: string;
+  readonly bytes: number;
+  /** By the store's clock. */
+  readonly modifiedMs: number;
+}
+
+/** Every method rejects with a message that names the object. */
+export interface ObjectStore {
+  /** As the user gave it. */
+  readonly location: string;
+  /** Atomic and durable: after a crash the object is the old one or the new one. */
+  put(key: string, bytes: Uint8Array): Promise<void>;
+  /** Undefined if there is no such object. */
+  get(key: string): Promise<Uint8Array | undefined>;
+  /** All objects below the folder, at any depth and in any order. */
+  list(folder: string): AsyncIterable<StoredObject>;
+  /** Does nothing if there is no such object. */
+  delete(key: string): Promise<void>;
+  close(): Promise<void>;
+}

@@ -1,0 +1,6 @@
+/** How long work tells the user about itself. */
+export interface Reporter {
+  /** `done` of `total`, in units of about equal work. */
+  readonly progress: (done: number, total: number) => void;
+  readonly warn: (message: string) => void;
+}

@@ -1,0 +1,28 @@
+/** Restores the silences and pushed groups of a backup. What the cluster has already stays as it is. */
+import type { StateItem, StateOutcome, TransferClient } from '../transfer/index.ts';
+import { mapAhead } from './concurrency.ts';
+import type { Reporter } from './reporter.ts';
+
+export type StateCounts = Record<StateOutcome | 'refused', number>;
+
+/** Reports the items that the cluster refuses, and continues. */
+export async function restoreState(
+  client: TransferClient,
+  items: readonly StateItem[],
+  reporter: Reporter,
+): Promise<StateCounts> {
+  const counts = { added: 0, present: 0, expired: 0, refused: 0 };
+  const restore = async (item: StateItem): Promise<keyof StateCounts> => {
+    const result = await client.restoreState(item);
+    if ('outcome' in result) return result.outcome;
+    const name = 'silence' in item ? `silence ${(item.silence as { id?: string }).id}` : 'a pushed group';
+    reporter.warn(`Failed to restore ${name}: ${result.refusal}`);
+    return 'refused';
+  };
+  let done = 0;
+  for await (const outcome of mapAhead(items, restore)) {
+    counts[outcome]++;
+    reporter.progress(++done, items.length);
+  }
+  return counts;
+}

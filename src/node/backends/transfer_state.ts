@@ -1,0 +1,42 @@
+/** Reads silences and pushed groups for a backup, and restores them. */
+import type { SilenceStore } from '../../alerting/index.ts';
+import { type Clock, CodedError, errorText } from '../../base/index.ts';
+import { type ClusterNode, ProposalError } from '../../cluster/index.ts';
+import type { Gateway } from '../../pushgateway/index.ts';
+import type { StateKeeper } from '../../transfer/index.ts';
+
+export interface StateServices {
+  readonly cluster: ClusterNode;
+  readonly silences: SilenceStore;
+  readonly pushgateway: () => Promise<Gateway>;
+}
+
+const catchUpDeadlineMs = 10_000;
+
+export function stateKeeper({ cluster, silences, pushgateway }: StateServices, clock: Clock): StateKeeper {
+  const catchUp = async (): Promise<void> => {
+    if (!(await cluster.catchUp(catchUpDeadlineMs)))
+      throw new CodedError('unavailable', 'the cluster has no quorum');
+  };
+  return {
+    async read() {
+      await catchUp();
+      const pushedGroups = [...cluster.keyed('push').entries()]
+        .filter(({ expiresAtMs }) => expiresAtMs > clock.nowMs())
+        .map(({ payload, expiresAtMs }) => ({ group: Buffer.from(payload).toString('base64'), expiresAtMs }));
+      return { silences: silences.all(), pushedGroups };
+    },
+    async restore(item) {
+      await catchUp();
+      try {
+        if ('silence' in item) return { outcome: await silences.restore(item.silence) };
+        return { outcome: await (await pushgateway()).restore(item.pushedGroup) };
+      } catch (error) {
+        const mayPass =
+          error instanceof ProposalError || (error as { statusCode?: number }).statusCode === 503;
+        if (mayPass) throw new CodedError('unavailable', errorText(error));
+        return { refusal: errorText(error) };
+      }
+    },
+  };
+}

@@ -1,0 +1,26 @@
+/** What a backup keeps besides samples: the silences and pushed groups that the Raft group holds. */
+
+export interface PushedGroup {
+  /** The stored form, in base64. */
+  readonly group: string;
+  readonly expiresAtMs: number;
+}
+
+export interface ClusterState {
+  /** As they are stored; only the cluster reads them. */
+  readonly silences: readonly object[];
+  readonly pushedGroups: readonly PushedGroup[];
+}
+
+export type StateItem = { readonly silence: object } | { readonly pushedGroup: PushedGroup };
+
+/** An item that the cluster has already is `present`, and stays as it is there. */
+export type StateOutcome = 'added' | 'present' | 'expired';
+
+/** The node's side. */
+export interface StateKeeper {
+  /** Includes every acknowledged change, or rejects. */
+  read(): Promise<ClusterState>;
+  /** Resolves with the reason if the item is invalid or exceeds a limit. */
+  restore(item: StateItem): Promise<{ readonly outcome: StateOutcome } | { readonly refusal: string }>;
+}
