@@ -20,6 +20,8 @@ const allCommands: Commands = {
   compare: () => import('./commands/compare.ts'),
   import: () => import('./commands/import.ts'),
   export: () => import('./commands/export.ts'),
+  backup: () => import('./commands/backup.ts'),
+  restore: () => import('./commands/restore.ts'),
   exporter: () => import('./commands/exporter.ts'),
   version: () => import('./commands/version.ts'),
 };
