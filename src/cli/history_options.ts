@@ -75,7 +75,7 @@ function addSelector(text: string, before: readonly string[] = []): readonly str
   return [...before, text];
 }
 
-function parseTime(text: string): number {
+export function parseTime(text: string): number {
   let timeMs: number;
   try {
     timeMs =
