@@ -8,6 +8,7 @@ import type { SeriesSorter } from './series_sorter.ts';
 import { dayMs, groupCount } from './source.ts';
 
 const eof = Buffer.from('# EOF\n');
+const byteOrderMark = Buffer.from('\ufeff');
 const lineFeed = 0x0a;
 /** When more series than this are known, they are forgotten and defined again as they come. */
 const knownSeriesMax = 100_000;
@@ -41,16 +42,21 @@ export class OpenMetricsLines {
     this.#sorter = sorter;
   }
 
-  /** `piece` consists of whole lines. Throws with the number of the first bad line. */
-  parse(piece: Buffer): void {
+  /** `given` consists of whole lines. Throws with the number of the first bad line. */
+  parse(given: Buffer): void {
+    const piece = withoutEditorMarks(given, this.#line === 0);
+    if (this.#hasEnded && piece.every((byte) => byte === lineFeed)) return;
     if (this.#hasEnded) throw new Error(`line ${this.#line + 1}: unexpected data after # EOF`);
     if (this.#series.length > knownSeriesMax) {
       this.#ids = new ByteTable(0);
       this.#series = [];
     }
-    this.#hasEnded =
-      piece.subarray(-eof.length).equals(eof) && (piece.at(-eof.length - 1) ?? lineFeed) === lineFeed;
-    const body = Buffer.concat([this.#typeLine, piece, ...(this.#hasEnded ? [] : [eof])]);
+    const end = piece.findLastIndex((byte) => byte !== lineFeed) + 2;
+    this.#hasEnded = piece.subarray(piece.lastIndexOf(lineFeed, Math.max(0, end - 2)) + 1, end).equals(eof);
+    const body = Buffer.concat([
+      this.#typeLine,
+      ...(this.#hasEnded ? [piece.subarray(0, end)] : [piece, eof]),
+    ]);
     if (this.#typeLine.length > 0) this.#line--;
     try {
       new OpenMetricsReader(body, this.#sink, plainExposition).read(body.length);
@@ -115,4 +121,13 @@ export class OpenMetricsLines {
     sample.high = this.#words[1] as number;
     this.#sorter.addSample(partition, sample, false);
   }
+}
+
+/** Without a byte order mark at the start of the file, and without carriage returns before line feeds. */
+function withoutEditorMarks(piece: Buffer, isFirst: boolean): Buffer {
+  const rest =
+    isFirst && piece.subarray(0, byteOrderMark.length).equals(byteOrderMark)
+      ? piece.subarray(byteOrderMark.length)
+      : piece;
+  return rest.includes('\r') ? Buffer.from(rest.toString('latin1').replaceAll('\r\n', '\n'), 'latin1') : rest;
 }
