@@ -57,6 +57,7 @@ export async function bytesBelow(
 }
 
 export interface PeerProcess {
+  readonly pid: number;
   readonly url: string;
   /** From the start of the process until it answered that it is ready. */
   readonly readyMs: number;
@@ -90,6 +91,7 @@ export async function startProcess(start: PeerStart): Promise<PeerProcess> {
     throw error;
   }
   return {
+    pid: child.pid as number,
     url,
     readyMs: performance.now() - beganMs,
     usage: () => usageOf(child.pid as number),
