@@ -52,18 +52,10 @@ export function withoutStale(columns: SeriesColumns): SeriesColumns {
 /** Only NaN is not at least this. To call Number.isNaN for each value makes garbage until the caller is compiled in full. */
 export const leastNumber: number = Number.NEGATIVE_INFINITY;
 
+/** Loops over samples read `length` once: V8's middle tier calls a builtin for it each time. */
 export function hasNaN(values: Float64Array): boolean {
-  for (let i = 0; i < values.length; i++) if (!((values[i] as number) >= leastNumber)) return true;
+  const { length } = values;
+  const least = leastNumber;
+  for (let i = 0; i < length; i++) if (!((values[i] as number) >= least)) return true;
   return false;
-}
-
-/** Whether no value is NaN or below the one before it: then there are neither resets nor staleness markers. */
-export function isRising(values: Float64Array): boolean {
-  let previous = Number.NEGATIVE_INFINITY;
-  for (let i = 0; i < values.length; i++) {
-    const value = values[i] as number;
-    if (!(value >= previous)) return false;
-    previous = value;
-  }
-  return true;
 }

@@ -85,6 +85,8 @@ export class StepWindows {
     this.#hasDistances = false;
     this.#coverage[1] = undefined;
     this.#coverage[2] = undefined;
+    const { length } = timestamps;
+    const stride = Math.ceil(Math.sqrt(length / Math.max(1, grid.steps)));
     let from = 0;
     let to = 0;
     let windowMax = 0;
@@ -93,8 +95,8 @@ export class StepWindows {
     for (let step = 0; step < grid.steps; step++) {
       const endMs = lookupMs(grid, shift, step);
       const startMs = endMs - rangeMs;
-      while (to < timestamps.length && (timestamps[to] as number) <= endMs) to++;
-      while (from < to && (timestamps[from] as number) <= startMs) from++;
+      to = firstAfter(timestamps, to, length, endMs, stride);
+      from = firstAfter(timestamps, from, to, startMs, stride);
       this.from[step] = from;
       this.to[step] = to;
       if (to - from > windowMax) windowMax = to - from;
@@ -173,6 +175,14 @@ export class StepWindows {
       zeroShare[step] = (start / between) * zeroMargin;
     }
   }
+}
+
+/** The first place in `[from, end)` whose time is after `timeMs`, or `end`; found in strides, then one by one. */
+function firstAfter(times: Float64Array, from: number, end: number, timeMs: number, stride: number): number {
+  let at = from;
+  if (stride > 2) while (at + stride <= end && (times[at + stride - 1] as number) <= timeMs) at += stride;
+  while (at < end && (times[at] as number) <= timeMs) at++;
+  return at;
 }
 
 function distancesOf(steps: number): EdgeDistances {

@@ -48,7 +48,7 @@ export function samplesOf({ present, histograms }: StepSeries): number {
   let count = 0;
   // Searching is much faster than adding up, and most series have a value at every step.
   if (isWhole(present)) count = present.length;
-  else for (let i = 0; i < present.length; i++) count += present[i] as number;
+  else for (let i = 0, { length } = present; i < length; i++) count += present[i] as number;
   return histograms === undefined ? count : count + histogramSurplus(histograms, present);
 }
 

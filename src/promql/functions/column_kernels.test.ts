@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { Labels } from '../../model/index.ts';
 import type { Grid } from '../eval/grid.ts';
-import { isRising } from '../eval/raw.ts';
 import { SampleCounts } from '../eval/sample_counts.ts';
 import { StepWindowsCache } from '../eval/step_windows.ts';
 import { type RangeShape, runWindows, type Window, type WindowKernel } from '../eval/windows.ts';
@@ -14,6 +13,7 @@ import {
   extremumColumn,
   lastColumn,
   lastTwoColumn,
+  resetsWithoutNaN,
   sumColumn,
 } from './column_kernels.ts';
 import { extrapolated, ofLastTwo } from './extrapolation.ts';
@@ -72,9 +72,9 @@ function compute(kernel: ColumnKernel, cache: StepWindowsCache, list: [number, n
   const windows = cache.of(timestamps);
   const { present, count } = windows.withAtLeast(kernel.samplesMin);
   assert.equal(count, plainSum(Float64Array.from(present)));
-  const rises = kernel.isCounter === true && isRising(values);
+  const resets = kernel.isCounter === true ? resetsWithoutNaN(values) : undefined;
   const results = new Float64Array(steps);
-  kernel.fill(values, windows, results, rises);
+  kernel.fill(values, windows, results, resets);
   // What a step without a result has does not count.
   return { values: results.map((one, i) => (present[i] === 1 ? one : 0)), present };
 }
@@ -140,7 +140,7 @@ test('what running sums can not tell exactly is summed window by window', () => 
   const samples = Float64Array.of(1e30, 1, 0, Number.NaN, 2);
   const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 1000, false).of(timestamps);
   const values = new Float64Array(5);
-  sumColumn(false, remember).fill(samples, windows, values, false);
+  sumColumn(false, remember).fill(samples, windows, values);
   // Beside 1e30 the others are lost.
   assert.deepEqual([...values], [1e30, 7, 7, 7, 7]);
   assert.deepEqual(told, [1, 2, 3, 4]);
@@ -151,8 +151,16 @@ test('values before resets are added one after the other, as they come', () => {
   const timestamps = Float64Array.of(1000, 2000, 3000);
   const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 3000, false).of(timestamps);
   const values = new Float64Array(1);
-  extrapolatedColumn(false, false).fill(Float64Array.of(1e300, 5, 0), windows, values, false);
+  extrapolatedColumn(false, false).fill(Float64Array.of(1e300, 5, 0), windows, values);
   assert.equal(values[0], -1e300 * 1.5);
-  extrapolatedColumn(true, false).fill(Float64Array.of(1e300, 5, 0), windows, values, false);
+  extrapolatedColumn(true, false).fill(Float64Array.of(1e300, 5, 0), windows, values);
   assert.equal(values[0], 5 * 1.5);
+});
+
+test('resets are found in one pass, unless any value is NaN', () => {
+  const { NaN: nan } = Number;
+  assert.deepEqual(resetsWithoutNaN(Float64Array.of(1, 2, 0, 0, 5, 4)), [2, 5]);
+  assert.deepEqual(resetsWithoutNaN(new Float64Array(0)), []);
+  for (const values of [[nan], [nan, 1], [1, nan], [2, 1, nan, 3]])
+    assert.equal(resetsWithoutNaN(Float64Array.from(values)), undefined);
 });

@@ -9,17 +9,17 @@ import { RunningSums } from './running_sums.ts';
 export interface ColumnKernel {
   /** Windows with fewer samples have no result. */
   readonly samplesMin: 1 | 2;
-  /** Whether it matters to `fill` that samples only rise. */
+  /** Whether `fill` looks for resets. */
   readonly isCounter?: boolean;
   /**
-   * Sets the values of the steps that have a result, others to anything. `isRising`: no sample is NaN or below the one
-   * before it; false when that is not known.
+   * Sets the values of the steps that have a result, others to anything. `resets` are those of `resetsWithoutNaN`,
+   * where the caller has them already.
    */
   readonly fill: (
     samples: Float64Array,
     windows: StepWindows,
     values: Float64Array,
-    isRising: boolean,
+    resets?: readonly number[],
   ) => void;
 }
 
@@ -28,11 +28,11 @@ export function extrapolatedColumn(isCounter: boolean, isRate: boolean): ColumnK
   return {
     samplesMin: 2,
     isCounter,
-    fill: (samples, windows, values, isRising) => {
+    fill: (samples, windows, values, knownResets) => {
       const { factor, ratePerSecond, zeroShare } = windows.distances;
       const factors = isRate ? ratePerSecond : factor;
       const shares = isCounter ? zeroShare : neverAtZero(zeroShare.length);
-      const resets = isCounter && !isRising ? resetIndexes(samples) : noResets;
+      const resets = isCounter ? (knownResets ?? resetIndexes(samples)) : noResets;
       const run = { samples, windows, factors, shares, isRate };
       if (resets.length > 0) fillWithResets(run, resets, values);
       else if (windows.isEvenlyPaced && values.length >= viewedStepsMin) fillPaced(run, values);
@@ -82,7 +82,7 @@ function fillPaced(run: Extrapolation, values: Float64Array): void {
 function fillWindows(run: Extrapolation, values: Float64Array): void {
   const { samples, windows, factors, shares } = run;
   const { from: froms, to: tos } = windows;
-  for (let step = 0; step < values.length; step++) {
+  for (let step = 0, steps = values.length; step < steps; step++) {
     const from = froms[step] as number;
     const to = tos[step] as number;
     if (to - from < 2) continue;
@@ -97,7 +97,7 @@ function fillWithResets(run: Extrapolation, resets: readonly number[], values: F
   const { samples, windows, factors, shares } = run;
   const { from: froms, to: tos } = windows;
   let nextReset = 0;
-  for (let step = 0; step < values.length; step++) {
+  for (let step = 0, steps = values.length; step < steps; step++) {
     const from = froms[step] as number;
     const to = tos[step] as number;
     if (to - from < 2) continue;
@@ -130,11 +130,31 @@ function changeToZero(
 
 const noResets: readonly number[] = [];
 
+/** Where a value is below the one before it; undefined if any is NaN, which may be a staleness marker. One pass for both. */
+export function resetsWithoutNaN(samples: Float64Array): readonly number[] | undefined {
+  const { length } = samples;
+  if (length === 1 && Number.isNaN(samples[0])) return undefined;
+  let indexes: number[] | undefined;
+  for (let i = endOfRise(samples, 1, length); i < length; i = endOfRise(samples, i + 1, length)) {
+    if (!((samples[i] as number) < (samples[i - 1] as number))) return undefined;
+    indexes ??= [];
+    indexes.push(i);
+  }
+  return indexes ?? noResets;
+}
+
+/** The first place from `from` on whose value is below the one before it, or where either is NaN. */
+function endOfRise(samples: Float64Array, from: number, length: number): number {
+  let i = from;
+  while (i < length && (samples[i] as number) >= (samples[i - 1] as number)) i++;
+  return i;
+}
+
 /** Where a value is below the one before it. */
 function resetIndexes(samples: Float64Array): readonly number[] {
   let indexes: number[] | undefined;
   let previous = samples[0] as number;
-  for (let i = 1; i < samples.length; i++) {
+  for (let i = 1, { length } = samples; i < length; i++) {
     const value = samples[i] as number;
     if (value < previous) {
       indexes ??= [];
@@ -165,7 +185,7 @@ export function lastTwoColumn(isRate: boolean): ColumnKernel {
   return {
     samplesMin: 2,
     fill: (samples, { timestamps, from: froms, to: tos }, values) => {
-      for (let step = 0; step < values.length; step++) {
+      for (let step = 0, steps = values.length; step < steps; step++) {
         const to = tos[step] as number;
         if (to - (froms[step] as number) < 2) continue;
         const last = samples[to - 1] as number;
@@ -187,7 +207,7 @@ export function sumColumn(
     samplesMin: 1,
     fill: (samples, { from: froms, to: tos }, values) => {
       const sums = RunningSums.of(samples);
-      for (let step = 0; step < values.length; step++) {
+      for (let step = 0, steps = values.length; step < steps; step++) {
         const from = froms[step] as number;
         const to = tos[step] as number;
         if (to === from) continue;
@@ -212,7 +232,7 @@ export function extremumColumn(isMax: boolean): ColumnKernel {
       let bestAt = -1;
       let seen = 0;
       let hasBothZeros = false;
-      for (let step = 0; step < values.length; step++) {
+      for (let step = 0, steps = values.length; step < steps; step++) {
         const from = froms[step] as number;
         const to = tos[step] as number;
         if (to === from) continue;
@@ -242,7 +262,7 @@ export function extremumColumn(isMax: boolean): ColumnKernel {
 export const countColumn: ColumnKernel = {
   samplesMin: 1,
   fill: (_samples, { from, to }, values) => {
-    for (let step = 0; step < values.length; step++) {
+    for (let step = 0, steps = values.length; step < steps; step++) {
       values[step] = (to[step] as number) - (from[step] as number);
     }
   },
@@ -252,7 +272,7 @@ export const countColumn: ColumnKernel = {
 export const lastColumn: ColumnKernel = {
   samplesMin: 1,
   fill: (samples, { from, to }, values) => {
-    for (let step = 0; step < values.length; step++) {
+    for (let step = 0, steps = values.length; step < steps; step++) {
       const end = to[step] as number;
       if (end !== from[step]) values[step] = samples[end - 1] as number;
     }

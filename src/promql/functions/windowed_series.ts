@@ -5,7 +5,7 @@
 import type { Evaluator } from '../eval/context.ts';
 import { type MixedKernel, runMixedWindows } from '../eval/mixed_windows.ts';
 import { SeriesNotes } from '../eval/notes.ts';
-import { isRising, withoutStale } from '../eval/raw.ts';
+import { withoutStale } from '../eval/raw.ts';
 import { type ColumnSource, StepColumns } from '../eval/step_columns.ts';
 import { StepWindowsCache } from '../eval/step_windows.ts';
 import { samplesOf, type TakeSeries } from '../eval/values.ts';
@@ -19,7 +19,7 @@ import {
 } from '../eval/windows.ts';
 import type { Expr, Span } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
-import type { ColumnKernel } from './column_kernels.ts';
+import { type ColumnKernel, resetsWithoutNaN } from './column_kernels.ts';
 
 /** What is done with each series. */
 export interface SeriesKernels {
@@ -103,15 +103,15 @@ class SeriesRunner {
 
   #whole(columns: RangeSeries, { samplesMin, isCounter, fill }: ColumnKernel): void {
     const { context } = this.#evaluator;
-    const rises = isCounter === true && isRising(columns.values);
-    const { labels, values, timestamps, dropName } = rises ? columns : this.#clean(columns);
+    const resets = isCounter === true ? resetsWithoutNaN(columns.values) : undefined;
+    const { labels, values, timestamps, dropName } = resets === undefined ? this.#clean(columns) : columns;
     const windows = this.#windows.of(timestamps);
     const coverage = windows.withAtLeast(samplesMin);
     context.holdBriefly(windows.windowMax);
     this.#evaluator.counts.addWindows(windows.from, windows.to, windows.samples);
     if (coverage.count === 0) return;
     const cells = this.#run.cells.nextCovering(coverage);
-    fill(values, windows, cells.values, rises);
+    fill(values, windows, cells.values, resets);
     context.hold(coverage.count);
     context.holdBriefly(windows.lastCount);
     this.#give({ labels, values: cells.values, present: cells.present }, dropName);

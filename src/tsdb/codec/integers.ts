@@ -12,7 +12,7 @@
  */
 import type { ByteWriter } from '../../base/index.ts';
 import type { ByteCursor } from './byte_cursor.ts';
-import { decodeLanes, encodeLanes, laneBits, laneLimit, lanesBytes } from './lanes.ts';
+import { decodeLanes, decodeLaneSums, encodeLanes, laneBits, laneLimit, lanesBytes } from './lanes.ts';
 import { PageFormatError } from './page_format_error.ts';
 import { Scratch } from './scratch.ts';
 
@@ -299,7 +299,10 @@ export function decodeIntegers(cursor: ByteCursor, count: number, out: Float64Ar
   const base = cursor.varsint();
   const restAt = outAt + order;
   const restCount = count - order;
-  if ((head & exceptionsFlag) === 0) decodeLanes(cursor, restCount, width, base, out, restAt);
+  const hasExceptions = (head & exceptionsFlag) !== 0;
+  if (order === 1 && !hasExceptions && decodeLaneSums(cursor, restCount, width, first, base, out, outAt))
+    return;
+  if (!hasExceptions) decodeLanes(cursor, restCount, width, base, out, restAt);
   else decodeWithExceptions(cursor, restCount, width, base, out, restAt);
   const end = outAt + count;
   if (order === 0) {

@@ -80,6 +80,46 @@ export function decodeLanes(
   else decodeMany(bytes, at, count, bits / 8, base, out, outAt);
 }
 
+/**
+ * Writes `first` to `out[outAt]` and behind it the running sum of `count` lanes, each plus `base`: a counter or a walk in one
+ * pass. False, with nothing read, for widths other than one to three bytes.
+ */
+export function decodeLaneSums(
+  cursor: ByteCursor,
+  count: number,
+  code: number,
+  first: number,
+  base: number,
+  out: Float64Array,
+  outAt: number,
+): boolean {
+  const planes = (laneBits[code] as number) / 8;
+  if (planes < 1 || planes > 3) return false;
+  const at = cursor.take(planes * count);
+  const { bytes } = cursor;
+  out[outAt] = first;
+  let sum = out[outAt] as number;
+  let into = outAt + 1;
+  const end = at + count;
+  if (planes === 1) {
+    for (let i = at; i < end; i++) {
+      sum += base + (bytes[i] as number);
+      out[into++] = sum;
+    }
+    return true;
+  }
+  // Of two planes the second is read again as the third, and masked.
+  const third = (planes - 1) * count;
+  const mask = (1 << (planes * 8)) - 1;
+  for (let i = at; i < end; i++) {
+    const lane =
+      (bytes[i] as number) | ((bytes[i + count] as number) << 8) | ((bytes[i + third] as number) << 16);
+    sum += base + (lane & mask);
+    out[into++] = sum;
+  }
+  return true;
+}
+
 function decodeParts(
   bytes: Uint8Array,
   at: number,

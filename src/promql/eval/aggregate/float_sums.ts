@@ -54,7 +54,7 @@ export class FloatSums {
     const counts = this.#counts;
     const sums = this.#sums;
     const lost = this.#lost;
-    for (let i = 0; i < values.length; i++) {
+    for (let i = 0, { length } = values; i < length; i++) {
       if (present[i] !== 1) continue;
       const value = values[i] as number;
       const sum = sums[i] as number;
@@ -74,7 +74,7 @@ export class FloatSums {
     const sums = this.#sums;
     const lost = this.#lost;
     this.#whole++;
-    for (let i = 0; i < values.length; i++) {
+    for (let i = 0, { length } = values; i < length; i++) {
       const value = values[i] as number;
       const sum = sums[i] as number;
       const total = sum + value;
