@@ -206,7 +206,7 @@ export class Engine {
     return this.#run(query, range, annotations, signal, options, async (run) => {
       const { storage } = sources;
       const isVector = range.instant && typeOf(run.expr) === 'vector';
-      const parts = isVector ? partsOf(run.expr, storage) : [storage];
+      const parts = isVector ? partsOf(run.expr, storage, run.context.times) : [storage];
       const nextPart = partReader(parts, sources, run.context, run.fetch);
       await nextPart();
       const value = await (range.instant
@@ -230,7 +230,7 @@ export class Engine {
     const annotations = new PartialAnnotations(options.text);
     const steps = { ...range, instant: false };
     return this.#run(expr, steps, annotations, signal, options, async (run) => {
-      const parts = partsOfAggregate(expr, sources.storage);
+      const parts = partsOfAggregate(expr, sources.storage, run.context.times);
       const nextPart = partReader(parts, sources, run.context, run.fetch);
       await nextPart();
       const state = await evaluatePartially(expr, run.evaluator, nextPart);

@@ -43,9 +43,9 @@ export interface Storage {
   /**
    * The same in parts, for those who can do without holding all at once, and only want series that pass the matchers. Series
    * that differ in their name only are in one part. Each part is what it is when it is read. Absent, or none, where there is
-   * only the whole.
+   * only the whole. `spanMs` is the length of the time range that will be read.
    */
-  parts?(matchers: readonly Matcher[]): readonly Storage[];
+  parts?(matchers: readonly Matcher[], spanMs?: number): readonly Storage[];
 }
 
 /** Evaluation times startMs, startMs + stepMs, ... up to endMs; an instant has start = end. */

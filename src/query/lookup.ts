@@ -88,11 +88,21 @@ export async function findStrings(
   label: string | undefined,
   signal: AbortSignal,
 ): Promise<LookupResult<string>> {
+  const { values, warnings } = await findDistinct(replicas, request, label, signal);
+  return { ...cut([...values].sort(compareBytes), request), warnings };
+}
+
+/** The same in no order, and not cut at the limit. */
+export async function findDistinct(
+  replicas: Replicas,
+  request: LookupRequest,
+  label: string | undefined,
+  signal: AbortSignal,
+): Promise<{ readonly values: ReadonlySet<string>; readonly warnings: readonly string[] }> {
   const kind = label === undefined ? 'labelNames' : 'labelValues';
   const payload = (tableVersion: number): Uint8Array =>
     encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, kind, withOneMore(request), label);
   const executeKind = label === undefined ? ExecuteKind.LabelNames : ExecuteKind.LabelValues;
   const { payloads, warnings } = await askAll(replicas, executeKind, payload, signal);
-  const values = [...new Set(payloads.flatMap(decodeStrings))].sort(compareBytes);
-  return { ...cut(values, request), warnings };
+  return { values: new Set(payloads.flatMap(decodeStrings)), warnings };
 }

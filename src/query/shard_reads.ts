@@ -27,7 +27,7 @@ export class ShardReads {
   watch(storage: Storage): Storage {
     return {
       select: (request, signal) => storage.select(this.watched(request), signal),
-      parts: (matchers) => (storage.parts?.(matchers) ?? []).map((part) => this.watch(part)),
+      parts: (matchers, spanMs) => (storage.parts?.(matchers, spanMs) ?? []).map((part) => this.watch(part)),
     };
   }
 

@@ -6,6 +6,7 @@ import type { Clock } from '../base/index.ts';
 import type { Labels } from '../model/index.ts';
 import { type Engine, exprToJson, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
 import {
+  findDistinct,
   findExemplars,
   findSeries,
   findStrings,
@@ -63,9 +64,10 @@ export class Lookups {
     const warnings = new Set<string>();
     for (const name of selectors) {
       const request = { anyOf: [], fromMs, toMs };
-      const found = await findStrings(this.#replicasFor(deadlineMs, spec), request, name, signal);
-      const bytes = found.values.reduce((sum, value) => sum + Buffer.byteLength(value), 0);
-      counts.push({ name, count: found.values.length, bytes });
+      const found = await findDistinct(this.#replicasFor(deadlineMs, spec), request, name, signal);
+      let bytes = 0;
+      for (const value of found.values) bytes += Buffer.byteLength(value);
+      counts.push({ name, count: found.values.size, bytes });
       for (const warning of found.warnings) warnings.add(warning);
     }
     return { ...answerOf(JSON.stringify(counts)), warnings: [...warnings] };

@@ -4,24 +4,9 @@
  */
 
 import { join } from 'node:path';
-import { type Clock, CodedError, errorText, Gauge, type Logger, type Registry } from '../base/index.ts';
-import {
-  compareBytes,
-  type Labels,
-  type Matcher,
-  type PastChangeList,
-  PastChanges,
-  type SeriesColumns,
-} from '../model/index.ts';
-import type { SelectRequest } from '../promql/index.ts';
-import {
-  type ExemplarSeries,
-  joinRepeated,
-  type LocalShards,
-  lostSamplesReason,
-  type UnevenRetention,
-  type Unreadable,
-} from '../query/index.ts';
+import { type Clock, errorText, Gauge, type Logger, type Registry } from '../base/index.ts';
+import { type Matcher, PastChanges } from '../model/index.ts';
+import type { UnevenRetention } from '../query/index.ts';
 import type { ActorRef, ActorSystem } from '../runtime/index.ts';
 import {
   type Cardinality,
@@ -39,6 +24,7 @@ import {
 import { registerHeadMetrics } from './head_metrics.ts';
 import { type ShardMessage, shardProps } from './shard_actor.ts';
 import { ShardGroups } from './shard_groups.ts';
+import { ShardsView } from './shards_view.ts';
 import { StoreDamage } from './store_damage.ts';
 import { type StoreLayout, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
 
@@ -273,8 +259,12 @@ export class HostedShards {
   }
 
   /** The shards in groups that are worth reading one after the other. */
-  groups(shards: readonly number[], matchers: readonly Matcher[]): readonly (readonly number[])[] {
-    return this.#grouped(shards, matchers).groups;
+  groups(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    spanMs?: number,
+  ): readonly (readonly number[])[] {
+    return this.#grouped(shards, matchers, spanMs).groups;
   }
 
   /** How many series in memory pass the matchers; may be a minute old. */
@@ -282,8 +272,12 @@ export class HostedShards {
     return this.#grouped(shards, matchers).series;
   }
 
-  #grouped(shards: readonly number[], matchers: readonly Matcher[]): ReturnType<ShardGroups['of']> {
-    return this.#groups.of(shards, matchers, (shard) => this.store(shard)?.matchCount(matchers) ?? 0);
+  #grouped(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    spanMs?: number,
+  ): ReturnType<ShardGroups['of']> {
+    return this.#groups.of(shards, matchers, (shard) => this.store(shard)?.matchCount(matchers) ?? 0, spanMs);
   }
 
   /** Of the given shards those whose stores this worker has. */
@@ -329,178 +323,4 @@ function shareOf(settings: StoreSettings, { stores }: StoreLayout): StoreSetting
     retentionBytes: Math.ceil(settings.retentionBytes / stores),
     exemplarsMax: Math.ceil(settings.exemplarsMax / stores),
   };
-}
-
-/** Codes of a disk's errors: that shard has to be left out of an answer, the others have not. */
-const unreadableCodes: readonly string[] = [
-  'window_damaged',
-  'window_unreadable',
-  'store_failed',
-  'store_open',
-];
-
-const distinct = (found: string[]): string[] => [...new Set(found)].sort(compareBytes);
-
-/** A series lives in one shard only, unless placement rules have changed: joining shards is mostly sorting. */
-export class ShardsView implements LocalShards {
-  readonly #stores: readonly ShardStore[];
-  readonly #unread: Map<number, string>;
-  readonly #onRead: ((range: TimeRange) => void) | undefined;
-  readonly #groups: ShardGroups;
-
-  readonly pastChanges: PastChangeList;
-
-  constructor(
-    stores: readonly ShardStore[],
-    unopened: Map<number, string>,
-    pastChanges: PastChangeList,
-    groups: ShardGroups,
-    onRead?: (range: TimeRange) => void,
-  ) {
-    this.#onRead = onRead;
-    this.#groups = groups;
-    this.#stores = stores;
-    this.#unread = unopened;
-    this.pastChanges = pastChanges;
-  }
-
-  /** What had to be left out of the answers until now. */
-  get unreadable(): Unreadable | undefined {
-    const reasons = [...this.#unread.values()];
-    // A shard that cannot be read weighs more than a known loss: rules wait for it.
-    const reason = reasons.find((one) => !one.startsWith(lostSamplesReason)) ?? reasons[0];
-    return reason === undefined ? undefined : { shards: [...this.#unread.keys()], reason };
-  }
-
-  async select({
-    matchers,
-    fromMs,
-    toMs,
-    newestAt,
-    memory,
-    readShard,
-    charge,
-  }: SelectRequest): Promise<readonly SeriesColumns[]> {
-    this.#onRead?.({ fromMs, toMs });
-    const read = (store: ShardStore): SeriesColumns[] | Promise<SeriesColumns[]> =>
-      store.select(matchers, fromMs, toMs, newestAt, memory, charge);
-    const series = await this.#all(
-      readShard === undefined ? read : (store) => readShard(store.shard, () => read(store)),
-    );
-    // One part of several needs no order, and is asked for only where every series lies in one shard.
-    if (memory !== undefined) return series;
-    let hasRepeats = false;
-    series.sort((a, b) => {
-      const order = a.labels.compare(b.labels);
-      if (order === 0) hasRepeats = true;
-      return order;
-    });
-    return hasRepeats ? joinRepeated(series) : series;
-  }
-
-  /** Each with series enough to be worth it. */
-  parts(matchers: readonly Matcher[]): ShardsView[] {
-    const stores = this.#stores;
-    const shards = stores.map(({ shard }) => shard);
-    const countOf = (shard: number): number => stores[shards.indexOf(shard)]?.matchCount(matchers) ?? 0;
-    const { groups } = this.#groups.of(shards, matchers, countOf);
-    // Groups are made of neighbours.
-    let end = 0;
-    return groups.map(({ length }) => {
-      end += length;
-      return new ShardsView(
-        stores.slice(end - length, end),
-        this.#unread,
-        this.pastChanges,
-        this.#groups,
-        this.#onRead,
-      );
-    });
-  }
-
-  series(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<Labels[]> {
-    this.#onRead?.({ fromMs, toMs });
-    return this.#first(
-      limit,
-      (store) => store.series(matchers, fromMs, toMs),
-      (found) =>
-        found
-          .sort((a, b) => a.compare(b))
-          .filter((labels, i) => i === 0 || !labels.equals(found[i - 1] as Labels)),
-    );
-  }
-
-  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<string[]> {
-    this.#onRead?.({ fromMs, toMs });
-    return this.#first(limit, (store) => store.labelNames(matchers, fromMs, toMs), distinct);
-  }
-
-  labelValues(
-    name: string,
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-    limit: number,
-  ): Promise<string[]> {
-    this.#onRead?.({ fromMs, toMs });
-    return this.#first(limit, (store) => store.labelValues(name, matchers, fromMs, toMs), distinct);
-  }
-
-  exemplars(
-    anyOf: readonly (readonly Matcher[])[],
-    fromMs: number,
-    toMs: number,
-  ): Promise<readonly ExemplarSeries[]> {
-    return this.#all((store) => store.exemplars(anyOf, fromMs, toMs));
-  }
-
-  /** The first `limit` of all stores in order, 0: all. One store after the other, so that few are held at a time. */
-  async #first<T>(
-    limit: number,
-    read: (store: ShardStore) => Promise<T[]>,
-    inOrder: (found: T[]) => T[],
-  ): Promise<T[]> {
-    let found: T[] = [];
-    for (const store of this.#stores) {
-      const part = await this.#read(store, read);
-      if (part.length === 0) continue;
-      for (const one of part) found.push(one);
-      if (limit > 0 && found.length > limit) found = inOrder(found).slice(0, limit);
-    }
-    return inOrder(found);
-  }
-
-  /** Asked in one go, so that all answer from the same moment; in no order. */
-  async #all<T>(read: (store: ShardStore) => T[] | Promise<T[]>): Promise<T[]> {
-    const found: T[] = [];
-    const waiting: Promise<T[]>[] = [];
-    for (const store of this.#stores) {
-      const part = this.#read(store, read);
-      // Mostly nothing is to be waited for, and of most shards nothing comes.
-      if (!Array.isArray(part)) {
-        // A later store may throw before this one is awaited.
-        part.catch(() => undefined);
-        waiting.push(part);
-      } else for (let i = 0; i < part.length; i++) found.push(part[i] as T);
-    }
-    if (waiting.length === 0) return found;
-    for (const part of await Promise.all(waiting)) for (const one of part) found.push(one);
-    return found;
-  }
-
-  #read<T>(store: ShardStore, read: (store: ShardStore) => T[] | Promise<T[]>): T[] | Promise<T[]> {
-    try {
-      const found = read(store);
-      return Array.isArray(found) ? found : found.catch((error: unknown) => this.#leaveOut(store, error));
-    } catch (error) {
-      return this.#leaveOut(store, error);
-    }
-  }
-
-  /** Throws what is no trouble of the disk. */
-  #leaveOut(store: ShardStore, error: unknown): never[] {
-    if (!(error instanceof CodedError) || !unreadableCodes.includes(error.code)) throw error;
-    this.#unread.set(store.shard, errorText(error));
-    return [];
-  }
 }

@@ -22,3 +22,11 @@ test('shards are counted again after a minute, and for other shards or series', 
   clock.advance(60_000);
   assert.deepEqual(ask([1, 2, 3, 4, 6], 'x', 1000), [[1], [2], [3], [4], [6]]);
 });
+
+test('of a longer time range fewer shards are read at a time', () => {
+  const groups = new ShardGroups(new VirtualClock());
+  const over = (hours: number) => groups.of([1, 2, 3, 4], [], () => 10, hours * 3_600_000).groups;
+  assert.deepEqual(over(2), [[1, 2, 3, 4]]);
+  assert.deepEqual(over(24), [[1, 2, 3], [4]]);
+  assert.deepEqual(over(168), [[1], [2], [3], [4]]);
+});

@@ -23,6 +23,8 @@ interface Remembered extends Grouped {
  * cache.
  */
 const seriesOfGroup = 256;
+/** Of a longer time range fewer series are read at a time. */
+const spanOfGroupMs = 3 * 3_600_000;
 const rememberedMax = 256;
 /** Most rules and dashboards ask again sooner. */
 const rememberedMs = 60_000;
@@ -36,19 +38,31 @@ export class ShardGroups {
     this.#clock = clock;
   }
 
-  /** `countOf` tells how many series of a shard pass the matchers. */
-  of(shards: readonly number[], matchers: readonly Matcher[], countOf: (shard: number) => number): Grouped {
+  /** `countOf` tells how many series of a shard pass the matchers; `spanMs` is the length of the time range to be read. */
+  of(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    countOf: (shard: number) => number,
+    spanMs = 0,
+  ): Grouped {
     const nowMs = this.#clock.monotonicMs();
-    const key = matchers.join();
+    const size = groupSize(spanMs);
+    const key = `${size} ${matchers.join()}`;
     const known = this.#remembered.get(key);
     if (known !== undefined && known.untilMs > nowMs && isSame(known.shards, shards)) return known;
-    const found = { ...grouped(shards, countOf), shards, untilMs: nowMs + rememberedMs };
+    const found = { ...grouped(shards, countOf, size), shards, untilMs: nowMs + rememberedMs };
     this.#remembered.delete(key);
     this.#remembered.set(key, found);
     const [oldest] = this.#remembered.keys();
     if (this.#remembered.size > rememberedMax && oldest !== undefined) this.#remembered.delete(oldest);
     return found;
   }
+}
+
+/** A power of two, so that similar ranges share their groups. */
+function groupSize(spanMs: number): number {
+  const halvings = Math.ceil(Math.log2(Math.max(1, spanMs / spanOfGroupMs)));
+  return Math.max(1, seriesOfGroup / 2 ** halvings);
 }
 
 function isSame(a: readonly number[], b: readonly number[]): boolean {
@@ -59,7 +73,7 @@ function isSame(a: readonly number[], b: readonly number[]): boolean {
 }
 
 /** Neighbours together, as long as not too many series pass. */
-function grouped(shards: readonly number[], countOf: (shard: number) => number): Grouped {
+function grouped(shards: readonly number[], countOf: (shard: number) => number, size: number): Grouped {
   const groups: number[][] = [];
   let series = 0;
   let room = 0;
@@ -67,7 +81,7 @@ function grouped(shards: readonly number[], countOf: (shard: number) => number):
     const count = countOf(shard);
     if (groups.length === 0 || count > room) {
       groups.push([]);
-      room = seriesOfGroup;
+      room = size;
     }
     groups.at(-1)?.push(shard);
     room -= count;

@@ -26,8 +26,7 @@ export class PairCounts {
   readonly #topMax: number;
   readonly #metrics: TopCounts;
   readonly #pairs: TopCounts;
-  readonly #values = new Map<string, number>();
-  readonly #valueBytes = new Map<string, number>();
+  readonly #byLabel = new Map<string, { values: number; bytes: number }>();
   #count = 0;
 
   constructor(topMax: number) {
@@ -39,9 +38,19 @@ export class PairCounts {
   add(name: string, value: string, series: number): void {
     this.#count++;
     if (name === metricNameLabel) this.#metrics.add(value, series);
-    this.#pairs.add(`${name}=${value}`, series);
-    this.#values.set(name, (this.#values.get(name) ?? 0) + 1);
-    this.#valueBytes.set(name, (this.#valueBytes.get(name) ?? 0) + value.length);
+    if (series >= this.#pairs.countMin) this.#pairs.add(`${name}=${value}`, series);
+    const label = this.#byLabel.get(name);
+    if (label === undefined) this.#byLabel.set(name, { values: 1, bytes: value.length });
+    else {
+      label.values++;
+      label.bytes += value.length;
+    }
+  }
+
+  #topLabels(by: 'values' | 'bytes'): NamedCount[] {
+    const top = new TopCounts(this.#topMax);
+    for (const [name, label] of this.#byLabel) top.add(name, label[by]);
+    return top.list();
   }
 
   /** `series`: how many there are in all. */
@@ -50,8 +59,8 @@ export class PairCounts {
       series,
       labelPairs: this.#count,
       seriesByMetric: this.#metrics.list(),
-      valuesByLabel: topOf(this.#values, this.#topMax),
-      valueBytesByLabel: topOf(this.#valueBytes, this.#topMax),
+      valuesByLabel: this.#topLabels('values'),
+      valueBytesByLabel: this.#topLabels('bytes'),
       seriesByPair: this.#pairs.list(),
     };
   }
@@ -61,6 +70,8 @@ export class PairCounts {
 class TopCounts {
   readonly #topMax: number;
   #counts: NamedCount[] = [];
+  /** A smaller count cannot be among the largest any more. */
+  countMin = 0;
 
   constructor(topMax: number) {
     this.#topMax = topMax;
@@ -68,18 +79,14 @@ class TopCounts {
 
   add(name: string, count: number): void {
     this.#counts.push({ name, count });
-    if (this.#counts.length > this.#topMax * slack + slack) this.#counts = this.list();
+    if (this.#counts.length <= this.#topMax * slack + slack) return;
+    this.#counts = this.list();
+    this.countMin = this.#counts.at(-1)?.count ?? 0;
   }
 
   list(): NamedCount[] {
     return this.#counts.sort(compareCounts).slice(0, this.#topMax);
   }
-}
-
-function topOf(counts: ReadonlyMap<string, number>, topMax: number): NamedCount[] {
-  const top = new TopCounts(topMax);
-  for (const [name, count] of counts) top.add(name, count);
-  return top.list();
 }
 
 function compareCounts(a: NamedCount, b: NamedCount): number {

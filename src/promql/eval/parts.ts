@@ -8,23 +8,29 @@ import { functionTable } from '../functions/table.ts';
 import { type AggregateExpr, type Expr, selectorsOf, unwrapParens } from '../parse/tree.ts';
 import type { Storage } from '../types.ts';
 import type { QueryContext } from './context.ts';
+import type { QueryTimes } from './grid.ts';
 import type { Sources } from './prefetch.ts';
+import { readSpanMs } from './read_span.ts';
 
 /** Puts the next part of the data in the place of the one before; false when there is none. */
 export type NextPart = () => Promise<boolean>;
 
 /** What an aggregation is to be read from, one after the other. */
-export function partsOfAggregate({ expr, param }: AggregateExpr, storage: Storage): readonly Storage[] {
+export function partsOfAggregate(
+  { expr, param }: AggregateExpr,
+  storage: Storage,
+  times: QueryTimes,
+): readonly Storage[] {
   const isPlain = param === undefined || selectorsOf(param).length === 0;
-  return isPlain ? partsOf(expr, storage) : [storage];
+  return isPlain ? partsOf(expr, storage, times) : [storage];
 }
 
 /** The same for an expression whose series are taken in any order. */
-export function partsOf(expr: Expr, storage: Storage): readonly Storage[] {
+export function partsOf(expr: Expr, storage: Storage, times: QueryTimes): readonly Storage[] {
   const [selector, another] = selectorsOf(expr);
   // One selector: what two of them read must be of one moment.
   if (selector === undefined || another !== undefined || !isOfSingleSeries(expr)) return [storage];
-  const parts = storage.parts?.(selector.matchers) ?? [];
+  const parts = storage.parts?.(selector.matchers, readSpanMs(expr, times)) ?? [];
   return parts.length === 0 ? [storage] : parts;
 }
 

@@ -108,9 +108,11 @@ export class HeadIndex {
 
   labels(slot: number): Labels {
     const { run, at, count } = this.labelRun(slot);
-    const flat: string[] = [];
-    for (let k = at; k < at + count; k++)
-      flat.push(this.pairs.name(run[k] as number), this.pairs.value(run[k] as number));
+    const flat = new Array<string>(count * 2);
+    for (let k = 0; k < count; k++) {
+      flat[k * 2] = this.pairs.name(run[at + k] as number);
+      flat[k * 2 + 1] = this.pairs.value(run[at + k] as number);
+    }
     return Labels.fromSortedFlat(flat);
   }
 

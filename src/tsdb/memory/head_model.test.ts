@@ -13,6 +13,7 @@ import {
   type SeriesColumns,
   SymbolTable,
 } from '../../model/index.ts';
+import { FoundLabels } from '../label_query.ts';
 import type { HeadCut } from './head_cut.ts';
 import { HeadStore } from './head_store.ts';
 import { SampleColumn } from './sample_column.ts';
@@ -297,9 +298,14 @@ class Pair {
     const sets = [...new Set(inRange.map(({ series }) => series.labels))];
     assert.deepEqual(this.head.labelSets(shard, matchers, from, to).map(String), sets.map(String));
     const names = [...new Set(sets.flatMap((labels) => Object.keys(labels.toRecord())))].sort(compareBytes);
-    assert.deepEqual(this.head.labelNames(shard, matchers, from, to), names);
+    const labelsOf = (name: string | undefined) => {
+      const found = new FoundLabels();
+      for (const _ of this.head.labels([shard], { name, matchers, fromMs: from, toMs: to }, found));
+      return found.sorted();
+    };
+    assert.deepEqual(labelsOf(undefined), names);
     const jobs = [...new Set(sets.map((labels) => labels.get('job')))].filter((job) => job !== '');
-    assert.deepEqual(this.head.labelValues(shard, 'job', matchers, from, to), jobs.sort(compareBytes));
+    assert.deepEqual(labelsOf('job'), jobs.sort(compareBytes));
   }
 
   /** What is to be sealed, window by window and epoch by epoch. */

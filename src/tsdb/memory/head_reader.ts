@@ -3,14 +3,7 @@
  * what the head holds, so that appends don't disturb them; series of one target share their times. In the head label sets
  * are numbers; those that were asked for lately are kept as sets, since the same queries come again and again.
  */
-import {
-  compareBytes,
-  type Labels,
-  type Lookups,
-  type Matcher,
-  type PartMemory,
-  type SeriesColumns,
-} from '../../model/index.ts';
+import type { Labels, Lookups, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
 import { ColumnArena } from '../window/column_arena.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, Late } from './head_samples.ts';
@@ -63,6 +56,7 @@ export class HeadReader {
     const { slots, labels } = this.#matches.find(shard, matchers);
     // Of most shards, when a query wants a few series.
     if (slots.length === 0) return answer;
+    const keepsLabels = labels.length > 0;
     const column = this.#column;
     const arena = new ColumnArena(memory);
     const reader = this.#runs;
@@ -73,8 +67,9 @@ export class HeadReader {
       const i = slot & pageMask;
       if (((page.extras[i] as number) & ~SeriesExtra.epochs) === 0) {
         if (!reader.read(page, i)) continue;
-        labels[k] ??= this.#labels.of(slot);
-        answer.push({ labels: labels[k] as Labels, timestamps: reader.times, values: reader.values });
+        if (keepsLabels) labels[k] ??= this.#labels.of(slot);
+        const own = keepsLabels ? (labels[k] as Labels) : this.#index.labels(slot);
+        answer.push({ labels: own, timestamps: reader.times, values: reader.values });
         continue;
       }
       this.#samples.read(slot, from, toMs, column);
@@ -113,31 +108,6 @@ export class HeadReader {
 
   labelSets(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): Labels[] {
     return this.#sorted(shard, matchers, fromMs, toMs).map((slot) => this.#labels.of(slot));
-  }
-
-  labelNames(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): string[] {
-    const symbols = new Set<number>();
-    const { pairs } = this.#index;
-    for (const slot of this.#matching(shard, matchers, fromMs, toMs)) {
-      const { run, at, count } = this.#index.labelRun(slot);
-      for (let k = at; k < at + count; k++) symbols.add(pairs.nameSymbol(run[k] as number));
-    }
-    return Array.from(symbols, (symbol) => pairs.symbols.text(symbol)).sort(compareBytes);
-  }
-
-  labelValues(
-    shard: number,
-    name: string,
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-  ): string[] {
-    const found = new Set<number>();
-    for (const slot of this.#matching(shard, matchers, fromMs, toMs)) {
-      const pair = this.#index.pairOf(slot, name);
-      if (pair >= 0) found.add(pair);
-    }
-    return Array.from(found, (pair) => this.#index.pairs.value(pair)).sort(compareBytes);
   }
 
   #columns(slot: number, column: SampleColumn, arena: ColumnArena): SeriesColumns {

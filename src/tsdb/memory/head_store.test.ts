@@ -119,7 +119,10 @@ test('thousands of series over many shards are found by label, and memory follow
   for (let shard = 0; shard < shards; shard++) found += head.labelSets(shard, byName, 0, 1e9).length;
   assert.equal(found, count / 10);
   const byNumber = [Matcher.create(MatchType.Regexp, 'n', '1234.')];
-  assert.deepEqual(head.labelValues(12_345 % shards, 'n', byNumber, 0, 1e9), ['12345']);
+  assert.deepEqual(
+    head.labelSets(12_345 % shards, byNumber, 0, 1e9).map((labels) => labels.get('n')),
+    ['12345'],
+  );
   const { runsHeld } = head.memory();
   for (let shard = 0; shard < shards; shard++) for (const _ of head.dropBefore(shard, 1e9));
   assert.ok(head.memory().runsHeld < runsHeld / 3, 'slabs are given back');

@@ -21,6 +21,7 @@ import type {
   SymbolTable,
 } from '../../model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
+import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import type { NewSeries } from '../log/definitions.ts';
 import type { SealSeries } from '../window/window_writer.ts';
 import { headCardinality } from './head_cardinality.ts';
@@ -28,6 +29,7 @@ import type { HeadCut } from './head_cut.ts';
 import { exportSeries, type HeadExport, seriesSince } from './head_export.ts';
 import { HeadImages } from './head_image.ts';
 import { HeadIndex } from './head_index.ts';
+import { headLabels } from './head_labels.ts';
 import { type EpochColumns, HeadReader } from './head_reader.ts';
 import { HeadSamples } from './head_samples.ts';
 import { HeadSealing } from './head_sealing.ts';
@@ -355,20 +357,9 @@ export class HeadStore {
     return this.#reader.labelSets(shard, matchers, fromMs, toMs);
   }
 
-  /** Sorted. */
-  labelNames(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): string[] {
-    return this.#reader.labelNames(shard, matchers, fromMs, toMs);
-  }
-
-  /** Sorted. */
-  labelValues(
-    shard: number,
-    name: string,
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-  ): string[] {
-    return this.#reader.labelValues(shard, name, matchers, fromMs, toMs);
+  /** Adds the label names or values of these shards to `found`, in steps between which the caller may pause. */
+  labels(shards: readonly number[], query: LabelQuery, found: FoundLabels): Generator<void> {
+    return headLabels(this.#index, this.#samples, shards, query, found);
   }
 
   /**

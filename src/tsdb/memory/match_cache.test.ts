@@ -50,3 +50,11 @@ test('thousands of different matchers are answered right whatever of them is sti
     }
   }
 });
+
+test('a selection too large for its label sets to be kept has the right ones each time', () => {
+  const head = newHead();
+  const names = Array.from({ length: 70_000 }, (_, i) => String(100_000 + i));
+  for (const i of names) append(head, 1, i, 1000);
+  const matchers = [Matcher.create(MatchType.Equal, '__name__', 'm')];
+  for (let round = 0; round < 2; round++) assert.equal(found(head, 1, matchers).join(), names.join());
+});

@@ -13,14 +13,16 @@ const slotsMax = 1 << 20;
 /** What an entry without slots counts as. */
 const entrySlots = 64;
 
-/** Label sets that are held beside their slots, unless one selection has more: 10 MB. */
+/** Label sets that are held beside their slots, unless one shard has more: 10 MB. */
 const labelsMax = 1 << 15;
+/** A larger selection would push its own label sets out of every cache, after the collector has moved them twice. */
+const labelledSlotsMax = 2 * labelsMax;
 
 /** Series that passed, in label order. */
 export interface Matched {
   /** Not to be changed. */
   readonly slots: Uint32Array;
-  /** By place: whoever makes a set leaves it here for the next one who asks. */
+  /** By place: whoever makes a set leaves it here for the next one who asks. Empty if the selection is too large for that. */
   labels: (Labels | undefined)[];
 }
 
@@ -60,20 +62,21 @@ export class MatchCache {
     if (matchers !== this.#matchers) this.#select(matchers);
     const known = this.#selection.byShard.get(shard);
     if (known?.state === state && known.changes === state.changes) {
-      if (known.labels.length < known.slots.length) this.#holdLabels(known);
+      if (known.labels.length < known.slots.length) this.#holdLabels(known, 0);
       return known;
     }
     if (known !== undefined) this.#remove(shard, known);
     const matched = this.#index.match(shard, matchers).sort((a, b) => compareLabels(this.#index, a, b));
     const slots = Uint32Array.from(matched);
     const entry: Entry = { state, changes: state.changes, slots, labels: [] };
-    this.#holdLabels(entry);
+    this.#holdLabels(entry, slots.length);
     this.#add(shard, entry);
     return entry;
   }
 
   /** Room for the labels of an entry; when there are too many, those of all others go. */
-  #holdLabels(entry: Entry): void {
+  #holdLabels(entry: Entry, newSlots: number): void {
+    if (this.#selection.size + newSlots > labelledSlotsMax) return;
     this.#heldLabels += entry.slots.length;
     if (this.#heldLabels > labelsMax) {
       for (const { byShard } of this.#selections.values())

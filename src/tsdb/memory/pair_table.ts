@@ -22,6 +22,8 @@ export class PairTable {
   /** Pair + 1; 0 is free. */
   #slots = new Uint32Array(slotCountMin * 2);
   readonly #firstOfName = new Map<number, number>();
+  /** How many pairs each name has. */
+  readonly #countOfName = new Map<number, number>();
   readonly #free: number[] = [];
   #end = 0;
   #size = 0;
@@ -100,14 +102,24 @@ export class PairTable {
     return this.#uses[pair] as number;
   }
 
-  /** All pairs with that name, in no order. */
-  *ofName(name: string): Generator<number> {
+  /** All label names, in no order. */
+  names(): string[] {
+    return Array.from(this.#firstOfName.keys(), (symbol) => this.symbols.text(symbol));
+  }
+
+  /** The number of values that a label has. */
+  countOfName(name: string): number {
     const symbol = this.symbols.find(name);
-    let pair = symbol === undefined ? undefined : this.#firstOfName.get(symbol);
-    while (pair !== undefined && pair !== none) {
-      yield pair;
-      pair = this.#next[pair] as number;
-    }
+    return symbol === undefined ? 0 : (this.#countOfName.get(symbol) ?? 0);
+  }
+
+  /** All pairs with that name, in no order. */
+  ofName(name: string): number[] {
+    const symbol = this.symbols.find(name);
+    const pairs: number[] = [];
+    let pair = (symbol === undefined ? undefined : this.#firstOfName.get(symbol)) ?? none;
+    for (; pair !== none; pair = this.#next[pair] as number) pairs.push(pair);
+    return pairs;
   }
 
   #findSymbols(name: number, value: number): number {
@@ -135,6 +147,7 @@ export class PairTable {
     this.#previous[pair] = none;
     if (first !== none) this.#previous[first] = pair;
     this.#firstOfName.set(name, pair);
+    this.#countOfName.set(name, (this.#countOfName.get(name) ?? 0) + 1);
     this.#size++;
     if (this.#size * 2 > this.#slots.length) this.#rehash(this.#slots.length * 2);
     this.#place(pair);
@@ -144,10 +157,14 @@ export class PairTable {
   #unlink(pair: number): void {
     const next = this.#next[pair] as number;
     const previous = this.#previous[pair] as number;
+    const name = this.#names[pair] as number;
     if (next !== none) this.#previous[next] = previous;
     if (previous !== none) this.#next[previous] = next;
-    else if (next !== none) this.#firstOfName.set(this.#names[pair] as number, next);
-    else this.#firstOfName.delete(this.#names[pair] as number);
+    else if (next !== none) this.#firstOfName.set(name, next);
+    else this.#firstOfName.delete(name);
+    const left = (this.#countOfName.get(name) as number) - 1;
+    if (left > 0) this.#countOfName.set(name, left);
+    else this.#countOfName.delete(name);
   }
 
   #place(pair: number): void {

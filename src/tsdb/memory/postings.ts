@@ -48,6 +48,12 @@ export class SlotList {
     return this.#slots.slice(0, this.#count);
   }
 
+  /** Tries the last slot first: those of new series are most likely to have recent samples. */
+  some(accepts: (slot: number) => boolean): boolean {
+    for (let i = this.#count - 1; i >= 0; i--) if (accepts(this.#slots[i] as number)) return true;
+    return false;
+  }
+
   /** The slots with `fromKey <= key < toKey`: a view, valid until the list changes. */
   range(fromKey: number, toKey: number, keyOf: SlotKey): SlotRange {
     if (this.#sorted < this.#count) this.#merge(keyOf);
@@ -165,6 +171,29 @@ export class Postings {
     const only = this.#only[pair] as number;
     const key = this.#keyOf(only);
     return key >= fromKey && key < toKey ? { slots: Uint32Array.of(only), from: 0, to: 1 } : emptyRange;
+  }
+
+  /** Whether any series with the pair, of any shard, is accepted; it may be one that was taken out. */
+  some(pair: number, accepts: (slot: number) => boolean): boolean {
+    return this.#lists[pair]?.some(accepts) ?? accepts(this.#only[pair] as number);
+  }
+
+  /** How many series of these shards carry the pair. */
+  count(pair: number, shards: ReadonlySet<number>): number {
+    const list = this.#lists[pair];
+    const shardOf = (slot: number): number => Math.floor(this.#keyOf(slot) / slotsMax);
+    if (list === undefined) return shards.has(shardOf(this.#only[pair] as number)) ? 1 : 0;
+    const { slots, to: end } = list.range(0, Number.POSITIVE_INFINITY, this.#keyOf);
+    let count = 0;
+    // From shard to shard of those that have the pair: for most pairs that is a single one.
+    for (let from = 0; from < end; ) {
+      const shard = shardOf(slots[from] as number);
+      const isLast = shardOf(slots[end - 1] as number) === shard;
+      const to = isLast ? end : this.range(pair, shard).to;
+      if (shards.has(shard)) count += to - from;
+      from = to;
+    }
+    return count;
   }
 
   /** Takes series of one shard out of a pair's list, if it has one; returns how many entries it looked at. */

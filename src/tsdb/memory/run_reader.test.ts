@@ -94,7 +94,7 @@ test('what is thinned still has the newest sample of each instant, and no sample
   const lookups = fc.record({
     firstMs: fc.integer({ min: 0, max: 4600 }),
     stepMs: fc.integer({ min: 1, max: 400 }),
-    steps: fc.integer({ min: 1, max: 30 }),
+    steps: fc.oneof(fc.constant(1), fc.integer({ min: 1, max: 30 })),
   });
   fc.assert(
     fc.property(targets, lookups, fc.integer({ min: 1, max: 500 }), (some, newestAt, lookbackMs) => {

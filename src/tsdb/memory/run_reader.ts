@@ -97,6 +97,9 @@ export class RunReader {
   #to = 0;
   #picks: Uint32Array | undefined;
   #isNew = true;
+  /** The one instant at which the newest sample is wanted; -Infinity if more is. */
+  #instantMs = Number.NEGATIVE_INFINITY;
+  #instantTimes: Float64Array | undefined;
 
   /** The series that was read last. */
   times: Float64Array = new Float64Array(0);
@@ -113,6 +116,9 @@ export class RunReader {
     this.#oldestMs = Math.max(wanted.fromMs, wanted.newestAt?.firstMs ?? Number.NEGATIVE_INFINITY);
     this.#isNew = true;
     this.#known.length = 0;
+    const { newestAt, toMs } = wanted;
+    this.#instantMs = newestAt?.steps === 1 ? Math.min(newestAt.firstMs, toMs) : Number.NEGATIVE_INFINITY;
+    this.#instantTimes = undefined;
   }
 
   /** Reads series `i`; false when it has no sample that is wanted. */
@@ -120,6 +126,7 @@ export class RunReader {
     const tailCount = page.tailCount[i] as number;
     if (tailCount === 0 || page.newestMs(i) < this.#wanted.fromMs) return false;
     const tailMs = page.tailBaseMs[i] as number;
+    if (tailMs <= this.#instantMs) return this.#readNewest(page, i, tailCount);
     this.#walk(page, i, tailMs);
     const fromTail = tailMs <= this.#wanted.toMs ? tailCount : 0;
     const isKnown = !this.#isNew && this.#tail.equals(page, i, fromTail) && this.#hasKnownBlocks();
@@ -133,6 +140,24 @@ export class RunReader {
     this.#known = read;
     if (this.#from === this.#to) return false;
     this.#readValues(read, page, i);
+    return true;
+  }
+
+  /** Most instant queries ask for the present, whose sample is in the tail: no run is looked at. */
+  #readNewest(page: SeriesPage, i: number, tailCount: number): boolean {
+    const tailMs = page.tailBaseMs[i] as number;
+    let at = i * tailSamples + tailCount - 1;
+    while (tailMs + (page.tailDeltas[at] as number) > this.#instantMs) at--;
+    const timeMs = tailMs + (page.tailDeltas[at] as number);
+    if (timeMs < this.#wanted.fromMs) return false;
+    if (timeMs !== this.#instantTimes?.[0]) {
+      this.#instantTimes = this.#arena.take(1);
+      this.#instantTimes[0] = timeMs;
+    }
+    this.times = this.#instantTimes as Float64Array;
+    this.values = this.#arena.copied(page.tailWords, at, at + 1);
+    // `times` no longer belongs to the known chain.
+    this.#isNew = true;
     return true;
   }
 

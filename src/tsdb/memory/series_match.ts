@@ -29,8 +29,12 @@ export function matchSeries(
   let candidates: SlotRange[] = [all];
   let source: Matcher | undefined;
   let fewest = all.to - all.from;
-  for (const matcher of matchers) {
-    if (matcher.matches('')) continue;
+  const lookupsOf = (matcher: Matcher): number =>
+    matcher.setMatches?.length ?? index.pairs.countOfName(matcher.name);
+  const needing = matchers.filter((matcher) => !matcher.matches(''));
+  for (const matcher of needing.sort((a, b) => lookupsOf(a) - lookupsOf(b))) {
+    // The values are those of all shards: testing the candidates may be less work than looking up each value.
+    if (lookupsOf(matcher) > fewest) break;
     const ranges = rangesOf(index, shard, matcher);
     let count = 0;
     for (const { from, to } of ranges) count += to - from;

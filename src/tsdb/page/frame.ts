@@ -1,5 +1,5 @@
 /** The frame of a page: its header, its checksum and its body's compression. docs/formats/page.md draws it. */
-import { crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { assert } from '../../base/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
 import {
@@ -79,8 +79,10 @@ function unpack(compression: number, stored: Uint8Array, bodyBytes: number): Uin
   let body: Uint8Array;
   if (compression === compressionNone) body = stored;
   else if (compression === compressionZstd) {
+    // One piece of the right size, and a byte more to see the end: no copy, and no spare memory in the cache.
+    const chunkSize = Math.max(bodyBytes + 1, constants.Z_MIN_CHUNK);
     try {
-      body = zstdDecompressSync(stored, { maxOutputLength: Math.max(bodyBytes, 1) });
+      body = zstdDecompressSync(stored, { maxOutputLength: Math.max(bodyBytes, 1), chunkSize });
     } catch (cause) {
       throw new PageFormatError('page does not decompress', { cause });
     }

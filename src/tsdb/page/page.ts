@@ -75,7 +75,7 @@ export class Page {
   }
 
   /**
-   * The times of series `i`, in an array that other series may share, or in one of `take` where they don't. Throws
+   * The times of series `i`, in an array of `take` that other series may share. Throws
    * PageFormatError.
    */
   times(
@@ -92,7 +92,7 @@ export class Page {
     }
     const page = this.timesPages[(place - sharedFlag) >>> sharedOffsetBits];
     if (page === undefined) throw new PageFormatError(`series ${i} refers to no page of times`);
-    return shared.column(page.number, place & sharedOffsetMax, samples);
+    return shared.column(page.number, place & sharedOffsetMax, samples, take);
   }
 
   /** Puts the values of series `i` at `out[at]` on; 0 where there is a histogram. Throws PageFormatError. */

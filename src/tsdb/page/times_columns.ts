@@ -32,14 +32,19 @@ export class TimesColumns {
   }
 
   /** The column at that offset of an added page, not to be changed. Throws PageFormatError. */
-  column(page: number, offset: number, samples: number): Float64Array {
+  column(
+    page: number,
+    offset: number,
+    samples: number,
+    take: (samples: number) => Float64Array,
+  ): Float64Array {
     const key = page * 2 ** sharedOffsetBits + offset;
     const held = this.#columns.get(key);
     // The bytes of a steady interval are the same for any number of samples.
     if (held !== undefined && held.length === samples) return held;
     const body = this.#pages.get(page);
     if (body === undefined) throw new PageFormatError(`page of times ${page} is not there`);
-    const column = new Float64Array(samples);
+    const column = take(samples);
     decodeTimestamps(body, offset, samples, column, 0);
     this.#heldBytes += column.byteLength;
     if (this.#heldBytes > heldBytesMax) {

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { CodedError, errorText } from '../../base/index.ts';
 import { Matcher, MatchType } from '../../model/index.ts';
 import { batchOf, ManualClock, storeOptions } from '../testing/fixtures.ts';
+import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { printSamples, readAll, samplesOf } from '../testing/read_back.ts';
 import { Sender } from '../testing/sample_sender.ts';
@@ -176,7 +177,7 @@ async function readWindows(shard: ShardStore): Promise<{ found: string[]; refuse
   for (let from = beginMs; from < nowMs + 3 * windowMs; from += windowMs) {
     try {
       found.push(...printSamples(samplesOf(await shard.select([], from, from + windowMs - 1))));
-      await shard.labelNames([], from, from + windowMs - 1);
+      await labelsOf(shard, undefined, [], from, from + windowMs - 1);
     } catch (error) {
       refused.push(error);
     }

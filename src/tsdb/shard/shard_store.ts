@@ -18,6 +18,7 @@ import type { WindowCopy, WindowIntake } from '../window/window_copy.ts';
 import type { ExportedBatch } from './export.ts';
 import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
+import type { LabelSource } from './shard_labels.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
 export interface AppendOptions {
@@ -120,10 +121,8 @@ export interface ShardStore {
   matchCount(matchers: readonly Matcher[]): number;
   /** The label sets of the series with a sample in the range, sorted. */
   series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]>;
-  /** Sorted. */
-  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<string[]>;
-  /** Sorted. */
-  labelValues(name: string, matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<string[]>;
+  /** For `findLabels`. */
+  readonly labelSource: LabelSource;
   /** Of the series that pass any of the matcher sets, in the range. */
   exemplars(anyOf: readonly (readonly Matcher[])[], fromMs: number, toMs: number): ExemplarSeries[];
   /** By metric name: what senders said last. */

@@ -16,7 +16,6 @@ import type {
   SeriesColumns,
   WriteBatch,
 } from '../../model/index.ts';
-import { compareBytes } from '../../model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import { type Entry, entriesOf, type StoreEngine } from '../engine.ts';
 import type { GroupCommit } from '../group_commit.ts';
@@ -47,6 +46,7 @@ import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
 import { dropped, sealCut } from './sealing.ts';
 import { ShardCounts } from './shard_counts.ts';
+import type { LabelSource } from './shard_labels.ts';
 import type {
   AppendOptions,
   ExemplarSeries,
@@ -244,19 +244,13 @@ export class TsdbShard implements ShardStore {
     return [...all.values()].sort((a, b) => a.compare(b));
   }
 
-  async labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<string[]> {
-    const newest = this.#deps.head.labelNames(this.shard, matchers, fromMs, toMs);
-    return joined(newest, await this.#deps.windows.labelNames(matchers, fromMs, toMs));
-  }
-
-  async labelValues(
-    name: string,
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-  ): Promise<string[]> {
-    const newest = this.#deps.head.labelValues(this.shard, name, matchers, fromMs, toMs);
-    return joined(newest, await this.#deps.windows.labelValues(name, matchers, fromMs, toMs));
+  get labelSource(): LabelSource {
+    return {
+      shard: this.shard,
+      head: this.#deps.head,
+      windows: this.#deps.windows,
+      pace: () => this.#pace(),
+    };
   }
 
   exemplars(anyOf: readonly (readonly Matcher[])[], fromMs: number, toMs: number): ExemplarSeries[] {
@@ -566,10 +560,4 @@ export class TsdbShard implements ShardStore {
   #countSeries(): void {
     this.#counts.series(this.#deps.head.stats(this.shard).series);
   }
-}
-
-/** Two sorted lists of texts as one. */
-function joined(a: readonly string[], b: string[]): string[] {
-  if (a.length === 0) return b;
-  return [...new Set([...a, ...b])].sort(compareBytes);
 }

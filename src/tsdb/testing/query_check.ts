@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { compareBytes, type Labels, type Matcher, matchesAll, PartMemory } from '../../model/index.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
+import { labelsOf } from './labels_of.ts';
 import type { ReadSample } from './naive_store.ts';
 import { printSamples, samplesOf } from './read_back.ts';
 
@@ -27,8 +28,8 @@ export async function checkAnswers(shard: ShardStore, exam: Examination): Promis
   const isRetained = ({ t }: ReadSample): boolean => t >= exam.retainedFromMs;
   const part = samplesOf(await shard.select(matchers, fromMs, toMs)).filter(isRetained);
   const series = await shard.series(matchers, fromMs, toMs);
-  const names = await shard.labelNames(matchers, fromMs, toMs);
-  const values = await shard.labelValues(label, matchers, fromMs, toMs);
+  const names = await labelsOf(shard, undefined, matchers, fromMs, toMs);
+  const values = await labelsOf(shard, label, matchers, fromMs, toMs);
   const all = (await exam.readAll()).filter(isRetained);
   const wanted = all.filter(({ labels, t }) => t >= fromMs && t <= toMs && matchesAll(matchers, labels));
   assert.deepEqual(printSamples(part), printSamples(wanted), 'a part of the samples');

@@ -10,6 +10,7 @@ import type { AppendOptions, ShardStore } from '../shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store_directory.ts';
 import type { AppendOutcome } from '../shard/verdicts.ts';
 import { batchOf, batchOfBits, printColumns, storeOptions } from './fixtures.ts';
+import { labelsOf } from './labels_of.ts';
 
 export interface StoreFactory {
   readonly name: string;
@@ -238,11 +239,11 @@ export function storeSuite(factory: StoreFactory): void {
   test(title('names, values and label sets come from series with samples in range'), () =>
     withShard(async (shard) => {
       await shard.append(batchOf([up, 1000, 1], [{ __name__: 'x', zone: 'z' }, 5000, 1]), now);
-      assert.deepEqual(await shard.labelNames([], 0, 2000), ['__name__', 'job']);
-      assert.deepEqual(await shard.labelNames([], ...everything), ['__name__', 'job', 'zone']);
-      assert.deepEqual(await shard.labelValues('__name__', [], ...everything), ['up', 'x']);
+      assert.deepEqual(await labelsOf(shard, undefined, [], 0, 2000), ['__name__', 'job']);
+      assert.deepEqual(await labelsOf(shard, undefined, [], ...everything), ['__name__', 'job', 'zone']);
+      assert.deepEqual(await labelsOf(shard, '__name__', [], ...everything), ['up', 'x']);
       const noZone = [Matcher.create(MatchType.Equal, 'zone', '')];
-      assert.deepEqual(await shard.labelValues('__name__', noZone, ...everything), ['up']);
+      assert.deepEqual(await labelsOf(shard, '__name__', noZone, ...everything), ['up']);
       const sets = (await shard.series([], 1001, 5000)).map(String);
       assert.deepEqual(sets, ['x{zone="z"}']);
       assert.deepEqual(await shard.select([], 1001, 4999), []);

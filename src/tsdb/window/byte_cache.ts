@@ -1,6 +1,6 @@
 /**
  * What was read from the disk lately, parsed: one cache for all windows of a store, bounded by an estimate of its
- * bytes, the longest unused going first. Readers that want the same entry at once share one read.
+ * bytes, the oldest going first unless it was used since its last turn (second chance). Readers that want the same entry at once share one read.
  */
 
 import type { WindowMetrics } from './metrics.ts';
@@ -8,6 +8,8 @@ import type { WindowMetrics } from './metrics.ts';
 interface Entry {
   readonly value: unknown;
   readonly bytes: number;
+  /** Found since it was added, or last spared. */
+  isUsed: boolean;
 }
 
 /** A value and what it takes in memory. */
@@ -18,7 +20,7 @@ export interface Sized<T> {
 
 export class ByteCache {
   readonly #bytesMax: number;
-  /** In the order of last use. */
+  /** The next to go comes first. */
   readonly #entries = new Map<string, Entry>();
   readonly #reading = new Map<string, Promise<Sized<unknown>>>();
   #bytes = 0;
@@ -56,8 +58,7 @@ export class ByteCache {
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;
     this.#hits++;
-    this.#entries.delete(key);
-    this.#entries.set(key, entry);
+    entry.isUsed = true;
     return entry.value as T;
   }
 
@@ -120,14 +121,16 @@ export class ByteCache {
     }
   }
 
-  #put(key: string, entry: Entry): void {
-    if (entry.bytes > this.#bytesMax) return;
-    this.#entries.set(key, entry);
-    this.#bytes += entry.bytes;
-    for (const [oldest, { bytes }] of this.#entries) {
+  #put(key: string, { value, bytes }: Sized<unknown>): void {
+    if (bytes > this.#bytesMax) return;
+    this.#bytes += bytes;
+    for (const [oldest, entry] of this.#entries) {
       if (this.#bytes <= this.#bytesMax) break;
       this.#entries.delete(oldest);
-      this.#bytes -= bytes;
+      if (entry.isUsed) this.#entries.set(oldest, entry);
+      else this.#bytes -= entry.bytes;
+      entry.isUsed = false;
     }
+    this.#entries.set(key, { value, bytes, isUsed: false });
   }
 }

@@ -31,13 +31,14 @@ export function frameChunk(key: Uint8Array, section: Section, payload: Uint8Arra
 
 /** The payload as a view. Throws WindowError (`window_damaged`) when the value is not what was written. */
 export function openChunk(key: Uint8Array, section: Section, value: Uint8Array | undefined): Uint8Array {
-  const what = `index entry ${Buffer.from(key).toString('hex')}`;
-  if (value === undefined) throw damaged(what, 'it is missing');
-  if (value.length < frameBytes) throw damaged(what, `${value.length} bytes are too few`);
-  if (value[0] !== windowIndexVersion) throw damaged(what, `version ${value[0]} is not known`);
+  const failure = (reason: string): Error =>
+    damaged(`index entry ${Buffer.from(key).toString('hex')}`, reason);
+  if (value === undefined) throw failure('it is missing');
+  if (value.length < frameBytes) throw failure(`${value.length} bytes are too few`);
+  if (value[0] !== windowIndexVersion) throw failure(`version ${value[0]} is not known`);
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
-  if (view.getUint32(2, true) !== checksum(key, value)) throw damaged(what, 'checksum mismatch');
-  if (value[1] !== section) throw damaged(what, `section ${value[1]} in the place of ${section}`);
+  if (view.getUint32(2, true) !== checksum(key, value)) throw failure('checksum mismatch');
+  if (value[1] !== section) throw failure(`section ${value[1]} in the place of ${section}`);
   return value.subarray(frameBytes);
 }
 

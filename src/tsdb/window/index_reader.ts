@@ -17,7 +17,7 @@ import {
 } from './index_chunks.ts';
 import { readsAtOnceMax } from './limits.ts';
 import { allOrdinals, intersect, type Ordinals, subtract, uniteDisjoint } from './ordinals.ts';
-import type { Pace } from './pace.ts';
+import { mapPaced, type Pace } from './pace.ts';
 import { chunkOf, firstChunkOf } from './window_header.ts';
 import { trusting, type WindowSource } from './window_source.ts';
 
@@ -25,6 +25,13 @@ import { trusting, type WindowSource } from './window_source.ts';
 export interface SeriesInfo {
   readonly ordinal: number;
   readonly labels: Labels;
+  readonly minTimeMs: number;
+  readonly maxTimeMs: number;
+}
+
+/** A label name or value, and a time during which some series has it. */
+export interface LabelSpan {
+  readonly text: string;
   readonly minTimeMs: number;
   readonly maxTimeMs: number;
 }
@@ -40,6 +47,9 @@ const stepsAtOnce = 256;
 
 const noOrdinals: Ordinals = new Uint32Array(0);
 
+const literalsFirst = (a: Matcher, b: Matcher): number =>
+  Number(a.setMatches === undefined) - Number(b.setMatches === undefined);
+
 export class IndexReader {
   readonly #source: WindowSource;
 
@@ -54,9 +64,15 @@ export class IndexReader {
   /** The ordinals of the series that pass all matchers, ascending. */
   async find(matchers: readonly Matcher[], pace: Pace): Promise<Ordinals> {
     let found: Ordinals | undefined;
-    const needing = matchers.filter((matcher) => !matcher.matches(''));
-    for (const matcher of needing) {
-      const ordinals = await this.#withPairs(await this.#accepted(matcher, pace), pace);
+    const needed: number[][] = [];
+    // Most windows lack a value that a selective query names: then no posting list is read, and no regular expression run.
+    for (const matcher of matchers.filter((one) => !one.matches('')).sort(literalsFirst)) {
+      const pairs = await this.#accepted(matcher, pace);
+      if (pairs.length === 0) return noOrdinals;
+      needed.push(pairs);
+    }
+    for (const pairs of needed) {
+      const ordinals = await this.#withPairs(pairs, pace);
       found = found === undefined ? ordinals : intersect(found, ordinals);
       if (found.length === 0) return noOrdinals;
     }
@@ -71,25 +87,13 @@ export class IndexReader {
   /** Labels and time ranges of these series, in their order, without those outside the time range. */
   async describe(ordinals: Ordinals, fromMs: number, toMs: number, pace: Pace): Promise<SeriesInfo[]> {
     const kept: { ordinal: number; minTimeMs: number; maxTimeMs: number; pairs: number[] }[] = [];
-    const { firstItems } = this.#header.sections[Section.Series];
-    let chunk: SeriesChunk | undefined;
-    let at = -1;
     const neededChunks = new Set<number>();
-    for (const ordinal of ordinals) {
-      const index = chunkOf(firstItems, ordinal);
-      if (chunk === undefined || index !== at) {
-        chunk = await this.#seriesChunk(index);
-        at = index;
-        await pace.pause();
-      }
-      const pairs: number[] = [];
-      const position = ordinal - (firstItems[index] as number);
-      const current = chunk;
-      const range = trusting('series table', () => current.read(position, pairs));
-      if (range.minTimeMs > toMs || range.maxTimeMs < fromMs) continue;
-      kept.push({ ordinal, ...range, pairs });
+    await this.#eachSeries(ordinals, pace, (ordinal, minTimeMs, maxTimeMs, pairs) => {
+      if (minTimeMs > toMs || maxTimeMs < fromMs) return;
+      kept.push({ ordinal, minTimeMs, maxTimeMs, pairs });
       for (const pair of pairs) neededChunks.add(this.#pairChunkOf(pair));
-    }
+    });
+    if (kept.length === 0) return [];
     const names = await this.#names();
     const texts: (readonly string[] | undefined)[] = [];
     const needed = [...neededChunks];
@@ -106,6 +110,63 @@ export class IndexReader {
       if (described.length % stepsAtOnce === 0) await pace.pause();
     }
     return described;
+  }
+
+  /**
+   * The values that these series have for a label, or without a name their label names. A text comes several times where
+   * the times of its series do not overlap.
+   */
+  async labelSpans(name: string | undefined, ordinals: Ordinals, pace: Pace): Promise<LabelSpan[]> {
+    if (ordinals.length === 0) return [];
+    const wanted = name === undefined ? { first: 0, end: this.#header.pairs } : await this.#span(name);
+    if (wanted === undefined) return [];
+    const names = await this.#names();
+    const firstPairs = names.map(({ firstPair }) => firstPair);
+    const spans: { id: number; minTimeMs: number; maxTimeMs: number }[] = [];
+    const lastOf = new Map<number, (typeof spans)[number]>();
+    await this.#eachSeries(ordinals, pace, (_, minTimeMs, maxTimeMs, pairs) => {
+      for (const pair of pairs) {
+        if (pair < wanted.first || pair >= wanted.end) continue;
+        const id = name === undefined ? chunkOf(firstPairs, pair) : pair;
+        const last = lastOf.get(id);
+        if (last !== undefined && minTimeMs <= last.maxTimeMs && maxTimeMs >= last.minTimeMs) {
+          last.minTimeMs = Math.min(last.minTimeMs, minTimeMs);
+          last.maxTimeMs = Math.max(last.maxTimeMs, maxTimeMs);
+          continue;
+        }
+        const span = { id, minTimeMs, maxTimeMs };
+        spans.push(span);
+        lastOf.set(id, span);
+      }
+    });
+    const texts = name === undefined ? names.map((entry) => entry.name) : await this.labelValues(name, pace);
+    return mapPaced(
+      spans,
+      ({ id, minTimeMs, maxTimeMs }) => ({ text: texts[id - wanted.first] as string, minTimeMs, maxTimeMs }),
+      pace,
+    );
+  }
+
+  async #eachSeries(
+    ordinals: Ordinals,
+    pace: Pace,
+    take: (ordinal: number, minTimeMs: number, maxTimeMs: number, pairs: number[]) => void,
+  ): Promise<void> {
+    const { firstItems } = this.#header.sections[Section.Series];
+    for (let at = 0; at < ordinals.length; ) {
+      const index = chunkOf(firstItems, ordinals[at] as number);
+      const chunk = await this.#seriesChunk(index);
+      const first = firstItems[index] as number;
+      const end = firstItems[index + 1] ?? Number.POSITIVE_INFINITY;
+      trusting('series table', () => {
+        for (; at < ordinals.length && (ordinals[at] as number) < end; at++) {
+          const pairs: number[] = [];
+          const { minTimeMs, maxTimeMs } = chunk.read((ordinals[at] as number) - first, pairs);
+          take(ordinals[at] as number, minTimeMs, maxTimeMs, pairs);
+        }
+      });
+      await pace.pause();
+    }
   }
 
   /** All label names of the window, sorted. */
@@ -222,14 +283,25 @@ export class IndexReader {
   async #pairOf(name: string, value: string): Promise<number | undefined> {
     const span = await this.#span(name);
     if (span === undefined) return undefined;
+    const { firstItems } = this.#header.sections[Section.Pairs];
+    let values: readonly string[] = [];
+    let first = 0;
     let low = span.first;
     let high = span.end;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compareBytes(await this.#value(middle), value) < 0) low = middle + 1;
+      if (middle < first || middle >= first + values.length) {
+        const index = this.#pairChunkOf(middle);
+        first = firstItems[index] ?? 0;
+        values = await this.#pairChunk(index);
+      }
+      const text = values[middle - first];
+      if (text === undefined) throw damaged('label pairs', `there is no pair ${middle}`);
+      if (text === value) return middle;
+      if (compareBytes(text, value) < 0) low = middle + 1;
       else high = middle;
     }
-    return low < span.end && (await this.#value(low)) === value ? low : undefined;
+    return undefined;
   }
 
   async #span(name: string): Promise<PairSpan | undefined> {
@@ -285,11 +357,11 @@ export class IndexReader {
     return chunkOf(this.#header.sections[Section.Pairs].firstItems, pair);
   }
 
-  #pairChunk(index: number): Promise<readonly string[]> {
+  #pairChunk(index: number): readonly string[] | Promise<readonly string[]> {
     return this.#source.chunk(Section.Pairs, index, parsePairs);
   }
 
-  #seriesChunk(index: number): Promise<SeriesChunk> {
+  #seriesChunk(index: number): SeriesChunk | Promise<SeriesChunk> {
     return this.#source.chunk(Section.Series, index, (payload) => {
       const value = new SeriesChunk(payload, this.#header.startMs);
       return { value, bytes: value.bytes };

@@ -36,19 +36,23 @@ export function windowKey(
   number: number,
 ): Uint8Array<ArrayBuffer> {
   const seconds = id.startMs / 1000;
-  assert(shard >= 0 && shard <= shardMax, `shard ${shard} is not between 0 and ${shardMax}`);
-  assert(Number.isInteger(seconds), `a window starts at ${id.startMs} ms, not at a full second`);
-  assert(seconds >= 0 && seconds <= startSecondsMax, `a window's start ${seconds} s does not fit 40 bits`);
-  assert(id.generation >= 0 && id.generation <= generationMax, `generation ${id.generation}`);
-  assert(number >= 0 && number <= 0xffff_ffff, `number ${number} does not fit 32 bits`);
+  assert(shard >= 0 && shard <= shardMax, 'the shard of a key fits 16 bits');
+  assert(Number.isInteger(seconds), 'a window starts at a full second');
+  assert(seconds >= 0 && seconds <= startSecondsMax, "a window's start fits 40 bits");
+  assert(id.generation >= 0 && id.generation <= generationMax, "a window's generation fits 16 bits");
+  assert(number >= 0 && number <= 0xffff_ffff, 'the number of a key fits 32 bits');
+  // Byte by byte: a DataView would give each of the thousands of keys of a query a buffer outside the heap.
   const key = new Uint8Array(windowKeyBytes);
-  const view = new DataView(key.buffer);
-  view.setUint16(0, shard);
-  view.setUint8(2, kind);
-  view.setUint8(3, Math.floor(seconds / 2 ** 32));
-  view.setUint32(4, seconds % 2 ** 32);
-  view.setUint16(8, id.generation);
-  view.setUint32(10, number);
+  key[0] = shard >>> 8;
+  key[1] = shard;
+  key[2] = kind;
+  key[3] = Math.floor(seconds / 2 ** 32);
+  for (let i = 0; i < 4; i++) {
+    key[7 - i] = seconds >>> (8 * i);
+    key[13 - i] = number >>> (8 * i);
+  }
+  key[8] = id.generation >>> 8;
+  key[9] = id.generation;
   return key;
 }
 

@@ -1,10 +1,13 @@
 /**
- * Label sets, names and values of what several windows hold, without reading a page. Where every series of the windows
- * counts, names and values come from the dictionaries and no series is looked at.
+ * Label sets, names and values of what several windows hold, without reading a page. Where every series of a window
+ * counts, names and values come from its dictionary and no series is looked at.
  */
-import { compareBytes, type Labels, type Matcher } from '../../model/index.ts';
+import type { Labels, Matcher } from '../../model/index.ts';
+import type { FoundLabels } from '../label_query.ts';
+import type { LabelSpan } from './index_reader.ts';
+import { windowsAtOnceMax } from './limits.ts';
 import { sortInSlices } from './order.ts';
-import type { Pace } from './pace.ts';
+import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
 import type { SealedWindow } from './sealed_window.ts';
 import { covers, deletesAll, type Tombstone } from './tombstone.ts';
 
@@ -20,6 +23,8 @@ export interface Listing {
 
 /** Steps between two looks at the clock. */
 const stepsAtOnce = 256;
+/** What a LabelSpan takes beside its characters. */
+const spanBytes = 120;
 
 /** Sorted. */
 export async function listSeries(listing: Listing): Promise<Labels[]> {
@@ -37,59 +42,73 @@ export async function listSeries(listing: Listing): Promise<Labels[]> {
   return sortedBy([...found.values()], (a, b) => a.compare(b), pace);
 }
 
-/** Sorted names of the labels of `listSeries(...)`. */
-export async function listNames(listing: Listing): Promise<string[]> {
-  const lists: (readonly string[])[] = [];
-  if (isWhole(listing)) {
-    for (const { index } of listing.windows) lists.push(await index.labelNames());
-  } else {
-    const names = new Set<string>();
-    let steps = 0;
-    for (const labels of await listSeries(listing)) {
-      for (let i = 0; i < labels.flat.length; i += 2) names.add(labels.flat[i] as string);
-      if (++steps % stepsAtOnce === 0) await listing.pace.pause();
-    }
-    lists.push([...names]);
-  }
-  return united(lists, listing.pace);
-}
-
-/** Sorted values that a label has in `listSeries(...)`. */
-export async function listValues(name: string, listing: Listing): Promise<string[]> {
-  const lists: (readonly string[])[] = [];
-  if (isWhole(listing)) {
-    for (const { index } of listing.windows) lists.push(await index.labelValues(name, listing.pace));
-  } else {
-    const values = new Set<string>();
-    let steps = 0;
-    for (const labels of await listSeries(listing)) {
-      values.add(labels.get(name));
-      if (++steps % stepsAtOnce === 0) await listing.pace.pause();
-    }
-    values.delete('');
-    lists.push([...values]);
-  }
-  return united(lists, listing.pace);
-}
-
-function isWhole({ windows, tombstones, matchers, fromMs, toMs }: Listing): boolean {
-  return (
-    matchers.length === 0 &&
-    tombstones.length === 0 &&
-    windows.every(({ header }) => header.minTimeMs >= fromMs && header.maxTimeMs <= toMs)
-  );
-}
-
-/** Sorted, each once. */
-async function united(lists: readonly (readonly string[])[], pace: Pace): Promise<string[]> {
-  const all = new Set<string>();
-  for (const list of lists) {
-    for (let at = 0; at < list.length; at += stepsAtOnce) {
-      for (const text of list.slice(at, at + stepsAtOnce)) all.add(text);
-      await pace.pause();
+/** Adds the values that a label has in `listSeries(...)`, or without a name the names of all labels. */
+export async function listLabels(
+  name: string | undefined,
+  listing: Listing,
+  found: FoundLabels,
+): Promise<void> {
+  const { tombstones, matchers, fromMs, toMs } = listing;
+  const key = JSON.stringify([name, matchers.join()]);
+  const reading: (() => Promise<void>)[] = [];
+  for (const window of listing.windows) {
+    const { header, source } = window;
+    if (tombstones.some((tombstone) => covers(tombstone, header))) {
+      reading.push(() => addUndeleted(name, { ...listing, windows: [window] }, found));
+    } else if (matchers.length === 0 && header.minTimeMs >= fromMs && header.maxTimeMs <= toMs) {
+      reading.push(() => addDictionary(name, window, listing.pace, found));
+    } else {
+      const known = source.known<readonly LabelSpan[]>(key);
+      if (known !== undefined && known.length <= stepsAtOnce) addSpans(known, listing, found);
+      else reading.push(() => addMatching(name, key, window, listing, found));
     }
   }
-  return sortedBy([...all], compareBytes, pace);
+  if (reading.length > 0) await mapAtOnce(reading, windowsAtOnceMax, (read) => read());
+}
+
+async function addUndeleted(name: string | undefined, listing: Listing, found: FoundLabels): Promise<void> {
+  let steps = 0;
+  for (const labels of await listSeries(listing)) {
+    for (const [label, value] of labels) {
+      if (name === undefined) found.add(label);
+      else if (label === name) found.add(value);
+    }
+    if (++steps % stepsAtOnce === 0) await listing.pace.pause();
+  }
+}
+
+async function addDictionary(
+  name: string | undefined,
+  { index }: SealedWindow,
+  pace: Pace,
+  found: FoundLabels,
+): Promise<void> {
+  const texts = await (name === undefined ? index.labelNames() : index.labelValues(name, pace));
+  await mapPaced(texts, (text) => found.add(text), pace);
+}
+
+/** What is cached does not depend on the time range, so that it serves a dashboard whose range moves. */
+async function addMatching(
+  name: string | undefined,
+  key: string,
+  { index, source }: SealedWindow,
+  listing: Listing,
+  found: FoundLabels,
+): Promise<void> {
+  const { matchers, pace } = listing;
+  const spans = await source.derived(key, async () => {
+    const value = await index.labelSpans(name, await index.find(matchers, pace), pace);
+    return { value, bytes: value.reduce((sum, { text }) => sum + text.length + spanBytes, 0) };
+  });
+  for (let at = 0; at < spans.length; at += stepsAtOnce) {
+    addSpans(spans.slice(at, at + stepsAtOnce), listing, found);
+    await pace.pause();
+  }
+}
+
+function addSpans(spans: readonly LabelSpan[], { fromMs, toMs }: Listing, found: FoundLabels): void {
+  for (const { text, minTimeMs, maxTimeMs } of spans)
+    if (minTimeMs <= toMs && maxTimeMs >= fromMs) found.add(text);
 }
 
 /** Sorts in slices, unless nothing is to be done. */

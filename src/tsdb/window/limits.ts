@@ -13,6 +13,8 @@ export const blocksOfDayMax = 32;
 export const pageBytesTarget: number = 64 * 1024;
 /** Pages and index chunks that are read at once; opening them is a part of a slice. */
 export const readsAtOnceMax = 8;
+/** Windows of one shard that a query reads at the same time. */
+export const windowsAtOnceMax = 16;
 /** A longer series is cut into blocks of this many samples, so that a page can't grow without bound. */
 export const blockSamplesMax = 8192;
 /** The largest value of an index key, its header apart. */

@@ -34,6 +34,28 @@ interface WantedPage {
   readonly end: number;
 }
 
+/** Series whose ordinals ascend, and the pages that have their samples. */
+interface Matched {
+  readonly series: readonly SeriesInfo[];
+  readonly pages: readonly WantedPage[];
+}
+
+const noneMatched: Matched = { series: [], pages: [] };
+
+export interface Selection {
+  readonly matchers: readonly Matcher[];
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** Columns are cut from it, if there is any. */
+  readonly memory?: PartMemory | undefined;
+  readonly charge?: ChargeRead | undefined;
+}
+
+/** Under which the series that pass the matchers are cached. */
+export function selectionKey(matchers: readonly Matcher[]): string {
+  return matchers.join();
+}
+
 export class SealedWindow {
   readonly header: WindowHeader;
   readonly index: IndexReader;
@@ -59,31 +81,34 @@ export class SealedWindow {
     return this.header.minTimeMs <= toMs && this.header.maxTimeMs >= fromMs;
   }
 
+  /** Whether it is known without reading that no series passes the matchers; `key` is their `selectionKey`. */
+  lacks(key: string): boolean {
+    return this.source.known<Matched>(key)?.series.length === 0;
+  }
+
   /** Series in the window's order; series without a sample in the range are left out. */
-  async select(
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-    pace: Pace,
-    memory?: PartMemory,
-    charge?: ChargeRead,
-  ): Promise<SeriesPart[]> {
-    const matched = await this.#matched(matchers, pace);
-    const isWhole = fromMs <= this.header.minTimeMs && toMs >= this.header.maxTimeMs;
-    const series = isWhole
-      ? matched
-      : matched.filter(({ minTimeMs, maxTimeMs }) => minTimeMs <= toMs && maxTimeMs >= fromMs);
-    return this.read(series, fromMs, toMs, pace, memory, charge);
+  async select(selection: Selection, key: string, pace: Pace): Promise<SeriesPart[]> {
+    const { matchers, fromMs, toMs } = selection;
+    const matched = this.source.known<Matched>(key) ?? (await this.#match(matchers, key, pace));
+    if (matched.series.length === 0) return [];
+    if (fromMs <= this.header.minTimeMs && toMs >= this.header.maxTimeMs)
+      return this.#read(matched, selection, pace);
+    const series = matched.series.filter(
+      ({ minTimeMs, maxTimeMs }) => minTimeMs <= toMs && maxTimeMs >= fromMs,
+    );
+    const pages = wantedPages(await this.index.pages(), 0, series, fromMs, toMs);
+    return this.#read({ series, pages }, selection, pace);
   }
 
   /** Queries come again with the same matchers, and then want the same label sets, whose keys they have made. */
-  #matched(matchers: readonly Matcher[], pace: Pace): Promise<readonly SeriesInfo[]> {
-    const name = matchers.map((matcher) => matcher.toString()).join(',');
-    return this.source.derived(name, async () => {
+  #match(matchers: readonly Matcher[], key: string, pace: Pace): Promise<Matched> {
+    return this.source.derived(key, async () => {
       const ordinals = await this.index.find(matchers, pace);
+      if (ordinals.length === 0) return { value: noneMatched, bytes: 0 };
       await pace.pause();
-      const value = await this.index.describe(ordinals, ...allTimes, pace);
-      return { value, bytes: name.length * 2 + value.length * describedBytes };
+      const series = await this.index.describe(ordinals, ...allTimes, pace);
+      const pages = wantedPages(await this.index.pages(), 0, series, ...allTimes);
+      return { value: { series, pages }, bytes: series.length * describedBytes };
     });
   }
 
@@ -136,34 +161,57 @@ export class SealedWindow {
     if (held !== undefined) yield held;
   }
 
-  /** The samples of these series, whose ordinals ascend. */
-  async read(
-    series: readonly SeriesInfo[],
-    fromMs: number,
-    toMs: number,
+  async #read(
+    { series, pages: wanted }: Matched,
+    { fromMs, toMs, memory, charge }: Selection,
     pace: Pace,
-    memory?: PartMemory,
-    charge?: ChargeRead,
   ): Promise<SeriesPart[]> {
     const parts: SeriesPart[] = [];
     const arena = memory === undefined ? undefined : new ColumnArena(memory);
     const times = new TimesColumns();
-    const wanted = wantedPages(await this.index.pages(), 0, series, fromMs, toMs);
-    let opening = this.#open(wanted.slice(0, readsAtOnceMax), times, true);
+    const open = (from: number): Page[] | Promise<Page[]> => {
+      const some = wanted.slice(from, from + readsAtOnceMax);
+      return this.#known(some, times) ?? this.#open(some, times, true);
+    };
+    let opening = open(0);
     for (let from = 0; from < wanted.length; from += readsAtOnceMax) {
-      const pages = await opening;
-      opening = this.#open(wanted.slice(from + readsAtOnceMax, from + 2 * readsAtOnceMax), times, true);
+      const pages = Array.isArray(opening) ? opening : await opening;
+      opening = open(from + readsAtOnceMax);
       // It is waited for in the next round, unless this one fails first.
-      opening.catch(() => undefined);
-      for (const [i, page] of pages.entries()) {
-        const one = wanted[from + i] as WantedPage;
-        const read = this.#readPage(page, one, series, times, [fromMs, toMs], arena);
+      if (!Array.isArray(opening)) opening.catch(() => undefined);
+      for (let i = 0; i < pages.length; i++) {
+        const rest = pace.pause();
+        if (rest !== undefined) await rest;
+        const read = this.#readPage(
+          pages[i] as Page,
+          wanted[from + i] as WantedPage,
+          series,
+          times,
+          [fromMs, toMs],
+          arena,
+        );
         charge?.(sampleBytes(read));
-        append(parts, read);
-        await pace.pause();
+        append(parts, read, arena);
       }
     }
     return parts;
+  }
+
+  /** As `#open`, if everything is in the cache. */
+  #known(wanted: readonly WantedPage[], times: TimesColumns): Page[] | undefined {
+    const pages: Page[] = [];
+    for (const { number, entry } of wanted) {
+      const page = this.source.knownPage<Page>(number);
+      if (page === undefined || !isExpected(page, entry)) return undefined;
+      for (const ref of page.timesPages) {
+        if (times.has(ref.number)) continue;
+        const body = this.source.knownPage<Uint8Array>(timesPagesFrom + ref.number);
+        if (body === undefined) return undefined;
+        times.add(ref.number, body);
+      }
+      pages.push(page);
+    }
+    return pages;
   }
 
   /** The pages, and in `times` what they refer to. */
@@ -174,11 +222,7 @@ export class SealedWindow {
     const refs = new Map<number, PageKey>();
     for (const [i, page] of pages.entries()) {
       const { number, entry } = wanted[i] as WantedPage;
-      const isExpected =
-        page.count === entry.lastOrdinal - entry.firstOrdinal + 1 &&
-        page.ordinal(0) === entry.firstOrdinal &&
-        page.ordinal(page.count - 1) === entry.lastOrdinal;
-      if (!isExpected) {
+      if (!isExpected(page, entry)) {
         const name = this.source.name(`page ${number}`);
         throw damaged(name, 'its series are not those that the index knows');
       }
@@ -207,6 +251,14 @@ export class SealedWindow {
       throw damaged(this.source.name(`page ${number}`), 'it contradicts itself', cause);
     }
   }
+}
+
+function isExpected(page: Page, { firstOrdinal, lastOrdinal }: PageEntry): boolean {
+  return (
+    page.count === lastOrdinal - firstOrdinal + 1 &&
+    page.ordinal(0) === firstOrdinal &&
+    page.ordinal(page.count - 1) === lastOrdinal
+  );
 }
 
 function openPageSized(bytes: Uint8Array): Sized<Page> {
@@ -249,11 +301,11 @@ function wantedPages(
 }
 
 /** A long series has its next block at the beginning of the next page. */
-function append(parts: SeriesPart[], read: readonly SeriesPart[]): void {
+function append(parts: SeriesPart[], read: readonly SeriesPart[], arena: ColumnArena | undefined): void {
   const [first] = read;
   const last = parts.at(-1);
   const continues = first !== undefined && last !== undefined && first.labels === last.labels;
-  if (continues) parts[parts.length - 1] = concatParts([last, first], new ColumnArena());
+  if (continues) parts[parts.length - 1] = concatParts([last, first], arena ?? new ColumnArena());
   for (const part of continues ? read.slice(1) : read) parts.push(part);
 }
 

@@ -1,19 +1,13 @@
 /** What several windows of a shard have together: their parts of each series merged, without what was deleted. */
 
-import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
-import type { ChargeRead } from '../sample_bytes.ts';
+import type { Labels, PartMemory, SeriesColumns } from '../../model/index.ts';
 import { ColumnArena } from './column_arena.ts';
 import { sortedBy } from './label_lists.ts';
-import { mapPaced, type Pace } from './pace.ts';
-import type { SealedWindow } from './sealed_window.ts';
+import { windowsAtOnceMax } from './limits.ts';
+import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
+import { type SealedWindow, type Selection, selectionKey } from './sealed_window.ts';
 import { comparePrecedence, mergeParts, type Precedence, type SeriesPart } from './series_part.ts';
 import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
-
-export interface Selection {
-  readonly matchers: readonly Matcher[];
-  readonly fromMs: number;
-  readonly toMs: number;
-}
 
 /** Columns from elsewhere that are merged as if they were a window written after all others. */
 export interface Overlay {
@@ -32,22 +26,21 @@ interface Layer {
 export async function selectWindows(
   windows: readonly SealedWindow[],
   tombstones: readonly Tombstone[],
-  selection: Selection & {
-    readonly overlays: readonly Overlay[];
-    /** Columns are cut from it, if there is any. */
-    readonly memory?: PartMemory | undefined;
-    readonly charge?: ChargeRead | undefined;
-  },
+  selection: Selection & { readonly overlays: readonly Overlay[] },
   pace: Pace,
 ): Promise<SeriesColumns[]> {
   const { memory } = selection;
   const overlays = selection.overlays.filter(({ columns }) => columns.length > 0);
   const [overlay] = overlays;
-  if (windows.length === 0 && overlays.length <= 1) return [...(overlay?.columns ?? [])];
+  const key = selectionKey(selection.matchers);
+  const candidates = windows.filter((window) => !window.lacks(key));
+  if (candidates.length === 0 && overlays.length <= 1) return [...(overlay?.columns ?? [])];
+  const selected = await mapAtOnce(candidates, windowsAtOnceMax, (window) =>
+    window.select(selection, key, pace),
+  );
   const layers: Layer[] = [];
-  for (const window of windows) {
-    const { matchers, fromMs, toMs } = selection;
-    const parts = await window.select(matchers, fromMs, toMs, pace, memory, selection.charge);
+  for (const [i, window] of candidates.entries()) {
+    const parts = selected[i] as SeriesPart[];
     const active = tombstones.filter((tombstone) => covers(tombstone, window.header));
     const { epoch, sequence } = window.header;
     layers.push({ epoch, sequence, parts: active.length === 0 ? parts : await cut(parts, active, pace) });

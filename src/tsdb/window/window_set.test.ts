@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CounterResetHint, FloatHistogram, Labels, Matcher, MatchType } from '../../model/index.ts';
 import type { KeyOperation } from '../engine.ts';
+import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { ByteCache } from './byte_cache.ts';
 import { windowMs } from './limits.ts';
@@ -140,7 +141,7 @@ test('a deletion holds at once, after reopening and after compaction, and not fo
   const expected = ['up{job="a"} 1=1 3=3'];
   assert.deepEqual(shown(await set.select([], ...everything)), expected);
   assert.deepEqual((await set.series([], ...everything)).map(String), ['up{job="a"}']);
-  assert.deepEqual(await set.labelValues('job', [], ...everything), ['a']);
+  assert.deepEqual(await labelsOf(set, 'job', [], ...everything), ['a']);
   const again = await openSet(disk);
   assert.deepEqual(shown(await again.select([], ...everything)), expected);
   await again.seal({ startMs: 0, epoch: 1, series: [oneSeries(b, [2, 8])] });
@@ -200,11 +201,11 @@ test('names, values and label sets come from the windows in range', async () => 
     epoch: 1,
     series: inOrder([oneSeries(a, [1, 1]), oneSeries({ __name__: 'x', z: 'q' }, [5, 1])]),
   });
-  assert.deepEqual(await set.labelNames([], ...everything), ['__name__', 'job', 'z']);
-  assert.deepEqual(await set.labelNames([], 0, 2), ['__name__', 'job']);
-  assert.deepEqual(await set.labelValues('__name__', [], ...everything), ['up', 'x']);
-  assert.deepEqual(await set.labelValues('__name__', [equal('job', '')], ...everything), ['x']);
-  assert.deepEqual(await set.labelValues('none', [], ...everything), []);
+  assert.deepEqual(await labelsOf(set, undefined, [], ...everything), ['__name__', 'job', 'z']);
+  assert.deepEqual(await labelsOf(set, undefined, [], 0, 2), ['__name__', 'job']);
+  assert.deepEqual(await labelsOf(set, '__name__', [], ...everything), ['up', 'x']);
+  assert.deepEqual(await labelsOf(set, '__name__', [equal('job', '')], ...everything), ['x']);
+  assert.deepEqual(await labelsOf(set, 'none', [], ...everything), []);
   assert.deepEqual((await set.series([], 2, 9)).map(String), ['x{z="q"}']);
 });
 
@@ -322,7 +323,7 @@ test('labels of every length and script survive, in chunks of bounded size', asy
   await set.seal({ startMs: 0, epoch: 1, series: inOrder(series) });
   const sizes = disk.keys.map((key) => disk.value(key)?.length ?? 0);
   assert.equal(sizes.filter((size) => size > 66_000).length, 2);
-  assert.deepEqual(new Set(await set.labelValues('text', [], ...everything)), new Set([...texts, ...many]));
+  assert.deepEqual(new Set(await labelsOf(set, 'text', [], ...everything)), new Set([...texts, ...many]));
   for (const text of [...texts, 'value-77']) {
     const [found, ...others] = await set.series([equal('text', text)], ...everything);
     assert.ok(found?.equals(Labels.fromRecord({ __name__: 'm', text })));

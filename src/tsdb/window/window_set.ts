@@ -9,6 +9,7 @@ import { assert, type Clock, type Counter, errorText, type Logger } from '../../
 import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
+import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import type { ChargeRead } from '../sample_bytes.ts';
 import type { ByteCache } from './byte_cache.ts';
 import { countCardinality } from './cardinality.ts';
@@ -16,8 +17,8 @@ import { frameChunk, Section } from './chunk_frame.ts';
 import { epochOf, mergedStream, planCompaction } from './compaction.ts';
 import { isDamage, WindowError, windowErrorCodes } from './errors.ts';
 import { isSameWindow, KeyKind, kindRange, tombstoneKey, windowKey } from './keys.ts';
-import { type Listing, listNames, listSeries, listValues } from './label_lists.ts';
 import { importedEpoch, joinedWindowMs, tombstonesMax, windowMs } from './limits.ts';
+import { type Listing, listLabels, listSeries } from './label_lists.ts';
 import { SetGauges, timed, type WindowMetrics } from './metrics.ts';
 import { Pace } from './pace.ts';
 import { SealedWindow } from './sealed_window.ts';
@@ -247,14 +248,9 @@ export class WindowSet {
     return this.#listing(matchers, fromMs, toMs, listSeries);
   }
 
-  /** Sorted names of the labels of `series(...)`. */
-  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<string[]> {
-    return this.#listing(matchers, fromMs, toMs, listNames);
-  }
-
-  /** Sorted values that a label has in `series(...)`. */
-  labelValues(name: string, matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<string[]> {
-    return this.#listing(matchers, fromMs, toMs, (listing) => listValues(name, listing));
+  /** Adds the label names or values of `series(...)` to `found`. */
+  labels({ name, matchers, fromMs, toMs }: LabelQuery, found: FoundLabels): Promise<void> {
+    return this.#listing(matchers, fromMs, toMs, (listing) => listLabels(name, listing, found));
   }
 
   /** The most frequent metrics, labels and pairs of the newest window; undefined when there is no window. */

@@ -10,7 +10,8 @@ import type { ByteCache, Sized } from './byte_cache.ts';
 import { openChunk } from './chunk_frame.ts';
 import { damaged, unreadable, WindowError } from './errors.ts';
 import { KeyKind, timesPagesFrom, type WindowKind, windowKey, windowRange } from './keys.ts';
-import type { ChunkSection, WindowHeader } from './window_header.ts';
+import { readJointly } from './joint_reads.ts';
+import { type ChunkSection, chunkSections, type WindowHeader } from './window_header.ts';
 
 /** What all windows of a store share. */
 export interface WindowDeps {
@@ -31,6 +32,20 @@ interface Item {
   readonly crc?: number;
 }
 
+/** All chunks of an index, from number 1 on; each is parsed when it is first needed. */
+interface SmallIndex {
+  readonly payloads: readonly Uint8Array[];
+  readonly parsed: unknown[];
+}
+
+/** An index up to this size, that of a few hundred series, is read whole: one read instead of five in a row. */
+const smallIndexBytesMax = 16 * 1024;
+/** What a small index takes in memory: so many times its bytes, and its objects. */
+const parsedGrowth = 6;
+const smallIndexBytes = 1500;
+/** What an entry of the cache takes even if it holds an empty list. */
+const entryBytes = 200;
+
 /** Makes cache keys of windows that come and go under the same disk keys differ. */
 let windowsOpened = 0;
 
@@ -39,6 +54,7 @@ export class WindowSource {
   readonly header: WindowHeader;
   readonly #deps: WindowDeps;
   readonly #cachePrefix = `${windowsOpened++}`;
+  readonly #smallIndexKey = `${this.#cachePrefix}i`;
   #readers = 0;
   #retired = false;
   #cleared: (() => void) | undefined;
@@ -73,15 +89,65 @@ export class WindowSource {
     await this.#deps.engine.clear(windowRange(this.shard, KeyKind.Page, this.header));
   }
 
-  /** One chunk of a section, parsed. Throws WindowError (`window_damaged`, `window_unreadable`). */
-  async chunk<T>(section: ChunkSection, index: number, parse: (payload: Uint8Array) => Sized<T>): Promise<T> {
+  /** One chunk of a section, parsed; at once if it is in the cache. Throws WindowError (`window_damaged`, `window_unreadable`). */
+  chunk<T>(section: ChunkSection, index: number, parse: (payload: Uint8Array) => Sized<T>): T | Promise<T> {
     const number = this.header.sections[section].firstChunk + index;
+    if (this.#isIndexSmall) {
+      const whole = this.#deps.cache.find<SmallIndex>(this.#smallIndexKey);
+      if (whole !== undefined) return this.#parsed(whole, number, parse);
+      return this.#deps.cache
+        .get(this.#smallIndexKey, () => this.#readSmallIndex())
+        .then(
+          (read) => this.#parsed(read, number, parse),
+          // What is intact must stay readable beside a damaged chunk.
+          async () => (await this.#chunksApart(section, [index], parse))[0] as T,
+        );
+    }
     const found = this.#deps.cache.find<T>(`${this.#cachePrefix}i${number}`);
-    return found ?? ((await this.chunks(section, [index], parse))[0] as T);
+    return found ?? this.#chunksApart(section, [index], parse).then(([chunk]) => chunk as T);
   }
 
   /** Chunks of a section, parsed; those that are not in the cache are read at once. Throws as `chunk`. */
   chunks<T>(
+    section: ChunkSection,
+    indexes: readonly number[],
+    parse: (payload: Uint8Array) => Sized<T>,
+  ): Promise<T[]> {
+    if (!this.#isIndexSmall) return this.#chunksApart(section, indexes, parse);
+    return Promise.all(indexes.map(async (index) => this.chunk(section, index, parse)));
+  }
+
+  get #isIndexSmall(): boolean {
+    return this.header.indexBytes <= smallIndexBytesMax;
+  }
+
+  async #readSmallIndex(): Promise<Sized<SmallIndex>> {
+    const sections: ChunkSection[] = [];
+    for (const section of chunkSections)
+      for (const _ of this.header.sections[section].firstItems) sections.push(section);
+    const keys = sections.map((_, i) => windowKey(this.shard, KeyKind.Index, this.header, i + 1));
+    const values = await readJointly(this.#deps.engine, keys);
+    // What is kept must not hold a larger buffer of the engine's.
+    const payloads = sections.map((section, i) =>
+      openChunk(keys[i] as Uint8Array, section, values[i]).slice(),
+    );
+    return {
+      value: { payloads, parsed: [] },
+      bytes: this.header.indexBytes * parsedGrowth + smallIndexBytes,
+    };
+  }
+
+  #parsed<T>({ payloads, parsed }: SmallIndex, number: number, parse: (payload: Uint8Array) => Sized<T>): T {
+    try {
+      parsed[number - 1] ??= parse(payloads[number - 1] as Uint8Array).value;
+    } catch (cause) {
+      if (cause instanceof WindowError) throw cause;
+      throw damaged(this.name(`index chunk ${number}`), errorText(cause), cause);
+    }
+    return parsed[number - 1] as T;
+  }
+
+  #chunksApart<T>(
     section: ChunkSection,
     indexes: readonly number[],
     parse: (payload: Uint8Array) => Sized<T>,
@@ -124,9 +190,22 @@ export class WindowSource {
     return this.#deps.cache.getMany(cacheKeys, (missing) => read(missing.map((at) => items[at] as Item)));
   }
 
+  /** A page that `pages` has in the cache. */
+  knownPage<T>(number: number): T | undefined {
+    return this.#deps.cache.find<T>(`${this.#cachePrefix}p${number}`);
+  }
+
   /** What was found out about the window under a name, kept in the cache beside what it was found in. */
   derived<T>(name: string, find: () => Promise<Sized<T>>): Promise<T> {
-    return this.#deps.cache.get(`${this.#cachePrefix}d${name}`, find);
+    return this.#deps.cache.get(`${this.#cachePrefix}d${name}`, async () => {
+      const { value, bytes } = await find();
+      return { value, bytes: bytes + name.length * 2 + entryBytes };
+    });
+  }
+
+  /** What `derived` has in the cache under that name. */
+  known<T>(name: string): T | undefined {
+    return this.#deps.cache.find<T>(`${this.#cachePrefix}d${name}`);
   }
 
   /** Errors are about single items. */
@@ -137,7 +216,7 @@ export class WindowSource {
     const keys = items.map(({ kind, number }) => windowKey(this.shard, kind, this.header, number));
     let values: readonly (Uint8Array | undefined)[];
     try {
-      values = await this.#deps.engine.getMany(keys);
+      values = await readJointly(this.#deps.engine, keys);
     } catch (cause) {
       const names = items.map(({ name }) => name).join(', ');
       return items.map(() => unreadable(this.name(names), cause));

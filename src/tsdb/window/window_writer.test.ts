@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { Clock } from '../../base/index.ts';
 import { systemClock } from '../../base/index.ts';
 import { Matcher, MatchType } from '../../model/index.ts';
+import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { sliceBudgetMs } from './limits.ts';
 import { everything, inOrder, oneSeries, openSet } from './testing/fixtures.ts';
@@ -65,8 +66,8 @@ test('selections and lists of labels pause when their slice is over', async () =
   // Time goes on by a millisecond with each look at the clock, so that pauses count the looks.
   assert.ok((await pausesOf(() => set.select([], ...everything))) > 800);
   assert.ok((await pausesOf(() => set.series(job, ...everything))) > 100);
-  assert.ok((await pausesOf(() => set.labelNames(job, ...everything))) > 100);
-  assert.ok((await pausesOf(() => set.labelValues('i', [], ...everything))) > 5);
+  assert.ok((await pausesOf(() => labelsOf(set, undefined, job, ...everything))) > 100);
+  assert.ok((await pausesOf(() => labelsOf(set, 'i', [], ...everything))) > 5);
   await set.delete(job, ...everything);
   assert.ok((await pausesOf(() => set.select([], ...everything))) > 1500);
 });

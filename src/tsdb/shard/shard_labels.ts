@@ -1,0 +1,51 @@
+/** Label names and values of many shards at once. The shards of a store share a head, which is read once for all. */
+import { FoundLabels, type LabelQuery } from '../label_query.ts';
+import type { HeadStore } from '../memory/head_store.ts';
+import type { Pace } from '../window/pace.ts';
+import type { WindowSet } from '../window/window_set.ts';
+
+/** Where the labels of one shard are. */
+export interface LabelSource {
+  readonly shard: number;
+  readonly head: Pick<HeadStore, 'labels'>;
+  readonly windows: Pick<WindowSet, 'labels' | 'overlaps'>;
+  readonly pace: () => Pace;
+}
+
+export interface LabelLookupOptions {
+  /** Only the first so many are wanted; 0 means all. */
+  readonly limit?: number;
+  /** Told of a shard whose blocks cannot be read. Without it, or if it throws, the lookup fails. */
+  readonly onError?: (shard: number, error: unknown) => void;
+}
+
+/** Shards whose blocks are read at the same time. */
+const shardsAtOnce = 8;
+
+/** Heads are read before blocks, so that a flush in between can only repeat a label and never hide one. */
+export async function findLabels(
+  sources: readonly LabelSource[],
+  query: LabelQuery,
+  { limit = 0, onError }: LabelLookupOptions = {},
+): Promise<FoundLabels> {
+  const found = new FoundLabels();
+  const pace = sources[0]?.pace();
+  if (pace === undefined) return found;
+  for (const [head, ofHead] of Map.groupBy(sources, (source) => source.head)) {
+    const shards = ofHead.map(({ shard }) => shard);
+    for (const _ of head.labels(shards, query, found)) {
+      found.trim(limit);
+      const rest = pace.pause();
+      if (rest !== undefined) await rest;
+    }
+  }
+  const withBlocks = sources.filter(({ windows }) => windows.overlaps(query.fromMs, query.toMs));
+  const read = ({ shard, windows }: LabelSource): Promise<void> =>
+    windows.labels(query, found).catch(onError && ((error: unknown) => onError(shard, error)));
+  for (let from = 0; from < withBlocks.length; from += shardsAtOnce) {
+    await Promise.all(withBlocks.slice(from, from + shardsAtOnce).map(read));
+    found.trim(limit);
+    await pace.pause();
+  }
+  return found;
+}
