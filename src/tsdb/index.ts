@@ -17,11 +17,13 @@ export type { StoreFiles } from './integrity/store_files.ts';
 export { StoreIntegrity } from './integrity/store_integrity.ts';
 export type { NewSeries, SampleParts } from './log/record.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
+export type { LabelQuery } from './label_query.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';
 export { notePrefix, type ShardObserver } from './shard/observer.ts';
 export { ReplicaBatches } from './shard/replica_batches.ts';
 export { SentRecords } from './shard/sent_records.ts';
+export { findLabels } from './shard/shard_labels.ts';
 export type {
   AppendOptions,
   ExemplarSeries,
