@@ -66,7 +66,7 @@ function shortened(query: string): string {
 
 export class QueryActivity {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #startedMs = new Map<QueryIdentity, number>();
+  readonly #startedMs = new Map<readonly QueryIdentity[], number>();
   #period = 0;
   #current = new Map<string, QueryCost>();
   #previous = new Map<string, QueryCost>();
@@ -79,33 +79,50 @@ export class QueryActivity {
   begin(
     query: QueryIdentity,
   ): (outcome: { samples: number; queueSeconds: number; hasFailed: boolean }) => void {
-    const identity = { ...query, query: shortened(query.query) };
     const startedMs = this.#clock.monotonicMs();
-    this.#startedMs.set(identity, startedMs);
+    const running = this.listRunning([query]);
     return ({ samples, queueSeconds, hasFailed }) => {
-      this.#startedMs.delete(identity);
-      this.#rotate();
+      running.end();
       const seconds = (this.#clock.monotonicMs() - startedMs) / 1000 - queueSeconds;
-      addCost(this.#current, {
-        ...identity,
-        count: 1,
-        errors: Number(hasFailed),
-        totalSeconds: seconds,
-        maxSeconds: seconds,
-        samples,
-      });
-      if (this.#current.size > trackedMax) this.#current = costliest(this.#current.values(), trackedMax / 2);
+      this.add(query, { seconds, samples, hasFailed });
     };
+  }
+
+  listRunning(queries: readonly QueryIdentity[]): { end(): void } {
+    this.#startedMs.set(queries, this.#clock.monotonicMs());
+    return { end: () => void this.#startedMs.delete(queries) };
+  }
+
+  /** Counts a query that has ended. */
+  add(
+    { query, rangeSeconds, source }: QueryIdentity,
+    { seconds, samples, hasFailed }: { seconds: number; samples: number; hasFailed: boolean },
+  ): void {
+    this.#rotate();
+    addCost(this.#current, {
+      query: shortened(query),
+      rangeSeconds,
+      source,
+      count: 1,
+      errors: Number(hasFailed),
+      totalSeconds: seconds,
+      maxSeconds: seconds,
+      samples,
+    });
+    if (this.#current.size > trackedMax) this.#current = costliest(this.#current.values(), trackedMax / 2);
   }
 
   report(node: string): QueryActivityReport {
     this.#rotate();
     const nowMs = this.#clock.monotonicMs();
-    const running = [...this.#startedMs].map(([query, startedMs]) => ({
-      ...query,
-      node,
-      elapsedSeconds: (nowMs - startedMs) / 1000,
-    }));
+    const running = [...this.#startedMs].flatMap(([queries, startedMs]) =>
+      queries.map((one) => ({
+        ...one,
+        query: shortened(one.query),
+        node,
+        elapsedSeconds: (nowMs - startedMs) / 1000,
+      })),
+    );
     return mergeQueryActivity([{ running, top: [...this.#previous.values(), ...this.#current.values()] }]);
   }
 

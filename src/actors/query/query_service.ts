@@ -5,7 +5,15 @@
 import { type Clock, CodedError, errorText, Gate } from '../../base/index.ts';
 import type { QueryStats } from '../../promql/index.ts';
 import { QueryCanceledError, QueryTimeoutError } from '../../promql/language.ts';
-import type { AnswerMessage, LookupSpec, QueryMetrics, QuerySpec, VectorMessage } from '../../reads/index.ts';
+import type {
+  AnswerMessage,
+  BatchMessage,
+  BatchSpec,
+  LookupSpec,
+  QueryMetrics,
+  QuerySpec,
+  VectorMessage,
+} from '../../reads/index.ts';
 import { type StatsJson, statsJson } from '../../reads/index.ts';
 import { type ActorRef, type MakeAsk, runtimeErrorCodes } from '../../runtime/index.ts';
 import { actorErrorCodes } from '../../shards/index.ts';
@@ -111,6 +119,56 @@ export class QueryService {
         replyTo,
       })),
     );
+  }
+
+  /** Takes one slot. Each query that was answered is counted and logged, with an equal share of the time. */
+  async vectors(batch: BatchSpec, signal: AbortSignal, origin: QueryOrigin): Promise<BatchMessage> {
+    const { queries, ...plain } = batch;
+    const span = this.#tracer.beginRequest('promql query batch', undefined, {
+      queries: queries.length,
+      time: batch.endMs,
+    });
+    const traced = span === undefined ? {} : { traceparent: span.traceparent };
+    const startedMs = this.#clock.monotonicMs();
+    const turn = { queueSeconds: 0 };
+    const source = sourceOf(origin);
+    const running = this.activity.listRunning(
+      queries.map(({ expr }) => ({ query: expr, rangeSeconds: 0, source })),
+    );
+    this.#metrics.running.inc(queries.length);
+    try {
+      const outcomes = await this.#run<BatchMessage>(
+        this.#ruleGate,
+        batch.limits.timeoutMs,
+        signal,
+        turn,
+        (id, left) => (replyTo) => ({
+          type: 'vectors',
+          id,
+          spec: within({ ...batch, ...traced }, left),
+          replyTo,
+        }),
+      );
+      span?.end();
+      const seconds = ((this.#clock.monotonicMs() - startedMs) / 1000 - turn.queueSeconds) / queries.length;
+      const ofEmpty = statsJson(undefined, batch, turn.queueSeconds);
+      for (const [i, outcome] of outcomes.entries()) {
+        const expr = queries[i]?.expr ?? '';
+        if (outcome === 'failed') continue;
+        const stats = outcome === 'empty' ? ofEmpty : statsJson(outcome.stats, batch, turn.queueSeconds);
+        this.#metrics.evaluated(stats);
+        this.#onDone({ spec: { expr, ...plain, ...traced }, origin, stats });
+        const samples = stats.samples.totalQueryableSamples;
+        this.activity.add({ query: expr, rangeSeconds: 0, source }, { seconds, samples, hasFailed: false });
+      }
+      return outcomes;
+    } catch (error) {
+      span?.end(error);
+      throw error;
+    } finally {
+      running.end();
+      this.#metrics.running.dec(queries.length);
+    }
   }
 
   lookup(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
@@ -237,7 +295,7 @@ interface Left {
   readonly isTableOld: boolean;
 }
 
-function within(spec: QuerySpec, { leftMs, queueSeconds, isTableOld }: Left): QuerySpec {
+function within<S extends Omit<QuerySpec, 'expr'>>(spec: S, { leftMs, queueSeconds, isTableOld }: Left): S {
   return { ...spec, queueSeconds, isTableOld, limits: { ...spec.limits, timeoutMs: leftMs } };
 }
 

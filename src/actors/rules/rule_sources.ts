@@ -9,13 +9,26 @@ import {
   type Matcher,
   type WriteBatch,
 } from '../../model/index.ts';
-import type { QueryLimits, SelectMessage } from '../../reads/index.ts';
-import type { QueryAnswer, SeriesReader } from '../../rules/index.ts';
+import type { QueryLimits, QuerySpec, SelectMessage, VectorMessage } from '../../reads/index.ts';
+import type { BatchQueryFunc, QueryAnswer, SeriesReader } from '../../rules/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { QueryService } from '../query/query_service.ts';
 
 const appendDeadlineMs = 20_000;
 const readDeadlineMs = 35_000;
+
+const emptyAnswer: QueryAnswer = { vector: [], warnings: [], incomplete: false, samplesRead: 0 };
+
+function answerOf({ samples, warnings, isUnsettled, stats, metrics }: VectorMessage): QueryAnswer {
+  const vector = samples.map(({ labels, value, histogram }) => ({
+    labels: fromFlat(labels),
+    value,
+    ...(histogram === undefined ? {} : { histogram: new FloatHistogram(histogram) }),
+  }));
+  const lacksPast = warnings.some((warning) => warning.startsWith('incomplete '));
+  const samplesRead = stats?.samples.totalSamples;
+  return { vector, warnings, incomplete: isUnsettled, lacksPast, samplesRead, metricsRead: metrics };
+}
 
 export class RuleSources {
   readonly #queries: QueryService;
@@ -37,27 +50,31 @@ export class RuleSources {
     signal: AbortSignal,
     { file, name }: { readonly file: string; readonly name: string },
   ): Promise<QueryAnswer> {
-    const { samples, warnings, isUnsettled } = await this.#queries.vector(
-      {
-        expr,
-        startMs: timeMs,
-        endMs: timeMs,
-        stepMs: 1,
-        instant: true,
-        limits: this.#limits,
-        partialResponse: true,
-        seriesMax: 0,
-      },
-      signal,
-      { ruleGroup: { file, name } },
+    return answerOf(
+      await this.#queries.vector({ ...this.#specAt(timeMs), expr }, signal, { ruleGroup: { file, name } }),
     );
-    const vector = samples.map(({ labels, value, histogram }) => ({
-      labels: fromFlat(labels),
-      value,
-      ...(histogram === undefined ? {} : { histogram: new FloatHistogram(histogram) }),
-    }));
-    const lacksPast = warnings.some((warning) => warning.startsWith('incomplete '));
-    return { vector, warnings, incomplete: isUnsettled, lacksPast };
+  }
+
+  readonly queryBatch: BatchQueryFunc = async (queries, timeMs, signal, { file, name }) => {
+    const spec = { ...this.#specAt(timeMs), queries };
+    const outcomes = await this.#queries.vectors(spec, signal, { ruleGroup: { file, name } });
+    return outcomes.map((outcome) => {
+      if (outcome === 'failed') return undefined;
+      return outcome === 'empty' ? emptyAnswer : answerOf(outcome);
+    });
+  };
+
+  #specAt(timeMs: number): Omit<QuerySpec, 'expr'> {
+    const limits = this.#limits;
+    return {
+      startMs: timeMs,
+      endMs: timeMs,
+      stepMs: 1,
+      instant: true,
+      limits,
+      partialResponse: true,
+      seriesMax: 0,
+    };
   }
 
   /** Rejects when some of the samples could not be placed; refused ones are the rule's own mistake and only told. */

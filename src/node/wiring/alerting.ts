@@ -74,6 +74,7 @@ function wireRules(
     replication: { cluster: context.cluster, quorum, clock, log },
     groups: {
       query: (expr, timeMs, signal, group) => sources.query(expr, timeMs, signal, group),
+      queryBatch: sources.queryBatch,
       append: (batch) => sources.append(batch),
       readSeries: (matchers, fromMs, toMs) => sources.read(matchers, fromMs, toMs),
       sendAlerts,
