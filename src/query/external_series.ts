@@ -1,7 +1,9 @@
 /** Series from outside the cluster, which a query joins with the cluster's own. */
-import type { SeriesColumns } from '../model/index.ts';
+import type { Labels, SeriesColumns } from '../model/index.ts';
 import type { SelectRequest, Storage } from '../promql/index.ts';
+import type { LookupResult } from './lookup.ts';
 import { mergeSeries } from './merge.ts';
+import type { LookupRequest } from './payload.ts';
 
 /** The `remote_read` sources, as one query sees them. */
 export interface ExternalSeries {
@@ -28,5 +30,28 @@ export function withExternal(storage: Storage, external: ExternalSeries | undefi
       ]);
       return mergeSeries([own, ...others]);
     },
+  };
+}
+
+/** Adds the sources' series to the result of a series lookup. */
+export async function withExternalLabels(
+  found: LookupResult<Labels>,
+  sources: ExternalSources | undefined,
+  { anyOf, fromMs, toMs, limit = 0 }: LookupRequest,
+  signal: AbortSignal,
+): Promise<LookupResult<Labels> & { readonly externalWarnings?: readonly string[] }> {
+  const reads = anyOf.map((matchers) => ({ matchers, fromMs, toMs, stepMs: 0, func: 'series' }));
+  const external = await sources?.(async () => reads);
+  if (external === undefined) return found;
+  const byKey = new Map(found.values.map((labels) => [labels.key(), labels]));
+  for (const read of reads)
+    for (const { labels } of (await external.select(read, signal)).flat()) byKey.set(labels.key(), labels);
+  const values = [...byKey.values()].sort((a, b) => a.compare(b));
+  const isCut = limit > 0 && values.length > limit;
+  return {
+    values: isCut ? values.slice(0, limit) : values,
+    warnings: found.warnings,
+    isCut: isCut || found.isCut,
+    externalWarnings: [...external.warnings],
   };
 }

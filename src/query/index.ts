@@ -7,7 +7,7 @@ export { type CoordinatedQuery, type CoordinatedResult, Coordinator } from './co
 export { IncompleteAnswerError, StaleTableError } from './errors.ts';
 export { execute, type LocalShards } from './executor.ts';
 export { type ExemplarSeries, type ExemplarSeriesJson, findExemplars } from './exemplars.ts';
-export type { ExternalSeries, ExternalSources } from './external_series.ts';
+export { type ExternalSeries, type ExternalSources, withExternalLabels } from './external_series.ts';
 export { findDistinct, findSeries, findStrings, type LookupResult, selectSeries } from './lookup.ts';
 export { joinRepeated } from './merge.ts';
 export { formatShards, lostSamplesReason } from './missing.ts';

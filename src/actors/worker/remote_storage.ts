@@ -2,7 +2,7 @@
 import type { Clock, Logger, Registry, Timer } from '../../base/index.ts';
 import type { BatchMetadata } from '../../model/index.ts';
 import type { ExternalSources } from '../../query/index.ts';
-import type { RemoteStorageSettings, RemoteWriter } from '../../remote_storage/index.ts';
+import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote_storage/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
 import { notePrefix, type ShardStore } from '../../tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
@@ -23,6 +23,7 @@ interface Deps {
 export class RemoteStorage {
   readonly #deps: Deps;
   #writer: RemoteWriter | undefined;
+  #reader: RemoteReader | undefined;
   #agent: Timer | undefined;
   #isStopped = false;
 
@@ -33,13 +34,16 @@ export class RemoteStorage {
   async configure(settings: RemoteStorageSettings | undefined): Promise<void> {
     if (settings === undefined) return;
     const { write, read, agent, externalLabels, nameScheme } = settings;
-    if (write.length + read.length === 0 && this.#writer === undefined) return;
-    const { RemoteWriter, deleteSentSamples } = await import('../../remote_storage/index.ts');
+    if (write.length + read.length === 0 && (this.#writer ?? this.#reader) === undefined) return;
+    const { RemoteReader, RemoteWriter, deleteSentSamples } = await import('../../remote_storage/index.ts');
     if (this.#isStopped) return;
     if (write.length > 0)
       this.#writer ??= new RemoteWriter({ ...this.#deps, metadata: () => this.#metadata() });
+    if (read.length > 0) this.#reader ??= new RemoteReader(this.#deps);
     const writer = this.#writer;
     writer?.configure(write, { externalLabels, nameScheme });
+    this.#reader?.configure(settings);
+    for (const reader of this.#deps.readers) reader.externalSources = this.#reader?.sources;
     if (agent !== undefined && writer !== undefined)
       this.#agent ??= deleteSentSamples(agent, {
         ...this.#deps,
@@ -64,6 +68,7 @@ export class RemoteStorage {
     this.#isStopped = true;
     this.#agent?.cancel();
     this.#writer?.stop();
+    this.#reader?.stop();
   }
 
   #metadata(): ReadonlyMap<string, BatchMetadata> {

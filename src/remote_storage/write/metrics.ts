@@ -1,22 +1,19 @@
-/** The `prometheus_remote_storage_*` metrics of one worker. The node adds them up, or takes the maximum where noted. */
+/** The remote write metrics of one worker. The node adds them up, or takes the maximum where noted. */
 import { Counter, Gauge, Histogram, type Registry } from '../../base/index.ts';
-import type { Counts } from './chunk.ts';
+import { type Counts, noCounts } from './chunk.ts';
 
 const labelNames = ['remote_name', 'url'] as const;
-type QueueLabel = (typeof labelNames)[number];
-type QueueLabels = Readonly<Record<QueueLabel, string>>;
+type QueueLabels = Readonly<Record<(typeof labelNames)[number], string>>;
 type Kind = keyof Counts;
 type Outcome = 'sent' | 'failed' | 'retried';
 
 const kinds: readonly Kind[] = ['samples', 'histograms', 'exemplars'];
-const outcomes: readonly Outcome[] = ['sent', 'failed', 'retried'];
 const dropReasons = ['dropped_series', 'too_old', 'nhcb_in_rw1_not_supported'];
 
 /** What a queue reports when metrics are collected. */
 export interface QueueStatus {
   readonly pending: Counts;
   readonly lagSeconds: number;
-  readonly highestMs: number;
   readonly requests: number;
   readonly capacity: number;
   readonly minShards: number;
@@ -24,106 +21,143 @@ export interface QueueStatus {
   readonly maxSamplesPerSend: number;
 }
 
+const names = {
+  sent: {
+    samples: 'prometheus_remote_storage_samples_total',
+    histograms: 'prometheus_remote_storage_histograms_total',
+    exemplars: 'prometheus_remote_storage_exemplars_total',
+    metadata: 'prometheus_remote_storage_metadata_total',
+  },
+  failed: {
+    samples: 'prometheus_remote_storage_samples_failed_total',
+    histograms: 'prometheus_remote_storage_histograms_failed_total',
+    exemplars: 'prometheus_remote_storage_exemplars_failed_total',
+    metadata: 'prometheus_remote_storage_metadata_failed_total',
+  },
+  retried: {
+    samples: 'prometheus_remote_storage_samples_retried_total',
+    histograms: 'prometheus_remote_storage_histograms_retried_total',
+    exemplars: 'prometheus_remote_storage_exemplars_retried_total',
+    metadata: 'prometheus_remote_storage_metadata_retried_total',
+  },
+  dropped: {
+    samples: 'prometheus_remote_storage_samples_dropped_total',
+    histograms: 'prometheus_remote_storage_histograms_dropped_total',
+    exemplars: 'prometheus_remote_storage_exemplars_dropped_total',
+  },
+  pending: {
+    samples: 'prometheus_remote_storage_samples_pending',
+    histograms: 'prometheus_remote_storage_histograms_pending',
+    exemplars: 'prometheus_remote_storage_exemplars_pending',
+  },
+  incoming: {
+    samples: 'prometheus_remote_storage_samples_in_total',
+    histograms: 'prometheus_remote_storage_histograms_in_total',
+    exemplars: 'prometheus_remote_storage_exemplars_in_total',
+  },
+  bytes: {
+    samples: 'prometheus_remote_storage_bytes_total',
+    metadata: 'prometheus_remote_storage_metadata_bytes_total',
+  },
+} as const;
+
+const settingNames = {
+  minShards: 'prometheus_remote_storage_shards_min',
+  maxShards: 'prometheus_remote_storage_shards_max',
+  capacity: 'prometheus_remote_storage_shard_capacity',
+  maxSamplesPerSend: 'prometheus_remote_storage_max_samples_per_send',
+} as const;
+
 const seconds = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000));
 
 export class WriteMetrics {
-  readonly outcomes: Readonly<Record<Outcome, Readonly<Record<Kind | 'metadata', Counter<QueueLabel>>>>>;
-  readonly dropped: Readonly<Record<Kind, Counter<QueueLabel | 'reason'>>>;
-  readonly bytes: Counter<QueueLabel>;
-  readonly metadataBytes: Counter<QueueLabel>;
-  readonly duration: Histogram<QueueLabel>;
+  readonly outcomes: Readonly<Record<Outcome, Record<Kind | 'metadata', Counter>>>;
+  readonly dropped: Record<Kind, Counter>;
+  readonly bytes: Record<'samples' | 'metadata', Counter>;
+  readonly duration: Histogram;
   readonly queues: Set<QueueMetrics> = new Set();
   /** Of all that owned shards have accepted. */
-  readonly incoming: Counts = { samples: 0, histograms: 0, exemplars: 0 };
+  readonly incoming: Counts = noCounts();
   highestMs = 0;
   readonly #registers: Registry[];
 
   constructor(registry: Registry) {
-    const registers = [registry];
-    this.#registers = registers;
-    const counter = (name: string, help: string, ...more: string[]): Counter =>
-      new Counter({
-        name: `prometheus_remote_storage_${name}_total`,
-        help,
-        labelNames: [...labelNames, ...more],
-        registers,
-      });
-    const byKind = (suffix: string, help: string, ...more: string[]): Record<Kind, Counter> => ({
-      samples: counter(`samples${suffix}`, `Samples ${help}`, ...more),
-      histograms: counter(`histograms${suffix}`, `Native histograms ${help}`, ...more),
-      exemplars: counter(`exemplars${suffix}`, `Exemplars ${help}`, ...more),
-    });
-    const withMetadata = (suffix: string, help: string): Record<Kind | 'metadata', Counter> => ({
-      ...byKind(suffix, help),
-      metadata: counter(`metadata${suffix}`, `Metadata entries ${help}`),
-    });
+    this.#registers = [registry];
     this.outcomes = {
-      sent: withMetadata('', 'sent to remote storage.'),
-      failed: withMetadata('_failed', 'that remote storage refused for good.'),
-      retried: withMetadata('_retried', 'sent again after a recoverable error.'),
+      sent: this.#counters(names.sent, 'Total sent to remote storage, including retries'),
+      failed: this.#counters(names.failed, 'Total that remote storage refused for good'),
+      retried: this.#counters(names.retried, 'Total sent again after a recoverable error'),
     };
-    this.dropped = byKind('_dropped', 'that were not sent, by reason.', 'reason');
-    this.bytes = counter('bytes', 'Compressed bytes of samples sent.');
-    this.metadataBytes = counter('metadata_bytes', 'Compressed bytes of metadata sent.');
+    this.dropped = this.#counters(names.dropped, 'Total not sent, by reason', 'reason');
+    this.bytes = this.#counters(names.bytes, 'Compressed bytes sent to remote storage');
     this.duration = new Histogram({
       name: 'prometheus_remote_storage_sent_batch_duration_seconds',
       help: 'Duration of requests to remote storage.',
       labelNames,
       buckets: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 60, 120, 300],
-      registers,
+      registers: this.#registers,
     });
     this.#registerGauges();
     this.#registerIncoming();
   }
 
+  #counters<K extends string>(
+    byKind: Record<K, string>,
+    help: string,
+    ...more: string[]
+  ): Record<K, Counter> {
+    const options = { labelNames: [...labelNames, ...more], registers: this.#registers };
+    const counters = Object.entries<string>(byKind).map(([kind, name]) => [
+      kind,
+      new Counter({ name, help: `${help}: ${kind}.`, ...options }),
+    ]);
+    return Object.fromEntries(counters);
+  }
+
+  #gauge(name: string, help: string, aggregator: 'sum' | 'max', read: (queue: QueueMetrics) => number): void {
+    const gauge: Gauge = new Gauge({
+      ...{ name, help, aggregator, labelNames, registers: this.#registers },
+      collect: () => {
+        gauge.reset();
+        for (const queue of this.queues) gauge.set(queue.labels, read(queue));
+      },
+    });
+  }
+
   #registerGauges(): void {
-    const gauge = (
-      name: string,
-      help: string,
-      aggregator: 'sum' | 'max',
-      read: (queue: QueueMetrics) => number,
-    ): void => {
-      const metric: Gauge<QueueLabel> = new Gauge({
-        ...{ name, help, aggregator, labelNames, registers: this.#registers },
-        collect: () => {
-          metric.reset();
-          for (const queue of this.queues) metric.set(queue.labels, read(queue));
-        },
-      });
-    };
-    const own = (
-      name: string,
-      help: string,
-      aggregator: 'sum' | 'max',
-      read: (status: QueueStatus) => number,
-    ): void => gauge(`prometheus_remote_storage_${name}`, help, aggregator, (queue) => read(queue.status()));
     for (const kind of kinds)
-      own(
-        `${kind}_pending`,
-        `The number of ${kind} queued in memory.`,
+      this.#gauge(
+        names.pending[kind],
+        `Queued in memory: ${kind}.`,
         'sum',
-        ({ pending }) => pending[kind],
+        (queue) => queue.status().pending[kind],
       );
-    own('shards', 'Requests in flight.', 'sum', ({ requests }) => requests);
-    own('shards_min', 'The configured min_shards.', 'max', ({ minShards }) => minShards);
-    own('shards_max', 'The configured max_shards.', 'max', ({ maxShards }) => maxShards);
-    own('shard_capacity', 'The configured capacity.', 'max', ({ capacity }) => capacity);
-    own(
-      'max_samples_per_send',
-      'The configured max_samples_per_send.',
+    for (const setting of Object.keys(settingNames) as (keyof typeof settingNames)[])
+      this.#gauge(
+        settingNames[setting],
+        'As set in queue_config.',
+        'max',
+        (queue) => queue.status()[setting],
+      );
+    this.#gauge(
+      'prometheus_remote_storage_shards',
+      'Requests in flight.',
+      'sum',
+      (queue) => queue.status().requests,
+    );
+    this.#gauge(
+      'prometheus_remote_storage_queue_highest_timestamp_seconds',
+      'Highest timestamp accepted.',
       'max',
-      (one) => one.maxSamplesPerSend,
+      () => seconds(this.highestMs),
     );
-    own('queue_highest_timestamp_seconds', 'Highest timestamp to be sent.', 'max', (one) =>
-      seconds(one.highestMs),
-    );
-    gauge(
+    this.#gauge(
       'prometheus_remote_storage_queue_highest_sent_timestamp_seconds',
       'Highest timestamp sent.',
       'max',
-      ({ highestSentMs }) => seconds(highestSentMs),
+      (queue) => seconds(queue.highestSentMs),
     );
-    gauge(
+    this.#gauge(
       'torchring_remote_storage_lag_seconds',
       'How far the slowest shard is behind in sending.',
       'max',
@@ -141,8 +175,8 @@ export class WriteMetrics {
     });
     for (const kind of kinds) {
       const counter: Counter = new Counter({
-        name: `prometheus_remote_storage_${kind}_in_total`,
-        help: `The number of ${kind} that shards owned by this node have accepted.`,
+        name: names.incoming[kind],
+        help: `Total that shards owned by this node have accepted: ${kind}.`,
         registers: this.#registers,
         collect: () => {
           counter.reset();
@@ -175,7 +209,7 @@ export class QueueMetrics {
 
   countMetadata(outcome: Outcome, entries: number, bytes = 0): void {
     this.#all.outcomes[outcome].metadata.inc(this.labels, entries);
-    this.#all.metadataBytes.inc(this.labels, bytes);
+    this.#all.bytes.metadata.inc(this.labels, bytes);
   }
 
   dropped(reason: string, counts: Counts): void {
@@ -184,7 +218,7 @@ export class QueueMetrics {
   }
 
   sentBytes(bytes: number): void {
-    this.#all.bytes.inc(this.labels, bytes);
+    this.#all.bytes.samples.inc(this.labels, bytes);
   }
 
   readonly observeDuration = (duration: number): void => this.#all.duration.observe(this.labels, duration);
@@ -196,12 +230,7 @@ export class QueueMetrics {
       for (const reason of dropReasons) this.#all.dropped[kind].remove({ ...this.labels, reason });
   }
 
-  #counters(): Counter<QueueLabel>[] {
-    const { bytes, metadataBytes } = this.#all;
-    return [
-      bytes,
-      metadataBytes,
-      ...outcomes.flatMap((outcome) => Object.values(this.#all.outcomes[outcome])),
-    ];
+  #counters(): Counter[] {
+    return [this.#all.bytes, ...Object.values(this.#all.outcomes)].flatMap((byKind) => Object.values(byKind));
   }
 }

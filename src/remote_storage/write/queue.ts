@@ -276,7 +276,6 @@ export class Queue {
       ...this.config.queueConfig,
       pending,
       lagSeconds: Math.max(0, this.#deps.clock.nowMs() - progressMs) / 1000,
-      highestMs: this.#deps.metrics.highestMs,
       requests: this.#requests,
     };
   }
