@@ -89,7 +89,10 @@ async function rulesOf(url: string): Promise<unknown> {
     limit,
     rules: list.map(({ evaluationTime: _time, lastEvaluation: _last, alerts, ...rest }) => ({
       ...rest,
-      alerts: alerts?.map(({ activeAt: _activeAt, ...alert }) => alert),
+      // Prometheus lists a rule's alerts in random order.
+      alerts: alerts
+        ?.map(({ activeAt: _activeAt, ...alert }) => alert)
+        .sort((a, b) => labelText(a.labels).localeCompare(labelText(b.labels))),
     })),
   }));
 }
