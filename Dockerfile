@@ -1,25 +1,36 @@
-# One image for every node.
-FROM node:24-bookworm-slim AS build
+# One image for every node. The stages are separate so that a change to the server repeats neither the install nor the UI build.
+FROM node:24-bookworm-slim AS dependencies
 WORKDIR /app
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
-COPY . .
+
+FROM dependencies AS runtime-dependencies
 # The base image has Node 24, so the packaged copy is not needed.
-RUN node build/prepare.mjs \
-  && npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
+RUN npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
   && rm -rf node_modules/node-linux-* node_modules/.bin/node
+
+FROM dependencies AS build
+COPY tsconfig.json ./
+COPY ui ./ui
+RUN node_modules/.bin/vite build ui
+COPY bin ./bin
+COPY build ./build
+COPY proto ./proto
+COPY src ./src
+RUN node build/bundle.mjs server >/dev/null
 
 FROM node:24-bookworm-slim
 WORKDIR /app
-ENV NODE_ENV=production
-COPY --from=build /app/node_modules ./node_modules
+ENV NODE_ENV=production PATH=/app/bin:$PATH
+RUN mkdir -p /data /cluster /targets /etc/torchring/targets \
+  && chown node:node /data /cluster /targets /etc/torchring/targets
+COPY --from=runtime-dependencies /app/node_modules ./node_modules
 COPY package.json LICENSE ./
 COPY bin ./bin
-COPY --from=build /app/dist/server ./dist/server
 COPY --from=build /app/dist/ui ./dist/ui
-COPY docker/announce.ts ./docker/
+COPY --from=build /app/dist/server ./dist/server
 COPY docker/prometheus.yml /etc/torchring/prometheus.yml
-RUN mkdir -p /data /etc/torchring/targets && chown node:node /data /etc/torchring/targets
+COPY docker ./docker
 USER node
 VOLUME /data
 # HTTP API, Alertmanager API, pushgateway, other nodes

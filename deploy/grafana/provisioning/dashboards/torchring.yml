@@ -1,0 +1,7 @@
+apiVersion: 1
+providers:
+  - name: Torchring
+    type: file
+    folder: Torchring
+    options:
+      path: /etc/torchring/dashboards

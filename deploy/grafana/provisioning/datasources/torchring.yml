@@ -1,0 +1,20 @@
+apiVersion: 1
+datasources:
+  - name: Torchring
+    uid: torchring
+    type: prometheus
+    access: proxy
+    url: http://proxy:9090
+    isDefault: true
+    jsonData:
+      prometheusType: Prometheus
+      prometheusVersion: 3.5.0
+      # $__rate_interval is at least four times this. Keep it at the longest scrape_interval.
+      timeInterval: 15s
+  - name: Torchring alerts
+    uid: torchring-alerts
+    type: alertmanager
+    access: proxy
+    url: http://proxy:9090/alertmanager
+    jsonData:
+      implementation: prometheus

@@ -1,0 +1,33 @@
+/** The calls of `/api/v1/cluster` that the drainer needs. All reject with a message for the log. */
+import type { ClusterAction, ClusterView } from '../../src/api/index.ts';
+
+const deadlineMs = 10_000;
+
+export class ClusterApi {
+  readonly #url: string;
+
+  constructor(url: string) {
+    this.#url = `${url}/api/v1/cluster`;
+  }
+
+  async view(): Promise<ClusterView> {
+    return (JSON.parse(await this.#request('GET', this.#url)) as { data: ClusterView }).data;
+  }
+
+  async change(action: ClusterAction, id: string): Promise<void> {
+    await this.#request('POST', `${this.#url}/${action}?${new URLSearchParams({ id })}`);
+  }
+
+  async #request(method: string, url: string): Promise<string> {
+    // A connection per request, so that the proxy can choose another node.
+    const options = { method, headers: { connection: 'close' }, signal: AbortSignal.timeout(deadlineMs) };
+    const response = await fetch(url, options).catch((error: Error) => {
+      throw new Error(
+        `${method} ${url}: ${error.cause instanceof Error ? error.cause.message : error.message}`,
+      );
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${method} ${url}: ${response.status} ${text.trim()}`);
+    return text;
+  }
+}

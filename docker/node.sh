@@ -1,0 +1,77 @@
+#!/bin/bash
+# Entry point of a node in docker-compose.cluster.yml. Compose cannot give each replica a named volume, so all nodes share
+# one, and container number N uses the slot /cluster/node-N. drainer/slot.ts describes the files in a slot.
+set -euo pipefail
+[ "${1-}" = node ] || exec torchring "$@"
+
+fail() {
+  echo "torchring: $*" >&2
+  exit 2
+}
+
+# Docker's DNS returns the container's name, PROJECT-SERVICE-NUMBER. /etc/hosts has only its ID.
+container_number() {
+  local address
+  for address in $(hostname -I); do
+    if [[ $(getent -s dns hosts "$address") =~ ^[^\ ]+\ +[^.\ ]+[-_]([0-9]+)(\.|\ |$) ]]; then
+      echo "${BASH_REMATCH[1]}"
+      return
+    fi
+  done
+  fail 'cannot find the number of this container in DNS; start nodes with "docker compose up"'
+}
+
+# Writes standard input to a file that no reader sees half written.
+write_file() {
+  (umask 077 && cat >"$1.$HOSTNAME")
+  sync "$1.$HOSTNAME"
+  mv "$1.$HOSTNAME" "$1"
+}
+
+# Release 0.1.0 kept the data in an anonymous volume, which Compose passes on to the container that replaces it.
+move_anonymous_volume() {
+  if [ ! -e "$slot/data" ]; then
+    echo "Moving the data of the anonymous volume to $slot/data" >&2
+    rm -rf "$slot/incoming"
+    cp -a /data "$slot/incoming"
+    sync -f "$slot/incoming"
+    mv "$slot/incoming" "$slot/data"
+    sync "$slot"
+  elif ! cmp -s /data/node.json "$slot/data/node.json"; then
+    echo "The anonymous volume at /data has the data of another node; import it with docker/import-volumes.sh" >&2
+    return
+  fi
+  rm /data/node.json
+  find /data -mindepth 1 -delete
+}
+
+trap 'exit 0' TERM INT
+name=node-$(container_number)
+slot=/cluster/$name
+mkdir -p "$slot"
+
+exec 7>/cluster/secret.lock
+flock 7
+[ -s /cluster/secret ] || od -An -N32 -tx1 /dev/urandom | tr -d ' \n' | write_file /cluster/secret
+exec 7>&-
+
+exec 8>"$slot/claim.lock" 9>"$slot/data.lock"
+flock -w 30 8 || fail "another container uses $slot"
+flock -n 9 || echo "Waiting for the drainer to release $slot" >&2
+flock -w 120 9 || fail "the drainer did not release $slot within 2 minutes"
+rm -f "$slot/stopped"
+[ ! -e /data/node.json ] || move_anonymous_volume
+
+# The drainer starts removed nodes with the same settings, so that retention and replication stay as they are.
+printf '%s\0' "$@" | write_file /cluster/arguments
+{ env -0 | grep -z '^TORCHRING_' || true; } | write_file /cluster/environment
+
+# A directory that was moved here keeps its node ID.
+[ -e "$slot/data/node.json" ] || set -- "$@" "--node.id=$name"
+torchring "$@" "--storage.tsdb.path=$slot/data" &
+node=$!
+trap 'touch "$slot/stopped"; kill -TERM $node' TERM INT
+trap 'kill -HUP $node' HUP
+# A signal interrupts the wait.
+while kill -0 $node 2>/dev/null; do wait $node || true; done
+wait $node

@@ -1,0 +1,54 @@
+/** The shipped configuration is valid, and each alert about Torchring has a passing unit test and a runbook entry. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { parse } from 'yaml';
+import { realTool, skipWithoutPeers } from '../peers/programs.ts';
+
+const root = new URL('../../', import.meta.url);
+const read = (path: string) => readFileSync(new URL(path, root), 'utf8');
+const torchring = async (...words: string[]) =>
+  (await promisify(execFile)(process.execPath, ['bin/torchring', ...words], { cwd: root })).stdout;
+
+const testFile = 'deploy/rules/torchring_test.yml';
+
+test('the compose configuration is valid', async () => {
+  assert.match(await torchring('check', 'config', 'deploy/compose/prometheus.yml'), /SUCCESS/);
+  assert.match(await torchring('check', 'alertmanager', 'deploy/compose/alertmanager.yml'), /SUCCESS/);
+});
+
+test('the rule tests pass', async () => {
+  assert.match(await torchring('test', 'rules', testFile), /SUCCESS/);
+});
+
+test('the rule tests pass in promtool', { skip: skipWithoutPeers }, async () => {
+  const { exitCode, output } = await realTool('promtool', [
+    'test',
+    'rules',
+    new URL(testFile, root).pathname,
+  ]);
+  assert.equal(exitCode, 0, output);
+});
+
+test('every alert has a runbook entry, and is tested both silent and firing', () => {
+  const rules: { alert: string; annotations: { runbook: string } }[] = parse(
+    read('deploy/rules/torchring.yml'),
+  ).groups[0].rules;
+  const entries = Array.from(read('docs/runbooks.md').matchAll(/^## (.*)$/gm), ([, name]) => name);
+  assert.deepEqual(
+    entries,
+    rules.map(({ alert }) => alert),
+  );
+  const tests: { alert_rule_test: { alertname: string; exp_alerts?: unknown[] }[] }[] = parse(
+    read(testFile),
+  ).tests;
+  for (const { alert, annotations } of rules) {
+    assert.equal(annotations.runbook, `docs/runbooks.md#${alert.toLowerCase()}`);
+    const cases = tests
+      .flatMap(({ alert_rule_test }) => alert_rule_test)
+      .filter(({ alertname }) => alertname === alert);
+    assert.equal(new Set(cases.map(({ exp_alerts }) => exp_alerts === undefined)).size, 2, alert);
+  }
+});
