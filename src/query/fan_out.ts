@@ -43,7 +43,7 @@ export class FanOut {
    * What is needed for series that pass the matchers, a few shards each, where all of it lies in this thread; else none. It is
    * opened at once, so that no table can move before.
    */
-  parts(matchers: readonly Matcher[]): readonly Storage[] {
+  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
     // Nobody would know when the last of them is read.
     if (this.#calls !== undefined) return [];
     const assignment = narrowed(this.#replicas.assignment(), pinnedShards([matchers], this.#replicas));
@@ -53,6 +53,7 @@ export class FanOut {
         assignment.whole,
         matchers,
         true,
+        spanMs,
       );
     } catch (error) {
       if (error instanceof StaleTableError) return [];
@@ -151,12 +152,13 @@ export class Attempt {
     sets: readonly ShardsAt[],
     matchers: readonly Matcher[],
     isOpenedNow: boolean,
+    spanMs: number | undefined,
   ): readonly Storage[] {
     const { near, far } = this.split(sets);
     const [all] = near;
     // Of several nodes two may have samples of the same series.
     if (all === undefined || far.length > 0 || near.length > 1) return [];
-    const groups = this.#replicas.near?.groups(all.shards, matchers) ?? [];
+    const groups = this.#replicas.near?.groups(all.shards, matchers, spanMs) ?? [];
     return groups.map((shards) => {
       const at = { nodeId: all.nodeId, shards };
       const opened = isOpenedNow ? this.open(at) : undefined;

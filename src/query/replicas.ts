@@ -51,7 +51,11 @@ export interface NearReplicas {
   /** Those of the given shards that lie here. */
   shardsOf(at: ShardsAt): readonly number[];
   /** The shards in groups that are worth reading one after the other. */
-  groups(shards: readonly number[], matchers: readonly Matcher[]): readonly (readonly number[])[];
+  groups(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    spanMs?: number,
+  ): readonly (readonly number[])[];
   /** Throws StaleTableError when any of them has moved since `tableVersion`. */
   open(shards: readonly number[], tableVersion: number): OpenShards;
 }

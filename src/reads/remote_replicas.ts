@@ -37,8 +37,12 @@ class OwnShards implements NearReplicas {
     return nodeId === this.#view.self ? this.#hosted.ownOf(shards) : [];
   }
 
-  groups(shards: readonly number[], matchers: readonly Matcher[]): readonly (readonly number[])[] {
-    return this.#hosted.groups(shards, matchers);
+  groups(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    spanMs?: number,
+  ): readonly (readonly number[])[] {
+    return this.#hosted.groups(shards, matchers, spanMs);
   }
 
   open(shards: readonly number[], tableVersion: number): OpenShards {
