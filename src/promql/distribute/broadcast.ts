@@ -80,7 +80,7 @@ export function joinedStorage(
         throw new SeriesApartError();
       return series;
     },
-    parts: (matchers) => (isParted ? (inner.parts?.(matchers) ?? []).map(guarded) : []),
+    parts: (...wanted) => (isParted ? (inner.parts?.(...wanted) ?? []).map(guarded) : []),
   });
   return guarded(storage);
 }
