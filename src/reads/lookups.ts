@@ -6,6 +6,7 @@ import type { Clock } from '../base/index.ts';
 import type { Labels } from '../model/index.ts';
 import { type Engine, exprToJson, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
 import {
+  type ExternalSources,
   findDistinct,
   findExemplars,
   findSeries,
@@ -13,6 +14,7 @@ import {
   IncompleteAnswerError,
   type Replicas,
   retentionWarnings,
+  withExternalLabels,
 } from '../query/index.ts';
 import type { AnswerMessage, LookupSpec } from './messages.ts';
 import type { AskingQuery } from './remote_replicas.ts';
@@ -25,6 +27,8 @@ const truncated = 'results truncated due to limit';
 const encoder = new TextEncoder();
 
 export class Lookups {
+  /** Set while `remote_read` is configured. */
+  externalSources: ExternalSources | undefined;
   readonly #replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas;
   readonly #clock: Clock;
   /** Parses with the features that are enabled. */
@@ -93,9 +97,11 @@ export class Lookups {
     const replicas = this.#replicasFor(deadlineMs, spec);
     const uneven = retentionWarnings(replicas.unevenRetention ?? [], [request]);
     if (spec.what === 'series') {
-      const found = await findSeries(replicas, request, signal);
+      const own = await findSeries(replicas, request, signal);
+      const found = await withExternalLabels(own, this.externalSources, request, signal);
       const data = await this.#listOf(found.values, labelsJson, signal);
-      return { data, warnings: [...warningsOf(found, spec), ...uneven], infos: [] };
+      const warnings = [...warningsOf(found, spec), ...uneven, ...(found.externalWarnings ?? [])];
+      return { data, warnings, infos: [] };
     }
     const found = await findStrings(
       replicas,

@@ -29,7 +29,7 @@ export const roomImports: Readonly<Record<string, readonly string[]>> = {
   'src/ingest': ['src/shards'],
   'src/reads': ['src/shards'],
   'src/replication': ['src/ingest'],
-  'src/remote_storage': ['src/scrape', 'src/shards'],
+  'src/remote_storage': ['src/promdata', 'src/scrape', 'src/shards'],
   'src/promdata': ['src/remote'],
   'src/migrate': ['src/promdata', 'src/scrape', 'src/transfer'],
   'src/transfer': ['src/replication'],

@@ -168,7 +168,7 @@ export async function startWorker(
   };
   const remoteStorage: RemoteStorage = new RemoteStorage({
     ...parts,
-    readers: [parts.queries],
+    readers: [parts.queries, parts.lookups],
     workers: layout.workers,
     version,
   });
