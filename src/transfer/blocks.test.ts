@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { seededRandom } from '../base/index.ts';
-import { Labels, type SeriesColumns } from '../model/index.ts';
+import { Labels, type SeriesColumns, WriteBatchBuilder } from '../model/index.ts';
 import { encodeBlock, openStoreDirectory, PortableBlock } from '../tsdb/index.ts';
 import { ManualClock, storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
@@ -29,7 +29,10 @@ async function shown(series: AsyncIterable<SeriesColumns>): Promise<string[]> {
   return lines;
 }
 
-function writerTo(send: (shard: number, block: PortableBlock) => Promise<boolean>, shardOf: WriteTarget['shardOf']) {
+function writerTo(
+  send: (shard: number, block: PortableBlock) => Promise<boolean>,
+  shardOf: WriteTarget['shardOf'],
+) {
   const take: WriteTarget['send'] = async (shard, bytes) => {
     const block = new PortableBlock(bytes);
     const isTaken = await send(shard, block);
@@ -106,16 +109,27 @@ test('a changed block is refused, and with a matching outer checksum never yield
 });
 
 test('stored series are read in groups from any position, and compared sample by sample', async (context) => {
-  const options = storeOptions({ retentionMs: 0, clock: pausing.clock, openEngine: new MemoryDisk().openEngine });
+  const options = storeOptions({
+    retentionMs: 0,
+    clock: pausing.clock,
+    openEngine: new MemoryDisk().openEngine,
+  });
   const directory = await openStoreDirectory('unused', options);
   context.after(() => directory.close());
   const store = await directory.openShard(0);
   const odd = ['', 'a|b', 'a', 'b', '.*', '(\n'];
   const labelsAt = (i: number) => ({
     ...{ __name__: `m${Math.floor(i / 36)}` },
-    ...Object.fromEntries([['A', odd[i % 6]], ['z', odd[Math.floor(i / 6) % 6]]].filter(([, value]) => value)),
+    ...Object.fromEntries(
+      [
+        ['A', odd[i % 6]],
+        ['z', odd[Math.floor(i / 6) % 6]],
+      ].filter(([, value]) => value),
+    ),
   });
-  const all = Array.from({ length: 108 }, (_, i) => seriesOf(labelsAt(i), [day.startMs + 1, day.startMs + 2], i));
+  const all = Array.from({ length: 108 }, (_, i) =>
+    seriesOf(labelsAt(i), [day.startMs + 1, day.startMs + 2], i),
+  );
   const blocks: PortableBlock[] = [];
   const writer = writerTo(
     async (_, block) => blocks.push(block) > 0,
@@ -147,4 +161,21 @@ test('stored series are read in groups from any position, and compared sample by
     yield seriesOf({ __name__: 'new' }, [day.startMs + 1]);
   }
   assert.deepEqual(await compareWithStored(store, given(), range), { added: 3, present: 1, conflicting: 1 });
+});
+
+test('the head is found in a few ranges although it has samples that are years apart', async (context) => {
+  const openEngine = new MemoryDisk().openEngine;
+  const directory = await openStoreDirectory('unused', storeOptions({ retentionMs: 0, openEngine }));
+  context.after(() => directory.close());
+  const store = await directory.openShard(0);
+  const times = [nowMs, nowMs + 1, 5 * dayMs];
+  const batch = new WriteBatchBuilder();
+  for (const timeMs of times) batch.add(Labels.fromRecord({ a: 'b' }), timeMs, 1);
+  const appended = store.append(batch.finish(), { epoch: 1, nowMs, bypassOutOfOrder: true });
+  const extents = store.extents();
+  await appended;
+  assert.ok(
+    times.every((timeMs) => extents.some((one) => one.minTimeMs <= timeMs && timeMs <= one.maxTimeMs)),
+  );
+  assert.ok(extents.reduce((sum, { minTimeMs, maxTimeMs }) => sum + maxTimeMs - minTimeMs, 0) <= 2 * dayMs);
 });

@@ -13,6 +13,7 @@ async function coordinate(request: object, responses: Record<string, object>, is
     cluster: {
       table: () => ({ version: 1, shards: [{ owner: 'a', inSync: nodes, replicas: nodes }] }),
       supports: () => isUpgraded,
+      members: () => [{ state: 'dead', meta: { capabilities: [] } }],
       member: () => ({ state: 'alive' }),
     },
     execute: async (node: string, payload: Uint8Array) => {
@@ -29,7 +30,10 @@ const write = { type: 'write', mode: 'ifMissing', placedSince: 0 };
 test('a block that the owner has already is stored again only if a replica lacks some of it', async () => {
   assert.equal((await coordinate(write, { a: { added: 1 } })).calls, 'a ifMissing');
   assert.equal((await coordinate(write, {})).calls, 'a ifMissing, b check, c check');
-  assert.equal((await coordinate(write, { c: { added: 1 } })).calls, 'a ifMissing, b check, c check, a always');
+  assert.equal(
+    (await coordinate(write, { c: { added: 1 } })).calls,
+    'a ifMissing, b check, c check, a always',
+  );
   assert.deepEqual(await coordinate({ ...write, mode: 'check' }, { c: { added: 1 } }), {
     calls: 'a check, b check, c check',
     response: { added: 1 },
@@ -38,15 +42,19 @@ test('a block that the owner has already is stored again only if a replica lacks
 
 test('reads go to the in-sync replica with the longest history', async () => {
   const from = (fromMs: number, replica: string) => ({ ranges: [{ fromMs, replica }] });
-  const { response } = await coordinate({ type: 'ranges' }, { a: from(5, 'a'), b: from(2, 'b'), c: { ranges: [] } });
+  const { response } = await coordinate(
+    { type: 'ranges' },
+    { a: from(5, 'a'), b: from(2, 'b'), c: { ranges: [] } },
+  );
   assert.deepEqual(response, from(2, 'b'));
   const read = { type: 'read', fromMs: 0, toMs: 1 };
   assert.equal((await coordinate({ ...read, replica: 'b' }, {})).calls, 'b');
   assert.equal((await coordinate({ ...read, replica: 'gone' }, {})).calls, 'a');
 });
 
-test('nothing is sent during a rolling upgrade, or for a malformed request', async () => {
+test('nothing is written during a rolling upgrade, or for a malformed request', async () => {
   await assert.rejects(coordinate(write, {}, false), { code: 'unavailable', message: /upgrade all nodes/ });
+  assert.equal((await coordinate({ type: 'count', fromMs: 0, toMs: 1 }, {}, false)).calls, 'a');
   for (const request of [{ ...write, shard: 1 }, { ...write, mode: 'x' }, { type: 'read' }, { type: 'x' }])
     await assert.rejects(coordinate(request, {}), { code: 'bad_data' });
 });

@@ -2,6 +2,7 @@
 import type { FastifyInstance } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
 import { limitBodies } from '../body_budget.ts';
+import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import type { AdminOptions } from './admin_routes.ts';
 
@@ -19,7 +20,8 @@ export async function registerTransferRoute(
 ): Promise<void> {
   if (transfer === undefined) return;
   await app.register(async (route) => {
-    route.addHook('onRequest', async () => {
+    route.addHook('onRequest', async (request) => {
+      assertSameOrigin(request);
       const message = 'admin APIs disabled; start the node with --web.enable-admin-api';
       if (!isAdminEnabled) throw new ApiError('unavailable', message, { status: 500 });
     });
