@@ -10,12 +10,11 @@ import type { ClusterApi } from './cluster_api.ts';
 import { Slot, slotNames } from './slot.ts';
 import { TemporaryNode } from './temporary_node.ts';
 
-const firstPort = 19_000;
 const portsPerNode = 4;
 const restartDelayMs = 10_000;
 
 /** How long a directory may be without its container, which might only be restarting. */
-export function graceMs(wasStopped: boolean, absentNodes: number): number {
+function graceMs(wasStopped: boolean, absentNodes: number): number {
   // The cluster waits as long for a crashed node before it replaces its replicas.
   if (!wasStopped) return 300_000;
   // Two nodes may have both replicas of a shard, or the quorum.
@@ -34,6 +33,9 @@ interface SlotState {
 export interface DrainerOptions {
   readonly volume: string;
   readonly program: string;
+  /** Temporary nodes listen on the ports from this one up. */
+  readonly firstPort: number;
+  readonly monotonicMs: () => number;
   readonly api: ClusterApi;
   readonly log: Logger;
 }
@@ -42,7 +44,7 @@ const statusOf = (view: ClusterView, nodeId: string): string | undefined =>
   view.members.find(({ id }) => id === nodeId)?.status;
 
 /** Whether the cluster needs neither the node's samples nor its vote. */
-export function isDispensable(view: ClusterView, nodeId: string): boolean {
+function isDispensable(view: ClusterView, nodeId: string): boolean {
   const isVoter = view.controlGroup?.voters.includes(nodeId) ?? true;
   return !view.frozen && view.leader !== null && statusOf(view, nodeId) === 'drained' && !isVoter;
 }
@@ -103,8 +105,9 @@ export class Drainer {
   async #drain(state: SlotState, absentNodes: number): Promise<void> {
     const { slot } = state;
     const { api } = this.#options;
-    state.absentSinceMs ??= performance.now();
-    const isDue = performance.now() - state.absentSinceMs >= graceMs(slot.wasStopped(), absentNodes);
+    const nowMs = this.#options.monotonicMs();
+    state.absentSinceMs ??= nowMs;
+    const isDue = nowMs - state.absentSinceMs >= graceMs(slot.wasStopped(), absentNodes);
     if ((state.node === undefined && !isDue) || !slot.lockData()) return;
     const nodeId = slot.nodeId() ?? '';
     const node = this.#runNode(state, nodeId);
@@ -136,7 +139,7 @@ export class Drainer {
       return undefined;
     }
     const used = new Set([...this.#states.values()].map(({ node }) => node?.port));
-    let port = firstPort;
+    let port = this.#options.firstPort;
     while (used.has(port)) port += portsPerNode;
     this.#log(state, 'info', 'Draining a node whose container is gone');
     state.slot.setDrainedId(nodeId);

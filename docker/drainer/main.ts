@@ -16,7 +16,14 @@ const log = pino({
   formatters: { level: (level) => ({ level }) },
 });
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
-const drainer = new Drainer({ volume, program, api: new ClusterApi(url), log });
+const drainer = new Drainer({
+  volume,
+  program,
+  firstPort: 19_000,
+  monotonicMs: () => performance.now(),
+  api: new ClusterApi(url),
+  log,
+});
 
 let isStopping = false;
 for (const signal of ['SIGINT', 'SIGTERM']) {
