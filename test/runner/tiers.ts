@@ -32,7 +32,7 @@ const slow = [
 ];
 
 /** These start real processes and mostly wait for scrapes, elections and timeouts. */
-const mostlyWaiting = ['test/{alerting,cluster,http,limits,peers,remote_storage,repair,replication,scenario}/**'];
+const mostlyWaiting = ['test/{alerting,cluster,http,limits,peers,remote_storage,repair,replication,scenario,transfer}/**'];
 
 /** These check every scrape of a short interval, so a busy neighbour would fail them. */
 const alone = ['test/scenario/reload.test.ts', 'test/peers/{scrape_scripts,side_by_side}.test.ts'];
