@@ -14,7 +14,7 @@ import { DiskState, withRoom } from './disk_state.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import { Expiry } from './expiry.ts';
 import { defaultGossipOptions } from './gossip/options.ts';
-import type { Member } from './gossip/types.ts';
+import { isLiving, type Member } from './gossip/types.ts';
 import { nodeHandlers, type UpperHandlers } from './handlers.ts';
 import type { ClusterHooks, KeyedEntries } from './hooks.ts';
 import { startListener } from './listener.ts';
@@ -23,6 +23,7 @@ import { type ClusterMetrics, clusterMetrics } from './metrics.ts';
 import { type ClusterOptions, checkClusterOptions } from './options.ts';
 import { PeerOutbox } from './outbox.ts';
 import { ownMeta } from './own_meta.ts';
+import { PartitionSide } from './partition_side.ts';
 import { PeerAdmission } from './peer_admission.ts';
 import { PlacementReporter } from './placement_reporter.ts';
 import { Proposer } from './proposer.ts';
@@ -88,6 +89,7 @@ export class ClusterNode {
   #isCurrent = false;
   readonly #expiry: Expiry;
   readonly #takeOverTimer: TakeOverTimer;
+  readonly #reachable: PartitionSide;
   #isTakingOver = false;
   /** Who shares the work here without a majority, in the order of their ids. */
   #side: readonly string[] = [];
@@ -117,6 +119,13 @@ export class ClusterNode {
       propose: (command) => this.propose(command),
     });
     this.#takeOverTimer = new TakeOverTimer(deps.clock, () => void this.#takeOver());
+    this.#reachable = new PartitionSide({
+      selfId: this.nodeId,
+      clock: deps.clock,
+      pool: () => this.#started().pool,
+      members: () => this.members(),
+      onChange: () => this.#updateSide(),
+    });
     this.#expiry = new Expiry({
       ...deps,
       ledState: () => (this.isLeader() ? this.#parts?.group.node.state : undefined),
@@ -349,9 +358,15 @@ export class ClusterNode {
     this.#parts?.membership.setMeta({ configHash });
   }
 
+  /** Asks the leader to give this node's shards to other in-sync replicas. */
+  announceStop(): void {
+    this.#parts?.membership.setMeta({ isStopping: true });
+  }
+
   /** Leaves for good reasons: the others place its shards anew without suspecting a failure. Then stops. */
   async leave(): Promise<void> {
-    if (this.#reachable().length > 1) await this.#voterChanges.resignIfNeededForQuorum();
+    if (this.#reachable.owners().length > 1) await this.#voterChanges.resignIfNeededForQuorum();
+    await this.#voterChanges.stepDown();
     await this.#parts?.membership.leave();
     await this.stop();
   }
@@ -364,6 +379,7 @@ export class ClusterNode {
     this.#expiry.stop();
     this.diskState.stop();
     this.#takeOverTimer.stop();
+    this.#reachable.update(false);
     this.#placement.stop();
     const parts = this.#parts;
     if (parts === undefined) return;
@@ -482,10 +498,15 @@ export class ClusterNode {
     const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
     this.#updateCapabilities();
     group.step({ kind: 'peers', peers: living.map(({ meta }) => meta) });
+    this.#updateSide();
+    this.#subscribers.notify((hooks) => hooks.onMembers?.(members));
+  }
+
+  #updateSide(): void {
     // Who has just come back scrapes nothing until there is a majority, or it goes on without one, too.
     const works = (id: string): boolean =>
       !this.#isTakingOver || this.#side.includes(id) || this.member(id)?.meta.hasUnlistedData === true;
-    const side = withRoom(this.#reachable().filter(works), members);
+    const side = withRoom(this.#reachable.owners().filter(works), this.members());
     const isOther = side.join() !== this.#side.join();
     this.#side = side;
     this.#planTakeOver();
@@ -493,36 +514,32 @@ export class ClusterNode {
       this.#provisional = undefined;
       this.#tableChanged();
     }
-    this.#subscribers.notify((hooks) => hooks.onMembers?.(members));
   }
 
   #updateCapabilities(): void {
     this.#capabilities.update(this.members(), this.#isCurrent ? this.controlMembers() : undefined);
   }
 
-  /** Who may own shards, as far as this node sees. */
-  #reachable(): string[] {
-    return this.members()
-      .filter(({ state, meta }) => (state === 'alive' || state === 'suspect') && meta.role !== 'witness')
-      .map(({ meta }) => meta.id)
-      .sort();
-  }
-
   #planTakeOver(): void {
-    if (!this.#stopped) this.#takeOverTimer.update(this.isFrozen, this.group()?.voters ?? [], this.members());
+    if (this.#stopped) return;
+    this.#reachable.update(this.isFrozen);
+    const unreachable = this.members().flatMap((one) => (this.#reachable.has(one) ? [] : one.meta.id));
+    this.#takeOverTimer.update(this.isFrozen, this.group()?.voters ?? [], unreachable);
   }
 
   /** First it is written down, and told, that there will be data here that the table does not know of. */
   async #takeOver(): Promise<void> {
     const { group, disk, unlisted } = this.#started();
-    const others = this.#reachable().filter((id) => id !== this.nodeId);
+    const others = this.members().filter(
+      ({ state, meta }) => isLiving(state) && meta.role !== 'witness' && meta.id !== this.nodeId,
+    );
     // A witness stores nothing.
     if (this.#options.role !== 'witness')
-      await Promise.all([unlisted.begin(), askToNote(others.map((id) => this.client(id)))]);
+      await Promise.all([unlisted.begin(), askToNote(others.map(({ meta }) => this.client(meta.id)))]);
     if (this.#stopped || !this.isFrozen) return;
     this.#deps.log.warn('No quorum: taking over the shards of unreachable nodes');
     this.#isTakingOver = true;
-    this.#side = withRoom(this.#reachable(), this.members());
+    this.#side = withRoom(this.#reachable.owners(), this.members());
     this.#logged = disk.isFresh ? undefined : group.node.loggedTable();
     this.#provisional = undefined;
     this.#tableChanged();

@@ -4,7 +4,7 @@ export { spaceLimits } from './control/bounded_space.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';
-export type { Member, MemberMeta, MemberState, NodeRole } from './gossip/types.ts';
+export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
 export type { UpperHandlers } from './handlers.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';
 export type { ClusterOptions } from './options.ts';

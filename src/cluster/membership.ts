@@ -4,7 +4,13 @@
  */
 import type { Clock, Logger, Random, Timer } from '../base/index.ts';
 import type { Calls } from '../rpc/index.ts';
-import { LogThrottle, resolveAddresses, TransportError, transportErrorCodes } from '../rpc/index.ts';
+import {
+  isConnectionRefused,
+  LogThrottle,
+  resolveAddresses,
+  TransportError,
+  transportErrorCodes,
+} from '../rpc/index.ts';
 import { GossipNode } from './gossip/gossip_node.ts';
 import type { GossipOptions } from './gossip/options.ts';
 import type {
@@ -78,6 +84,9 @@ export class Membership {
   }
 
   start(): void {
+    this.#deps.pool.onDisconnect((address) => {
+      if (!this.#stopped) this.#step({ kind: 'disconnected', address, isRefused: false });
+    });
     this.#step({ kind: 'tick' });
   }
 
@@ -154,7 +163,7 @@ export class Membership {
         case 'changed':
           changed = true;
           this.#logChange(effect.member, effect.previous);
-          this.#abandonDead(effect.member, effect.previous);
+          this.#updateConnection(effect.member, effect.previous);
           break;
         case 'probeFailed':
           this.#deps.metrics.probeFailures.inc();
@@ -216,6 +225,7 @@ export class Membership {
         this.#deps.log.warn({ address, err: error.message }, 'TLS handshake with a peer failed; retrying');
       this.#warnIfLonely(address, error);
       this.#step({ kind: 'unreachable', address });
+      if (isConnectionRefused(error)) this.#step({ kind: 'disconnected', address, isRefused: true });
     }
   }
 
@@ -237,8 +247,9 @@ export class Membership {
     }
   }
 
-  #abandonDead({ meta, state }: Member, previous: MemberState | undefined): void {
+  #updateConnection({ meta, state }: Member, previous: MemberState | undefined): void {
     if (state === 'dead' && previous !== 'dead') this.#deps.pool.abandon(meta.advertiseAddress);
+    if (state === 'alive') this.#deps.pool.resetBackoff(meta.advertiseAddress);
   }
 
   #logChange({ meta, state }: Member, previous: MemberState | undefined): void {

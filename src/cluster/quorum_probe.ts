@@ -4,8 +4,7 @@ import {
   ProposeRequestSchema,
   ProposeResponse_Status as Status,
 } from '../../proto/gen/torchring/v1/raft_pb.ts';
-import { errorText } from '../base/index.ts';
-import type { Calls } from '../rpc/index.ts';
+import { type Calls, isConnectionRefused } from '../rpc/index.ts';
 import { quorumOf } from './raft/progress.ts';
 
 const probeDeadlineMs = 1_000;
@@ -13,18 +12,22 @@ const probeDeadlineMs = 1_000;
 /** `elsewhere`: a voter has a leader. `unknown`: the silent voters are enough for a quorum. `lost`: they are not. */
 export type QuorumVerdict = 'elsewhere' | 'unknown' | 'lost';
 
-type VoterState = 'hasLeader' | 'leaderless' | 'stopped' | 'silent';
+type NodeState = 'hasLeader' | 'leaderless' | 'stopped' | 'silent';
 
-async function probeVoter(pool: Pick<Calls, 'call'>, address: string | undefined): Promise<VoterState> {
+/** Never rejects. */
+export async function probeNode(
+  pool: Pick<Calls, 'call'>,
+  address: string | undefined,
+  deadlineMs: number,
+): Promise<NodeState> {
   if (address === undefined) return 'silent';
   try {
     // An empty proposal appends nothing, and every release responds to it with its leader.
     const request = create(ProposeRequestSchema);
-    const { status, leader } = await pool.call(address, 'propose', request, { deadlineMs: probeDeadlineMs });
+    const { status, leader } = await pool.call(address, 'propose', request, { deadlineMs });
     return status === Status.COMMITTED || leader !== '' ? 'hasLeader' : 'leaderless';
   } catch (error) {
-    // The host is reachable and nothing listens there.
-    return /ECONNREFUSED|connection refused/.test(errorText(error)) ? 'stopped' : 'silent';
+    return isConnectionRefused(error) ? 'stopped' : 'silent';
   }
 }
 
@@ -34,7 +37,7 @@ export async function probeQuorum(
   addresses: readonly (string | undefined)[],
   voterCount: number,
 ): Promise<QuorumVerdict> {
-  const states = await Promise.all(addresses.map((address) => probeVoter(pool, address)));
+  const states = await Promise.all(addresses.map((address) => probeNode(pool, address, probeDeadlineMs)));
   if (states.includes('hasLeader')) return 'elsewhere';
   return states.filter((state) => state === 'silent').length < quorumOf(voterCount) ? 'lost' : 'unknown';
 }

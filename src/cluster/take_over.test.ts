@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Clock } from '../base/index.ts';
-import type { Member, MemberState } from './gossip/types.ts';
 import { TakeOverTimer } from './take_over.ts';
-
-const members = (states: Readonly<Record<string, MemberState>>): Member[] =>
-  Object.entries(states).map(([id, state]) => ({ meta: { id }, state }) as Member);
 
 /** A timer that counts how often it was time, on a clock that is moved by hand. */
 function scene(): { timer: TakeOverTimer; pass: (ms: number) => number } {
@@ -38,9 +34,9 @@ function scene(): { timer: TakeOverTimer; pass: (ms: number) => number } {
 }
 
 test('an election is waited for as long as enough voters are there, or may come', () => {
-  for (const known of [members({ a: 'alive', b: 'alive', c: 'dead' }), members({ a: 'alive' })]) {
+  for (const unreachable of [['c'], []]) {
     const { timer, pass } = scene();
-    timer.update(true, ['a', 'b', 'c'], known);
+    timer.update(true, ['a', 'b', 'c'], unreachable);
     assert.equal(pass(4_999), 0);
     assert.equal(pass(1), 1);
   }
@@ -48,16 +44,16 @@ test('an election is waited for as long as enough voters are there, or may come'
 
 test('where most voters are dead nobody waits for an election, from when the majority was lost', () => {
   const { timer, pass } = scene();
-  timer.update(true, ['a', 'b'], members({ a: 'alive', b: 'suspect' }));
+  timer.update(true, ['a', 'b'], []);
   assert.equal(pass(1_000), 0);
-  timer.update(true, ['a', 'b'], members({ a: 'alive', b: 'dead' }));
+  timer.update(true, ['a', 'b'], ['b']);
   assert.equal(pass(999), 0);
   assert.equal(pass(1), 1);
-  timer.update(true, ['a', 'b'], members({ a: 'alive', b: 'dead', c: 'alive' }));
+  timer.update(true, ['a', 'b'], ['b']);
   assert.equal(pass(60_000), 1, 'once each time');
-  timer.update(false, ['a', 'b'], members({ a: 'alive', b: 'alive' }));
-  timer.update(true, ['a', 'b'], members({ a: 'alive', b: 'alive' }));
+  timer.update(false, ['a', 'b'], []);
+  timer.update(true, ['a', 'b'], []);
   assert.equal(pass(4_000), 1);
-  timer.update(false, ['a', 'b'], members({ a: 'alive', b: 'alive' }));
+  timer.update(false, ['a', 'b'], []);
   assert.equal(pass(60_000), 1, 'a majority in time');
 });

@@ -1,6 +1,5 @@
 /** When a side without a majority takes over what it can't reach: scraping must not stop because nobody can commit a table. */
 import type { Clock, Timer } from '../base/index.ts';
-import { isLiving, type Member } from './gossip/types.ts';
 import { quorumOf } from './raft/progress.ts';
 
 /** An election is over sooner. */
@@ -21,8 +20,8 @@ export class TakeOverTimer {
     this.#takeOver = takeOver;
   }
 
-  /** To be told of every change: whether there is no majority, of which voters, by node id, and who is known. */
-  update(isFrozen: boolean, voters: readonly string[], members: readonly Member[]): void {
+  /** To be told of every change: whether there is no majority, of which voters, by node id, and which members are down or unreachable. */
+  update(isFrozen: boolean, voters: readonly string[], unreachable: readonly string[]): void {
     this.stop();
     if (!isFrozen) {
       this.#frozenSinceMs = undefined;
@@ -31,7 +30,7 @@ export class TakeOverTimer {
     if (!isFrozen || this.#isOver) return;
     const nowMs = this.#clock.monotonicMs();
     this.#frozenSinceMs ??= nowMs;
-    const pauseMs = canElect(voters, members) ? electionMs : returnMs;
+    const pauseMs = canElect(voters, unreachable) ? electionMs : returnMs;
     this.#timer = this.#clock.after(this.#frozenSinceMs + pauseMs - nowMs, () => {
       this.#isOver = true;
       this.#takeOver();
@@ -44,7 +43,7 @@ export class TakeOverTimer {
 }
 
 /** Whoever has not been heard of since this node's start may still come. */
-function canElect(voters: readonly string[], members: readonly Member[]): boolean {
-  const dead = members.filter(({ state, meta }) => !isLiving(state) && voters.includes(meta.id)).length;
+function canElect(voters: readonly string[], unreachable: readonly string[]): boolean {
+  const dead = unreachable.filter((id) => voters.includes(id)).length;
   return dead === 0 || voters.length - dead >= quorumOf(voters.length);
 }

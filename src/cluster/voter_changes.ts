@@ -1,18 +1,22 @@
 /** Planned changes among the voters: transferring leadership, and giving up a vote before a clean shutdown. */
-import type { Clock, Logger } from '../base/index.ts';
+import { type Clock, errorText, type Logger } from '../base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
+import type { Member } from './gossip/types.ts';
 import type { ClusterHooks } from './hooks.ts';
 import type { Group } from './raft/birth_types.ts';
 
 /** How long a stopping node waits for its resignation to be committed. */
 const resignDeadlineMs = 2_000;
+/** For each of the two steps of handing over the leadership. An election would take longer. */
+const stepDownDeadlineMs = 500;
 
 interface Voter {
   readonly nodeId: string;
   readonly isFrozen: boolean;
   group(): Group | undefined;
   leader(): string | undefined;
+  member(id: string): Member | undefined;
   propose(command: ControlCommand, deadlineMs: number): Promise<void>;
   subscribe(hooks: ClusterHooks): () => void;
 }
@@ -52,6 +56,20 @@ export class VoterChanges {
       timer.cancel();
       unsubscribe();
     }
+  }
+
+  /** Spares the others an election, during which no shard could move and no notification be sent. Never rejects. */
+  async stepDown(): Promise<void> {
+    const { nodeId } = this.#node;
+    if (this.#node.leader() !== nodeId) return;
+    const heirs = (this.#node.group()?.voters ?? [])
+      .flatMap((id) => this.#node.member(id) ?? [])
+      .filter(({ state, meta }) => state === 'alive' && meta.id !== nodeId && meta.isStopping !== true);
+    const heir = heirs.find(({ meta }) => meta.role === 'node');
+    if (heir === undefined) return;
+    await this.transferLeadership(heir.meta.id, stepDownDeadlineMs).catch((error: unknown) =>
+      this.#log.debug({ err: errorText(error) }, 'Failed to transfer the leadership before stopping'),
+    );
   }
 
   /** With two voters or fewer, the remaining nodes would lose quorum when this one stops. Never rejects. */

@@ -1,5 +1,5 @@
 /** Errors of calls between nodes. */
-import { CodedError } from '../base/index.ts';
+import { CodedError, errorText } from '../base/index.ts';
 
 /** A call between nodes failed; `code` says how. */
 export class TransportError extends CodedError {
@@ -22,6 +22,11 @@ export const transportErrorCodes = {
   /** The listener's address can't be bound. */
   listen: 'CLUSTER_LISTEN_ADDRESS',
 } as const;
+
+/** Whether the peer's host is reachable and nothing listens on the port. */
+export function isConnectionRefused(error: unknown): boolean {
+  return /ECONNREFUSED|connection refused/.test(errorText(error));
+}
 
 /** What is on disk or on the wire can't be what this version wrote. */
 export class ClusterFormatError extends CodedError {

@@ -1,7 +1,13 @@
 export { advertisedAddress, formatHostPort, parseHostPort, resolveAddresses } from './address.ts';
 export { chunksOf, packed } from './answer_chunks.ts';
 export { askNode, askUnlessSilent } from './ask_node.ts';
-export { ClusterFormatError, ClusterOptionError, TransportError, transportErrorCodes } from './errors.ts';
+export {
+  ClusterFormatError,
+  ClusterOptionError,
+  isConnectionRefused,
+  TransportError,
+  transportErrorCodes,
+} from './errors.ts';
 export { type CallOptions, type Calls, ClientPool } from './grpc/client.ts';
 export type { CallContext, NodeHandlers } from './grpc/grpc_service.ts';
 export { NodeServer } from './grpc/server.ts';

@@ -178,8 +178,11 @@ export class SimNode {
 
   refused(address: string): void {
     const life = this.#life;
-    if (life !== undefined)
-      this.#whenAwake(life, () => this.#stepGossip(life, { kind: 'unreachable', address }));
+    if (life === undefined) return;
+    this.#whenAwake(life, () => {
+      this.#stepGossip(life, { kind: 'unreachable', address });
+      this.#stepGossip(life, { kind: 'disconnected', address, isRefused: true });
+    });
   }
 
   propose(command: Uint8Array): LogPosition | undefined {

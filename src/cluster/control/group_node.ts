@@ -46,6 +46,7 @@ export interface GroupPeer {
   readonly zone: string;
   readonly role: NodeRole;
   readonly isDiskFull?: boolean;
+  readonly isStopping?: boolean;
   /** Two members at one address: the older is gone, and gossip has not noticed yet. */
   readonly advertiseAddress: string;
   readonly startedAtMs: number;

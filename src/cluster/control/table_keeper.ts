@@ -23,7 +23,7 @@ export interface KeeperOptions {
   readonly replaceTicks: number;
 }
 
-type LiveMember = MemberFacts & { readonly isDiskFull?: boolean };
+type LiveMember = MemberFacts & { readonly isDiskFull?: boolean; readonly isStopping?: boolean };
 
 export class TableKeeper {
   readonly #options: KeeperOptions;
@@ -47,13 +47,14 @@ export class TableKeeper {
   setAlive(alive: readonly LiveMember[]): void {
     const isSame =
       alive.length === this.#alive.length &&
-      alive.every(({ id, zone, role, isDiskFull }, i) => {
+      alive.every(({ id, zone, role, isDiskFull, isStopping }, i) => {
         const before = this.#alive[i];
         return (
           id === before?.id &&
           zone === before.zone &&
           role === before.role &&
-          isDiskFull === before.isDiskFull
+          isDiskFull === before.isDiskFull &&
+          isStopping === before.isStopping
         );
       });
     if (isSame) return;
@@ -90,7 +91,7 @@ export class TableKeeper {
     if (this.#proposedVersion > previous.version && this.#proposedTicks < proposalTicks) return undefined;
     const inputs = [
       previous.version,
-      ...members.flatMap(({ id, zone, standing }) => [id, zone, standing]),
+      ...members.flatMap(({ id, zone, standing, isStopping }) => [id, zone, standing, isStopping]),
     ].join(' ');
     // A ring costs too much to be made anew at every tick of a quiet cluster.
     if (inputs === this.#settled && known === state.members) {
@@ -118,9 +119,15 @@ export class TableKeeper {
   }
 
   #ringMembers(members: readonly ControlMember[]): readonly RingMember[] {
+    const stopping = new Set(this.#alive.filter(({ isStopping }) => isStopping).map(({ id }) => id));
     const ring = members
       .filter(({ role, status }) => role === 'node' && status !== 'forgotten')
-      .map((member) => ({ id: member.id, zone: member.zone, standing: this.#standing(member) }));
+      .map((member) => ({
+        id: member.id,
+        zone: member.zone,
+        standing: this.#standing(member),
+        isStopping: stopping.has(member.id),
+      }));
     if (ring.some(({ standing }) => standing === 'present')) return ring;
     // With nobody to give their shards to, those who leave have to keep them.
     return ring.map((member) =>

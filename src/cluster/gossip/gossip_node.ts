@@ -4,6 +4,7 @@
  * time and randomness come in, effects go out; the shell owns sockets, names and timers.
  */
 import { type Random, shuffle } from '../../base/index.ts';
+import { CrashChecks } from './crash_checks.ts';
 import { digestOf } from './digest.ts';
 import { Dissemination } from './dissemination.ts';
 import { answerDigest, lackingThere } from './exchange.ts';
@@ -32,6 +33,7 @@ export class GossipNode {
   readonly #random: Random;
   readonly #members: MemberList;
   readonly #prober: Prober;
+  readonly #crashChecks: CrashChecks;
   readonly #queue = new Dissemination();
   readonly #suspicions = new Map<string, Suspicion>();
   #effects: GossipEffect[] = [];
@@ -60,6 +62,11 @@ export class GossipNode {
       failed: (id: string, atMs: number) => this.#probeFailed(id, atMs),
     };
     this.#prober = new Prober(options, this.#members, port, nowMs, random);
+    this.#crashChecks = new CrashChecks(options, this.#members, {
+      send: port.send,
+      nextSequence: () => this.#prober.nextSequence(),
+      crashed: (member, atMs) => this.#claim(member, 'dead', atMs),
+    });
     this.#aloneMs = nowMs;
     this.#nextGossipMs = nowMs;
     // The first one soon: what was missed in the bustle of a start is rather found now than in a while.
@@ -106,6 +113,9 @@ export class GossipNode {
       case 'unreachable':
         this.#prober.unreachable(event.address);
         break;
+      case 'disconnected':
+        this.#disconnected(event.address, event.isRefused, nowMs);
+        break;
       case 'seeds':
         this.#contactSeeds(event.addresses);
         break;
@@ -128,7 +138,7 @@ export class GossipNode {
     if (this.#leaving) return never;
     const living = this.#members.living().length;
     const hasOthers = living > 1;
-    let dueMs = this.#prober.wakeMs();
+    let dueMs = Math.min(this.#prober.wakeMs(), this.#crashChecks.wakeMs());
     if (hasOthers) dueMs = Math.min(dueMs, this.#nextCompareMs);
     if (hasOthers && this.#queue.size > 0) dueMs = Math.min(dueMs, this.#nextGossipMs);
     if (this.#seeksOthers()) dueMs = Math.min(dueMs, this.#nextReconnectMs);
@@ -148,6 +158,7 @@ export class GossipNode {
   #tick(nowMs: number): void {
     if (this.#leaving) return;
     this.#excuse(nowMs - this.#dueMs);
+    this.#crashChecks.tick(nowMs, nowMs - this.#dueMs >= this.#options.probeTimeoutMs);
     this.#expireSuspicions(nowMs);
     this.#members.reap(nowMs, this.#options.reapAfterMs);
     this.#prober.tick(nowMs);
@@ -214,6 +225,14 @@ export class GossipNode {
     if (target !== undefined && isLiving(target.state)) this.#claim(target, 'suspect', nowMs);
   }
 
+  #disconnected(address: string, isRefused: boolean, nowMs: number): void {
+    if (this.#leaving) return;
+    const peers = this.#members
+      .living()
+      .filter(({ meta }) => meta.advertiseAddress === address && meta.id !== this.#meta.id);
+    for (const peer of peers) this.#crashChecks.disconnected(peer, isRefused, nowMs);
+  }
+
   // ---- packets
 
   #receive(packet: GossipPacket, nowMs: number): void {
@@ -238,9 +257,11 @@ export class GossipNode {
         break;
       case 'ack':
         this.#prober.ack(body.sequence);
+        this.#crashChecks.ack(body.sequence);
         break;
       case 'nack':
         this.#prober.nack(body.sequence);
+        this.#crashChecks.nack(body.sequence);
         break;
       case 'pingRequest':
         this.#prober.relay(body, fromAddress, nowMs);

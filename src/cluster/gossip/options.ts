@@ -14,6 +14,13 @@ export interface GossipOptions {
   readonly suspicionFactor: number;
   /** One that nobody confirmed lasts this many times longer (Lifeguard's beta). */
   readonly suspicionMaxFactor: number;
+  /**
+   * A member whose address refuses connections for this long is dead. At least the time for which a node serves queries
+   * by an unconfirmed shard table, because a firewall that rejects packets looks the same as a crash.
+   */
+  readonly refusedMs: number;
+  /** So is a member that has closed its connection and then responds to nobody for this long. */
+  readonly disconnectedMs: number;
   /** A fresh update is handed on at this interval, to `fanout` members. */
   readonly gossipIntervalMs: number;
   readonly fanout: number;
@@ -37,6 +44,8 @@ export const defaultGossipOptions: GossipOptions = {
   slownessMax: 8,
   suspicionFactor: 3,
   suspicionMaxFactor: 6,
+  refusedMs: 1_000,
+  disconnectedMs: 2_000,
   gossipIntervalMs: 200,
   fanout: 3,
   retransmitFactor: 4,

@@ -116,7 +116,7 @@ export class Prober {
   /** Asks a target on behalf of the node at `address`. */
   relay(request: Extract<GossipBody, { kind: 'pingRequest' }>, address: string, nowMs: number): void {
     const { target, targetAddress } = request;
-    const sequence = this.#nextSequence();
+    const sequence = this.nextSequence();
     const oldest = this.#relays.keys().next();
     if (this.#relays.size >= relayedProbesMax && !oldest.done) this.#relays.delete(oldest.value);
     const nackAtMs = nowMs + nackShare * this.#options.probeTimeoutMs;
@@ -132,7 +132,7 @@ export class Prober {
     const target = this.#members.nextProbe();
     if (target === undefined) return;
     const { id, advertiseAddress: address } = target.meta;
-    const sequence = this.#nextSequence();
+    const sequence = this.nextSequence();
     const relayAtMs = nowMs + probeTimeoutMs * factor;
     this.#probe = { id, address, sequence, relayAtMs, endsAtMs, relays: undefined, nacks: 0 };
     this.#port.send(address, { kind: 'ping', sequence, target: id });
@@ -160,7 +160,7 @@ export class Prober {
     this.#port.send(relay.address, { kind: 'nack', sequence: relay.sequence });
   }
 
-  #nextSequence(): number {
+  nextSequence(): number {
     this.#sequence = (this.#sequence + 1) % 0x7fffffff;
     return this.#sequence;
   }

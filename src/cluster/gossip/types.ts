@@ -32,6 +32,8 @@ export interface MemberMeta {
   readonly hasUnlistedData: boolean;
   /** Its disk is full or refuses writes: it serves reads, but should own no shard. */
   readonly isDiskFull?: boolean;
+  /** It is about to stop: it stays an in-sync replica, but should own no shard that another one can. */
+  readonly isStopping?: boolean;
   /** For each of its stores the port at which the worker that has it takes lines of other workers; empty: at none. */
   readonly linePorts: readonly number[];
   /** Fixed for the life of the process. Empty for release 0.1.0, which also drops them from the claims that it relays. */
@@ -96,8 +98,10 @@ export type GossipEvent =
   /** Time passed. */
   | { readonly kind: 'tick' }
   | { readonly kind: 'packet'; readonly packet: GossipPacket }
-  /** A packet surely did not arrive: the connection was refused. */
+  /** A packet did not arrive: there is no connection. */
   | { readonly kind: 'unreachable'; readonly address: string }
+  /** The peer closed an established connection, or its host refused a new one. */
+  | { readonly kind: 'disconnected'; readonly address: string; readonly isRefused: boolean }
   /** What the seeds' names resolve to now. */
   | { readonly kind: 'seeds'; readonly addresses: readonly string[] }
   /** Something about this node changed. */

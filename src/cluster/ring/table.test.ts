@@ -411,3 +411,17 @@ function assertSound(
     for (const id of needed) assert.ok(inSync.includes(id) || holders.includes(id), `${id} is forgotten`);
   }
 }
+
+test('a stopping member stays in sync and owns only what no other in-sync replica can', () => {
+  const stopping = (...ids: string[]): RingMember[] =>
+    ring(4).map((member) => ({ ...member, isStopping: ids.includes(member.id) }));
+  const before = born(ring(4), 2);
+  const after = computeTable(before, stopping('node-1'), 2);
+  for (const [shard, { owner, inSync, holders }] of after.shards.entries()) {
+    assert.notEqual(owner, 'node-1');
+    assert.deepEqual([inSync.toSorted(), holders], [before.shards[shard]?.inSync.toSorted(), []]);
+  }
+  assert.equal(computeTable(before, stopping(...names(4)), 2), before);
+  const single = born(ring(4), 1);
+  assert.equal(computeTable(single, stopping('node-1'), 1), single);
+});

@@ -17,6 +17,8 @@ export interface RingMember {
   /** Empty where it is not named: then the member is a zone of its own. */
   readonly zone: string;
   readonly standing: Standing;
+  /** It keeps its replicas, and owns only the shards that no other in-sync replica can. */
+  readonly isStopping?: boolean;
 }
 
 /**
@@ -36,7 +38,10 @@ export function computeTable(
   const shards = previous.shards.map((entry) => new ShardChange(entry, ring, copies));
   const sets = placeReplicas(shards, ring, copies);
   const choices = shards.map((shard, i) => shard.ownerChoice(sets[i] ?? []));
-  const owners = chooseOwners(choices, ring.present);
+  const owners = chooseOwners(
+    choices.map((choice) => ({ ...choice, candidates: ring.preferRunning(choice.candidates) })),
+    ring.preferRunning(ring.present),
+  );
   const entries = shards.map((shard, i) => shard.next(sets[i] ?? [], owners[i] as string));
   const isSame = entries.every((entry, i) => entry === previous.shards[i]);
   return isSame ? previous : { version: previous.version + 1, shards: entries };
@@ -46,10 +51,12 @@ class Ring {
   readonly present: readonly string[];
   readonly zoneOf: ReadonlyMap<string, string>;
   readonly #standings: ReadonlyMap<string, Standing>;
+  readonly #stopping: ReadonlySet<string>;
 
   constructor(members: readonly RingMember[]) {
     const sorted = members.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     this.#standings = new Map(sorted.map(({ id, standing }) => [id, standing]));
+    this.#stopping = new Set(sorted.filter(({ isStopping }) => isStopping).map(({ id }) => id));
     this.present = [...this.#standings.keys()].filter((id) => this.is(id, 'present'));
     // No id has a slash.
     this.zoneOf = new Map(sorted.map(({ id, zone }) => [id, zone === '' ? id : `/${zone}`]));
@@ -58,6 +65,12 @@ class Ring {
   is(id: string, ...standings: readonly Standing[]): boolean {
     const standing = this.#standings.get(id);
     return standing !== undefined && standings.includes(standing);
+  }
+
+  /** Those that are not stopping, or all if there is none. */
+  preferRunning(ids: readonly string[]): readonly string[] {
+    const running = ids.filter((id) => !this.#stopping.has(id));
+    return running.length > 0 ? running : ids;
   }
 
   knows(id: string): boolean {

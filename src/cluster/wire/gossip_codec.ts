@@ -61,6 +61,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     startedAtMs: BigInt(meta.startedAtMs),
     linePorts: [...meta.linePorts],
     isDiskFull: meta.isDiskFull === true,
+    isStopping: meta.isStopping === true,
     capabilities: [...meta.capabilities],
   };
 }
@@ -168,6 +169,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...protocol,
     hasUnlistedData,
     ...(wire.isDiskFull ? { isDiskFull: true } : {}),
+    ...(wire.isStopping ? { isStopping: true } : {}),
     linePorts,
     capabilities,
   };

@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { createServer as createHttp2Server, type Http2Session } from 'node:http2';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { create } from '@bufbuild/protobuf';
-import { credentials } from '@grpc/grpc-js';
+import { credentials, status } from '@grpc/grpc-js';
 import { ExecuteRequestSchema } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import { ProposeRequestSchema } from '../../../proto/gen/torchring/v1/raft_pb.ts';
 import { createLogger, systemClock } from '../../base/index.ts';
-import { TransportError, transportErrorCodes } from '../errors.ts';
+import { freePorts } from '../../base/testing/ports.ts';
+import { isConnectionRefused, TransportError, transportErrorCodes } from '../errors.ts';
 import { ClientPool } from './client.ts';
 
 const identity = { clusterName: 'test', secret: '', nodeId: 'a', protocolMin: 1, protocolMax: 1 };
@@ -63,4 +65,31 @@ test('calls to a node that fell silent end when it is found dead, long before th
 
   pool.abandon(address);
   await Promise.all([store, execute]);
+});
+
+test('a connection that the peer closes is reported, and new ones are refused until the backoff is reset', async (context) => {
+  const sessions: Http2Session[] = [];
+  const server = createHttp2Server()
+    .on('session', (session) => sessions.push(session))
+    .on('stream', (stream) =>
+      stream.respond({ 'grpc-status': String(status.UNIMPLEMENTED) }, { endStream: true }),
+    );
+  const stop = (): void => {
+    server.close();
+    for (const session of sessions) session.destroy();
+  };
+  context.after(stop);
+  const [port] = await freePorts(1);
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  const address = `127.0.0.1:${port}`;
+  const pool = newPool(context);
+  const call = () => pool.call(address, 'propose', create(ProposeRequestSchema), { deadlineMs: 60_000 });
+  const disconnected = new Promise((resolve) => pool.onDisconnect(resolve));
+  await assert.rejects(call(), { code: transportErrorCodes.notServed });
+  stop();
+  assert.equal(await disconnected, address);
+  await assert.rejects(call(), isConnectionRefused);
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  pool.resetBackoff(address);
+  await assert.rejects(call(), { code: transportErrorCodes.notServed });
 });

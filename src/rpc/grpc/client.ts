@@ -77,6 +77,7 @@ export class ClientPool {
   /** By address, as the channels. */
   readonly #stores = new Map<string, StoreCalls>();
   readonly #executions = new Map<string, ExecuteCalls>();
+  #onDisconnect: (address: string) => void = () => undefined;
   #closed = false;
 
   constructor(options: ClientPoolOptions, deps: { clock: Clock; log: Logger }) {
@@ -193,6 +194,28 @@ export class ClientPool {
     this.forget(address);
   }
 
+  /** Calls `listener` whenever an established connection ends, unless this pool closed it. */
+  onDisconnect(listener: (address: string) => void): void {
+    this.#onDisconnect = listener;
+  }
+
+  /** The peer is known to be up. Until its next attempt, a channel would fail every call with its last error. */
+  resetBackoff(address: string): void {
+    const state = this.#channels.get(address)?.getChannel().getConnectivityState(false);
+    if (state === connectivityState.TRANSIENT_FAILURE) this.forget(address);
+  }
+
+  #watchConnection(address: string, client: Client): void {
+    const channel = client.getChannel();
+    const before = channel.getConnectivityState(false);
+    channel.watchConnectivityState(before, Number.POSITIVE_INFINITY, () => {
+      if (channel.getConnectivityState(false) === connectivityState.SHUTDOWN) return;
+      this.#watchConnection(address, client);
+      // The listener makes calls, and the library is in the middle of a state change.
+      if (before === connectivityState.READY) queueMicrotask(() => this.#onDisconnect(address));
+    });
+  }
+
   /**
    * Where packets are lost a connection that is being made is tried again after longer and longer pauses, and comes late when the
    * network is mended: the next call begins a new one.
@@ -280,9 +303,13 @@ export class ClientPool {
     });
     this.#channels.set(address, channel);
     this.#openedMs.set(address, this.#clock.monotonicMs());
+    this.#watchConnection(address, channel);
     return channel;
   }
 }
 
 /** Calls to other nodes, by their addresses. */
-export type Calls = Pick<ClientPool, 'call' | 'store' | 'execute' | 'abandon' | 'close'>;
+export type Calls = Pick<
+  ClientPool,
+  'call' | 'store' | 'execute' | 'abandon' | 'onDisconnect' | 'resetBackoff' | 'close'
+>;
