@@ -31,7 +31,7 @@ class World {
   readonly world = testWorld();
   readonly scheduler = this.world.scheduler;
   readonly view = new ClusterView('a', shards, this.scheduler.clock);
-  readonly #hosted = { isMine: () => true } as unknown as HostedShards;
+  readonly #hosted = { isMine: () => true, store: () => undefined } as unknown as HostedShards;
   readonly router = new KeepingRouter(
     this.view,
     this.#hosted,
@@ -43,6 +43,8 @@ class World {
   readonly scrapes: string[] = [];
   body = 'm 1\n';
   isHanging = false;
+  /** Ends the scrape that hangs. */
+  respond: () => void = () => undefined;
   clients = 0;
   closed = 0;
   failClient = false;
@@ -69,9 +71,10 @@ class World {
         this.scrapes.push(`${this.scheduler.clock.nowMs() - this.startMs} ${url}`);
         if (isClosed) throw new ScrapeError('request', 'the client is closed');
         if (this.isHanging) {
-          await new Promise((_, reject) =>
-            signal?.addEventListener('abort', () => reject(new Error('aborted'))),
-          );
+          await new Promise<void>((resolve, reject) => {
+            this.respond = resolve;
+            signal?.addEventListener('abort', () => reject(new Error('aborted')));
+          });
         }
         return { contentType: 'text/plain', body: new TextEncoder().encode(this.body) };
       },
@@ -144,13 +147,19 @@ test('a target that moves to another node leaves no staleness markers', async ()
   assert.deepEqual(world.manager.activeTargets(), []);
 });
 
-test('a target that moves while it is being scraped stores nothing of that scrape', async () => {
+test('a target that moves while it is being scraped finishes and stores that scrape', async () => {
   const world = await new World().begin('t:1');
   world.isHanging = true;
   await world.run(intervalMs);
   world.own('b');
+  await world.run(1);
+  world.respond();
   await world.run(intervalMs * 2);
-  assert.deepEqual(world.take(), []);
+  assert.deepEqual(
+    world.take().filter((line) => /^(m|up) /.test(line)),
+    ['m 1', 'up 1'],
+  );
+  assert.equal(world.scrapes.length, 1);
 });
 
 test('a target that disappears is marked stale when the interval has passed, with its report series', async () => {

@@ -5,6 +5,7 @@
  */
 
 import { type Clock, errorText, type Logger, type Random, type Registry } from '../../base/index.ts';
+import type { ShardTable } from '../../cluster/index.ts';
 import type { IngestOutcome, Router } from '../../ingest/index.ts';
 import {
   ColumnPool,
@@ -35,8 +36,10 @@ import type { ClusterView, HostedShards } from '../../shards/index.ts';
 import { lagMaxMs } from '../../tsdb/index.ts';
 import { DeltaReceiver } from '../discovery/group_delta.ts';
 import type { GroupMessage, GroupsDelta, ScrapeSettings } from '../worker/messages.ts';
+import { isScrapeMissed } from './missed_scrape.ts';
 import { ScrapeDrain } from './scrape_drain.ts';
 import { ScrapePool } from './scrape_pool.ts';
+import { storeScrape } from './store_scrape.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
 
 interface Deps {
@@ -66,6 +69,8 @@ interface RunningTarget {
   readonly refusal: string;
   readonly pool: ScrapePool;
   readonly actor: ActorRef<TargetMessage>;
+  readonly offsetMs: number;
+  hasMoved: boolean;
 }
 
 export class ScrapeManager {
@@ -86,6 +91,10 @@ export class ScrapeManager {
   readonly #running = new Map<string, RunningTarget>();
   /** Gone from discovery, waiting to write their staleness markers. */
   readonly #ending = new Map<string, RunningTarget>();
+  /** Taken over by another node, and finishing a scrape. */
+  readonly #moved = new Set<RunningTarget>();
+  /** The table of the last reconciliation. */
+  #table: ShardTable | undefined;
   /** Actors alive per pool: a pool that was replaced keeps its client until the last of them has stopped. */
   readonly #users = new Map<ScrapePool, number>();
   /** Logs of failed scrapes, by path. */
@@ -267,12 +276,13 @@ export class ScrapeManager {
     for (const [key, running] of [...this.#running]) {
       if (!wanted.has(key)) this.#end(key, running, discovered.has(key));
     }
+    this.#table = this.#view.table;
   }
 
   /** Starts no further scrape, and resolves when those in flight are stored. */
   drain(): Promise<void> {
     const scraping = (): RunningTarget[] =>
-      [...this.#running.values()].filter(({ status }) => status.isScraping);
+      [...this.#running.values(), ...this.#moved].filter(({ status }) => status.isScraping);
     const abandon = (): void => {
       for (const target of [...scraping(), ...this.#ending.values()]) this.#kill(target);
     };
@@ -298,6 +308,24 @@ export class ScrapeManager {
     this.#running.set(key, running);
     this.#users.set(pool, (this.#users.get(pool) ?? 0) + 1);
     running.actor.onStopped(() => this.#stopped(key, running));
+    if (predecessor === undefined) this.#catchUp(key, running);
+  }
+
+  #catchUp(key: string, running: RunningTarget): void {
+    const { target, offsetMs, actor } = running;
+    const shard = this.#router.shardOf(target.publicLabels);
+    const formerOwner = this.#table?.shards[shard]?.owner ?? '';
+    if (formerOwner === '' || formerOwner === this.#view.self || !this.#view.owns(shard)) return;
+    const isFormerOwnerUp = this.#view.isLive(formerOwner);
+    const takeover = { target, offsetMs, isFormerOwnerUp, store: () => this.#hosted.store(shard) };
+    isScrapeMissed(takeover, this.#deps.clock).then(
+      (isMissed) => isMissed && this.#running.get(key) === running && actor.tell({ type: 'catchUp' }),
+      (error: unknown) =>
+        this.#deps.log.debug(
+          { target: target.url, err: errorText(error) },
+          'Failed to look up the last scrape',
+        ),
+    );
   }
 
   #start(
@@ -325,8 +353,15 @@ export class ScrapeManager {
     });
     const status: TargetStatus = { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 };
     const offsetMs = targetOffsetMs(target.labels.hash(), target.intervalMs, this.#seed);
-    const ingest = (batch: WriteBatch): Promise<IngestOutcome> =>
-      this.#drain.track(this.#router.ingest(batch, { mayWait: true }));
+    const sink = {
+      router: this.#router,
+      clock,
+      intervalMs: target.intervalMs,
+      epoch: this.#view.sampleEpoch(this.#router.shardOf(target.publicLabels)),
+      hasMoved: () => running.hasMoved,
+      isStopping: () => this.#drain.isDraining,
+    };
+    const ingest = (batch: WriteBatch): Promise<IngestOutcome> => this.#drain.track(storeScrape(batch, sink));
     const timestampToleranceMs = this.#timestampToleranceMs;
     const props = targetProps({
       drain: this.#drain,
@@ -338,13 +373,26 @@ export class ScrapeManager {
       ingest,
     });
     const actor = system.spawn(props, `target-${++this.#actorsStarted}`);
-    return { job, target, loop, status, refusal, pool, actor };
+    const running: RunningTarget = {
+      job,
+      target,
+      loop,
+      status,
+      refusal,
+      pool,
+      actor,
+      offsetMs,
+      hasMoved: false,
+    };
+    return running;
   }
 
   #end(key: string, running: RunningTarget, isElsewhere: boolean): void {
     this.#running.delete(key);
     if (isElsewhere) {
-      this.#kill(running);
+      running.hasMoved = true;
+      this.#moved.add(running);
+      running.actor.tell({ type: 'moved' });
       return;
     }
     this.#ending.set(key, running);
@@ -353,6 +401,7 @@ export class ScrapeManager {
 
   #stopped(key: string, running: RunningTarget): void {
     if (this.#ending.get(key) === running) this.#ending.delete(key);
+    this.#moved.delete(running);
     // It failed too often: the next reconciliation starts it anew.
     if (this.#running.get(key) === running) this.#running.delete(key);
     const { pool } = running;

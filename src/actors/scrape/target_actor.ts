@@ -1,7 +1,7 @@
 /**
  * One target of a shard that this node owns: the scrape loop's clock. Scrapes at its fixed offset in the interval, gives
  * each batch to the router, and at the end of the target's life writes staleness markers; a mere move to another node
- * writes none. Mailbox: few messages ever wait, the bound is the default. At a restart after a failure the next scrape
+ * writes none, and lets the scrape in flight finish. Mailbox: few messages ever wait, the bound is the default. At a restart after a failure the next scrape
  * comes at its usual time.
  */
 import { errorText } from '../../base/index.ts';
@@ -23,7 +23,11 @@ export type TargetMessage =
   | { readonly type: 'failed'; readonly error: unknown }
   /** The target is not discovered any more. */
   | { readonly type: 'gone' }
-  | { readonly type: 'endOfLife' };
+  | { readonly type: 'endOfLife' }
+  /** Another node scrapes the target from now on. */
+  | { readonly type: 'moved' }
+  /** The former owner has missed the last scheduled scrape. */
+  | { readonly type: 'catchUp' };
 
 /** The last scrape, for the targets page; written by the actor, read by the scrape manager of the same thread. */
 export interface TargetStatus {
@@ -50,6 +54,7 @@ export interface TargetDeps {
 /** What outlives a restart after a failure. */
 interface TargetLife {
   isGone: boolean;
+  hasMoved: boolean;
 }
 
 /** With so many samples that wait to be stored no more are fetched: only targets that store slower than they tell get here. */
@@ -59,6 +64,9 @@ class TargetBehavior implements Behavior<TargetMessage> {
   readonly #deps: TargetDeps;
   readonly #life: TargetLife;
   #unstoredSamples = 0;
+  #isCatchingUp = false;
+  /** A scheduled scrape that waits for the end of the one out of turn. */
+  #deferredMs: number | undefined;
 
   constructor(deps: TargetDeps, life: TargetLife) {
     this.#deps = deps;
@@ -67,17 +75,30 @@ class TargetBehavior implements Behavior<TargetMessage> {
   }
 
   started(context: ActorContext<TargetMessage>): void {
-    if (this.#life.isGone) this.#endSoon(context);
+    if (this.#life.hasMoved) context.stopSelf();
+    else if (this.#life.isGone) this.#endSoon(context);
     else this.#schedule(context, 0);
   }
 
   receive(message: TargetMessage, context: ActorContext<TargetMessage>): void {
     switch (message.type) {
       case 'scrape':
-        this.#scrape(message.scheduledMs, context);
+        if (this.#deps.drain?.isDraining !== true) this.#schedule(context, message.scheduledMs);
+        if (this.#isCatchingUp) this.#deferredMs = message.scheduledMs;
+        else this.#scrape(message.scheduledMs, context);
+        break;
+      case 'catchUp':
+        if (this.#deps.status.isScraping || this.#deps.status.lastScrapeMs > 0) break;
+        this.#isCatchingUp = this.#scrape(Math.round(context.clock.nowMs()), context);
         break;
       case 'scraped':
         this.#scraped(message.result, context);
+        this.#afterScrape(context);
+        break;
+      case 'moved':
+        this.#life.hasMoved = true;
+        context.cancelTimer('scrape');
+        if (!this.#deps.status.isScraping) context.stopSelf();
         break;
       case 'failed':
         throw message.error;
@@ -107,19 +128,18 @@ class TargetBehavior implements Behavior<TargetMessage> {
     context.startTimer('scrape', scheduledMs - nowMs, { type: 'scrape', scheduledMs });
   }
 
-  #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): void {
-    const { loop, refusal, timestampToleranceMs } = this.#deps;
-    if (this.#deps.drain?.isDraining === true) return;
-    this.#schedule(context, scheduledMs);
+  /** Whether a request is in flight now. */
+  #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): boolean {
+    const { loop, refusal, timestampToleranceMs, drain } = this.#deps;
+    if (drain?.isDraining === true || this.#life.isGone || this.#life.hasMoved) return false;
     // The time-out is at most the interval, so an overlap is rare; the one under way counts.
-    if (this.#deps.status.isScraping || this.#life.isGone || this.#unstoredSamples > unstoredSamplesMax)
-      return;
+    if (this.#deps.status.isScraping || this.#unstoredSamples > unstoredSamplesMax) return false;
     const nowMs = context.clock.nowMs();
     const { intervalMs } = loop.target;
     const timestampMs = scrapeTimestampMs(nowMs, scheduledMs, intervalMs, timestampToleranceMs);
     if (refusal !== '') {
       this.#scraped(loop.fail(timestampMs, refusal), context);
-      return;
+      return false;
     }
     this.#deps.status.isScraping = true;
     context.pipe(
@@ -127,6 +147,15 @@ class TargetBehavior implements Behavior<TargetMessage> {
       (result) => ({ type: 'scraped', result }),
       (error) => ({ type: 'failed', error }),
     );
+    return true;
+  }
+
+  #afterScrape(context: ActorContext<TargetMessage>): void {
+    const deferredMs = this.#deferredMs;
+    this.#isCatchingUp = false;
+    this.#deferredMs = undefined;
+    if (this.#life.hasMoved) context.stopSelf();
+    else if (deferredMs !== undefined) this.#scrape(deferredMs, context);
   }
 
   #scraped(result: ScrapeResult, context: ActorContext<TargetMessage>): void {
@@ -203,7 +232,7 @@ export function refusedSamples(
 }
 
 export function targetProps(deps: TargetDeps): ActorProps<TargetMessage> {
-  const life: TargetLife = { isGone: false };
+  const life: TargetLife = { isGone: false, hasMoved: false };
   return {
     kind: 'target',
     create: () => new TargetBehavior(deps, life),

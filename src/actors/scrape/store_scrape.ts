@@ -1,0 +1,48 @@
+/**
+ * Stores a completed scrape, also when its shard moves meanwhile. By the time such a scrape reaches the new owner, that
+ * node may have newer samples of the target, and would refuse these as out of order.
+ */
+import { type Clock, delay } from '../../base/index.ts';
+import type { IngestOutcome, Router } from '../../ingest/index.ts';
+import type { WriteBatch } from '../../model/index.ts';
+import { SampleVerdict } from '../../tsdb/index.ts';
+
+export interface ScrapeSink {
+  readonly router: Pick<Router, 'ingest'>;
+  readonly clock: Clock;
+  readonly intervalMs: number;
+  /** Under which this node stored samples when it began to scrape the target. */
+  readonly epoch: number;
+  /** Whether another node has taken the target over. */
+  readonly hasMoved: () => boolean;
+  readonly isStopping: () => boolean;
+}
+
+/** A target that has moved is not scraped here any more, so the scrapes that wait this long do not pile up. */
+const movedRetryMs = 120_000;
+const retryPauseMs = 1_000;
+
+export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<IngestOutcome> {
+  const { router, clock, intervalMs, epoch, hasMoved, isStopping } = sink;
+  const startMs = clock.monotonicMs();
+  const elapsedMs = (): number => clock.monotonicMs() - startMs;
+  let outcome = await router.ingest(batch, { mayWait: true });
+  let { isHeld } = outcome;
+  // After a retry, a later scrape by this node may have arrived first.
+  const wasOvertaken = (): boolean =>
+    isRefusedAsOld(outcome) && (hasMoved() || elapsedMs() >= intervalMs / 2);
+  const isPending = (): boolean =>
+    outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
+  for (let isFirst = true; (isFirst && wasOvertaken()) || isPending(); isFirst = false) {
+    if (outcome.unavailable > 0) await delay(clock, retryPauseMs);
+    outcome = await router.ingest(batch, { handOverEpoch: epoch });
+    isHeld ??= outcome.isHeld;
+  }
+  return isHeld === undefined ? outcome : { ...outcome, isHeld };
+}
+
+/** A scrape ends with its report series. If those were accepted, the target has exposed old timestamps of its own. */
+function isRefusedAsOld({ outOfOrder, tooOld, verdicts }: IngestOutcome): boolean {
+  const report = verdicts?.at(-1);
+  return outOfOrder + tooOld > 0 && report !== SampleVerdict.ok && report !== SampleVerdict.duplicate;
+}
