@@ -14,6 +14,7 @@ import { type BatchPart, BatchSplitter } from './batch_split.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
 import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
 import { BatchCutter, ingestPieces, shortSamplesMax } from './long_batch.ts';
+import { OwnerWatch } from './owner_watch.ts';
 import { SentBatches } from './sent_batches.ts';
 
 /** How long a batch may look for its owner: longer than a failover takes. */
@@ -59,6 +60,7 @@ export class Router {
   readonly #splitter = new BatchSplitter();
   readonly #cutter = new BatchCutter();
   readonly #sent: SentBatches;
+  readonly #owners: OwnerWatch;
   /** Shard of a target's labels, as long as the set lives. */
   #shardOf = new WeakMap<Labels, number>();
   /** For how many shards. */
@@ -80,6 +82,7 @@ export class Router {
     this.#hosted = hosted;
     this.#peers = peers;
     this.#clock = clock;
+    this.#owners = new OwnerWatch(view);
     this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
 
@@ -258,7 +261,7 @@ export class Router {
       isPromised,
     };
     try {
-      return await this.#peers.append(owner, write);
+      return await this.#owners.whileOwner(shard, owner, this.#peers.append(owner, write));
     } catch (error) {
       this.#sent.end(shard, stream);
       throw error;

@@ -257,6 +257,11 @@ export class ClusterView {
     return newest;
   }
 
+  /** Calls `listener` after every update. */
+  onUpdate(listener: () => void): void {
+    this.#waiting.add(listener);
+  }
+
   /** Resolves at the next update, or after `delayMs`. Rejects with the signal's reason. */
   changed(delayMs: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {

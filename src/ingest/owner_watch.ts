@@ -1,0 +1,32 @@
+/** Ends the wait for a remote owner when its shard gets another one: a node that is down would let it time out. */
+import { type ClusterView, notOwnerError } from '../shards/index.ts';
+
+interface Pending {
+  readonly shard: number;
+  readonly owner: string;
+  readonly reject: (error: Error) => void;
+}
+
+export class OwnerWatch {
+  readonly #pending = new Set<Pending>();
+
+  constructor(view: Pick<ClusterView, 'table' | 'onUpdate'>) {
+    view.onUpdate(() => {
+      for (const pending of this.#pending) {
+        const { shard, owner, reject } = pending;
+        if (view.table.shards[shard]?.owner === owner) continue;
+        this.#pending.delete(pending);
+        reject(notOwnerError(shard, owner));
+      }
+    });
+  }
+
+  /** Settles as `request` does, or rejects when `owner` loses the shard. The request may still take effect then. */
+  whileOwner<T>(shard: number, owner: string, request: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const pending = { shard, owner, reject };
+      this.#pending.add(pending);
+      void request.then(resolve, reject).then(() => this.#pending.delete(pending));
+    });
+  }
+}
