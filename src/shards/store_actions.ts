@@ -22,6 +22,7 @@ async function deleteSeries(
   const sets = selectors.map((text) => parseSelector(text));
   if (fromMs > toMs) return;
   for (const shard of hosted.hosted) {
+    hosted.damage.noteDeleting();
     // What was acknowledged before is deleted, too.
     await hosted.settled(shard);
     for (const matchers of sets) await hosted.store(shard)?.delete(matchers, fromMs, toMs);

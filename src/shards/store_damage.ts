@@ -25,6 +25,8 @@ export interface GuardedStore {
 
 export class StoreDamage {
   readonly stores: GuardedStore[] = [];
+  /** When series were last being deleted, on the monotonic clock. */
+  deletedAtMs: number = Number.NEGATIVE_INFINITY;
   /** Losses that no other replica is known to cover. */
   #uncovered = new Map<number, Loss[]>();
 
@@ -33,6 +35,10 @@ export class StoreDamage {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  noteDeleting(): void {
+    this.deletedAtMs = this.#clock.monotonicMs();
   }
 
   /** Keeps a deletion outside the stores, so that it can be repeated if damage undoes it. */
