@@ -52,6 +52,8 @@ const movesDeadlineMs = 500;
 const catchUpMs = 1_000;
 
 /** What is there once the node has joined its cluster. */
+import { unreachableInfos } from '../peers/unreachable_nodes.ts';
+
 export interface ClusterParts {
   readonly cluster: KnownCluster & ChangingCluster & Pick<ClusterNode, 'member' | 'catchUp'>;
   readonly queries: QueryService;
@@ -135,7 +137,9 @@ export class NodeBackend implements PrometheusBackend {
 
   query(expr: string, timeMs: number, options: QueryOptions, signal: AbortSignal): Promise<Answer> {
     const range = { startMs: timeMs, endMs: timeMs, stepMs: 1, instant: true };
-    return this.#parts.queries.query(this.#spec(expr, range, options), signal, originOf(options));
+    return this.#withInfos(
+      this.#parts.queries.query(this.#spec(expr, range, options), signal, originOf(options)),
+    );
   }
 
   queryRange(
@@ -145,7 +149,13 @@ export class NodeBackend implements PrometheusBackend {
     signal: AbortSignal,
   ): Promise<Answer> {
     const spec = this.#spec(expr, { ...range, instant: false }, options);
-    return this.#parts.queries.query(spec, signal, originOf(options));
+    return this.#withInfos(this.#parts.queries.query(spec, signal, originOf(options)));
+  }
+
+  async #withInfos(running: Promise<Answer>): Promise<Answer> {
+    const infos = unreachableInfos(this.#parts.cluster, this.#deps.clock.monotonicMs());
+    const answer = await running;
+    return infos.length === 0 ? answer : { ...answer, infos: [...answer.infos, ...infos] };
   }
 
   #spec(
@@ -191,10 +201,8 @@ export class NodeBackend implements PrometheusBackend {
     { selectors, fromMs, toMs, limit = 0, partialResponse = this.#deps.partialResponse }: SelectorsRequest,
     signal: AbortSignal,
   ): Promise<Answer> {
-    return this.#parts.queries.lookup(
-      { what, label, selectors, fromMs, toMs, limit, partialResponse },
-      signal,
-    );
+    const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse };
+    return this.#withInfos(this.#parts.queries.lookup(spec, signal));
   }
 
   exemplars(
