@@ -18,6 +18,7 @@ export interface ClusterShape extends NodeShape {
   readonly hasWitness?: boolean;
   /** Default none. */
   readonly targets?: number;
+  readonly scrapeIntervalMs?: number;
 }
 
 const untilMs = 300_000;
@@ -45,7 +46,7 @@ export class VirtualCluster {
     const world = new World(shape.seed);
     this.world = world;
     this.network = new VirtualNetwork(world);
-    this.targets = new VirtualTargets(shape.targets ?? 0, {
+    this.targets = new VirtualTargets(shape.targets ?? 0, shape.scrapeIntervalMs ?? scrapeIntervalMs, {
       isConnected: () => world.clock.monotonicMs() - this.#apartMs > scrapeIntervalMs,
       fault: (text) => this.fault(text),
     });
@@ -139,17 +140,17 @@ export class VirtualCluster {
   }
 
   /**
-   * All replicas of each shard have the same samples up to now. What was on its way when a node died, and never acknowledged, may be at
-   * one of them alone until they are compared.
+   * All replicas of each shard have the same samples up to now, within that time. The default leaves time for
+   * anti-entropy.
    */
-  async converged(): Promise<void> {
+  async converged(withinMs: number = comparedMs): Promise<void> {
     const nowMs = this.world.clock.nowMs();
     for (let pauseMs = lookMs; this.faults.length === 0; pauseMs = Math.min(pauseMs * 2, 60_000)) {
       await this.pause(pauseMs);
       await this.whole();
       const shard = await this.differingShard(nowMs);
       if (shard === undefined) return;
-      if (this.world.clock.nowMs() > nowMs + comparedMs) this.fault(`the replicas of S${shard} differ`);
+      if (this.world.clock.nowMs() > nowMs + withinMs) this.fault(`the replicas of S${shard} differ`);
     }
     throw new Error(this.faults[0]);
   }

@@ -3,7 +3,8 @@
  * round. It is checked that
  * - an answer without a warning has every sample that was acknowledged before, unchanged and once, raw or counted where it lies;
  * - after each round every node gives such an answer, and every replica has these samples itself;
- * - in the end replicas are equal, also in what was never acknowledged;
+ * - soon after the last round replicas are equal, also in what was never acknowledged;
+ * - every scrape that a surviving node completed is stored;
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
 
@@ -16,7 +17,7 @@ import { diskFaults } from './disk_faults.ts';
 import { clockFaults, hurt, type Injury, losses, moves, passingInjuries } from './injuries.ts';
 import { Ledger, labelsOf, type Write } from './ledger.ts';
 import type { VirtualNode } from './node.ts';
-import { scrapeIntervalMs } from './targets.ts';
+import { type ServedScrape, scrapeIntervalMs } from './targets.ts';
 
 export interface HistoryOptions extends ClusterShape {
   /** The injuries of a round come to different nodes within seconds; the next round begins when the cluster is whole again. */
@@ -39,6 +40,7 @@ const lapseFromMs = 80 * 24 * hourMs;
 const lapseStepMs = hourMs / 3;
 const allSamples = 'ledger[90d]';
 const pauseMsMax = 1_500;
+const agreeMs = 10_000;
 
 export function drawHistory(seed: number, rounds = 1): HistoryOptions {
   const random = seededRandom(~seed);
@@ -88,7 +90,7 @@ class History {
       await this.#startLoad();
       for (const injuries of rounds) await this.#round(injuries);
       this.#isOver = true;
-      await cluster.converged();
+      await cluster.converged(agreeMs);
     } catch (error) {
       if (cluster.faults.length === 0) cluster.fault(errorText(error));
     }
@@ -207,6 +209,9 @@ class History {
     for (const node of cluster.withData)
       await cluster.until(`a complete answer at ${node.id}`, () => this.#ask(node));
     if (injuries.length === 1) await this.#checkScrapes(startMs);
+    // A wrong clock shifts the timestamps, and a full disk refuses scrapes.
+    const mayLose: readonly Injury[] = [...clockFaults, ...diskFaults];
+    if (!injuries.some((injury) => mayLose.includes(injury))) await this.#checkStored(startMs);
     await this.#checkReplicas();
   }
 
@@ -220,6 +225,22 @@ class History {
       const { ms, text } = longestGap(series);
       if (ms > 3 * scrapeIntervalMs) cluster.fault(`no scrape for ${ms} ms: ${text}`);
       return true;
+    });
+  }
+
+  async #checkStored(sinceMs: number): Promise<void> {
+    const { world, targets, withData } = this.#cluster;
+    const untilMs = world.clock.nowMs();
+    await this.#cluster.until('every scrape that a surviving node completed is stored', async () => {
+      const series = await withData[0]?.query('scraped[1d]', world.clock.nowMs());
+      const isOwed = ({ by, startMs }: ServedScrape): boolean =>
+        !by.process.hasEnded && startMs >= sinceMs && startMs <= untilMs;
+      const [lost] = targets.unstored(series ?? []).filter(isOwed);
+      if (series !== undefined && lost !== undefined && world.clock.nowMs() > untilMs + agreeMs)
+        this.#cluster.fault(
+          `the scrape of ${lost.instance} by ${lost.by.id}, ${lost.startMs - sinceMs} ms into the round, is lost`,
+        );
+      return series !== undefined && lost === undefined;
     });
   }
 

@@ -207,6 +207,11 @@ export class VirtualNode {
     this.#life = undefined;
   }
 
+  killContainer(): void {
+    if (this.#life !== undefined) this.#life.process.hasLostAddress = true;
+    this.kill();
+  }
+
   cutPower(): void {
     if (this.#life !== undefined) this.#life.process.hasLostPower = true;
     this.kill();

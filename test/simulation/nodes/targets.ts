@@ -4,10 +4,18 @@ import { placementShard } from '../../../src/cluster/index.ts';
 import { isStaleNaN, type SeriesColumns } from '../../../src/model/index.ts';
 import type { HttpClient } from '../../../src/scrape/index.ts';
 import { scrapeConfig, targetAt } from '../../../src/scrape/testing/fixtures.ts';
+import type { Series } from '../../replication/client.ts';
 import type { Host } from './network.ts';
 
 export const scrapeIntervalMs = 5_000;
 const config = scrapeConfig({ jobName: 'targets', scrapeIntervalMs });
+
+/** A request that a target has responded to. */
+export interface ServedScrape {
+  readonly instance: string;
+  readonly by: Host;
+  readonly startMs: number;
+}
 
 interface Seen {
   /** Of the first scrape: all others come whole intervals later. */
@@ -16,6 +24,7 @@ interface Seen {
   lastBy: string;
   /** When two nodes that could reach each other came for the same scrape. */
   twiceMs: number;
+  takeoverMs: number;
 }
 
 interface Deps {
@@ -28,10 +37,14 @@ export class VirtualTargets {
   readonly count: number;
   /** How far a scrape may be from its offset: 0, except while a node works by a time that it measured at its peers. */
   toleranceMs = 0;
+  responseMs = 2;
+  readonly served: ServedScrape[] = [];
+  readonly intervalMs: number;
   readonly #deps: Deps;
   readonly #seen = new Map<string, Seen>();
 
-  constructor(count: number, deps: Deps) {
+  constructor(count: number, intervalMs: number, deps: Deps) {
+    this.intervalMs = intervalMs;
     this.count = count;
     this.#deps = deps;
   }
@@ -50,18 +63,21 @@ export class VirtualTargets {
   /** The sections of prometheus.yml that scrape these targets. */
   get configSections(): object {
     if (this.count === 0) return {};
-    const interval = `${scrapeIntervalMs}ms`;
+    const interval = `${this.intervalMs}ms`;
     return {
       global: { scrape_interval: interval, evaluation_interval: interval },
       scrape_configs: [{ job_name: config.jobName, static_configs: [{ targets: this.#addresses }] }],
     };
   }
 
-  clientOf({ id, process }: Host): HttpClient {
+  clientOf(by: Host): HttpClient {
+    const { id, process } = by;
     return {
       get: async ({ url }) => {
-        this.#scraped(url, id, process.trueMs());
-        await delay(process, 2);
+        const startMs = process.trueMs();
+        this.#scraped(url, id, startMs);
+        await delay(process, this.responseMs);
+        this.served.push({ instance: new URL(url).hostname, by, startMs });
         return {
           contentType: 'text/plain; version=0.0.4',
           body: Buffer.from(`scraped ${process.trueMs()}\n`),
@@ -73,13 +89,17 @@ export class VirtualTargets {
 
   #scraped(url: string, by: string, nowMs: number): void {
     const { isConnected, fault } = this.#deps;
-    const seen = this.#seen.get(url) ?? { firstMs: nowMs, lastMs: 0, lastBy: '', twiceMs: 0 };
+    const seen = this.#seen.get(url) ?? { firstMs: nowMs, lastMs: 0, lastBy: '', twiceMs: 0, takeoverMs: 0 };
     this.#seen.set(url, seen);
+    // A new owner makes up for a scrape that it does not find stored, and its next one may have to wait for that.
+    const isTakeover = by !== seen.lastBy || nowMs - seen.lastMs > this.intervalMs;
+    if (isTakeover) seen.takeoverMs = nowMs;
     if (isConnected()) {
-      const lateMs = (nowMs - seen.firstMs) % scrapeIntervalMs;
-      if (Math.min(lateMs, scrapeIntervalMs - lateMs) > this.toleranceMs)
+      const lateMs = (nowMs - seen.firstMs) % this.intervalMs;
+      const isOffSchedule = Math.min(lateMs, this.intervalMs - lateMs) > this.toleranceMs;
+      if (isOffSchedule && !isTakeover && nowMs > seen.takeoverMs + this.responseMs + 1)
         fault(`${by} scrapes ${url} at another offset`);
-      if (nowMs === seen.lastMs && nowMs === seen.twiceMs + scrapeIntervalMs)
+      if (nowMs === seen.lastMs && nowMs === seen.twiceMs + this.intervalMs)
         fault(`${seen.lastBy} and ${by} both scrape ${url}, for more than one interval`);
       if (nowMs === seen.lastMs) seen.twiceMs = nowMs;
     }
@@ -90,6 +110,21 @@ export class VirtualTargets {
   /** Whether every target has been scraped since then. */
   areScrapedSince(sinceMs: number): boolean {
     return [...this.#seen.values()].filter(({ lastMs }) => lastMs >= sinceMs).length === this.count;
+  }
+
+  /**
+   * The served scrapes for which the `scraped` series have no sample. Two nodes that scrape a target in the same
+   * millisecond produce one sample.
+   */
+  unstored(stored: readonly Series[]): ServedScrape[] {
+    const samples = new Set(
+      stored.flatMap(({ metric, values }) =>
+        values.map(([seconds]) => `${metric['instance']} ${Math.round(seconds * 1000)}`),
+      ),
+    );
+    const isStored = ({ instance, startMs }: ServedScrape): boolean =>
+      [-2, -1, 0, 1, 2].some((offMs) => samples.has(`${instance}:80 ${Math.round(startMs) + offMs}`));
+    return this.served.filter((scrape) => !isStored(scrape));
   }
 
   /** No target ever goes away, so that no series of them ends. */

@@ -34,6 +34,8 @@ interface Listener extends Host {
   isOpen: boolean;
   /** Breaks each call that is being served. */
   readonly serving: Set<() => void>;
+  /** Tells each caller that its connection is closed. */
+  readonly connections: Map<Host, () => void>;
 }
 
 /** `back` runs something at the caller, in the order in which it is called, and before the answer. */
@@ -52,11 +54,19 @@ export class VirtualTransports {
   }
 
   open(host: Host, address: string, handlers: NodeHandlers): Transport {
-    const listener: Listener = { ...host, handlers, isOpen: true, serving: new Set() };
+    const listener: Listener = {
+      ...host,
+      handlers,
+      isOpen: true,
+      serving: new Set(),
+      connections: new Map(),
+    };
     const stop = (): void => {
       listener.isOpen = false;
       for (const end of listener.serving) end();
       listener.serving.clear();
+      for (const close of listener.connections.values()) close();
+      listener.connections.clear();
     };
     host.process.onEnd(stop);
     const start = async (): Promise<number> => {
@@ -73,6 +83,7 @@ class VirtualCalls implements Calls {
   readonly #listeners: ReadonlyMap<string, Listener>;
   /** What cancels each call that waits, with its address. */
   readonly #underWay = new Map<() => void, string>();
+  #onDisconnect: (address: string) => void = () => undefined;
 
   constructor(host: Host, network: VirtualNetwork, listeners: ReadonlyMap<string, Listener>) {
     this.#host = host;
@@ -110,6 +121,14 @@ class VirtualCalls implements Calls {
 
   abandon(address: string): void {
     for (const [cancel, to] of this.#underWay) if (to === address) cancel();
+  }
+
+  onDisconnect(listener: (address: string) => void): void {
+    this.#onDisconnect = listener;
+  }
+
+  resetBackoff(): void {
+    // Every virtual call connects at once.
   }
 
   close(): void {
@@ -154,8 +173,10 @@ class VirtualCalls implements Calls {
       peer.serving.delete(refuse);
     };
     this.#network.send(host, peer, () => {
+      if (!peer.isOpen && peer.process.hasLostAddress) return;
       if (!peer.isOpen) return back(() => fail(unavailable, 'connect ECONNREFUSED'));
       peer.serving.add(refuse);
+      peer.connections.set(host, () => peer.process.hasLostPower || way(() => this.#onDisconnect(address)));
       peer.process.enter(() => void answer());
     });
     return promise;

@@ -101,6 +101,8 @@ export class VirtualProcess implements Clock {
   #hasEnded = false;
   /** It has ended with its machine, which tells nobody. */
   hasLostPower = false;
+  /** As with a killed container: its connections are closed, and new ones get no response. */
+  hasLostAddress = false;
   readonly #ends = new Set<() => void>();
   readonly #clockOffsetMs: () => number;
 
