@@ -15,6 +15,7 @@ import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_nod
 import { type ClusterOptions, emptyTable, identityOf, type ShardTable } from '../../../src/cluster/index.ts';
 import type { IngestOutcome } from '../../../src/ingest/ingest_outcome.ts';
 import { encodeWriteBatch, type SeriesColumns, type WriteBatch } from '../../../src/model/index.ts';
+import { transferBackend } from '../../../src/node/backends/transfer_backend.ts';
 import type { WorkerSettings } from '../../../src/node/index.ts';
 import { clusterState } from '../../../src/node/peers/cluster_state.ts';
 import { createContext } from '../../../src/node/wiring/context.ts';
@@ -39,6 +40,7 @@ interface Life {
   readonly cluster: ClusterNode;
   readonly workers: LocalWorkers;
   readonly services: NodeServices;
+  readonly transfer: ReturnType<typeof transferBackend>;
   readonly stop: () => Promise<void>;
 }
 
@@ -151,14 +153,16 @@ export class VirtualNode {
       web: { scheme: 'http' },
     });
     const stopObserving = this.#observe(cluster);
-    await services.applier.apply(await loadVirtualConfig(targets, this.#config));
+    const config = await loadVirtualConfig(targets, this.#config);
+    await services.applier.apply(config);
+    const transfer = transferBackend(context, { services: () => services, config: () => config });
     const stop = async (): Promise<void> => {
       stopObserving();
       await services.stop();
       await cluster.leave();
       await Promise.all(stops.map((stopWorker) => stopWorker()));
     };
-    this.#life = { process: clock, cluster, workers, services, stop };
+    this.#life = { process: clock, cluster, workers, services, transfer, stop };
   }
 
   async #startWorker(
@@ -264,6 +268,10 @@ export class VirtualNode {
     return this.#serve(({ workers }) =>
       workers.next().ask((replyTo) => ({ type: 'ingest', batch: encodeWriteBatch(batch), replyTo }), askMs),
     );
+  }
+
+  transfer(request: Uint8Array): Promise<Uint8Array> {
+    return this.#serve(({ transfer }) => transfer(request));
   }
 
   /** Rejects with the query's error, too. */
