@@ -21,7 +21,7 @@ before(async () => {
 
 after(() => cluster.close());
 
-const untilInfos = (path: string, expected: readonly string[] | undefined): Promise<true> =>
+const untilInfos = (path: string, expected: readonly string[] | undefined): Promise<boolean> =>
   until(`the infos of ${path}`, changeMs, async () => {
     const { infos, warnings } = (await (await fetch(`${first.url}/api/v1/${path}`)).json()) as Record<
       string,
