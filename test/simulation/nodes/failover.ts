@@ -99,7 +99,8 @@ async function measure(cluster: VirtualCluster, options: FailoverOptions): Promi
   const beginMs = world.clock.nowMs();
   await cluster.pause(world.between(1_500, 2_500));
   const isVictim = (node: VirtualNode): boolean => node.cluster?.isLeader() === (options.victim === 'leader');
-  const victim = cluster.nodes.find(isVictim) as VirtualNode;
+  const scrapes = ({ id }: VirtualNode): number => targets.served.filter(({ by }) => by.id === id).length;
+  const victim = cluster.nodes.filter(isVictim).sort((a, b) => scrapes(b) - scrapes(a))[0] as VirtualNode;
   const keepsRunning = (node: VirtualNode): boolean =>
     options.fault !== 'killAll' && (node !== victim || options.fault === 'partition');
   const writers = startWriters(cluster, cluster.nodes.filter(keepsRunning));
