@@ -60,8 +60,8 @@ export class HoldersStorage implements Storage {
   }
 
   /** A few shards each, where all lie whole in this thread. That the table has not moved is seen to for each. */
-  parts(matchers: readonly Matcher[]): readonly Storage[] {
-    return this.#attempt.partsNear(this.#sets, matchers, false);
+  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
+    return this.#attempt.partsNear(this.#sets, matchers, false, spanMs);
   }
 }
 
@@ -89,7 +89,7 @@ export class ClusterStorage implements Storage {
     });
   }
 
-  parts(matchers: readonly Matcher[]): readonly Storage[] {
-    return this.#liesWhole(matchers) ? this.#fanOut.parts(matchers) : [];
+  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
+    return this.#liesWhole(matchers) ? this.#fanOut.parts(matchers, spanMs) : [];
   }
 }

@@ -9,9 +9,7 @@ import {
   lostSamplesReason,
   type Unreadable,
 } from '../query/index.ts';
-import type { ShardStore, TimeRange } from '../tsdb/index.ts';
-import type { LabelQuery } from '../tsdb/label_query.ts';
-import { findLabels } from '../tsdb/shard/shard_labels.ts';
+import { findLabels, type LabelQuery, type ShardStore, type TimeRange } from '../tsdb/index.ts';
 import type { ShardGroups } from './shard_groups.ts';
 
 /** Codes of a disk's errors: that shard has to be left out of an answer, the others have not. */
