@@ -9,10 +9,10 @@ import { type Cleanup, type PeerNode, startCluster, startJoiner, testDirectory }
 import { query, targets, until } from '../scenario/api.ts';
 import { metricSum, rawSamples, startPrometheus, startVictoriaMetrics, untilReceived } from './receivers.ts';
 
-const targetCount = 16;
+const targetCount = 8;
 const deadlineMs = 120_000;
 const selector = '{__name__=~"ticks_total|up|job:ticks:sum"}';
-const flags = ['--cluster.shards=16', '--workers=1'];
+const flags = ['--cluster.shards=8', '--workers=1'];
 
 /** Returns the scrape job. Every scrape has new values. */
 export async function startTargets(context: Cleanup, count: number): Promise<string> {
@@ -54,12 +54,12 @@ export async function writeThroughFaults(
     join(directory, 'rules.yml'),
     'groups: [{name: g, rules: [{record: "job:ticks:sum", expr: sum by (job) (ticks_total)}]}]',
   );
-  // Memory holds less than a second of samples, so the outage is caught up from the shards.
+  // Memory holds four scrapes, so the outage is caught up from the shards.
   const queue =
-    '{batch_send_deadline: 300ms, max_backoff: 500ms, capacity: 100, max_shards: 4, max_samples_per_send: 200}';
+    '{batch_send_deadline: 300ms, max_backoff: 500ms, capacity: 50, max_shards: 2, max_samples_per_send: 100}';
   writeFileSync(
     configFile,
-    `global: {scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 1s, external_labels: {site: a}}
+    `global: {scrape_interval: 1s, evaluation_interval: 2s, external_labels: {site: a}}
 rule_files: [rules.yml]
 scrape_configs: [${await startTargets(context, targetCount)}]
 remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_config: ${queue}}`)}]`,

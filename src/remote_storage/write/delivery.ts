@@ -30,7 +30,7 @@ interface Exchange {
 
 /** Prometheus' exact words. Receivers that keep the valid samples of a request use others. */
 const rollbackText =
-  /^((out of order sample|out of bounds|too old sample)\s*$|duplicate sample for timestamp(?!:))/;
+  /^((out of order sample|out of bounds(: timestamp is too far in the future)?|too old sample)\s*$|duplicate sample for timestamp(?!:))/;
 const logIntervalMs = 10_000;
 
 const total = ({ samples, histograms, exemplars }: Counts): number => samples + histograms + exemplars;

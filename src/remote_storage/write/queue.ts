@@ -154,7 +154,12 @@ export class Queue {
     this.#feeds.clear();
     this.#client.close();
     this.#metrics.remove();
+    this.#endFlush();
+  }
+
+  #endFlush(): void {
     this.#flushed?.resolve();
+    this.#flushed = undefined;
   }
 
   #wake(delayMs: number): void {
@@ -179,8 +184,7 @@ export class Queue {
       while (this.#requests < this.#requestsMax && this.#sendBatch(horizonMs));
       this.#readNext(horizonMs);
     }
-    if (this.#client.failure !== undefined || (this.#requests === 0 && !this.#isReading))
-      this.#flushed?.resolve();
+    if (this.#client.failure !== undefined || (this.#requests === 0 && !this.#isReading)) this.#endFlush();
   }
 
   /** Returns whether it started a request. */
