@@ -12,6 +12,7 @@ import { watchClusterWarnings } from '../peers/cluster_warnings.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';
 import { ClusterTransport } from '../peers/node_transport.ts';
 import { peerHandlers } from '../peers/peer_handlers.ts';
+import { releaseOwnership } from '../peers/release_ownership.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
@@ -62,6 +63,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   tellWorkers = () => applier.tellWorkers();
   context.onStop(() => applier.stop());
   wireDisk(context);
+  context.onStop(() => releaseOwnership(context));
   const pushgateway = wirePushgateway(context, () => applier.config?.prometheus);
 
   const stop = async (): Promise<void> => {
