@@ -94,6 +94,8 @@ scrape_configs:
   await passSeconds(real, 2);
   await node.restart();
   await passSeconds(real, 3);
+  // A restarted Prometheus never sends its earlier backlog.
+  await untilSent(real, Math.floor(Date.now() / 1000));
   await real.stop('SIGTERM');
   real = await startReal(context, 'prometheus', realPort, flags);
   await until('samples after the restart', 60_000, async () =>
