@@ -23,9 +23,12 @@ async function load({ name, urls }: Server, host: number, endMs: number): Promis
   const connection = async (): Promise<void> => {
     for (const [i, { text, isInstant }] of queries) {
       const times = isInstant ? `query?time=${end}` : `query_range?start=${start}&end=${end}&step=${step}`;
-      const response = await fetch(`${urls[i % urls.length]}/api/v1/${times}&query=${encodeURIComponent(text)}`);
+      const response = await fetch(
+        `${urls[i % urls.length]}/api/v1/${times}&query=${encodeURIComponent(text)}`,
+      );
       const body = await response.text();
-      if (!response.ok || body.includes('"result":[]')) throw new Error(`${name}: ${text}: ${body.slice(0, 300)}`);
+      if (!response.ok || body.includes('"result":[]'))
+        throw new Error(`${name}: ${text}: ${body.slice(0, 300)}`);
     }
   };
   await Promise.all(Array.from({ length: atOnce }, connection));
@@ -35,13 +38,16 @@ async function load({ name, urls }: Server, host: number, endMs: number): Promis
 async function untilIdle(servers: readonly Server[]): Promise<void> {
   const used = (): number => servers.reduce((sum, server) => sum + server.cpuSeconds(), 0);
   const endMs = performance.now() + idleDeadlineMs;
-  for (let before = -1; used() - before > idleCpuSeconds && performance.now() < endMs; await sleep(1_000)) before = used();
+  for (let before = -1; used() - before > idleCpuSeconds && performance.now() < endMs; await sleep(1_000))
+    before = used();
 }
 
 export default async function* dashboard(): AsyncGenerator<Figure> {
   const all = await SideBySide.open();
   try {
-    const servers = [await all.peer(prometheus), await all.cluster(3)].filter((server) => server !== undefined);
+    const servers = [await all.peer(prometheus), await all.cluster(3)].filter(
+      (server) => server !== undefined,
+    );
     const endMs = Math.floor(Date.now() / stepMs) * stepMs;
     for (const body of hostHistory(loads.length, endMs - rangeMs - 600_000, endMs))
       await Promise.all(servers.map(({ urls, writePath }) => send(`${urls[0]}${writePath}`, body)));

@@ -28,7 +28,9 @@ export default async function* join(): AsyncGenerator<Figure> {
     const endMs = Math.floor(Date.now() / 60_000) * 60_000 - 60_000;
     const set = new QuerySet({ targets: 10, startMs: endMs - rangeMs - leadMs });
     for (const { bytes } of bodies(set, (rangeMs + leadMs) / intervalMs))
-      await Promise.all(servers.map(({ urls, writePath }) => send(`${urls[0]}${writePath}`, Uint8Array.from(bytes))));
+      await Promise.all(
+        servers.map(({ urls, writePath }) => send(`${urls[0]}${writePath}`, Uint8Array.from(bytes))),
+      );
     if (victoria !== undefined) await victoriaMetrics.settle(victoria.urls[0] ?? '', all.directory, 1);
     for (const query of queries) {
       const runners = servers.map(({ urls: [url = ''], cpuSeconds }) => ({
@@ -40,7 +42,8 @@ export default async function* join(): AsyncGenerator<Figure> {
       const bytesMax = Math.max(...timed.map(({ bytes }) => bytes));
       for (const [i, { medianMs, cpuMs, bytes }] of timed.entries()) {
         const figure = `${query.name}: ${servers[i]?.name}`;
-        if (bytes < bytesMax * 0.8) throw new Error(`${figure}: ${bytes} bytes, where another has ${bytesMax}`);
+        if (bytes < bytesMax * 0.8)
+          throw new Error(`${figure}: ${bytes} bytes, where another has ${bytesMax}`);
         yield { figure, value: medianMs, unit: 'ms' };
         yield { figure: `${figure}, CPU`, value: cpuMs, unit: 'ms' };
       }

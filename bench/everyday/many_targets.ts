@@ -24,7 +24,9 @@ export default async function* manyTargets(): AsyncGenerator<Figure> {
     (await ownMetric(server, 'prometheus_tsdb_head_samples_appended_total')) / (count * samplesPerScrape);
   try {
     const config = `global: { scrape_interval: ${intervalMs}ms }\n${targets.scrapeConfigs}`;
-    const servers = [await all.peer(prometheus, config), await all.cluster(1, config)].filter((one) => one !== undefined);
+    const servers = [await all.peer(prometheus, config), await all.cluster(1, config)].filter(
+      (one) => one !== undefined,
+    );
     const endMs = performance.now() + warmUpDeadlineMs;
     while (Math.min(...(await Promise.all(servers.map(rounds)))) < warmUpScrapes) {
       if (performance.now() > endMs) throw new Error('the targets are not scraped');
@@ -37,7 +39,8 @@ export default async function* manyTargets(): AsyncGenerator<Figure> {
     for (const [i, server] of servers.entries()) {
       // A scrape that fails or is skipped would be cheap.
       const share = ((await rounds(server)) - (roundsBefore[i] as number)) / (measuredMs / intervalMs);
-      if (share < 0.95) throw new Error(`${server.name} stored only ${Math.round(share * 100)}% of the samples`);
+      if (share < 0.95)
+        throw new Error(`${server.name} stored only ${Math.round(share * 100)}% of the samples`);
       const value = ((used[i] as number) * 60_000) / measuredMs;
       yield { figure: `${count.toLocaleString('en')} targets: ${server.name}`, value, unit: 'CPU s/minute' };
     }

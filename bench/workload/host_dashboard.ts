@@ -9,7 +9,8 @@ import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 const gauges = 130;
 const counters = 100;
 const modes = ['idle', 'iowait', 'irq', 'nice', 'softirq', 'steal', 'system', 'user'];
-const times = <T>(count: number, make: (i: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
+const times = <T>(count: number, make: (i: number) => T): T[] =>
+  Array.from({ length: count }, (_, i) => make(i));
 
 export function dashboardQueries(host: number): { readonly text: string; readonly isInstant: boolean }[] {
   const target = `instance="host-${host}:9100",job="node"`;
@@ -32,7 +33,8 @@ export function dashboardQueries(host: number): { readonly text: string; readonl
 
 function seriesOf(host: number): Labels[] {
   const devices = times(4, (i) => ({ device: `dev${i}` }));
-  const named = (name: string, i: number): object[] => (i % 4 === 0 ? devices : [{}]).map((own) => ({ __name__: name, ...own }));
+  const named = (name: string, i: number): object[] =>
+    (i % 4 === 0 ? devices : [{}]).map((own) => ({ __name__: name, ...own }));
   return [
     ...times(gauges, (i) => named(`node_gauge_${i}`, i)),
     ...times(counters, (i) => named(`node_counter_${i}_total`, i)),
@@ -48,9 +50,16 @@ const intervalMs = 15_000;
 const requestSpanMs = 1_800_000;
 
 /** Remote write requests, in the order of time. Half of the series keep their value. */
-export function* hostHistory(hosts: number, startMs: number, endMs: number): Generator<Uint8Array<ArrayBuffer>> {
+export function* hostHistory(
+  hosts: number,
+  startMs: number,
+  endMs: number,
+): Generator<Uint8Array<ArrayBuffer>> {
   const random = seededRandom(1);
-  const all = times(hosts, seriesOf).map((series) => ({ series, levels: series.map(() => random.below(1e9)) }));
+  const all = times(hosts, seriesOf).map((series) => ({
+    series,
+    levels: series.map(() => random.below(1e9)),
+  }));
   for (let fromMs = startMs; fromMs < endMs; fromMs += requestSpanMs) {
     const rounds = Math.ceil(Math.min(requestSpanMs, endMs - fromMs) / intervalMs);
     for (const { series, levels } of all) {

@@ -156,6 +156,7 @@ export class ReplicatedRuleState implements SharedGroupState {
 
   async #write(prefix: string, alerts: readonly Alert[]): Promise<void> {
     const { cluster, clock } = this.#deps;
+    if (alerts.length === 0 && !this.#saved.has(prefix)) return;
     if (!this.#hasQuorum || this.isSuspended || !isReplicated(cluster)) return;
     const nowMs = clock.nowMs();
     const saved = this.#saved.get(prefix) ?? new Map<string, string>();

@@ -21,3 +21,4 @@ export { nextTurn, Pace } from './pace.ts';
 export { type Problem, Problems } from './problems.ts';
 export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';
+export { type Observations, RecentSummary } from './recent_summary.ts';

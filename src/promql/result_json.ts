@@ -46,11 +46,13 @@ export function* resultBlocks(
       break;
     }
     case 'matrix': {
-      const times = new PointTimes();
       const metrics = new MetricWriter(out);
+      let texts: PointTexts | undefined;
       for (const [i, series] of value.series.entries()) {
+        if (texts === undefined || series.timestamps !== value.series[i - 1]?.timestamps)
+          texts = pointTimes.of(series.timestamps);
         metrics.write(series.labels, i > 0);
-        writePoints(out, series, times.of(series.timestamps));
+        writePoints(out, series, texts);
         if (out.length >= blockBytes) yield metrics.take();
       }
     }
@@ -127,13 +129,13 @@ function writeSample(out: JsonBytes, time: string, value: number, histogram: Flo
   out.raw(']}');
 }
 
-/** The beginning of each point, for all series that have the same times. */
+/** The beginning of each point, for all series that have the same times, as the panels of a dashboard do. */
 class PointTimes {
-  #timestamps: Float64Array | undefined;
+  #timestamps: Float64Array = new Float64Array(0);
   #texts: PointTexts = { bytes: new Uint8Array(0), ends: new Int32Array(0) };
 
   of(timestamps: Float64Array): PointTexts {
-    if (timestamps === this.#timestamps) return this.#texts;
+    if (areEqual(timestamps, this.#timestamps)) return this.#texts;
     const out = new JsonBytes(timestamps.length * 16);
     const ends = new Int32Array(timestamps.length);
     for (let i = 0; i < timestamps.length; i++) {
@@ -142,11 +144,25 @@ class PointTimes {
       out.raw(',');
       ends[i] = out.length;
     }
-    this.#timestamps = timestamps;
-    this.#texts = { bytes: out.take(), ends };
-    return this.#texts;
+    const texts = { bytes: out.take(), ends };
+    if (timestamps.length <= keptPointsMax) {
+      // A copy, since the column may be a view of a query's much larger memory.
+      this.#timestamps = timestamps.slice();
+      this.#texts = texts;
+    }
+    return texts;
   }
 }
+
+/** The most steps that a range query can have. */
+const keptPointsMax = 11_001;
+const pointTimes = new PointTimes();
+
+const bytesOf = ({ buffer, byteOffset, byteLength }: Float64Array): Uint8Array =>
+  new Uint8Array(buffer, byteOffset, byteLength);
+
+const areEqual = (a: Float64Array, b: Float64Array): boolean =>
+  a.length === b.length && Buffer.compare(bytesOf(a), bytesOf(b)) === 0;
 
 interface PointTexts {
   readonly bytes: Uint8Array;

@@ -13,6 +13,7 @@ export { joinRepeated } from './merge.ts';
 export { formatShards, lostSamplesReason } from './missing.ts';
 export type { LookupRequest } from './payload.ts';
 export { ExecuteKind, encodeSelect } from './payload.ts';
+export { pinnedShards } from './pinned.ts';
 export { type BatchedQuery, runBatch } from './query_batch.ts';
 export type {
   Assignment,

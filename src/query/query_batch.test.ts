@@ -2,14 +2,22 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { seededRandom, systemClock } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
+import { Engine } from '../promql/index.ts';
 import { Coordinator } from './coordinator.ts';
 import { type BatchOutcome, runBatch } from './query_batch.ts';
 import { MemoryCluster, scatter, testEngine, testLimits } from './testing/memory_cluster.ts';
 
 const { signal } = new AbortController();
+/** No slice ends, however busy the machine is. */
+const clock = { ...systemClock, monotonicMs: () => 0 };
 const hourMs = 3_600_000;
 const range = { startMs: 10 * hourMs, endMs: 10 * hourMs, stepMs: 1, instant: true };
-const shared = { range, limits: testLimits, subqueryStepMs: 60_000, partialResponse: true };
+const shared = {
+  range,
+  limits: { ...testLimits, isEssential: true },
+  subqueryStepMs: 60_000,
+  partialResponse: true,
+};
 
 /** `up` has samples now, `old` two hours ago, and `next` in an hour. */
 function newCluster(): MemoryCluster {
@@ -31,7 +39,12 @@ function newCluster(): MemoryCluster {
 
 function batch(replicas: MemoryCluster, exprs: readonly string[]): Promise<BatchOutcome[]> {
   const queries = exprs.map((expr) => ({ expr, wasEmpty: true }));
-  return runBatch(queries, shared, { engine: testEngine(), replicas, clock: systemClock }, signal);
+  return runBatch(
+    queries,
+    shared,
+    { engine: new Engine({ limits: testLimits, clock }), replicas, clock },
+    signal,
+  );
 }
 
 const skipped = [

@@ -1,18 +1,13 @@
 /** What a node counts of the queries that it is asked, under the names of Prometheus' engine. */
-import { Counter, Gauge, type Registry, Summary } from '../base/index.ts';
+import { Counter, Gauge, RecentSummary, type Registry } from '../base/index.ts';
 import type { StatsJson } from './query_stats.ts';
-
-const percentiles = [0.5, 0.9, 0.99];
-/** Timings are put into the quantiles so many at a time: one by one they cost a small query a tenth of what the control thread does for it. */
-const heldMax = 256;
 
 export class QueryMetrics {
   readonly running: Gauge;
   readonly samples: Counter;
   readonly logEnabled: Gauge;
   readonly logFailures: Counter;
-  readonly #durations: Summary<'slice'>;
-  #held: StatsJson['timings'][] = [];
+  readonly #durations: RecentSummary;
 
   constructor(registry: Registry, concurrencyMax: number) {
     const registers = [registry];
@@ -41,30 +36,20 @@ export class QueryMetrics {
       help: 'The number of query log failures.',
       registers,
     });
-    this.#durations = new Summary({
+    this.#durations = new RecentSummary(registry, {
       name: 'prometheus_engine_query_duration_seconds',
       help: 'Query timings, by slice: queue_time, prepare_time, inner_eval, result_sort.',
-      labelNames: ['slice'],
-      percentiles,
-      registers,
-      collect: () => this.#observeHeld(),
+      labelName: 'slice',
+      quantiles: [0.5, 0.9, 0.99],
     });
   }
 
   /** A query that was evaluated. */
   evaluated({ timings, samples }: StatsJson): void {
     this.samples.inc(samples.totalQueryableSamples);
-    if (this.#held.push(timings) === heldMax) this.#observeHeld();
-  }
-
-  #observeHeld(): void {
-    const held = this.#held;
-    this.#held = [];
-    for (const { execQueueTime, queryPreparationTime, innerEvalTime, resultSortTime } of held) {
-      this.#durations.observe({ slice: 'queue_time' }, execQueueTime);
-      this.#durations.observe({ slice: 'prepare_time' }, queryPreparationTime);
-      this.#durations.observe({ slice: 'inner_eval' }, innerEvalTime);
-      this.#durations.observe({ slice: 'result_sort' }, resultSortTime);
-    }
+    this.#durations.of('queue_time').observe(timings.execQueueTime);
+    this.#durations.of('prepare_time').observe(timings.queryPreparationTime);
+    this.#durations.of('inner_eval').observe(timings.innerEvalTime);
+    this.#durations.of('result_sort').observe(timings.resultSortTime);
   }
 }

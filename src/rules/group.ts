@@ -401,7 +401,7 @@ export class RuleGroup {
   /** Alerts that nobody took count as unsent, so the next evaluation offers them again. */
   async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number): Promise<void> {
     const { shared, clock } = this.#deps;
-    if (shared?.isSuspended) return;
+    if (due.length === 0 || shared?.isSuspended) return;
     // Counted from now: after a stalled evaluation, an end counted from the slot may have passed, which means resolved.
     const earliestEndMs = shared?.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
     const before = due.map((alert) => alert.lastSentAtMs);

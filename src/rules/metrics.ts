@@ -1,5 +1,5 @@
 /** The rule engine's metrics, under Prometheus' names. */
-import { Counter, Gauge, type Registry, Summary } from '../base/index.ts';
+import { Counter, Gauge, type Observations, RecentSummary, type Registry } from '../base/index.ts';
 
 const perGroup = ['rule_group'] as const;
 type GroupLabel = (typeof perGroup)[number];
@@ -7,8 +7,8 @@ type GroupLabel = (typeof perGroup)[number];
 export interface RuleMetrics {
   readonly evaluations: Counter<GroupLabel>;
   readonly evaluationFailures: Counter<GroupLabel>;
-  readonly evaluationDuration: Summary;
-  readonly groupDuration: Summary;
+  readonly evaluationDuration: Observations;
+  readonly groupDuration: Observations;
   readonly iterations: Counter<GroupLabel>;
   readonly iterationsMissed: Counter<GroupLabel>;
   readonly interval: Gauge<GroupLabel>;
@@ -30,8 +30,8 @@ export function createRuleMetrics(registry: Registry): RuleMetrics {
     new Counter({ name, help, labelNames: perGroup, registers });
   const gauge = (name: string, help: string): Gauge<GroupLabel> =>
     new Gauge({ name, help, labelNames: perGroup, registers });
-  const summary = (name: string, help: string): Summary =>
-    new Summary({ name, help, registers, percentiles: [0.5, 0.9, 0.99], maxAgeSeconds: 600, ageBuckets: 5 });
+  const summary = (name: string, help: string): Observations =>
+    new RecentSummary(registry, { name, help, quantiles: [0.5, 0.9, 0.99] }).of();
   return {
     evaluations: counter('prometheus_rule_evaluations_total', 'Rule evaluations.'),
     evaluationFailures: counter('prometheus_rule_evaluation_failures_total', 'Rule evaluations that failed.'),

@@ -3,7 +3,15 @@
  * exposition is in the batch, or nothing but staleness markers for what the last good scrape held; the report
  * series are in it either way.
  */
-import { assert, type Clock, CodedError, errorText, Pace, systemRandom } from '../base/index.ts';
+import {
+  assert,
+  type Clock,
+  CodedError,
+  errorText,
+  type Observations,
+  Pace,
+  systemRandom,
+} from '../base/index.ts';
 import { type ColumnPool, formatDuration, type Labels, TextCache, type WriteBatch } from '../model/index.ts';
 import { ScrapeBatches } from './batches.ts';
 import { ScrapeCollector, type ScrapeCounts } from './collector.ts';
@@ -16,7 +24,6 @@ import { ProtobufReader } from './exposition/protobuf.ts';
 import type { ExpositionOptions, ExpositionReader, ExpositionSink } from './exposition/sink.ts';
 import { TextReader } from './exposition/text.ts';
 import type { HttpAnswer, HttpClient } from './http_client.ts';
-import type { IntervalLengths } from './interval_lengths.ts';
 import { MetadataStore } from './metadata.ts';
 import type { ScrapeMetrics } from './metrics.ts';
 import type { Relabeler } from './relabel.ts';
@@ -107,7 +114,7 @@ export class ScrapeLoop {
   /** Makes native histograms of classic ones, where the job wants that. */
   readonly #customBuckets: CustomBucketsSink | undefined;
   readonly #headers: Readonly<Record<string, string>>;
-  readonly #intervalLengths: IntervalLengths;
+  readonly #intervalLengths: Observations;
   #isScraping = false;
   #hasReported: boolean;
   #startedAtMs: number | undefined;

@@ -1,6 +1,5 @@
 /** What scraping counts about itself; names and texts of those that Prometheus has too are its own. */
-import { Counter, Gauge, Histogram, type Registry, Summary } from '../base/index.ts';
-import { IntervalLengthSummary } from './interval_lengths.ts';
+import { Counter, Gauge, Histogram, RecentSummary, type Registry, Summary } from '../base/index.ts';
 
 /** What the targets of a job say of their metric families. */
 export interface MetadataSize {
@@ -22,7 +21,7 @@ interface PoolMetrics {
 }
 
 export interface ScrapeMetrics extends PoolMetrics {
-  readonly intervalLength: IntervalLengthSummary;
+  readonly intervalLength: RecentSummary;
   readonly exceededBodySize: Counter;
   readonly exceededSampleLimit: Counter;
   readonly exceededBucketLimit: Counter;
@@ -118,7 +117,12 @@ export function createScrapeMetrics(registry: Registry): ScrapeMetrics {
   const registers = [registry];
   const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
   return {
-    intervalLength: new IntervalLengthSummary(registry),
+    intervalLength: new RecentSummary(registry, {
+      name: 'prometheus_target_interval_length_seconds',
+      help: 'Actual intervals between scrapes.',
+      quantiles: [0.01, 0.05, 0.5, 0.9, 0.99],
+      labelName: 'interval',
+    }),
     ...createPoolMetrics(registry),
     exceededBodySize: counter(
       'prometheus_target_scrapes_exceeded_body_size_limit_total',

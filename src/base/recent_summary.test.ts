@@ -1,13 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
-import { IntervalLengthSummary } from './interval_lengths.ts';
+import { RecentSummary } from './recent_summary.ts';
 
 test('the summary reads as one of a client library, quantiles being of the newest lengths', async () => {
+  const name = 'interval_length_seconds';
   const registry = new Registry();
-  const lengths = new IntervalLengthSummary(registry).of('15s');
+  const lengths = new RecentSummary(registry, {
+    name,
+    help: 'Actual intervals between scrapes.',
+    quantiles: [0.01, 0.05, 0.5, 0.9, 0.99],
+    labelName: 'interval',
+  }).of('15s');
   for (let i = 0; i < 3000; i++) lengths.observe(i < 952 ? 100 : 15);
-  const name = 'prometheus_target_interval_length_seconds';
   assert.deepEqual((await registry.metrics()).trim().split('\n'), [
     `# HELP ${name} Actual intervals between scrapes.`,
     `# TYPE ${name} summary`,
