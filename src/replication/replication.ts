@@ -13,7 +13,7 @@ import {
   type Registry,
   type Timer,
 } from '../base/index.ts';
-import type { ShardEntry, ShardTable } from '../cluster/index.ts';
+import { proposalErrorCodes, type ShardEntry, type ShardTable } from '../cluster/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import type { ClusterView, ControlMessage, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, notOwnerError, tableValidMs } from '../shards/index.ts';
@@ -467,11 +467,12 @@ export class Replication {
             : 'Removed a lagging replica from the in-sync set';
           this.#deps.log.info({ node, shards: shards.length }, text);
         },
-        (error: unknown) =>
-          this.#deps.log.warn(
-            { node, err: errorText(error) },
-            'Failed to update the in-sync replica set; retrying',
-          ),
+        (error: unknown) => {
+          const hasLeft = error instanceof CodedError && error.code === proposalErrorCodes.stopped;
+          if (this.#isStopped || hasLeft) return;
+          const text = 'Failed to update the in-sync replica set; retrying';
+          this.#deps.log.warn({ node, err: errorText(error) }, text);
+        },
       )
       .finally(() => {
         this.#changing.delete(node);
@@ -499,9 +500,10 @@ export class Replication {
     const sinceMs = clock.monotonicMs();
     const copied = { ...nothingCopied };
     this.#copyAll(node, lacking, copied)
-      .catch((error: unknown) =>
-        log.warn({ node, err: errorText(error) }, 'Failed to copy shards to a replica; retrying'),
-      )
+      .catch((error: unknown) => {
+        if (this.#isStopped) return;
+        log.warn({ node, err: errorText(error) }, 'Failed to copy shards to a replica; retrying');
+      })
       .finally(() => {
         this.#exporting.delete(node);
         this.#copiedShards += copied.resumedShards + copied.wholeShards;

@@ -181,7 +181,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
           const { unavailable: samples, unavailableReason: reason } = outcome;
           context.log.warn({ target, samples, reason }, 'Failed to store some scraped samples');
         }
-        if (result !== undefined) this.#noteRefused(result, outcome, context);
+        // After a move, the new owner may have made the same scrape.
+        if (result !== undefined && !this.#life.hasMoved) this.#noteRefused(result, outcome, context);
       },
       (error: unknown) => {
         this.#unstoredSamples -= batch.refs.length;
