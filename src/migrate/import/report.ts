@@ -65,7 +65,7 @@ export function summaryLines({ counts, resumed, elapsedMs }: Outcome, findings: 
   const lines = [
     `Imported ${counted(added + present, 'sample')} in ${roughDuration(elapsedMs)}: ${grouped(added)} new, ${grouped(present)} already in the cluster.`,
   ];
-  if (resumed > 0) lines.push(`An earlier run imported ${counted(resumed, 'more sample')}.`);
+  if (resumed > 0) lines.push(`An earlier run had imported ${counted(resumed, 'sample')}.`);
   if (conflicting > 0)
     lines.push(
       `Skipped ${counted(conflicting, 'sample')} for which the cluster has another value at the same timestamp.`,
