@@ -32,10 +32,15 @@ const slow = [
 ];
 
 /** These start real processes and mostly wait for scrapes, elections and timeouts. */
-const mostlyWaiting = ['test/{alerting,cluster,http,limits,peers,remote_storage,repair,replication,scenario,transfer}/**'];
+const mostlyWaiting = [
+  'test/{alerting,cluster,http,limits,peers,remote_storage,repair,replication,scenario,transfer}/**',
+];
 
 /** These check every scrape of a short interval, so a busy neighbour would fail them. */
-const alone = ['test/scenario/reload.test.ts', 'test/peers/{scrape_scripts,side_by_side}.test.ts'];
+const alone = [
+  'test/scenario/{heavy_queries,reload}.test.ts',
+  'test/peers/{scrape_scripts,side_by_side}.test.ts',
+];
 
 const matches = (file: string, patterns: readonly string[]): boolean =>
   patterns.some((pattern) => matchesGlob(file, pattern));
