@@ -33,6 +33,8 @@ export class TemporaryNode {
       `--alertmanager.listen-address=127.0.0.1:${port + 1}`,
       `--pushgateway.listen-address=127.0.0.1:${port + 2}`,
       `--cluster.listen-address=0.0.0.0:${port + 3}`,
+      // Imported directories have no Raft log, and must not bootstrap a cluster among themselves.
+      '--cluster.expect=1',
       '--log.level=warn',
     ];
     const env = { ...process.env, ...Object.fromEntries(variables) };

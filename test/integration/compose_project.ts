@@ -21,7 +21,7 @@ export const root: string = fileURLToPath(new URL('../../', import.meta.url));
 const prebuiltImage = process.env['TORCHRING_IMAGE'];
 /** Stays after a run, so that the next build finds its layers. */
 export const image: string = prebuiltImage ?? 'torchring-integration';
-export const nodeCpuShares = 4096;
+export const nodeCpuShares = 2048;
 
 const commandDeadlineMs = 1_200_000;
 
@@ -67,7 +67,7 @@ export class ComposeProject {
       TORCHRING_NODE_PORTS: '127.0.0.1:',
       TORCHRING_INBOX_PORT: '127.0.0.1:',
     };
-    // By default a container has the CPU weight of one thread, too little for a node's timeouts on a busy machine.
+    // By default a container has the CPU weight of one thread, and a node has at least two.
     const node = { volumes: [`${this.deploy}:/etc/torchring:ro`], cpu_shares: nodeCpuShares };
     this.override({ services: { node, drainer: node } });
   }
