@@ -153,9 +153,11 @@ export class Drainer {
     if (nodeId === undefined || state.isForgotten) return;
     const { api } = this.#options;
     const status = statusOf(await api.view(), nodeId);
-    if (status !== undefined && status !== 'forgotten') await api.change('forget', nodeId);
+    if (status !== undefined && status !== 'forgotten') {
+      await api.change('forget', nodeId);
+      this.#log(state, 'info', 'The node is drained and removed');
+    }
     state.isForgotten = true;
-    this.#log(state, 'info', 'The node is drained and removed');
   }
 
   /** Undoes the drainer's own work only: a node that an operator drained stays drained. */
