@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { compareBytes, Matcher } from '../../model/index.ts';
 import { batchOf, ManualClock, storeOptions } from '../testing/fixtures.ts';
+import { labelsOf } from '../testing/labels_of.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { findLabels } from './shard_labels.ts';
 import type { ShardStore } from './shard_store.ts';
@@ -67,6 +68,25 @@ test('the labels of any shards are those of their series, in the head and in blo
     }),
     { numRuns: 300, seed: 29 },
   );
+  await directory.close();
+});
+
+test('what is remembered of all blocks of a shard gives way to a new block and to a deletion', async () => {
+  const { directory, shards } = await filled();
+  const shard = shards[0] as ShardStore;
+  const matchers = [Matcher.create('=', 'job', 'new')];
+  const expect = async (pods: string[]) => {
+    for (let round = 0; round < 3; round++) {
+      assert.deepEqual(await labelsOf(shard, 'pod', matchers, 0, nowMs), pods);
+      assert.equal((await shard.select(matchers, 0, nowMs)).length, pods.length);
+    }
+  };
+  await expect([]);
+  await shard.append(batchOf([{ job: 'new', pod: 'a' }, 8 * hourMs, 1]), { epoch: 1, nowMs });
+  await shard.sealNow();
+  await expect(['a']);
+  await shard.delete(matchers, 0, nowMs);
+  await expect([]);
   await directory.close();
 });
 

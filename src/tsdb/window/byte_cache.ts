@@ -48,9 +48,9 @@ export class ByteCache {
   report(metrics: WindowMetrics): void {
     const was = this.#reported;
     this.#reported = { bytes: this.#bytes, hits: this.#hits, misses: this.#misses };
-    metrics.cacheBytes.inc(this.#bytes - was.bytes);
-    metrics.cacheHits.inc(this.#hits - was.hits);
-    metrics.cacheMisses.inc(this.#misses - was.misses);
+    if (this.#bytes !== was.bytes) metrics.cacheBytes.inc(this.#bytes - was.bytes);
+    if (this.#hits !== was.hits) metrics.cacheHits.inc(this.#hits - was.hits);
+    if (this.#misses !== was.misses) metrics.cacheMisses.inc(this.#misses - was.misses);
   }
 
   /** The entry if it is here. A key names one type of value, for ever. */

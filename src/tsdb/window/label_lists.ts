@@ -9,6 +9,7 @@ import { windowsAtOnceMax } from './limits.ts';
 import { sortInSlices } from './order.ts';
 import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
 import type { SealedWindow } from './sealed_window.ts';
+import { SharedFinding } from './shared_findings.ts';
 import { covers, deletesAll, type Tombstone } from './tombstone.ts';
 
 /** What is asked for, of which windows. */
@@ -50,6 +51,11 @@ export async function listLabels(
 ): Promise<void> {
   const { tombstones, matchers, fromMs, toMs } = listing;
   const key = JSON.stringify([name, matchers.join()]);
+  const isPlain = tombstones.length === 0 && listing.windows.length > 1;
+  const ofAll = isPlain ? new SharedFinding<readonly LabelSpan[]>(listing.windows, key) : undefined;
+  const all = ofAll?.known;
+  if (all !== undefined) return addSpans(all, listing, found);
+  const spans: LabelSpan[] = [];
   const reading: (() => Promise<void>)[] = [];
   for (const window of listing.windows) {
     const { header, source } = window;
@@ -59,11 +65,13 @@ export async function listLabels(
       reading.push(() => addDictionary(name, window, listing.pace, found));
     } else {
       const known = source.known<readonly LabelSpan[]>(key);
-      if (known !== undefined && known.length <= stepsAtOnce) addSpans(known, listing, found);
+      if (known !== undefined && known.length <= stepsAtOnce) spans.push(...known);
       else reading.push(() => addMatching(name, key, window, listing, found));
     }
   }
+  addSpans(spans, listing, found);
   if (reading.length > 0) await mapAtOnce(reading, windowsAtOnceMax, (read) => read());
+  else ofAll?.keep({ value: spans, bytes: bytesOfSpans(spans) });
 }
 
 async function addUndeleted(name: string | undefined, listing: Listing, found: FoundLabels): Promise<void> {
@@ -98,12 +106,16 @@ async function addMatching(
   const { matchers, pace } = listing;
   const spans = await source.derived(key, async () => {
     const value = await index.labelSpans(name, await index.find(matchers, pace), pace);
-    return { value, bytes: value.reduce((sum, { text }) => sum + text.length + spanBytes, 0) };
+    return { value, bytes: bytesOfSpans(value) };
   });
   for (let at = 0; at < spans.length; at += stepsAtOnce) {
     addSpans(spans.slice(at, at + stepsAtOnce), listing, found);
     await pace.pause();
   }
+}
+
+function bytesOfSpans(spans: readonly LabelSpan[]): number {
+  return spans.reduce((sum, { text }) => sum + text.length + spanBytes, 0);
 }
 
 function addSpans(spans: readonly LabelSpan[], { fromMs, toMs }: Listing, found: FoundLabels): void {

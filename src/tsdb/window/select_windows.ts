@@ -7,6 +7,7 @@ import { windowsAtOnceMax } from './limits.ts';
 import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
 import { type SealedWindow, type Selection, selectionKey } from './sealed_window.ts';
 import { comparePrecedence, mergeParts, type Precedence, type SeriesPart } from './series_part.ts';
+import { SharedFinding } from './shared_findings.ts';
 import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
 
 /** Columns from elsewhere that are merged as if they were a window written after all others. */
@@ -33,7 +34,7 @@ export async function selectWindows(
   const overlays = selection.overlays.filter(({ columns }) => columns.length > 0);
   const [overlay] = overlays;
   const key = selectionKey(selection.matchers);
-  const candidates = windows.filter((window) => !window.lacks(key));
+  const candidates = mayMatch(windows, key);
   if (candidates.length === 0 && overlays.length <= 1) return [...(overlay?.columns ?? [])];
   const selected = await mapAtOnce(candidates, windowsAtOnceMax, (window) =>
     window.select(selection, key, pace),
@@ -59,6 +60,15 @@ export async function selectWindows(
   if (memory !== undefined) return columns;
   // The order of one window's series is the one asked for unless a label name sorts before that of the metric.
   return sortedBy(columns, (a, b) => a.labels.compare(b.labels), pace);
+}
+
+/** The windows in which a series may pass the matchers of that key. */
+function mayMatch(windows: readonly SealedWindow[], key: string): readonly SealedWindow[] {
+  const allLack = windows.length > 1 ? new SharedFinding<true>(windows, key) : undefined;
+  if (allLack?.known === true) return [];
+  const candidates = windows.filter((window) => !window.lacks(key));
+  if (candidates.length === 0) allLack?.keep({ value: true, bytes: 0 });
+  return candidates;
 }
 
 async function cut(

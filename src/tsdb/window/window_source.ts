@@ -53,7 +53,9 @@ export class WindowSource {
   readonly shard: number;
   readonly header: WindowHeader;
   readonly #deps: WindowDeps;
-  readonly #cachePrefix = `${windowsOpened++}`;
+  /** Unique among the windows that this thread has opened. */
+  readonly id: number = windowsOpened++;
+  readonly #cachePrefix = `${this.id}`;
   readonly #smallIndexKey = `${this.#cachePrefix}i`;
   #readers = 0;
   #retired = false;
