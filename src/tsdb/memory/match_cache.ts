@@ -3,7 +3,7 @@
  * is matched and put in order once, until series come to the shard or leave it. Bounded by the series it names; what was
  * asked for longest ago goes first.
  */
-import type { Labels, Matcher } from '../../model/index.ts';
+import { type Labels, type Matcher, MatchType, metricNameLabel } from '../../model/index.ts';
 import type { HeadIndex } from './head_index.ts';
 import { compareLabels } from './series_order.ts';
 import type { ShardState } from './shard_table.ts';
@@ -59,7 +59,11 @@ export class MatchCache {
   find(shard: number, matchers: readonly Matcher[]): Matched {
     const state = this.#index.table.find(shard);
     if (state === undefined) return noneMatched;
-    if (matchers !== this.#matchers) this.#select(matchers);
+    if (matchers !== this.#matchers) {
+      // Rules about metrics that nobody exposes would otherwise fill the cache with empty entries.
+      if (this.#namesUnknownMetric(matchers)) return noneMatched;
+      this.#select(matchers);
+    }
     const known = this.#selection.byShard.get(shard);
     if (known?.state === state && known.changes === state.changes) {
       if (known.labels.length < known.slots.length) this.#holdLabels(known, 0);
@@ -72,6 +76,13 @@ export class MatchCache {
     this.#holdLabels(entry, slots.length);
     this.#add(shard, entry);
     return entry;
+  }
+
+  #namesUnknownMetric(matchers: readonly Matcher[]): boolean {
+    for (const { type, name, value } of matchers)
+      if (name === metricNameLabel && type === MatchType.Equal)
+        return value !== '' && this.#index.pairs.find(name, value) < 0;
+    return false;
   }
 
   /** Room for the labels of an entry; when there are too many, those of all others go. */
