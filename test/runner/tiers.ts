@@ -33,7 +33,7 @@ const slow = [
 
 /** These start real processes and mostly wait for scrapes, elections and timeouts. */
 const mostlyWaiting = [
-  'test/{alerting,cluster,http,limits,peers,remote_storage,repair,replication,scenario,transfer}/**',
+  'test/{alerting,cluster,http,import,limits,peers,remote_storage,repair,replication,scenario,transfer}/**',
 ];
 
 /** These check every scrape of a short interval, so a busy neighbour would fail them. */
