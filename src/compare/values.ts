@@ -35,6 +35,8 @@ const roundingNearZero = 1e-12;
 /** The share of its steps at which a series may be apart. */
 const apartShareMax = 0.1;
 const noiseDeviations = 3;
+/** Fewer steps give no estimate of the noise. */
+const biasStepsMin = 10;
 
 function isSame(a: number | undefined, b: number | undefined): boolean {
   if (Object.is(a, b)) return true;
@@ -58,7 +60,7 @@ function isApart(a: Column, b: Column, step: number, { tolerance, lagSteps }: St
   return high - low > tolerance * Math.max(Math.abs(low), Math.abs(high));
 }
 
-/** A shift by n steps changes the sum of a series by at most n times its span, and noise by about the root of its squares. */
+/** A shift by n steps changes the sum of a series by at most n times its span, and noise by a few standard deviations. */
 function biasedStep(a: Column, b: Column, { tolerance, lagSteps }: Strictness): number | undefined {
   const pairs = a.flatMap((x, step) => {
     const y = b[step];
@@ -67,12 +69,14 @@ function biasedStep(a: Column, b: Column, { tolerance, lagSteps }: Strictness): 
   const sum = (term: (pair: { x: number; y: number }) => number): number =>
     pairs.reduce((total, pair) => total + term(pair), 0);
   const span = (values: number[]): number => Math.max(...values) - Math.min(...values);
+  if (pairs.length < biasStepsMin) return undefined;
+  const excess = sum(({ x, y }) => x - y);
   const explained =
     tolerance * sum(({ x, y }) => Math.max(Math.abs(x), Math.abs(y))) +
     lagSteps * Math.min(span(pairs.map(({ x }) => x)), span(pairs.map(({ y }) => y))) +
-    noiseDeviations * Math.sqrt(sum(({ x, y }) => (x - y) ** 2)) +
+    noiseDeviations * Math.sqrt(sum(({ x, y }) => (x - y - excess / pairs.length) ** 2)) +
     roundingNearZero * pairs.length;
-  if (pairs.length === 0 || Math.abs(sum(({ x, y }) => x - y)) <= explained) return undefined;
+  if (Math.abs(excess) <= explained) return undefined;
   return pairs.sort((p, q) => p.x - p.y - (q.x - q.y))[pairs.length >> 1]?.step;
 }
 
