@@ -2,7 +2,7 @@
 import { type Clock, delay } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
 import type { Inputs } from './files.ts';
-import { choosePeriod, type When } from './period.ts';
+import { choosePeriod } from './period.ts';
 import { type Query, QueryComparer, type QueryReport } from './queries.ts';
 import { loadedRules, ruleQueries } from './rules.ts';
 import { compareSeries, type SeriesReport } from './series.ts';
@@ -14,8 +14,8 @@ import { type FilledDashboard, fillDashboard, type Overrides } from './variables
 export interface CompareOptions {
   readonly clients: Pair<Client>;
   readonly inputs: Inputs;
-  readonly start: When | undefined;
-  readonly end: When | undefined;
+  readonly startMs: number | undefined;
+  readonly endMs: number | undefined;
   readonly isExact: boolean;
   readonly tolerance: number;
   readonly comparesSeries: boolean;
@@ -76,9 +76,14 @@ export async function compareServers(options: CompareOptions): Promise<Compariso
     progress: throttled(options),
   };
   const rules = inputs.rules.length > 0 ? inputs.rules : loadedRules(states[0].groups);
+  const recording = [...loadedRules(states[0].groups), ...rules].filter(({ isAlert }) => !isAlert);
+  const recorded = new Map(recording.map(({ name, expr }) => [name, expr]));
   const { dashboards, queries, notes } = await fillDashboards(options, setting);
   const series = options.comparesSeries ? await compareSeries(setting) : null;
-  const reports = await new QueryComparer(setting).compareAll([...rules.flatMap(ruleQueries), ...queries]);
+  const reports = await new QueryComparer(setting, recorded).compareAll([
+    ...rules.flatMap(ruleQueries),
+    ...queries,
+  ]);
   const state = isExact
     ? undefined
     : await confirmed(compareStates(states, setting), statesReadMs, setting, options);

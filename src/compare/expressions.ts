@@ -1,5 +1,5 @@
 /** What a comparison needs to know of a query's syntax. A query that does not parse is left to the servers. */
-import { type DurationNode, type Expr, parseExpr, printExpr, walk } from '../promql/language.ts';
+import { type DurationNode, type Expr, parseExpr, printExpr, selectorsOf, walk } from '../promql/language.ts';
 
 function parsed(text: string): Expr | undefined {
   try {
@@ -38,7 +38,20 @@ export interface Traits {
   readonly hasTies: boolean;
 }
 
-export function traitsOf(text: string): Traits {
+/** `recorded`: the expressions of recording rules by name. A recorded series reads what its rule reads. */
+export function traitsOf(text: string, recorded: ReadonlyMap<string, string> = new Map()): Traits {
+  const traits = ownTraits(text);
+  let reachMs = 0;
+  const names = new Set(traits.metrics);
+  for (const name of names) {
+    const inner = ownTraits(recorded.get(name) ?? '');
+    reachMs = Math.max(reachMs, inner.reachMs);
+    for (const metric of inner.metrics) names.add(metric);
+  }
+  return { reachMs: traits.reachMs + reachMs, hasTies: traits.hasTies };
+}
+
+function ownTraits(text: string): Traits & { metrics: string[] } {
   const ms = (node: DurationNode | undefined): number => (node?.kind === 'seconds' ? node.seconds * 1000 : 0);
   let [selectorMs, subqueryMs, hasTies] = [0, 0, false];
   const expr = parsed(text);
@@ -50,7 +63,11 @@ export function traitsOf(text: string): Traits {
       if (node.kind === 'subquery') subqueryMs = Math.max(subqueryMs, ms(node.range) + ms(node.offset));
       hasTies ||= node.kind === 'aggregate' && /^(top|bottom|limit)k$/.test(node.op);
     });
-  return { reachMs: selectorMs + subqueryMs, hasTies };
+  return {
+    reachMs: selectorMs + subqueryMs,
+    hasTies,
+    metrics: expr === undefined ? [] : selectorsOf(expr).map(({ name }) => name),
+  };
 }
 
 export const metricSelector = (name: string): string =>

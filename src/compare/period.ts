@@ -4,12 +4,9 @@ import type { Result } from './results.ts';
 import { both, type Pair, type Server, timeParameter } from './server.ts';
 import { type Period, timeText } from './setting.ts';
 
-/** A point in time, or a duration before now. */
-export type When = { readonly timeMs: number } | { readonly agoMs: number };
-
 export interface PeriodWish {
-  readonly start: When | undefined;
-  readonly end: When | undefined;
+  readonly startMs: number | undefined;
+  readonly endMs: number | undefined;
   readonly isExact: boolean;
   readonly scrapeIntervalMs: number;
   readonly lagMs: number;
@@ -43,12 +40,11 @@ export async function choosePeriod(
   servers: Pair<Server>,
   wish: PeriodWish,
 ): Promise<Period & { notes: string[] }> {
-  const { start, end, isExact, scrapeIntervalMs, lagMs } = wish;
+  const { startMs: start, isExact, scrapeIntervalMs, lagMs } = wish;
   const nowMs = Math.floor(Math.min(...(await both(servers, nowOf))) / 1000) * 1000;
-  const timeOf = (when: When): number => ('agoMs' in when ? nowMs - when.agoMs : when.timeMs);
   // The newest samples may have reached only one of the servers.
-  const endMs = end === undefined ? nowMs - lagMs : timeOf(end);
-  let startMs = start === undefined ? endMs - rangeMsDefault : timeOf(start);
+  const endMs = wish.endMs ?? nowMs - lagMs;
+  let startMs = start ?? endMs - rangeMsDefault;
   if (startMs >= endMs)
     throw new Error(`--start ${timeText(startMs)} is not before the end, ${timeText(endMs)}`);
   const notes: string[] = [];

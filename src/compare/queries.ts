@@ -23,6 +23,8 @@ export interface QueryReport extends Difference {
 
 const examplesMax = 2;
 
+export const isMuchSlower = ([a, b]: Pair<number>): boolean => b > 2 * a && b > a + 100;
+
 /** The lines that say which server failed or returned an incomplete result. */
 export function troubleOf(replies: Pair<Reply<unknown>>): string[] {
   return replies.flatMap(({ data, error, warnings }, side) => {
@@ -44,9 +46,12 @@ export function mismatchText(
 
 export class QueryComparer {
   readonly #setting: Setting;
+  readonly #recorded: ReadonlyMap<string, string>;
   readonly #lackingHistory = new Map<number, string | undefined>();
 
-  constructor(setting: Setting) {
+  /** `recorded`: the expressions of recording rules by name. */
+  constructor(setting: Setting, recorded: ReadonlyMap<string, string>) {
+    this.#recorded = recorded;
     this.#setting = setting;
   }
 
@@ -59,10 +64,18 @@ export class QueryComparer {
       const { expr, source } = same[0] as Query;
       const subject = same.length === 1 ? source : `${source} (and ${same.length - 1} more)`;
       const replies = await this.#run(expr);
-      const ms = [Math.round(replies[0].ms * 10) / 10, Math.round(replies[1].ms * 10) / 10] as const;
+      const ms = await this.#time(expr, replies);
       reports.push({ subject, expr, ...(await this.#judge(expr, replies)), ms });
     }
     return reports;
+  }
+
+  /** A query that seems much slower on B gets a second run on both: one measurement is easily disturbed. */
+  async #time(expr: string, first: Pair<Reply<unknown>>): Promise<Pair<number>> {
+    const isDoubtful = isMuchSlower([first[0].ms, first[1].ms]) && troubleOf(first).length === 0;
+    const second = isDoubtful ? await this.#run(expr) : first;
+    const best = (side: 0 | 1): number => Math.round(Math.min(first[side].ms, second[side].ms) * 10) / 10;
+    return [best(0), best(1)];
   }
 
   #run(query: string): Promise<Pair<Reply<Result>>> {
@@ -85,7 +98,7 @@ export class QueryComparer {
     const { series, isEqual, mismatches } = judge(a, b, strictness);
     if (series === 0) return { outcome: 'empty', details: [] };
     if (mismatches.length === 0) return { outcome: isEqual ? 'equal' : 'close', details: [] };
-    const { reachMs, hasTies } = traitsOf(expr);
+    const { reachMs, hasTies } = traitsOf(expr, this.#recorded);
     if (hasTies && judge(ranked(a), ranked(b), strictness).mismatches.length === 0)
       return { outcome: 'close', details: ['The values agree, but belong to other series'] };
     const lacking = setting.isExact ? undefined : await this.#sideWithoutHistory(reachMs);

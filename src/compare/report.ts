@@ -1,7 +1,7 @@
 /** A comparison as text: the details first, so that the summary stays on the screen. */
 import { formatDuration } from '../model/index.ts';
 import { type Comparison, hasDifferences, hasEvidence } from './compare.ts';
-import type { Outcome, QueryReport } from './queries.ts';
+import { isMuchSlower, type Outcome, type QueryReport } from './queries.ts';
 import type { Difference } from './setting.ts';
 
 const shownMax = 10;
@@ -89,9 +89,10 @@ function summary(comparison: Comparison): string[] {
 
 function conclusion(comparison: Comparison): string {
   if (hasDifferences(comparison)) return 'The servers differ.';
-  return hasEvidence(comparison)
-    ? 'No differences found.'
-    : 'Neither server has data to compare in this range.';
+  if (!hasEvidence(comparison)) return 'Neither server has data to compare in this range.';
+  return comparison.queries.some(({ outcome }) => outcome === 'history')
+    ? 'No differences found, except in queries that need more history; --all lists them.'
+    : 'No differences found.';
 }
 
 /** `isWhole`: nothing is left out or cut short. */
@@ -104,7 +105,7 @@ export function reportText(comparison: Comparison, isWhole: boolean): string {
   const having = (outcome: Outcome): Difference[] =>
     queries.filter((query) => query.outcome === outcome).map(withExpr);
   const slower = queries
-    .filter(({ ms: [a, b], outcome }) => outcome !== 'failed' && b > 2 * a && b > a + 100)
+    .filter(({ ms, outcome }) => outcome !== 'failed' && isMuchSlower(ms))
     .sort((x, y) => y.ms[1] - y.ms[0] - (x.ms[1] - x.ms[0]))
     .slice(0, isWhole ? undefined : slowestShown)
     .map((query) =>

@@ -90,10 +90,10 @@ function seriesOf(
 const ofJob = ({ metric }: ResultSeries): string =>
   metric['job'] === undefined ? 'series without a job' : `series of job ${JSON.stringify(metric['job'])}`;
 
-function unmatched(name: string, own: Pair<Map<string, ResultSeries>>, others = own): Finding[] {
+function unmatched(name: string, own: Pair<Map<string, ResultSeries>>): Finding[] {
   return own.flatMap((all, side) =>
     [...all]
-      .filter(([text]) => !others[1 - side]?.has(text))
+      .filter(([text]) => !own[1 - side]?.has(text))
       .map(([example, series]) => ({
         kind: `${ofJob(series)} only on ${sideNames[side]}`,
         metric: name,
@@ -111,7 +111,7 @@ function failure(name: string, replies: Pair<Reply<Result>>): MetricReport | und
   };
 }
 
-/** At the end of the range. A series that begins or ends about then may be on one server a little sooner. */
+/** At the end of the range. A series that begins or ends about then may be seen by one server only, or sooner. */
 async function comparePresence(setting: Setting, name: string): Promise<MetricReport> {
   const { endMs, lagMs } = setting;
   const selector = metricSelector(name);
@@ -121,10 +121,15 @@ async function comparePresence(setting: Setting, name: string): Promise<MetricRe
   const series = seriesOf(setting, name, replies);
   const counts = [series[0].size, series[1].size] as const;
   if (unmatched(name, series).length === 0) return { counts, findings: [] };
-  const nearby = await instant(setting, `last_over_time(${selector}[${2 * lagMs}ms])`, endMs + lagMs);
-  const others = seriesOf(setting, name, nearby);
-  for (const side of [0, 1] as const) for (const [text, one] of series[side]) others[side].set(text, one);
-  return { counts, findings: unmatched(name, series, others) };
+  const lasting = new Set<string>();
+  for (const timeMs of [endMs - lagMs, endMs + lagMs]) {
+    const then = seriesOf(setting, name, await instant(setting, selector, timeMs));
+    for (const { kind, example } of unmatched(name, then)) lasting.add(kind + example);
+  }
+  return {
+    counts,
+    findings: unmatched(name, series).filter(({ kind, example }) => lasting.has(kind + example)),
+  };
 }
 
 async function compareSamples(setting: Setting, name: string): Promise<MetricReport> {

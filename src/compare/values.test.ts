@@ -103,6 +103,11 @@ test('what is read from the syntax of a query', () => {
     'd',
   ]);
   assert.deepEqual(conditionOperands('a >'), []);
+  const recorded = new Map([
+    ['a', 'b + a'],
+    ['b', 'rate(c[5m])'],
+  ]);
+  assert.equal(traitsOf('a offset 1m', recorded).reachMs, 360_000);
   assert.deepEqual(traitsOf('topk(1, max_over_time(rate(a[5m] offset 1h)[1d:]))'), {
     reachMs: 90_300_000,
     hasTies: true,

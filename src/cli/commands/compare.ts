@@ -10,18 +10,17 @@ import {
   readInputs,
   reportText,
 } from '../../compare/index.ts';
-import { type Matcher, parseDuration, parseTimestamp } from '../../model/index.ts';
+import type { Matcher } from '../../model/index.ts';
 import { parseSelector } from '../../promql/language.ts';
 import { ApiClient } from '../api_client.ts';
 import type { Cli } from '../command.ts';
+import { parseTime } from '../history_options.ts';
 import { httpConfigOption } from '../options.ts';
-
-type When = CompareOptions['start'];
 
 interface CompareValues {
   readonly 'http.config.file'?: readonly string[];
-  readonly start?: When;
-  readonly end?: When;
+  readonly start?: number;
+  readonly end?: number;
   readonly exact?: boolean;
   readonly tolerance?: number;
   readonly series: boolean;
@@ -34,18 +33,6 @@ interface CompareValues {
 const exitFailed = 1;
 const exitDifferent = 3;
 const toleranceDefault = 0.05;
-
-function when(text: string): When {
-  try {
-    return /^-?\d.*[smhdwy]$/.test(text)
-      ? { agoMs: parseDuration(text.replace(/^-/, '')) }
-      : { timeMs: parseTimestamp(text) };
-  } catch {
-    throw new InvalidArgumentError(
-      'It must be an RFC 3339 or Unix time, or a duration before now, such as 2h.',
-    );
-  }
-}
 
 function percentage(text: string): number {
   const value = /^\d+(\.\d+)?%$/.test(text) ? Number.parseFloat(text) : Number.NaN;
@@ -86,8 +73,8 @@ async function run(
     const comparison = await compareServers({
       clients: clients as [ApiClient, ApiClient],
       inputs,
-      start: values.start,
-      end: values.end,
+      startMs: values.start,
+      endMs: values.end,
       isExact: values.exact === true,
       tolerance: values.exact ? 0 : (values.tolerance ?? toleranceDefault),
       comparesSeries: values.series,
@@ -136,10 +123,10 @@ export function register(program: Command, cli: Cli): void {
     )
     .option(
       '--start <time>',
-      'Start of the range, or a duration before now; default: 30m before the end.',
-      when,
+      'Start of the range, or an age such as 2h; default: 30m before the end.',
+      parseTime,
     )
-    .option('--end <time>', 'End of the range, or a duration before now; default: just before now.', when)
+    .option('--end <time>', 'End of the range, or an age such as 2h; default: just before now.', parseTime)
     .option('--exact', 'Require equal samples and results, as for imported history. Needs --end.')
     .option(
       '--tolerance <percent>',
