@@ -55,7 +55,7 @@ export async function choosePeriod(
       // Targets and rules begin one after another, and a rate needs some samples.
       startMs = Math.ceil(Math.max(a, b) / 1000) * 1000 + 2 * lagMs;
       notes.push(
-        `The range is shortened, because ${a > b ? 'A' : 'B'} has no scrapes before ${timeText(Math.max(a, b))}`,
+        `The range is shortened, because both servers have scrapes only from ${timeText(Math.max(a, b))}`,
       );
     } else if ((firsts[0] === undefined) !== (firsts[1] === undefined))
       notes.push(`${firsts[0] === undefined ? 'A' : 'B'} has no scrapes in this range`);

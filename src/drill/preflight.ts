@@ -5,11 +5,13 @@ import { dataOf, failureText, get } from './connection.ts';
 import { clusterRequest, type Endpoint } from './endpoints.ts';
 import { rawRequest, writeRequest } from './samples.ts';
 
-const deadlineMs = 10_000;
+const deadlineMs = 15_000;
 
 /** Rejects if an endpoint is not part of the cluster, or none responds. Those that are down join in when they return. */
 export async function findCluster(endpoints: readonly Endpoint[]): Promise<ClusterView> {
-  const responses = await Promise.all(endpoints.map((endpoint) => endpoint.send(clusterRequest)));
+  const responses = await Promise.all(
+    endpoints.map((endpoint) => endpoint.send({ ...clusterRequest, deadlineMs })),
+  );
   let first: ClusterView | undefined;
   for (const [index, endpoint] of endpoints.entries()) {
     const response = responses[index];
