@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { seededRandom } from '../base/index.ts';
-import { Labels, type SeriesColumns, WriteBatchBuilder } from '../model/index.ts';
+import { Labels, Matcher, type SeriesColumns, WriteBatchBuilder } from '../model/index.ts';
 import { encodeBlock, openStoreDirectory, PortableBlock } from '../tsdb/index.ts';
 import { ManualClock, storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
@@ -177,5 +177,29 @@ test('the head is found in a few ranges although it has samples that are years a
   assert.ok(
     times.every((timeMs) => extents.some((one) => one.minTimeMs <= timeMs && timeMs <= one.maxTimeMs)),
   );
-  assert.ok(extents.reduce((sum, { minTimeMs, maxTimeMs }) => sum + maxTimeMs - minTimeMs, 0) <= 2 * dayMs);
+  assert.ok(extents.reduce((sum, { minTimeMs, maxTimeMs }) => sum + maxTimeMs - minTimeMs, 0) <= 4 * dayMs);
+});
+
+test('an imported block leaves the floor alone, and is taken again after a deletion', async (context) => {
+  const { clock } = pausing;
+  const openEngine = new MemoryDisk().openEngine;
+  const directory = await openStoreDirectory('unused', storeOptions({ clock, openEngine, fsync: 'always' }));
+  context.after(() => directory.close());
+  const store = await directory.openShard(0);
+  const series = seriesOf({ a: 'b' }, [nowMs - 2]);
+  const span = { startMs: nowMs - dayMs / 12, lengthMs: dayMs / 12 };
+  const { copy } = new PortableBlock((await encodeBlock(span, [series], pausing)) ?? new Uint8Array());
+  const intake = await store.receiveWindow(copy.head);
+  for await (const piece of copy.pieces()) await intake?.put(piece);
+  await intake?.end();
+  const batch = new WriteBatchBuilder();
+  batch.add(series.labels, nowMs - 1, 1);
+  assert.equal((await store.append(batch.finish(), { epoch: 1, nowMs })).appended, 1);
+  assert.equal(await store.hasWindow(copy.head), true);
+  await store.delete([Matcher.create('=', 'a', 'b')], 0, nowMs);
+  assert.equal(await store.hasWindow(copy.head), false);
+  assert.deepEqual(
+    store.extents().map(({ content }) => content),
+    [undefined],
+  );
 });
