@@ -32,7 +32,13 @@ async function setUp(context: TestContext, how: 'stopped' | 'killed') {
     if (method === 'POST') cluster.changes.push(url.replace('/api/v1/cluster/', ''));
     if (url === '/-/in-sync' && !cluster.isInSync) response.statusCode = 503;
     const members = [{ id: 'node-2', status: cluster.status }];
-    const data = { leader: 'node-1', frozen: false, members, shards: [], controlGroup: { voters: cluster.voters } };
+    const data = {
+      leader: 'node-1',
+      frozen: false,
+      members,
+      shards: [],
+      controlGroup: { voters: cluster.voters },
+    };
     response.end(JSON.stringify({ data }));
   });
   await once(server.listen(port, '127.0.0.1'), 'listening');
@@ -40,7 +46,14 @@ async function setUp(context: TestContext, how: 'stopped' | 'killed') {
 
   let nowMs = 0;
   const api = new ClusterApi(`http://127.0.0.1:${port}`);
-  const drainer = new Drainer({ volume, program, firstPort: port, monotonicMs: () => nowMs, api, log: pino({ enabled: false }) });
+  const drainer = new Drainer({
+    volume,
+    program,
+    firstPort: port,
+    monotonicMs: () => nowMs,
+    api,
+    log: pino({ enabled: false }),
+  });
   context.after(() => drainer.stop());
   const stepAt = (seconds: number) => {
     nowMs = seconds * 1000;
@@ -61,7 +74,9 @@ async function setUp(context: TestContext, how: 'stopped' | 'killed') {
   return { cluster, stepAt, startContainer, stopFirst, slot: new Slot(volume, 'node-2') };
 }
 
-test('a directory is deleted only when the cluster needs neither its samples nor its vote', { skip }, async (context) => {
+test('a directory is deleted only when the cluster needs neither its samples nor its vote', {
+  skip,
+}, async (context) => {
   const { cluster, stepAt, slot } = await setUp(context, 'stopped');
   await stepAt(59);
   assert.deepEqual(cluster.changes, []);
@@ -82,7 +97,9 @@ test('a directory is deleted only when the cluster needs neither its samples nor
   assert.deepEqual(cluster.changes, ['drain?id=node-2', 'forget?id=node-2']);
 });
 
-test('a container that returns during the drain gets its directory and its shards back', { skip }, async (context) => {
+test('a container that returns during the drain gets its directory and its shards back', {
+  skip,
+}, async (context) => {
   const { cluster, stepAt, startContainer, slot } = await setUp(context, 'killed');
   await stepAt(299);
   assert.deepEqual(cluster.changes, []);

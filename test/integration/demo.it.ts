@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import type { Notification } from '../../docker/demo/inbox.ts';
 import { readDashboard, replayDashboard, replayDataSource } from '../deploy/grafana.ts';
 import { query, targets } from '../scenario/api.ts';
@@ -48,7 +49,11 @@ test('the demo profile', async (context) => {
   await step('the URL survives the leader, and a stopped shop pages once', async () => {
     const { leader } = await project.settled(3);
     await project.container(leader ?? '').kill();
-    for (let i = 0; i < 6; i++) assert.equal((await query(url, '1')).status, 'success');
+    // Spread over the time that the proxy needs to notice.
+    const results = await Promise.all(
+      Array.from({ length: 50 }, (_, i) => setTimeout(100 * i).then(() => query(url, '1'))),
+    );
+    assert.deepEqual(new Set(results.map(({ status }) => status)), new Set(['success']));
     const inbox = await project.urlOf('inbox-1', 8080);
     const untilPage = (wanted: string) =>
       eventually(`a ${wanted} notification`, async () => {

@@ -125,7 +125,9 @@ test('the compose cluster loses nothing and pages once', async (context) => {
       3,
       async () => {
         const node = await follower();
-        await killAndRestart(node, () => project.compose('exec', 'drainer', 'rm', '-r', `/cluster/${node}/data`));
+        await killAndRestart(node, () =>
+          project.compose('exec', 'drainer', 'rm', '-r', `/cluster/${node}/data`),
+        );
       },
     ],
     ['removed nodes return', 5, () => project.compose('up', '-d', '--scale', 'node=5')],
