@@ -6,6 +6,7 @@ import { findExemplars } from './exemplars.ts';
 import { findSeries, findStrings, selectSeries } from './lookup.ts';
 import { mergeSeries } from './merge.ts';
 import { formatShards } from './missing.ts';
+import { decodeStrings, encodeStrings } from './payload.ts';
 import { MemoryCluster } from './testing/memory_cluster.ts';
 
 const signal = new AbortController().signal;
@@ -117,4 +118,10 @@ test('joining holders is a union by time that moves bits, whoever comes first', 
 test('shards are named in ranges', () => {
   assert.equal(formatShards([7, 0, 2, 1, 3, 9]), '0-3, 7, 9');
   assert.equal(formatShards([]), '');
+});
+
+test('label values are encoded as the protobuf message that every version decodes', () => {
+  const values = ['', 'up', 'Zürich 🙂', 'x'.repeat(64), 'y'.repeat(300)];
+  assert.deepEqual(decodeStrings(encodeStrings(values)), values);
+  assert.deepEqual(decodeStrings(encodeStrings([])), []);
 });

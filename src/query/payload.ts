@@ -8,6 +8,7 @@ import {
   type SelectPart,
   StringListSchema,
 } from '../../proto/gen/torchring/v1/query_pb.ts';
+import { ByteWriter } from '../base/index.ts';
 import { Matcher, type MatchType, type PastChangeList } from '../model/index.ts';
 import type { HistogramUse, SelectRequest } from '../promql/index.ts';
 
@@ -177,8 +178,17 @@ export function decodePastChanges(bytes: Uint8Array): PastChangeList {
   return { life: Number(life), sequence: Number(sequence), changes };
 }
 
+/** Field 1 of `StringList`, length-delimited. */
+const stringListTag = 0x0a;
+
+/** A `StringList`, written directly: the protobuf library allocates for each of what may be 100,000 label values. */
 export function encodeStrings(values: readonly string[]): Uint8Array {
-  return toBinary(StringListSchema, create(StringListSchema, { values: [...values] }));
+  const writer = new ByteWriter();
+  for (const value of values) {
+    writer.u8(stringListTag);
+    writer.text(value);
+  }
+  return writer.finish();
 }
 
 export function decodeStrings(bytes: Uint8Array): string[] {
