@@ -23,6 +23,8 @@ const deadlineMs = 30_000;
 /** Texts are joined to pieces of about so many characters. */
 const pieceChars = 64 * 1024;
 const sliceMs = 10;
+/** Labels whose values are counted at the same time: most have few, and cost less than their round trip. */
+const labelsAtOnce = 8;
 const truncated = 'results truncated due to limit';
 const encoder = new TextEncoder();
 
@@ -66,14 +68,16 @@ export class Lookups {
     const { selectors, fromMs, toMs } = spec;
     const counts: object[] = [];
     const warnings = new Set<string>();
-    for (const name of selectors) {
+    const count = async (name: string): Promise<object> => {
       const request = { anyOf: [], fromMs, toMs };
       const found = await findDistinct(this.#replicasFor(deadlineMs, spec), request, name, signal);
       let bytes = 0;
       for (const value of found.values) bytes += Buffer.byteLength(value);
-      counts.push({ name, count: found.values.size, bytes });
       for (const warning of found.warnings) warnings.add(warning);
-    }
+      return { name, count: found.values.size, bytes };
+    };
+    for (let from = 0; from < selectors.length; from += labelsAtOnce)
+      counts.push(...(await Promise.all(selectors.slice(from, from + labelsAtOnce).map(count))));
     return { ...answerOf(JSON.stringify(counts)), warnings: [...warnings] };
   }
 
