@@ -19,14 +19,19 @@ import { DataSet } from '../workload/data_set.ts';
 
 type Server = 'torchring' | 'prometheus';
 
+interface Round {
+  readonly bodies: readonly Uint8Array[];
+  readonly samples: number;
+}
+
 const series = 20_000;
-const rounds = Number(process.env['TORCHRING_BENCH_ROUNDS'] ?? 100);
+const rounds = Number(process.env['TORCHRING_BENCH_ROUNDS'] ?? 50);
 const warmUpRounds = 30;
 /** The sender may fall this many rounds behind, which its memory queue holds. */
 const roundsPerWait = 10;
 
-/** Timestamps lie a few minutes ahead, since Prometheus sends nothing from before its start. */
-function requests(): { readonly bodies: Uint8Array[]; readonly samples: number }[] {
+/** Timestamps lie ahead, since Prometheus sends nothing from before its start: all servers start within eight minutes. */
+function makeRounds(): Round[] {
   const data = new DataSet({ series, startMs: Date.now() + 480_000, intervalMs: 100 });
   const batches = new Batches();
   return Array.from({ length: warmUpRounds + rounds }, () => {
@@ -58,7 +63,7 @@ async function start(server: Server, directory: string): Promise<PeerProcess> {
 }
 
 /** Microseconds of CPU per pushed sample. */
-async function cost(server: Server, destination: object | undefined): Promise<number> {
+async function cost(server: Server, load: readonly Round[], destination?: object): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), 'torchring-bench-send-'));
   const config = {
     global: { external_labels: { cluster: 'bench' } },
@@ -69,7 +74,7 @@ async function cost(server: Server, destination: object | undefined): Promise<nu
   try {
     let pushed = 0;
     let before = { pushed, cpuSeconds: 0 };
-    for (const [round, { bodies, samples }] of requests().entries()) {
+    for (const [round, { bodies, samples }] of load.entries()) {
       if (round === warmUpRounds) before = { pushed, cpuSeconds: peer.usage().cpuSeconds };
       await Promise.all(bodies.map((body) => push(peer, body)));
       pushed += samples;
@@ -103,15 +108,17 @@ export default async function* sendCost(): AsyncGenerator<Figure> {
   await once(sink, 'listening');
   const url = `http://127.0.0.1:${(sink.address() as AddressInfo).port}/`;
   try {
-    const ours = await cost('torchring', undefined);
-    const theirs = peersDirectory === '' ? undefined : await cost('prometheus', undefined);
+    const load = makeRounds();
+    const ours = await cost('torchring', load);
+    const theirs = peersDirectory === '' ? undefined : await cost('prometheus', load);
     const beside = (value: number | undefined): object =>
       value === undefined ? {} : { peer: 'Prometheus', peerValue: value };
     yield { figure: 'receiving alone', value: ours, unit: 'µs/sample', ...beside(theirs) };
     for (const protobuf_message of ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request']) {
       const destination = { url, protobuf_message };
-      const value = (await cost('torchring', destination)) - ours;
-      const peerValue = theirs === undefined ? undefined : (await cost('prometheus', destination)) - theirs;
+      const value = (await cost('torchring', load, destination)) - ours;
+      const peerValue =
+        theirs === undefined ? undefined : (await cost('prometheus', load, destination)) - theirs;
       yield { figure: `sending ${protobuf_message}`, value, unit: 'µs/sample', ...beside(peerValue) };
     }
   } finally {

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
 import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
+import { snappyCompress } from '../../src/remote/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { batchOf } from '../../src/tsdb/testing/fixtures.ts';
 import { type Cleanup, skipWithoutPeers, startCluster, testDirectory } from '../peers/programs.ts';
@@ -20,12 +23,12 @@ async function startNode(context: Cleanup, config: object, flags: string[] = [])
   return { file, node: node ?? assert.fail() };
 }
 
-async function push(url: string, batch: WriteBatch): Promise<void> {
+async function push(url: string, batch: WriteBatch | Uint8Array): Promise<void> {
   const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
   const response = await fetch(`${url}/api/v1/write`, {
     method: 'POST',
     headers,
-    body: encodeRemoteWrite(batch),
+    body: batch instanceof Uint8Array ? batch : encodeRemoteWrite(batch),
   });
   assert.equal(response.status, 204, await response.text());
 }
@@ -70,19 +73,23 @@ test(
       remote_read: [source],
     };
     const { node, file } = await startNode(context, config, ['--enable-feature=exemplar-storage']);
-    const recent = samples([nowMs], {});
-    recent.addExemplar(Labels.fromRecord({ __name__: 'jobs' }), {
-      labels: Labels.fromRecord({ trace: 't' }),
-      value: 1,
-      timestampMs: nowMs,
-    });
-    await push(node.url, recent.finish());
+    await push(node.url, samples([nowMs], {}).finish());
+    const sample = { value: 1, timestamp: BigInt(nowMs) };
+    const traced = {
+      labels: [{ name: '__name__', value: 'traced' }],
+      samples: [sample],
+      exemplars: [{ ...sample, labels: [{ name: 'trace', value: 't' }] }],
+    };
+    await push(
+      node.url,
+      snappyCompress(toBinary(WriteRequestSchema, create(WriteRequestSchema, { timeseries: [traced] }))),
+    );
 
-    const all = await rawSamples(node.url, '{__name__=~"jobs|latency"}', nowMs);
-    assert.equal(all.size, 6);
+    const all = await rawSamples(node.url, '{__name__=~"jobs|latency|traced"}', nowMs);
+    assert.equal(all.size, 7);
     await untilReceived(all, () => rawSamples(prometheus.url, '{site="a"}', nowMs, 'site'));
     assert.match(
-      JSON.stringify(await json(`${prometheus.url}/api/v1/query_exemplars?query=jobs`)),
+      JSON.stringify(await json(`${prometheus.url}/api/v1/query_exemplars?query=traced`)),
       /"trace":"t"/,
     );
     const value = async (expr: string) => (await query(node.url, expr)).data.result[0]?.value[1];
