@@ -1,6 +1,6 @@
 /** Parses an OpenMetrics file piece by piece, with the parser of scrapes, and sorts its samples by day and group. */
-import { errorText } from '../../base/index.ts';
-import { ByteTable, decodeUtf8, Labels, setNormalNaN } from '../../model/index.ts';
+import { ByteReader, ByteWriter, errorText } from '../../base/index.ts';
+import { ByteTable, decodeUtf8, Labels, readLabels, setNormalNaN, writeLabels } from '../../model/index.ts';
 import { RecordSample } from '../../promdata/index.ts';
 import { type ExpositionSink, OpenMetricsReader, plainExposition, SampleNumber } from '../../scrape/index.ts';
 import type { Scope } from './scope.ts';
@@ -10,12 +10,13 @@ import { dayMs, groupCount } from './source.ts';
 const eof = Buffer.from('# EOF\n');
 const byteOrderMark = Buffer.from('\ufeff');
 const lineFeed = 0x0a;
-/** When more series than this are known, they are forgotten and defined again as they come. */
-const knownSeriesMax = 100_000;
+/** Beyond either limit, the known series are forgotten and parsed again as they come. */
+const knownSeriesMax = 400_000;
+const knownLabelBytesMax = 30 * 1024 * 1024;
 
 interface KnownSeries {
-  /** Undefined if it is not selected. */
-  readonly labels: Labels | undefined;
+  /** The offset of its encoded labels, or -1 if it is not selected. */
+  readonly labelsAt: number;
   readonly group: number;
   /** The day in whose partition it was last defined. */
   day: number;
@@ -30,6 +31,7 @@ export class OpenMetricsLines {
   readonly #sample = new RecordSample();
   readonly #value = new Float64Array(1);
   readonly #words = new Int32Array(this.#value.buffer);
+  readonly #labels = new ByteWriter();
   #ids = new ByteTable(0);
   #series: KnownSeries[] = [];
   #line = 0;
@@ -47,7 +49,8 @@ export class OpenMetricsLines {
     const piece = withoutEditorMarks(given, this.#line === 0);
     if (this.#hasEnded && piece.every((byte) => byte === lineFeed)) return;
     if (this.#hasEnded) throw new Error(`line ${this.#line + 1}: unexpected data after # EOF`);
-    if (this.#series.length > knownSeriesMax) {
+    if (this.#series.length > knownSeriesMax || this.#labels.length > knownLabelBytesMax) {
+ this.#labels.reset();
       this.#ids = new ByteTable(0);
       this.#series = [];
     }
@@ -82,7 +85,9 @@ export class OpenMetricsLines {
         (_, i) => flat.slice(2 * i, 2 * i + 2) as [string, string],
       );
       const labels = this.#scope.admit(Labels.fromPairs(pairs));
-      this.#series.push({ labels, group: labels === undefined ? 0 : this.#scope.groupOf(labels), day: -1 });
+      const labelsAt = labels === undefined ? -1 : this.#labels.length;
+ if (labels !== undefined) writeLabels(this.#labels, labels);
+      this.#series.push({ labelsAt, group: labels === undefined ? 0 : this.#scope.groupOf(labels), day: -1 });
       return this.#ids.add(body, start, end);
     },
     sample: (id, numbers) => this.#add(id, numbers),
@@ -101,12 +106,13 @@ export class OpenMetricsLines {
     if (Number.isNaN(timeMs)) throw new Error('expected a timestamp in seconds after the value');
     this.#line++;
     const series = this.#series[id] as KnownSeries;
-    if (series.labels === undefined || !this.#scope.admitTime(timeMs)) return;
+    if (series.labelsAt < 0 || !this.#scope.admitTime(timeMs)) return;
     const number = Math.floor(timeMs / dayMs);
     const partition = number * groupCount + series.group;
     if (series.day !== number) {
       series.day = number;
-      this.#sorter.addSeries(partition, id, series.labels);
+      const labels = readLabels(new ByteReader(this.#labels.bytes.subarray(series.labelsAt)));
+      this.#sorter.addSeries(partition, id, labels);
       if (!this.days.has(number)) this.days.set(number, { samples: 0 });
     }
     (this.days.get(number) as { samples: number }).samples++;

@@ -56,10 +56,11 @@ export class BitReader {
     return this.signed(count - 32) * 2 ** 32 + (this.bits(32) >>> 0);
   }
 
-  /** Like `signed`, but a narrow field holds 2^(count-1) in place of its negative. */
+  /** Like `signed`, but with 2^(count-1) in place of its negative. In wide fields that value is beyond 2^53 and ignored. */
   skewed(count: number): number {
-    const value = this.signed(count);
-    return count < 64 && value === -(2 ** (count - 1)) ? -value : value;
+    if (count > 25) return this.signed(count);
+    const value = this.bits(count);
+    return value > 1 << (count - 1) ? value - (1 << count) : value;
   }
 
   varbitInt(): number {
