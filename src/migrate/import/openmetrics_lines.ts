@@ -50,7 +50,7 @@ export class OpenMetricsLines {
     if (this.#hasEnded && piece.every((byte) => byte === lineFeed)) return;
     if (this.#hasEnded) throw new Error(`line ${this.#line + 1}: unexpected data after # EOF`);
     if (this.#series.length > knownSeriesMax || this.#labels.length > knownLabelBytesMax) {
- this.#labels.reset();
+      this.#labels.reset();
       this.#ids = new ByteTable(0);
       this.#series = [];
     }
@@ -86,7 +86,7 @@ export class OpenMetricsLines {
       );
       const labels = this.#scope.admit(Labels.fromPairs(pairs));
       const labelsAt = labels === undefined ? -1 : this.#labels.length;
- if (labels !== undefined) writeLabels(this.#labels, labels);
+      if (labels !== undefined) writeLabels(this.#labels, labels);
       this.#series.push({ labelsAt, group: labels === undefined ? 0 : this.#scope.groupOf(labels), day: -1 });
       return this.#ids.add(body, start, end);
     },
