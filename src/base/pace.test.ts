@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { beforeEach, test } from 'node:test';
 import { systemClock } from './clock.ts';
 import { Pace } from './pace.ts';
 
@@ -32,7 +32,13 @@ async function orderOf(works: Record<string, { pace: Pace; slices: number }>): P
   return order;
 }
 
-const newPace = (isUrgent = false): Pace => new Pace(systemClock, new AbortController().signal, isUrgent);
+/** Turns are counted for each clock. */
+let clock = systemClock;
+beforeEach(() => {
+  clock = { ...systemClock };
+});
+
+const newPace = (isUrgent = false): Pace => new Pace(clock, new AbortController().signal, isUrgent);
 
 test('urgent work goes first, and leaves every fourth turn to the rest', async () => {
   const order = await orderOf({
@@ -57,4 +63,15 @@ test('new work waits for a turn while other work is waiting, unless it is urgent
   const paused = first.pause();
   assert.deepEqual([new Pace(clock, signal).due, new Pace(clock, signal, true).due], [true, false]);
   await paused;
+});
+
+test('work that begins in one turn of the event loop shares a slice', async () => {
+  let nowMs = 0;
+  const clock = { ...systemClock, monotonicMs: () => nowMs };
+  const isNewWorkDue = (): boolean => new Pace(clock, new AbortController().signal).due;
+  assert.equal(isNewWorkDue(), false);
+  nowMs += 50;
+  assert.equal(isNewWorkDue(), true);
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.equal(isNewWorkDue(), false);
 });

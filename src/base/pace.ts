@@ -6,28 +6,48 @@ import type { Clock } from './clock.ts';
 
 /** Each message, socket read and disk write of a scrape or a rule waits up to one slice, and there are dozens in a row. */
 const sliceMs = 2;
-/** Work goes ahead of longer work for this many slices, so that small queries overtake heavy ones. */
-const youngSlices = 10;
-/** A rank that has been passed over this often gets the next turn, so that nothing starves. */
-const passesMax = 3;
+/** After this many turns a rank leaves one to those behind it, so that nothing starves. */
+const streakMax = 3;
 
 /** Who gets the next turn: the lowest. */
-const Rank = { urgent: 0, young: 1, old: 2 } as const;
+const Rank = { urgent: 0, new: 1, young: 2, old: 3 } as const;
 type Rank = (typeof Rank)[keyof typeof Rank];
+
+/** By the slices that work has had, so that small queries overtake heavy ones. */
+function rankAfter(slices: number): Rank {
+  if (slices < 2) return Rank.new;
+  return slices < 20 ? Rank.young : Rank.old;
+}
 
 /** All work that has paused in one thread. Other events come in after every slice, however many are waiting. */
 class Turns {
   readonly #clock: Clock;
-  readonly #queues = Object.values(Rank).map(() => ({ waiting: [] as (() => void)[], passes: 0 }));
-  waiting = 0;
+  readonly #queues = Object.values(Rank).map(() => ({ waiting: [] as (() => void)[], streak: 0 }));
+  #waiting = 0;
+  /** Of the slice that work which began in this turn of the event loop shares. */
+  #sharedEndMs: number | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
+  /** When the first slice of new work ends. A burst of queries must not run a whole first slice each, back to back. */
+  firstSliceEndMs(): number {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#waiting > 0) return nowMs;
+    if (this.#clock.soon === undefined) return nowMs + sliceMs;
+    if (this.#sharedEndMs === undefined) this.#clock.soon(this.#endShared);
+    this.#sharedEndMs ??= nowMs + sliceMs;
+    return this.#sharedEndMs;
+  }
+
+  readonly #endShared = (): void => {
+    this.#sharedEndMs = undefined;
+  };
+
   /** Within a rank, resolves in the order of the calls. */
   next(rank: Rank): Promise<void> {
-    if (this.waiting++ === 0) this.#arm();
+    if (this.#waiting++ === 0) this.#arm();
     return new Promise((resolve) => this.#queues[rank]?.waiting.push(resolve));
   }
 
@@ -40,9 +60,12 @@ class Turns {
 
   readonly #give = (): void => {
     const queues = this.#queues.filter(({ waiting }) => waiting.length > 0);
-    const chosen = queues.find(({ passes }) => passes >= passesMax) ?? queues[0];
-    for (const queue of queues) queue.passes = queue === chosen ? 0 : queue.passes + 1;
-    if (--this.waiting > 0) this.#arm();
+    const chosen = queues.find((queue, i) => {
+      if (i === queues.length - 1) return true;
+      queue.streak = (queue.streak + 1) % (streakMax + 1);
+      return queue.streak > 0;
+    });
+    if (--this.#waiting > 0) this.#arm();
     chosen?.waiting.shift()?.();
   };
 }
@@ -72,9 +95,7 @@ export class Pace {
     this.#clock = clock;
     this.#signal = signal;
     this.#isUrgent = isUrgent;
-    // Otherwise a burst of new queries would run their first slices back to back.
-    const mustQueue = !isUrgent && (turnsByClock.get(clock)?.waiting ?? 0) > 0;
-    this.#sliceEndMs = clock.monotonicMs() + (mustQueue ? 0 : sliceMs);
+    this.#sliceEndMs = isUrgent ? clock.monotonicMs() + sliceMs : turnsOf(clock).firstSliceEndMs();
   }
 
   /** Whether the slice is used up; then `pause` is due. */
@@ -84,8 +105,7 @@ export class Pace {
 
   /** Rejects with the signal's reason. */
   async pause(): Promise<void> {
-    const ordinary = this.#slices++ < youngSlices ? Rank.young : Rank.old;
-    await turnsOf(this.#clock).next(this.#isUrgent ? Rank.urgent : ordinary);
+    await turnsOf(this.#clock).next(this.#isUrgent ? Rank.urgent : rankAfter(this.#slices++));
     this.#signal.throwIfAborted();
     this.#sliceEndMs = this.#clock.monotonicMs() + sliceMs;
   }

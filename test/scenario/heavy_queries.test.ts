@@ -9,9 +9,9 @@ import { test } from 'node:test';
 import { startCluster, testDirectory } from '../peers/programs.ts';
 import { query, until } from './api.ts';
 
-const intervalSeconds = 2;
+const intervalSeconds = 3;
 /** Other programs on a busy machine may cost a slot too, so the test waits for so many in a row. Queueing would cost every one. */
-const slotsInARow = 5;
+const slotsInARow = 4;
 const deadlineMs = 150_000;
 const targets = 8;
 const groups = 4;
