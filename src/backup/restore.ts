@@ -35,7 +35,7 @@ async function* readBlocks(
   const read = async ({ range, block }: (typeof entries)[number]): Promise<ReadBlock> => {
     const bytes = await repository.block(block).catch((error: unknown) => {
       if (!(error instanceof DamagedBlockError)) throw error;
-      const lost = `${block.samples} samples of shard ${range.shard} from ${iso(range.fromMs)} to ${iso(range.toMs)}`;
+      const lost = `${block.samples.toLocaleString('en-US')} samples of shard ${range.shard} from ${iso(range.fromMs)} to ${iso(range.toMs)}`;
       reporter.warn(`Damaged block: ${error.message} (${lost})`);
       return undefined;
     });

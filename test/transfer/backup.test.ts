@@ -196,7 +196,7 @@ test('backup and restore', async (context) => {
       ]);
       assert.ok(one);
       const damaged = await run(['restore', directory, `--url=${one.url}`], { code: 1 });
-      assert.match(damaged, new RegExp(`${file.slice(-64)} does not match.*Restored [\\d,]{6} samples`, 's'));
+      assert.match(damaged, new RegExp(`Restored [\\d,]{6} samples.*${file.slice(-64)} does not match`, 's'));
       assert.match(await run(['backup', directory, from, '--full', '--keep=1']), /Deleted 1 older backup /);
       await run(['restore', directory, `--url=${one.url}`]);
       assert.deepEqual(await answers(one.url, beforeMs), expected);
