@@ -12,7 +12,7 @@
  */
 import type { ByteWriter } from '../../base/index.ts';
 import type { ByteCursor } from './byte_cursor.ts';
-import { decodeLanes, decodeLaneSums, encodeLanes, laneBits, laneLimit, lanesBytes } from './lanes.ts';
+import { decodeLaneSums, decodeLanes, encodeLanes, laneBits, laneLimit, lanesBytes } from './lanes.ts';
 import { PageFormatError } from './page_format_error.ts';
 import { Scratch } from './scratch.ts';
 

@@ -9,8 +9,8 @@ import type { StoreEngine } from '../engine.ts';
 import type { ByteCache, Sized } from './byte_cache.ts';
 import { openChunk } from './chunk_frame.ts';
 import { damaged, unreadable, WindowError } from './errors.ts';
-import { KeyKind, timesPagesFrom, type WindowKind, windowKey, windowRange } from './keys.ts';
 import { readJointly } from './joint_reads.ts';
+import { KeyKind, timesPagesFrom, type WindowKind, windowKey, windowRange } from './keys.ts';
 import { type ChunkSection, chunkSections, type WindowHeader } from './window_header.ts';
 
 /** What all windows of a store share. */
