@@ -8,8 +8,8 @@ export { loadOtlp } from './load_otlp.ts';
 export { createRemoteWriteMetrics, type RemoteWriteMetrics } from './metrics.ts';
 export type { OtlpBody } from './otlp/decode.ts';
 export type { OtlpRules, TranslatedOtlp } from './otlp/translate.ts';
-export { chunkAt, type FrameOptions, frames } from './read/chunks.ts';
 export { ProtoWriter } from './proto_writer.ts';
+export { chunkAt, type FrameOptions, frames } from './read/chunks.ts';
 export { chunkedSeries, encodeReadRequest, type RemoteSelection, sampledSeries } from './read/client.ts';
 export {
   decodeReadRequest,
