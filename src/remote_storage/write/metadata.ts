@@ -19,6 +19,8 @@ export class MetadataLookup {
   readonly #clock: Clock;
   #families: ReadonlyMap<string, BatchMetadata> = new Map();
   readonly #byName = new Map<string, BatchMetadata | null>();
+  /** Names that were missing from a list which may predate them. */
+  readonly #unsure: string[] = [];
   #listedMs = Number.NEGATIVE_INFINITY;
   #clearedMs = Number.NEGATIVE_INFINITY;
 
@@ -27,27 +29,40 @@ export class MetadataLookup {
     this.#clock = clock;
   }
 
-  /** To be called now and then, so that changed metadata is noticed and ended names are forgotten. */
+  /** To be called before each request, so that changed metadata is noticed and ended names are forgotten. */
   expire(): void {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#clearedMs < maxAgeMs) return;
-    this.#clearedMs = nowMs;
-    this.#byName.clear();
+    if (nowMs - this.#clearedMs >= maxAgeMs) {
+      this.#clearedMs = nowMs;
+      this.#byName.clear();
+    }
+    if (this.#unsure.length > 0 && this.#refresh())
+      for (const name of this.#unsure.splice(0)) this.#find(name);
   }
 
   readonly describe = (name: string): BatchMetadata | undefined => {
     const known = this.#byName.get(name);
     if (known !== undefined) return known ?? undefined;
-    const nowMs = this.#clock.monotonicMs();
-    const isFresh = nowMs - this.#listedMs >= refreshGapMs;
-    if (isFresh) {
-      this.#families = this.#list();
-      this.#listedMs = nowMs;
-    }
-    const found = this.#families.get(name) ?? this.#families.get(name.replace(seriesSuffix, ''));
-    if (found !== undefined || isFresh) this.#byName.set(name, found ?? null);
+    const isFresh = this.#refresh();
+    const found = this.#find(name);
+    if (found === undefined && !isFresh) this.#unsure.push(name);
     return found;
   };
+
+  /** Returns whether it listed the families. */
+  #refresh(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#listedMs < refreshGapMs) return false;
+    this.#families = this.#list();
+    this.#listedMs = nowMs;
+    return true;
+  }
+
+  #find(name: string): BatchMetadata | undefined {
+    const found = this.#families.get(name) ?? this.#families.get(name.replace(seriesSuffix, ''));
+    this.#byName.set(name, found ?? null);
+    return found;
+  }
 }
 
 interface Deps {
