@@ -1,9 +1,16 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import test from 'node:test';
+import { withFolder } from '../../tsdb/testing/fixtures.ts';
+import { openDataDirectory } from '../storage/data_directory.ts';
 import { resolveNodeFlags } from './flag_values.ts';
 
-const resolve = (flags: Record<string, string>) =>
-  resolveNodeFlags(new Map(Object.entries(flags).map(([name, value]) => [name, [value]])), {}, () => true);
+const resolve = (flags: Record<string, string>, exists = (_path: string) => false) =>
+  resolveNodeFlags(
+    new Map(Object.entries(flags).map(([name, value]) => [name, [value]])),
+    {},
+    (path) => path.endsWith('.yml') || exists(path),
+  );
 
 test('agent mode has its own directory and retention', () => {
   const agent = { agent: 'true' };
@@ -22,3 +29,23 @@ test('agent mode has its own directory and retention', () => {
     /cannot be used with --agent/,
   );
 });
+
+test("--agent leaves a server's data alone, and its cluster name keeps it out of a cluster of servers", () =>
+  withFolder(async (folder) => {
+    const start = (name: string, more: Record<string, string>) => {
+      const flags = resolve({ 'storage.tsdb.path': `${folder}/${name}`, ...more }, existsSync);
+      openDataDirectory({ ...flags, path: flags.storagePath, shards: 1, stores: 1, engine: 'level' });
+      return flags;
+    };
+    const server = start('server', {});
+    const mistaken = start('server', { agent: 'true', 'storage.tsdb.retention.time': '1d' });
+    assert.partialDeepStrictEqual(mistaken, { isAgent: false, retentionTimeMs: 86_400_000 });
+    assert.match(mistaken.notYetEffective.join(), /--agent has no effect/);
+    const upgraded = resolve({ agent: 'true' }, (path) => path === 'data/node.json');
+    assert.partialDeepStrictEqual(upgraded, { isAgent: false, storagePath: 'data/', retentionTimeMs: 0 });
+    for (let starts = 0; starts < 2; starts++) {
+      const agent = start('agent', { agent: 'true' });
+      assert.deepEqual([agent.isAgent, agent.clusterName], [true, `${server.clusterName}-agent`]);
+    }
+    assert.throws(() => start('agent', {}), /was made with --cluster.name \S+-agent/);
+  }));

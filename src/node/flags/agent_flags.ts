@@ -1,4 +1,7 @@
+import { join } from 'node:path';
 import { parseDuration } from '../../model/index.ts';
+import { agentFile, identityFile } from '../storage/data_directory.ts';
+import type { ClusterFlags } from './cluster_flags.ts';
 import { nonEmpty, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 import type { StorageFlags } from './storage_flags.ts';
@@ -59,15 +62,23 @@ export const agentFlags: FlagsOf<AgentFlags> = {
   },
 };
 
-/** The storage flags that agent mode replaces. `given` has the names of the flags that were set. */
-export function agentStorage(
-  flags: AgentFlags & StorageFlags,
+/** What `--agent` changes. `given` has the names of the flags that were set. */
+export function agentOverrides(
+  flags: AgentFlags & StorageFlags & Pick<ClusterFlags, 'clusterName'>,
   given: ReadonlySet<string>,
-): Pick<StorageFlags, 'storagePath' | 'retentionTimeMs'> {
-  // Container images and charts set --storage.tsdb.path to their volume.
-  const keepsPath = given.has('storage.tsdb.path') && !given.has('storage.agent.path');
+  isReadable: (path: string) => boolean,
+): Partial<typeof flags> {
+  const { storagePath, agentPath } = flags;
+  const hasData = (path: string): boolean => isReadable(join(path, identityFile));
+  const hasServerData = (path: string): boolean => hasData(path) && !isReadable(join(path, agentFile));
+  // Container images and charts set --storage.tsdb.path, and release 0.1.0 ran as a server despite --agent.
+  const keepsPath = given.has('storage.tsdb.path') || (hasServerData(storagePath) && !hasData(agentPath));
+  const path = keepsPath && !given.has('storage.agent.path') ? storagePath : agentPath;
+  if (hasServerData(path)) return { isAgent: false, storagePath: path };
   return {
-    storagePath: keepsPath ? flags.storagePath : flags.agentPath,
+    storagePath: path,
     retentionTimeMs: Math.max(flags.agentMaxTimeMs, flags.agentMinTimeMs),
+    // Keeps agents out of a cluster of servers, whose history they would delete.
+    clusterName: `${flags.clusterName}-agent`,
   };
 }

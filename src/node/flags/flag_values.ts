@@ -2,7 +2,7 @@
 // environment, the environment over the default.
 
 import { errorText } from '../../base/index.ts';
-import { agentStorage } from './agent_flags.ts';
+import { agentOverrides } from './agent_flags.ts';
 import { parseSwitch } from './flag_parsers.ts';
 import type { FlagSpec } from './flag_spec.ts';
 import { environmentName, flagTable, flagText } from './flag_table.ts';
@@ -58,20 +58,31 @@ export function resolveNodeFlags(
   checkTlsFiles(flags);
   if (flags.clusterTlsServerName !== '' && flags.clusterTlsCertFile === '')
     throw new FlagError('--cluster.tls-server-name requires --cluster.tls-cert-file');
-  checkMode(flags, givenNames);
-  const storage = flags.isAgent ? agentStorage(flags, givenNames) : {};
-  return { ...flags, ...storage, flagTexts, hasClusterFlags, notYetEffective };
+  const effective = withMode(flags, givenNames, isReadable);
+  if (flags.isAgent && !effective.isAgent) {
+    notYetEffective.push(
+      `--agent has no effect, because ${effective.storagePath} holds a server's data; set --storage.agent.path to an empty directory`,
+    );
+  }
+  return { ...effective, flagTexts, hasClusterFlags, notYetEffective };
 }
 
-/** Either mistake would keep samples for another time than the operator believes. */
-function checkMode({ isAgent }: NodeFlags, given: ReadonlySet<string>): void {
+/** A flag of the other mode would keep samples for another time than the operator believes. */
+function withMode(
+  flags: NodeFlags,
+  given: ReadonlySet<string>,
+  isReadable: (path: string) => boolean,
+): NodeFlags {
   const agentOnly = [...given].find((name) => name.startsWith('storage.agent.'));
-  if (!isAgent && agentOnly !== undefined)
+  if (!flags.isAgent && agentOnly !== undefined)
     throw new FlagError(`--${agentOnly} can only be used with --agent`);
-  if (isAgent && given.has('storage.tsdb.retention.time'))
+  const effective = flags.isAgent ? { ...flags, ...agentOverrides(flags, given, isReadable) } : flags;
+  if (effective.isAgent && given.has('storage.tsdb.retention.time')) {
     throw new FlagError(
       '--storage.tsdb.retention.time cannot be used with --agent; use --storage.agent.retention.max-time',
     );
+  }
+  return effective;
 }
 
 /** With one of them forgotten nodes would talk in the clear, and their operator believe otherwise. */

@@ -9,7 +9,9 @@ import { CodedError, errorText } from '../../base/index.ts';
 import type { EngineName } from '../../tsdb/index.ts';
 
 const formatVersion = 1;
-const fileName = 'node.json';
+export const identityFile = 'node.json';
+/** Marks a directory that was made in agent mode. Only there may an agent delete samples. */
+export const agentFile = 'agent';
 /** What directories have that say nothing of it: they were made when there was no other. */
 const firstEngine: EngineName = 'level';
 
@@ -31,6 +33,7 @@ export interface BirthSettings {
   /** How many stores a new directory gets. */
   readonly stores: number;
   readonly engine: EngineName;
+  readonly isAgent?: boolean;
 }
 
 function dataError(message: string, cause?: unknown): CodedError {
@@ -83,7 +86,7 @@ export const hasPrometheusData = (path: string): boolean => existsSync(join(path
 
 /** Reads the directory's identity, or makes the directory and its identity. Throws CodedError `data_directory`. */
 export function openDataDirectory(settings: BirthSettings): NodeIdentity {
-  const file = join(settings.path, fileName);
+  const file = join(settings.path, identityFile);
   const known = readIdentity(file);
   if (known !== undefined) {
     checkSame(known, settings, file);
@@ -99,6 +102,7 @@ export function openDataDirectory(settings: BirthSettings): NodeIdentity {
   };
   try {
     makeDirectory(settings.path);
+    if (settings.isAgent === true) writeFileSync(join(settings.path, agentFile), '', { flush: true });
     // A crash in between must leave either no identity or a whole one.
     writeFileSync(`${file}.new`, `${JSON.stringify(identity, null, 2)}\n`, { flush: true });
     renameSync(`${file}.new`, file);
@@ -111,8 +115,8 @@ export function openDataDirectory(settings: BirthSettings): NodeIdentity {
 /** Makes the directory of a snapshot one that a node can be started from: the last thing to be written. */
 export function copyIdentity(from: string, to: string): void {
   try {
-    copyFileSync(join(from, fileName), join(to, fileName));
+    copyFileSync(join(from, identityFile), join(to, identityFile));
   } catch (error) {
-    throw dataError(`cannot write ${fileName} to ${to}: ${errorText(error)}`, error);
+    throw dataError(`cannot write ${identityFile} to ${to}: ${errorText(error)}`, error);
   }
 }

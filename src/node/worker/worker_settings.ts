@@ -40,6 +40,7 @@ export function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): 
     shards: flags.clusterShards,
     stores: Math.max(storesMin, workers),
     engine: flags.storageEngine,
+    isAgent: flags.isAgent,
   });
   const { nodeId, clusterName, shards, stores } = identity;
   return {
