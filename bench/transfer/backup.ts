@@ -9,9 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '../../src/base/testing/ports.ts';
 import { openTransfer } from '../../src/cli/transfer_client.ts';
-import { DataSet, type ScrapedTarget } from '../workload/data_set.ts';
 import type { Figure } from '../figure.ts';
 import { bytesBelow, type PeerProcess, startProcess, type Usage, usageOf } from '../peers/process.ts';
+import { DataSet, type ScrapedTarget } from '../workload/data_set.ts';
 
 const program = join(import.meta.dirname, '../../bin/torchring');
 const rounds = 6 * 240;

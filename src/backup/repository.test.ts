@@ -20,7 +20,15 @@ async function withBackups(context: TestContext, backups: Record<string, string[
     const blocks = texts.map((text) => ({ sha256: hash('sha256', text), bytes: text.length, samples: 1 }));
     for (const text of texts) await repository.store.put(blockKey(hash('sha256', text)), Buffer.from(text));
     const ranges = [{ shard: 0, fromMs: 0, toMs: 1, blocks }];
-    await repository.putManifest({ name, clusterId: '', startedMs: 0, shards: 1, ranges, silences: [], pushedGroups: [] });
+    await repository.putManifest({
+      name,
+      clusterId: '',
+      startedMs: 0,
+      shards: 1,
+      ranges,
+      silences: [],
+      pushedGroups: [],
+    });
   }
   return { directory, repository };
 }
@@ -28,11 +36,18 @@ async function withBackups(context: TestContext, backups: Record<string, string[
 const [old, first, second] = [backupName(1, 'lost'), backupName(2, 'new'), backupName(3, 'new')];
 
 test("deletion keeps shared blocks, other clusters' backups and foreign files", async (context) => {
-  const { repository } = await withBackups(context, { [old]: ['a'], [first]: ['a', 'b', 'ccc'], [second]: ['b'] });
+  const { repository } = await withBackups(context, {
+    [old]: ['a'],
+    [first]: ['a', 'b', 'ccc'],
+    [second]: ['b'],
+  });
   await repository.store.put('blocks/notes.txt', Buffer.from('mine'));
   await assert.rejects(repository.choose(undefined), /several clusters, so choose one with --backup/);
   assert.deepEqual(surplusBackups(await repository.names(), second, 2), []);
-  assert.equal(await deleteBackups(repository, surplusBackups(await repository.names(), second, 1), systemClock), 3);
+  assert.equal(
+    await deleteBackups(repository, surplusBackups(await repository.names(), second, 1), systemClock),
+    3,
+  );
   assert.deepEqual(await repository.names(), [old, second]);
   assert.equal((await repository.blockSizes()).size, 2);
   assert.equal(String(await repository.store.get('blocks/notes.txt')), 'mine');
@@ -49,7 +64,8 @@ test('nothing is deleted while a manifest is unreadable or a backup runs', async
   assert.equal((await repository.blockSizes()).size, 2);
 
   const longAgo = new Date(Date.now() - 11 * 60_000);
-  for (const lock of readdirSync(join(directory, 'locks'))) utimesSync(join(directory, 'locks', lock), longAgo, longAgo);
+  for (const lock of readdirSync(join(directory, 'locks')))
+    utimesSync(join(directory, 'locks', lock), longAgo, longAgo);
   assert.equal(await deleteBackups(repository, [second], systemClock), 1);
   assert.deepEqual(readdirSync(join(directory, 'locks')), []);
 });

@@ -8,7 +8,11 @@ import { systemClock } from '../base/index.ts';
 import { bucketUrl, openS3Store } from './s3_store.ts';
 
 for (const name of Object.keys(process.env)) if (/^AWS_|_proxy$/i.test(name)) delete process.env[name];
-Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key', AWS_EC2_METADATA_DISABLED: 'true' });
+Object.assign(process.env, {
+  AWS_ACCESS_KEY_ID: 'id',
+  AWS_SECRET_ACCESS_KEY: 'key',
+  AWS_EC2_METADATA_DISABLED: 'true',
+});
 
 const error = (code: string) => `<Error><Code>${code}</Code><Message>No.</Message></Error>`;
 const page = (key: string, rest: string) =>
@@ -37,7 +41,10 @@ test('lists are paged, passing failures are retried, and others are named', asyn
   const truncated = '<IsTruncated>true</IsTruncated>';
   responses.push([200, page('x/1', `${truncated}<NextContinuationToken>1+/=</NextContinuationToken>`)]);
   responses.push([503, error('SlowDown')], [200, page('x/2', '')]);
-  assert.deepEqual(await list(), ['x/1', 'x/2'].map((key) => ({ key, bytes: 7, modifiedMs: 1000 })));
+  assert.deepEqual(
+    await list(),
+    ['x/1', 'x/2'].map((key) => ({ key, bytes: 7, modifiedMs: 1000 })),
+  );
   assert.equal(requests.at(-1), 'GET /bucket/?list-type=2&prefix=a%26b%2Fx%2F&continuation-token=1%2B%2F%3D');
   for (const body of [page('x/1', truncated), page('x/1', '').slice(0, -9), '<html></html>']) {
     responses.push([200, body]);
@@ -47,7 +54,9 @@ test('lists are paged, passing failures are retried, and others are named', asyn
   responses.push([0, ''], [200, ''], [404, error('NoSuchKey')], [404, error('NoSuchBucket')]);
   await store.put('k', Buffer.from('v'));
   assert.equal(await store.get('k'), undefined);
-  await assert.rejects(store.get('k'), { message: `GET ${endpoint}/bucket/a%26b/k: HTTP 404 NoSuchBucket: No.` });
+  await assert.rejects(store.get('k'), {
+    message: `GET ${endpoint}/bucket/a%26b/k: HTTP 404 NoSuchBucket: No.`,
+  });
 });
 
 test("the bucket is in the host name only at Amazon's endpoints, or on request", () => {
