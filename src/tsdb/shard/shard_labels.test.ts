@@ -13,7 +13,7 @@ const hourMs = 3_600_000;
 const nowMs = 10 * hourMs;
 const shardNumbers = [0, 1, 2, 5];
 
-/** Series `i` exists for a few hours from hour `i % 7`. All shards but the last have their first six hours in blocks. */
+/** Series `i` exists for a few hours from hour `i % 7`. The first six hours are in blocks, the rest in the head. */
 async function filled(disk = new MemoryDisk()): Promise<{ directory: StoreDirectory; shards: ShardStore[] }> {
   const options = storeOptions({ openEngine: disk.openEngine, clock: new ManualClock(nowMs) });
   const directory = await openStoreDirectory('', options);
@@ -26,10 +26,11 @@ async function filled(disk = new MemoryDisk()): Promise<{ directory: StoreDirect
           const labels = { __name__: `m${i % 3}`, job: `j${i % 5}`, pod: `p${i}`, [`only${i % 11}`]: 'x' };
           return [labels, (half * hourMs) / 2, 1] as const;
         });
-      await shard.append(batchOf(...rows), { epoch: 1, nowMs: (half * hourMs) / 2 });
-      if (half === 11 && place < 3) await shard.sealNow();
+      await shard.append(batchOf(...rows), { epoch: 1, nowMs });
+      if (half === 11) await shard.sealNow();
     }
   }
+  for (const shard of shards) assert.ok(shard.stats().series > 0 && shard.stats().windows > 1);
   return { directory, shards };
 }
 
@@ -93,7 +94,7 @@ test('what is remembered of all blocks of a shard gives way to a new block and t
 test('the cardinality of some shards counts their series alone', async () => {
   const { directory, shards } = await filled();
   const some = [shards[1], shards[3]] as ShardStore[];
-  const inHead = await Promise.all(some.map((shard, i) => shard.series([], i === 0 ? 6 * hourMs : 0, nowMs)));
+  const inHead = await Promise.all(some.map((shard) => shard.series([], 6 * hourMs, nowMs)));
   const pairs = inHead.flat().flatMap((labels) => [...labels].map(([name, value]) => `${name}=${value}`));
   const expected = [...Map.groupBy(pairs, (pair) => pair)]
     .map(([name, { length }]) => ({ name, count: length }))
