@@ -86,8 +86,8 @@ test('no scrape or rule evaluation is missed while 20 heavy queries run', async 
   const ended: string[] = [];
   for (let i = 0; i < 20; i++) {
     fetch(`${loaded.url}/api/v1/query_range`, { method: 'POST', body, signal: abort.signal })
-      .then((response) => response.text(), String)
-      .then((text) => ended.push(text.slice(0, 200)));
+      .then(async (response) => ended.push((await response.text()).slice(0, 200)))
+      .catch((error) => ended.push(String(error)));
   }
   await until('all heavy queries run', deadlineMs, async () => {
     const metrics = await (await fetch(`${loaded.url}/metrics`)).text();
