@@ -11,6 +11,7 @@ import {
 } from '../../actors/index.ts';
 import { type Clock, CodedError, type Logger, NodeClock, type Random, Registry } from '../../base/index.ts';
 import { ReceivedWrites, Router } from '../../ingest/index.ts';
+import type { BatchMetadata } from '../../model/index.ts';
 import { Engine, type EngineFeatures } from '../../promql/index.ts';
 import type { QueryLimits } from '../../reads/index.ts';
 import {
@@ -52,6 +53,7 @@ import {
   engineNamed,
   type FsyncPolicy,
   type OpenEngine,
+  type ShardStore,
   type StoreFiles,
   type StoreSettings,
 } from '../../tsdb/index.ts';
@@ -134,13 +136,8 @@ export async function startWorker(
   const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
-  const handOver = new HandOver(view, hosted, router, {
-    ...shared,
-    peers,
-    moves,
-    queryTimeoutMs,
-    notesOf: (store) => remoteStorage.handoffNotes(store),
-  });
+  const notesOf = (store: ShardStore): readonly BatchMetadata[] => remoteStorage.handoffNotes(store);
+  const handOver = new HandOver(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
   const replication = new Replication(view, hosted, { ...shared, moves, peers });
   const comparisons = new Comparisons(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
   comparisons.start();
@@ -166,16 +163,7 @@ export async function startWorker(
     remote: new RemoteDoor({ router, replicasFor, memoryMax, registry, clock, log }),
     ...shared,
   };
-  const remoteStorage: RemoteStorage = new RemoteStorage({
-    ...parts,
-    readers: [parts.queries, parts.lookups],
-    workers: layout.workers,
-    version,
-  });
-  hosted.onOpened = () => {
-    replication.reconcile();
-    remoteStorage.reconcile();
-  };
+  const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   system.spawn(workerProps({ ...parts, remoteStorage }), workerName);
   return async () => {
     for (const part of [remoteStorage, parts.repair, neighbours, handOver, router, replication, comparisons])
@@ -183,6 +171,23 @@ export async function startWorker(
     await system.shutdown(shutdownDeadlineMs);
     await hosted.close();
   };
+}
+
+function startRemoteStorage(
+  parts: Omit<Parameters<typeof workerProps>[0], 'remoteStorage'>,
+  { layout: { workers }, version }: WorkerSettings,
+): RemoteStorage {
+  const remoteStorage = new RemoteStorage({
+    ...parts,
+    readers: [parts.queries, parts.lookups],
+    workers,
+    version,
+  });
+  parts.hosted.onOpened = () => {
+    parts.replication.reconcile();
+    remoteStorage.reconcile();
+  };
+  return remoteStorage;
 }
 
 function diskAccess(
