@@ -1,4 +1,5 @@
 /** Asks a local cluster how far it has come, over the same HTTP API that users have. */
+import type { ClusterView } from '../../api/index.ts';
 import { errorText } from '../../base/index.ts';
 import type { LocalNode } from './layout.ts';
 
@@ -24,7 +25,6 @@ async function getJson(url: string): Promise<unknown> {
 }
 
 const isReady = (node: LocalNode): Promise<boolean> => respondsOk(node, '/-/ready');
-export const isInSync = (node: LocalNode): Promise<boolean> => respondsOk(node, '/-/in-sync');
 
 async function respondsOk(node: LocalNode, path: string): Promise<boolean> {
   try {
@@ -34,6 +34,20 @@ async function respondsOk(node: LocalNode, path: string): Promise<boolean> {
     // Not listening yet: that is what we are here to find out.
     return false;
   }
+}
+
+/** `/-/in-sync` alone does not do: it stays 200 once it is, also through a pause. */
+export async function isInSync(node: LocalNode): Promise<boolean> {
+  if (!(await respondsOk(node, '/-/in-sync'))) return false;
+  const answer = await getJson(`http://127.0.0.1:${node.httpPort}/api/v1/cluster`).catch(() => ({}));
+  const view = (answer as { data?: ClusterView }).data;
+  return (
+    view !== undefined &&
+    view.leader !== null &&
+    view.movements.length === 0 &&
+    view.members.every(({ state }) => state === 'alive') &&
+    view.shards.every(({ replicas, inSync }) => replicas.every((id) => inSync.includes(id)))
+  );
 }
 
 interface ClusterAnswer {
