@@ -46,7 +46,12 @@ async function standIn(context: TestContext, behavior: Behavior = {}) {
     const result = [...series].map(([instance, values]) => ({ metric: { instance }, values }));
     return { data: { result }, warnings: behavior.warnings };
   };
-  const cluster = { name: 'c', version: 1, members: [{ id: 'a' }], controlGroup: { id: behavior.clusterId ?? 'a' } };
+  const cluster = {
+    name: 'c',
+    version: 1,
+    members: [{ id: 'a' }],
+    controlGroup: { id: behavior.clusterId ?? 'a' },
+  };
   const server = createServer(async (request, response) => {
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://x');
     const body = await buffer(request).catch(() => undefined);
