@@ -35,10 +35,7 @@ export function troubleOf(replies: Pair<Reply<unknown>>): string[] {
   });
 }
 
-export function mismatchText(
-  { series, step, values, onlyOn }: Mismatch,
-  { startMs, stepMs }: Period,
-): string {
+function mismatchText({ series, step, values, onlyOn }: Mismatch, { startMs, stepMs }: Period): string {
   if (onlyOn !== undefined) return `${series} is only on ${sideNames[onlyOn]}`;
   const [a, b] = values.map((value) => (value === undefined ? 'no value' : formatFloat(value)));
   return `${series} at ${timeText(startMs + step * stepMs)}: A ${a}, B ${b}`;
