@@ -27,6 +27,7 @@ echo "$1: copied $(du -sh /old | cut -f 1)"'
 
 named=$#
 [ "$named" -gt 0 ] || set -- $(docker volume ls -q --filter dangling=true | grep -E '^[0-9a-f]{64}$' || true)
+echo "Volumes to check: $#" >&2
 found=0
 for volume; do
   # "docker run" would create a volume that does not exist.
