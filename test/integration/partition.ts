@@ -3,10 +3,14 @@ import type { ComposeProject } from './compose_project.ts';
 
 /** Gives the project a fixed subnet, without which a container cannot get its address back. Call it before the start. */
 export async function preparePartitions(project: ComposeProject): Promise<void> {
-  const probe = await project.client.container.dockerode.createNetwork({ Name: `${project.name}_probe` });
-  const subnet = (await probe.inspect()).IPAM?.Config?.[0]?.Subnet;
+  const { dockerode } = project.client.container;
+  const Name = `${project.name}_default`;
+  const probe = await dockerode.createNetwork({ Name });
+  const Subnet = (await probe.inspect()).IPAM?.Config?.[0]?.Subnet;
   await probe.remove();
-  project.override({ networks: { default: { ipam: { config: [{ subnet }] } } } });
+  // At once, before another project takes the subnet. With these labels Compose adopts the network, and removes it.
+  const Labels = { 'com.docker.compose.project': project.name, 'com.docker.compose.network': 'default' };
+  await dockerode.createNetwork({ Name, Labels, IPAM: { Driver: 'default', Config: [{ Subnet }] } });
 }
 
 /** Runs `action` while a node reaches the observer, but neither the other nodes nor the proxy. */
