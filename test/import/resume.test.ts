@@ -8,6 +8,7 @@ import { openTransfer } from '../../src/cli/transfer_client.ts';
 import { importSamples, Progress } from '../../src/migrate/index.ts';
 import { assertSameSamples, filtered, sampleCount } from '../../src/migrate/testing/raw_samples.ts';
 import { unpackFixture } from '../../src/migrate/testing/sources.ts';
+import { Labels } from '../../src/model/index.ts';
 import type { SeriesWriter } from '../../src/transfer/index.ts';
 import { startCluster, testDirectory } from '../peers/programs.ts';
 import { readRaw } from './history.ts';
@@ -61,6 +62,19 @@ test('an interrupted import resumes, and its verification finds samples that are
     /^Found about [\d,]+ samples from 2026-01-01T14:00:00Z to .* blocks and the WAL\.\nDry run/,
   );
 
+  const scraped = client.writer();
+  const timestamps = Float64Array.of(Date.UTC(2026, 0, 2, 4, 25));
+  await scraped.add({
+    labels: Labels.fromRecord({ __name__: 'up' }),
+    timestamps,
+    values: Float64Array.of(1),
+  });
+  await scraped.flush();
+  assert.match(
+    (await run(() => assert.fail(), true)).output,
+    /Warning: The cluster already has scrapes .* set --end/,
+  );
+
   const dropped = await run(async () => {});
   assert.equal(dropped.result, false);
   assert.match(dropped.output, /Verification failed: the cluster lacks [\d,]+ samples of the WAL/);
@@ -75,11 +89,10 @@ test('an interrupted import resumes, and its verification finds samples that are
   assert.ok(sampleCount(await readRaw(node.url, 'app')) < sampleCount(expected));
 
   const resumed = await run((real) => real());
-  context.diagnostic(resumed.output);
   assert.equal(resumed.result, true);
   assert.match(
     resumed.output,
-    /Resuming after .*\nThe cluster lacks samples of the WAL; importing them again/,
+    /Resuming after .*\n(.*\n)*The cluster lacks samples of the WAL; importing them again/,
   );
   assertSameSamples(await readRaw(node.url, 'app'), expected);
   assert.deepEqual(readdirSync(stateDirectory), []);

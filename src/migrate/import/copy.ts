@@ -3,13 +3,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '../../base/index.ts';
 import type { SeriesWriter, TransferClient, WriteCounts } from '../../transfer/index.ts';
 import type { Progress } from '../progress.ts';
+import { countSamples } from './count.ts';
 import type { Findings } from './findings.ts';
 import { emptyTally, type ResumeFile, type Tally } from './resume_file.ts';
 import { groupCount, type Part } from './source.ts';
 
 /** Reading is synchronous. After this many samples it lets the requests in flight advance. */
 const samplesPerTurn = 100_000;
-const countsInFlight = 4;
 
 export interface CopyOptions {
   readonly client: TransferClient;
@@ -123,27 +123,14 @@ export class Copy {
    * count, which proves nothing; then every sample is looked up.
    */
   async #missing(part: Part, tally: Tally, onProgress: (share: number) => void): Promise<number> {
-    if (tally.samples === 0 || (await this.#count(tally, onProgress)) === tally.samples) return 0;
-    const checker = this.#options.client.writer({ isCheckOnly: true });
+    if (tally.samples === 0) return 0;
+    const { client, selectors } = this.#options;
+    if ((await countSamples(client, tally, selectors, onProgress)) === tally.samples) return 0;
+    const checker = client.writer({ isCheckOnly: true });
     const checked = emptyTally();
     for (let group = 0; group < groupCount; group++) {
       await this.#send(part, group, checker, checked, () => onProgress(checked.samples / tally.samples));
     }
     return (await checker.flush()).added;
-  }
-
-  async #count({ minMs, maxMs }: Tally, onProgress: (share: number) => void): Promise<number> {
-    const { client, selectors } = this.#options;
-    let next = 0;
-    let total = 0;
-    const countShards = async (): Promise<void> => {
-      while (next < client.info.shards) {
-        const { samples } = await client.count({ shard: next++, fromMs: minMs, toMs: maxMs, selectors });
-        total += samples;
-        onProgress(next / client.info.shards);
-      }
-    };
-    await Promise.all(Array.from({ length: countsInFlight }, countShards));
-    return total;
   }
 }

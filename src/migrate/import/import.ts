@@ -2,8 +2,9 @@
 import { resolve } from 'node:path';
 import { type Clock, errorText } from '../../base/index.ts';
 import type { TransferClient } from '../../transfer/index.ts';
-import { counted, type Progress } from '../progress.ts';
+import { counted, type Progress, shownTime } from '../progress.ts';
 import { Copy } from './copy.ts';
+import { countSamples } from './count.ts';
 import { Findings } from './findings.ts';
 import { openOpenMetrics } from './openmetrics_source.ts';
 import { openPrometheus } from './prometheus_source.ts';
@@ -30,6 +31,8 @@ export interface ImportContext {
 }
 
 const saveIntervalMsDefault = 10_000;
+/** A cluster that ran beside Prometheus has scrapes within this time before the source's newest sample. */
+const overlapProbeMs = 600_000;
 
 /** Resolves with whether everything selected was readable and is in the cluster. Rejects with a message for the user. */
 export async function importSamples(options: ImportOptions, context: ImportContext): Promise<boolean> {
@@ -39,6 +42,7 @@ export async function importSamples(options: ImportOptions, context: ImportConte
   const open = options.format === 'prometheus' ? openPrometheus : openOpenMetrics;
   const source = await open(options.path, scope, progress);
   try {
+    if (options.format === 'prometheus' && source.parts.length > 0) await warnOfOverlap(client, findings);
     for (const line of planLines(source, scope, client.info)) progress.say(line);
     if (source.parts.length === 0) throw new Error(`no samples to import in ${options.path}`);
     if (options.isDryRun) print('Dry run: nothing was imported.');
@@ -49,6 +53,15 @@ export async function importSamples(options: ImportOptions, context: ImportConte
   } finally {
     source.close();
   }
+}
+
+async function warnOfOverlap(client: TransferClient, { minMs, maxMs, warnings }: Findings): Promise<void> {
+  if ((await countSamples(client, { minMs: Math.max(minMs, maxMs - overlapProbeMs), maxMs }, ['up'])) === 0)
+    return;
+  warnings.add(
+    `The cluster already has scrapes from before ${shownTime(maxMs)}. If it scraped the same targets itself, their series would get ` +
+      'twice the samples; set --end to the time when it began. Samples of an earlier import are not duplicated.',
+  );
 }
 
 async function copyAndVerify(
