@@ -6,7 +6,7 @@ import type { Findings } from './findings.ts';
 import type { Scope } from './scope.ts';
 import { dayMs, type Source } from './source.ts';
 
-export function estimatedSamples({ parts }: Source): number {
+function estimatedSamples({ parts }: Source): number {
   return parts.reduce((sum, part) => sum + part.samples, 0);
 }
 
