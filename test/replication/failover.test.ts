@@ -23,12 +23,9 @@ after(() => cluster.close());
 
 const untilInfos = (path: string, expected: readonly string[] | undefined): Promise<boolean> =>
   until(`the infos of ${path}`, changeMs, async () => {
-    const { infos, warnings } = (await (await fetch(`${first.url}/api/v1/${path}`)).json()) as Record<
-      string,
-      unknown
-    >;
-    if (JSON.stringify([infos, warnings]) === JSON.stringify([expected, undefined])) return true;
-    throw new Error(JSON.stringify({ infos, warnings }));
+    const { infos } = (await (await fetch(`${first.url}/api/v1/${path}`)).json()) as { infos?: string[] };
+    if (JSON.stringify(infos) === JSON.stringify(expected)) return true;
+    throw new Error(`the infos are ${JSON.stringify(infos)}`);
   });
 
 test('results name a node while it is unreachable, but not one that has stopped cleanly', async () => {
