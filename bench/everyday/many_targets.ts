@@ -7,7 +7,7 @@ import type { Figure } from '../figure.ts';
 import { prometheus } from '../peers/peer.ts';
 import { ownMetric, type Server, SideBySide } from '../peers/side_by_side.ts';
 import { chosenSeries } from '../tsdb/support/size.ts';
-import { seriesPerTarget, serveSmallExporters } from '../workload/small_exporters.ts';
+import { forkSmallExporters, seriesPerTarget } from '../workload/small_exporters.ts';
 
 const intervalMs = 15_000;
 const warmUpScrapes = 3;
@@ -18,15 +18,16 @@ const samplesPerScrape = seriesPerTarget + 5;
 
 export default async function* manyTargets(): AsyncGenerator<Figure> {
   const count = Math.round(chosenSeries(10_000 * seriesPerTarget) / seriesPerTarget);
-  const targets = await serveSmallExporters(count);
+  const [theirs, ours] = await Promise.all([forkSmallExporters(count), forkSmallExporters(count)]);
   const all = await SideBySide.open();
   const rounds = async (server: Server): Promise<number> =>
     (await ownMetric(server, 'prometheus_tsdb_head_samples_appended_total')) / (count * samplesPerScrape);
   try {
-    const config = `global: { scrape_interval: ${intervalMs}ms }\n${targets.scrapeConfigs}`;
-    const servers = [await all.peer(prometheus, config), await all.cluster(1, config)].filter(
-      (one) => one !== undefined,
-    );
+    const global = `global: { scrape_interval: ${intervalMs}ms }\n`;
+    const servers = [
+      await all.peer(prometheus, global + theirs.scrapeConfigs),
+      await all.cluster(1, global + ours.scrapeConfigs),
+    ].filter((one) => one !== undefined);
     const endMs = performance.now() + warmUpDeadlineMs;
     while (Math.min(...(await Promise.all(servers.map(rounds)))) < warmUpScrapes) {
       if (performance.now() > endMs) throw new Error('the targets are not scraped');
@@ -45,7 +46,8 @@ export default async function* manyTargets(): AsyncGenerator<Figure> {
       yield { figure: `${count.toLocaleString('en')} targets: ${server.name}`, value, unit: 'CPU s/minute' };
     }
   } finally {
-    targets.close();
+    theirs.close();
+    ours.close();
     await all.close();
   }
 }

@@ -2,6 +2,7 @@
  * Any number of small exporters behind one port, each at its own loopback address, so that a scraper needs a connection for each.
  * A target has 40 series: 10 gauges, 2 counters of 10 series each and a histogram. Responses are prepared, and take turns.
  */
+import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -63,4 +64,16 @@ export async function serveSmallExporters(count: number): Promise<SmallExporters
     scrapeConfigs: `scrape_configs:\n  - job_name: app\n    static_configs: [{ targets: ${JSON.stringify(addresses)} }]\n`,
     close: () => void server.close().closeAllConnections(),
   };
+}
+
+/** The same in a process of its own, since the connections of two scrapers can exceed one process's limit on open files. */
+export async function forkSmallExporters(count: number): Promise<SmallExporters> {
+  const child = fork(import.meta.filename, [`${count}`], { execArgv: [] });
+  const [scrapeConfigs] = await once(child, 'message', { signal: AbortSignal.timeout(60_000) });
+  return { scrapeConfigs, close: () => void child.kill() };
+}
+
+if (process.argv[1] === import.meta.filename) {
+  process.on('disconnect', () => process.exit());
+  process.send?.((await serveSmallExporters(Number(process.argv[2]))).scrapeConfigs);
 }
