@@ -75,3 +75,27 @@ test('work that begins in one turn of the event loop shares a slice', async () =
   await new Promise((resolve) => setImmediate(resolve));
   assert.equal(isNewWorkDue(), false);
 });
+
+test('old work rests after urgent work has begun, but not for more than half of the time', async () => {
+  let nowMs = 0;
+  const after = (delayMs: number, run: () => void) => {
+    nowMs += delayMs;
+    return systemClock.after(0, run);
+  };
+  clock = { ...systemClock, monotonicMs: () => nowMs, after };
+  const old = newPace();
+  await orderOf({ o: { pace: old, slices: 20 } });
+  newPace(true);
+  await newPace().pause();
+  assert.equal(nowMs, 0);
+  await old.pause();
+  assert.equal(nowMs, 25);
+
+  for (; nowMs < 10_000; nowMs += 5) newPace(true);
+  let slices = 0;
+  for (; nowMs < 10_200; nowMs += 2, slices++) {
+    newPace(true);
+    await old.pause();
+  }
+  assert.ok(slices >= 40 && slices <= 60, `${slices} slices of 2 ms in 200 ms`);
+});

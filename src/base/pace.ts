@@ -8,6 +8,11 @@ import type { Clock } from './clock.ts';
 const sliceMs = 2;
 /** After this many turns a rank leaves one to those behind it, so that nothing starves. */
 const streakMax = 3;
+/** Urgent work is followed by many messages, and by the next rule. Old work rests so long, to delay none of them. */
+const restMs = 25;
+/** Old work rests for at most this share of the time, and saves up at most `restCreditMaxMs`. */
+const restShare = 0.5;
+const restCreditMaxMs = 2_000;
 
 /** Who gets the next turn: the lowest. */
 const Rank = { urgent: 0, new: 1, young: 2, old: 3 } as const;
@@ -26,6 +31,9 @@ class Turns {
   #waiting = 0;
   /** Of the slice that work which began in this turn of the event loop shares. */
   #sharedEndMs: number | undefined;
+  #restEndMs = Number.NEGATIVE_INFINITY;
+  /** The time from which the credit for rests has accrued. */
+  #creditSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -39,6 +47,19 @@ class Turns {
     if (this.#sharedEndMs === undefined) this.#clock.soon(this.#endShared);
     this.#sharedEndMs ??= nowMs + sliceMs;
     return this.#sharedEndMs;
+  }
+
+  /** When the first slice of urgent work ends. Old work rests from now on, as far as the credit allows. */
+  urgentSliceEndMs(): number {
+    const nowMs = this.#clock.monotonicMs();
+    const addedMs = Math.min(restMs, nowMs + restMs - this.#restEndMs);
+    const sinceMs = Math.max(this.#creditSinceMs, nowMs - restCreditMaxMs / restShare) + addedMs / restShare;
+    // Virtual clocks have no turns of the event loop, and work takes no time on them.
+    if (this.#clock.soon !== undefined && sinceMs <= nowMs) {
+      this.#creditSinceMs = sinceMs;
+      this.#restEndMs = nowMs + restMs;
+    }
+    return nowMs + sliceMs;
   }
 
   readonly #endShared = (): void => {
@@ -59,7 +80,12 @@ class Turns {
   }
 
   readonly #give = (): void => {
-    const queues = this.#queues.filter(({ waiting }) => waiting.length > 0);
+    const resting = this.#clock.monotonicMs() < this.#restEndMs ? this.#queues[Rank.old] : undefined;
+    const queues = this.#queues.filter((queue) => queue.waiting.length > 0 && queue !== resting);
+    if (queues.length === 0) {
+      this.#clock.after(1, this.#give);
+      return;
+    }
     const chosen = queues.find((queue, i) => {
       if (i === queues.length - 1) return true;
       queue.streak = (queue.streak + 1) % (streakMax + 1);
@@ -95,7 +121,7 @@ export class Pace {
     this.#clock = clock;
     this.#signal = signal;
     this.#isUrgent = isUrgent;
-    this.#sliceEndMs = isUrgent ? clock.monotonicMs() + sliceMs : turnsOf(clock).firstSliceEndMs();
+    this.#sliceEndMs = isUrgent ? turnsOf(clock).urgentSliceEndMs() : turnsOf(clock).firstSliceEndMs();
   }
 
   /** Whether the slice is used up; then `pause` is due. */
