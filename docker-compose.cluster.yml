@@ -11,7 +11,7 @@ x-torchring: &torchring
   restart: unless-stopped
   logging:
     driver: json-file
-    options: {max-size: 10m, max-file: "3"}
+    options: { max-size: 10m, max-file: "3" }
 
 # The drainer runs nodes too, so it needs the same files and networks.
 x-node: &node
@@ -23,7 +23,13 @@ x-node: &node
   extra_hosts: ["host.docker.internal:host-gateway"]
 
 x-ready: &ready
-  test: [CMD, bash, -c, 'exec 3<>/dev/tcp/127.0.0.1/9090 && printf "GET /-/ready HTTP/1.0\r\n\r\n" >&3 && grep -q "^HTTP/1.. 200" <&3']
+  test:
+    [
+      CMD,
+      bash,
+      -c,
+      'exec 3<>/dev/tcp/127.0.0.1/9090 && printf "GET /-/ready HTTP/1.0\r\n\r\n" >&3 && grep -q "^HTTP/1.. 200" <&3',
+    ]
   interval: 10s
   start_period: 5m
 
@@ -31,7 +37,7 @@ x-demo: &demo
   <<: *torchring
   profiles: [demo]
   init: true
-  healthcheck: {disable: true}
+  healthcheck: { disable: true }
 
 services:
   node:
@@ -75,7 +81,7 @@ services:
     <<: *node
     entrypoint: [node, /app/docker/drainer/main.ts, /cluster, "http://node:9090"]
     depends_on: [node]
-    healthcheck: {disable: true}
+    healthcheck: { disable: true }
     stop_grace_period: 45s
 
   shop:

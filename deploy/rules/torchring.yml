@@ -6,49 +6,49 @@ groups:
       - alert: TorchringNodeDown
         expr: max by (job) (torchring_cluster_members{state="dead"}) > 0
         for: 2m
-        labels: {severity: critical}
+        labels: { severity: critical }
         annotations:
           summary: "Torchring nodes that are down: {{ $value }}."
           runbook: docs/runbooks.md#torchringnodedown
       - alert: TorchringNoLeader
         expr: count by (job) (torchring_raft_has_leader == 0)
         for: 1m
-        labels: {severity: critical}
+        labels: { severity: critical }
         annotations:
           summary: "Torchring nodes that cannot reach a Raft leader: {{ $value }}."
           runbook: docs/runbooks.md#torchringnoleader
       - alert: TorchringTwoNodes
         expr: max by (job) (torchring_cluster_members{state="alive"}) == 2
         for: 30m
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: Torchring runs on two nodes, and loses its quorum if either crashes.
           runbook: docs/runbooks.md#torchringtwonodes
       - alert: TorchringReplicasOutOfSync
         expr: sum by (job) (torchring_replication_late_replicas) > 0
         for: 30m
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: "Shard replicas that are not in sync: {{ $value }}."
           runbook: docs/runbooks.md#torchringreplicasoutofsync
       - alert: TorchringError
         expr: max by (job, instance, code) (torchring_node_problem{severity="error"}) > 0
         for: 2m
-        labels: {severity: critical}
+        labels: { severity: critical }
         annotations:
           summary: Node {{ $labels.instance }} reports {{ $labels.code }}.
           runbook: docs/runbooks.md#torchringerror
       - alert: TorchringWarning
         expr: max by (job, code) (torchring_node_problem{severity="warning"}) > 0
         for: 15m
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: Torchring reports {{ $labels.code }}.
           runbook: docs/runbooks.md#torchringwarning
       - alert: TorchringReloadFailed
         expr: count by (job) (prometheus_config_last_reload_successful{job="torchring"} == 0)
         for: 2m
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: "Torchring nodes that rejected their configuration and cannot restart with it: {{ $value }}."
           runbook: docs/runbooks.md#torchringreloadfailed
@@ -58,26 +58,26 @@ groups:
           torchring_tsdb_disk_free_bytes < 1024 ^ 3
           or (predict_linear(torchring_tsdb_disk_free_bytes[6h], 86400) < 0 and torchring_tsdb_disk_free_bytes offset 6h)
         for: 15m
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: The disk of node {{ $labels.instance }} is almost full, or will be within a day.
           runbook: docs/runbooks.md#torchringdiskfillingup
       - alert: TorchringMemoryHigh
         expr: process_resident_memory_bytes / torchring_memory_limit_bytes > 0.65
         for: 15m
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.
           runbook: docs/runbooks.md#torchringmemoryhigh
       - alert: TorchringWorkerCrashed
         expr: sum by (job, instance) (increase(torchring_thread_restarts_total[15m])) > 0
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: A shard worker of node {{ $labels.instance }} crashed.
           runbook: docs/runbooks.md#torchringworkercrashed
       - alert: TorchringCompactionFailing
         expr: increase(prometheus_tsdb_compactions_failed_total{job="torchring"}[3h]) > 0
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} failed to write a block.
           runbook: docs/runbooks.md#torchringcompactionfailing
@@ -89,7 +89,7 @@ groups:
           or sum by (job) (rate(prometheus_tsdb_too_old_samples_total{job="torchring"}[5m])) > 0
           or sum by (job) (rate(prometheus_tsdb_out_of_bound_samples_total{job="torchring"}[5m])) > 0
         for: 15m
-        labels: {severity: warning}
+        labels: { severity: warning }
         annotations:
           summary: Torchring keeps refusing samples.
           runbook: docs/runbooks.md#torchringsamplesrefused
@@ -98,13 +98,13 @@ groups:
           sum by (job) (rate(prometheus_rule_evaluation_failures_total{job="torchring"}[5m])) > 0
           or sum by (job) (rate(torchring_rule_evaluations_held_total[5m])) > 0
         for: 10m
-        labels: {severity: critical}
+        labels: { severity: critical }
         annotations:
           summary: Rules fail or lack data, so their alerts cannot fire.
           runbook: docs/runbooks.md#torchringrulesfailing
       - alert: TorchringNotificationsFailing
         expr: sum by (job, integration) (increase(alertmanager_notifications_failed_total{job="torchring"}[15m])) > 0
-        labels: {severity: critical}
+        labels: { severity: critical }
         annotations:
           summary: Notifications through {{ $labels.integration }} failed.
           runbook: docs/runbooks.md#torchringnotificationsfailing

@@ -11,11 +11,11 @@ tests:
       - series: torchring_cluster_members{job="torchring", instance="a", state="left"}
         values: 1x10
     alert_rule_test:
-      - {eval_time: 6m, alertname: TorchringNodeDown}
+      - { eval_time: 6m, alertname: TorchringNodeDown }
       - eval_time: 7m
         alertname: TorchringNodeDown
         exp_alerts:
-          - exp_labels: {job: torchring, severity: critical}
+          - exp_labels: { job: torchring, severity: critical }
             exp_annotations:
               summary: "Torchring nodes that are down: 1."
               runbook: docs/runbooks.md#torchringnodedown
@@ -27,11 +27,11 @@ tests:
       - series: torchring_raft_has_leader{job="torchring", instance="b"}
         values: 1x4
     alert_rule_test:
-      - {eval_time: 2m, alertname: TorchringNoLeader}
+      - { eval_time: 2m, alertname: TorchringNoLeader }
       - eval_time: 4m
         alertname: TorchringNoLeader
         exp_alerts:
-          - exp_labels: {job: torchring, severity: critical}
+          - exp_labels: { job: torchring, severity: critical }
             exp_annotations:
               summary: "Torchring nodes that cannot reach a Raft leader: 1."
               runbook: docs/runbooks.md#torchringnoleader
@@ -41,12 +41,12 @@ tests:
       - series: torchring_cluster_members{job="torchring", instance="a", state="alive"}
         values: 1x39 3x39 2x39
     alert_rule_test:
-      - {eval_time: 39m, alertname: TorchringTwoNodes}
-      - {eval_time: 79m, alertname: TorchringTwoNodes}
+      - { eval_time: 39m, alertname: TorchringTwoNodes }
+      - { eval_time: 79m, alertname: TorchringTwoNodes }
       - eval_time: 115m
         alertname: TorchringTwoNodes
         exp_alerts:
-          - exp_labels: {job: torchring, severity: warning}
+          - exp_labels: { job: torchring, severity: warning }
             exp_annotations:
               summary: "Torchring runs on two nodes, and loses its quorum if either crashes."
               runbook: docs/runbooks.md#torchringtwonodes
@@ -58,11 +58,11 @@ tests:
       - series: torchring_replication_late_replicas{job="torchring", instance="b"}
         values: 0x10 2x40
     alert_rule_test:
-      - {eval_time: 35m, alertname: TorchringReplicasOutOfSync}
+      - { eval_time: 35m, alertname: TorchringReplicasOutOfSync }
       - eval_time: 45m
         alertname: TorchringReplicasOutOfSync
         exp_alerts:
-          - exp_labels: {job: torchring, severity: warning}
+          - exp_labels: { job: torchring, severity: warning }
             exp_annotations:
               summary: "Shard replicas that are not in sync: 5."
               runbook: docs/runbooks.md#torchringreplicasoutofsync
@@ -74,11 +74,11 @@ tests:
       - series: torchring_node_problem{job="torchring", instance="a", code="clock_offset", severity="warning"}
         values: 1x8
     alert_rule_test:
-      - {eval_time: 4m, alertname: TorchringError}
+      - { eval_time: 4m, alertname: TorchringError }
       - eval_time: 5m
         alertname: TorchringError
         exp_alerts:
-          - exp_labels: {job: torchring, instance: a, code: disk_full, severity: critical}
+          - exp_labels: { job: torchring, instance: a, code: disk_full, severity: critical }
             exp_annotations:
               summary: "Node a reports disk_full."
               runbook: docs/runbooks.md#torchringerror
@@ -90,11 +90,11 @@ tests:
       - series: torchring_node_problem{job="torchring", instance="b", code="config_mismatch", severity="warning"}
         values: 1x20
     alert_rule_test:
-      - {eval_time: 14m, alertname: TorchringWarning}
+      - { eval_time: 14m, alertname: TorchringWarning }
       - eval_time: 15m
         alertname: TorchringWarning
         exp_alerts:
-          - exp_labels: {job: torchring, code: config_mismatch, severity: warning}
+          - exp_labels: { job: torchring, code: config_mismatch, severity: warning }
             exp_annotations:
               summary: "Torchring reports config_mismatch."
               runbook: docs/runbooks.md#torchringwarning
@@ -106,11 +106,11 @@ tests:
       - series: prometheus_config_last_reload_successful{instance="a", job="prometheus"}
         values: 0x10
     alert_rule_test:
-      - {eval_time: 6m, alertname: TorchringReloadFailed}
+      - { eval_time: 6m, alertname: TorchringReloadFailed }
       - eval_time: 7m
         alertname: TorchringReloadFailed
         exp_alerts:
-          - exp_labels: {job: torchring, severity: warning}
+          - exp_labels: { job: torchring, severity: warning }
             exp_annotations:
               summary: "Torchring nodes that rejected their configuration and cannot restart with it: 1."
               runbook: docs/runbooks.md#torchringreloadfailed
@@ -122,11 +122,11 @@ tests:
       - series: torchring_tsdb_disk_free_bytes{job="torchring", instance="b"}
         values: 50000000000-1000000x400
     alert_rule_test:
-      - {eval_time: 5h, alertname: TorchringDiskFillingUp}
+      - { eval_time: 5h, alertname: TorchringDiskFillingUp }
       - eval_time: 6h30m
         alertname: TorchringDiskFillingUp
         exp_alerts:
-          - exp_labels: {job: torchring, instance: a, severity: warning}
+          - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "The disk of node a is almost full, or will be within a day."
               runbook: docs/runbooks.md#torchringdiskfillingup
@@ -136,11 +136,11 @@ tests:
       - series: torchring_tsdb_disk_free_bytes{job="torchring", instance="a"}
         values: 900000000x20
     alert_rule_test:
-      - {eval_time: 10m, alertname: TorchringDiskFillingUp}
+      - { eval_time: 10m, alertname: TorchringDiskFillingUp }
       - eval_time: 15m
         alertname: TorchringDiskFillingUp
         exp_alerts:
-          - exp_labels: {job: torchring, instance: a, severity: warning}
+          - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "The disk of node a is almost full, or will be within a day."
               runbook: docs/runbooks.md#torchringdiskfillingup
@@ -152,11 +152,11 @@ tests:
       - series: torchring_memory_limit_bytes{job="torchring", instance="a"}
         values: 1000x40
     alert_rule_test:
-      - {eval_time: 19m, alertname: TorchringMemoryHigh}
+      - { eval_time: 19m, alertname: TorchringMemoryHigh }
       - eval_time: 35m
         alertname: TorchringMemoryHigh
         exp_alerts:
-          - exp_labels: {job: torchring, instance: a, severity: warning}
+          - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "Node a uses 68% of its memory limit."
               runbook: docs/runbooks.md#torchringmemoryhigh
@@ -166,12 +166,12 @@ tests:
       - series: torchring_thread_restarts_total{job="torchring", instance="a", thread="worker-0"}
         values: 0x4 1x30
     alert_rule_test:
-      - {eval_time: 4m, alertname: TorchringWorkerCrashed}
-      - {eval_time: 25m, alertname: TorchringWorkerCrashed}
+      - { eval_time: 4m, alertname: TorchringWorkerCrashed }
+      - { eval_time: 25m, alertname: TorchringWorkerCrashed }
       - eval_time: 5m
         alertname: TorchringWorkerCrashed
         exp_alerts:
-          - exp_labels: {job: torchring, instance: a, severity: warning}
+          - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "A shard worker of node a crashed."
               runbook: docs/runbooks.md#torchringworkercrashed
@@ -181,11 +181,11 @@ tests:
       - series: prometheus_tsdb_compactions_failed_total{job="torchring", instance="a"}
         values: 0x4 1x5
     alert_rule_test:
-      - {eval_time: 4m, alertname: TorchringCompactionFailing}
+      - { eval_time: 4m, alertname: TorchringCompactionFailing }
       - eval_time: 5m
         alertname: TorchringCompactionFailing
         exp_alerts:
-          - exp_labels: {job: torchring, instance: a, severity: warning}
+          - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "Node a failed to write a block."
               runbook: docs/runbooks.md#torchringcompactionfailing
@@ -197,11 +197,11 @@ tests:
       - series: torchring_remote_write_refused_samples_total{job="torchring", instance="a", protocol="1"}
         values: 0 50x30 50+10x30
     alert_rule_test:
-      - {eval_time: 18m, alertname: TorchringSamplesRefused}
+      - { eval_time: 18m, alertname: TorchringSamplesRefused }
       - eval_time: 55m
         alertname: TorchringSamplesRefused
         exp_alerts:
-          - exp_labels: {job: torchring, severity: warning}
+          - exp_labels: { job: torchring, severity: warning }
             exp_annotations:
               summary: "Torchring keeps refusing samples."
               runbook: docs/runbooks.md#torchringsamplesrefused
@@ -213,11 +213,11 @@ tests:
       - series: torchring_rule_evaluations_held_total{job="torchring", instance="a", rule_group="g"}
         values: 0 3x19 3+4x20
     alert_rule_test:
-      - {eval_time: 15m, alertname: TorchringRulesFailing}
+      - { eval_time: 15m, alertname: TorchringRulesFailing }
       - eval_time: 35m
         alertname: TorchringRulesFailing
         exp_alerts:
-          - exp_labels: {job: torchring, severity: critical}
+          - exp_labels: { job: torchring, severity: critical }
             exp_annotations:
               summary: "Rules fail or lack data, so their alerts cannot fire."
               runbook: docs/runbooks.md#torchringrulesfailing
@@ -227,11 +227,11 @@ tests:
       - series: alertmanager_notifications_failed_total{job="torchring", instance="a", integration="email", reason="other"}
         values: 0x4 1x5
     alert_rule_test:
-      - {eval_time: 4m, alertname: TorchringNotificationsFailing}
+      - { eval_time: 4m, alertname: TorchringNotificationsFailing }
       - eval_time: 5m
         alertname: TorchringNotificationsFailing
         exp_alerts:
-          - exp_labels: {job: torchring, integration: email, severity: critical}
+          - exp_labels: { job: torchring, integration: email, severity: critical }
             exp_annotations:
               summary: "Notifications through email failed."
               runbook: docs/runbooks.md#torchringnotificationsfailing

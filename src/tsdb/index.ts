@@ -15,9 +15,9 @@ export { formatRange, type Incident, type Loss, type TimeRange } from './integri
 export type { CheckScope } from './integrity/store_check.ts';
 export type { StoreFiles } from './integrity/store_files.ts';
 export { StoreIntegrity } from './integrity/store_integrity.ts';
+export type { LabelQuery } from './label_query.ts';
 export type { NewSeries, SampleParts } from './log/record.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
-export type { LabelQuery } from './label_query.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';
 export { notePrefix, type ShardObserver } from './shard/observer.ts';

@@ -9,19 +9,19 @@ groups:
       - alert: ShopDown
         expr: up{job="shop"} == 0
         for: 10s
-        labels: {severity: critical, team: demo}
+        labels: { severity: critical, team: demo }
         annotations:
           summary: The shop at {{ $labels.instance }} is down.
       - alert: ShopProbeFailing
         expr: probe_success{job="shop-probe"} == 0
         for: 1m
-        labels: {severity: warning, team: demo}
+        labels: { severity: warning, team: demo }
         annotations:
           summary: The probe of {{ $labels.instance }} fails.
       - alert: ShopBackupOverdue
         # The pushed group outlives the demo, so the rule also checks that the demo runs.
         expr: time() - backup_last_success_timestamp_seconds{job="shop-backup"} > 120 and on () up{job="shop"}
         for: 1m
-        labels: {severity: warning, team: demo}
+        labels: { severity: warning, team: demo }
         annotations:
           summary: The last backup finished {{ $value | humanizeDuration }} ago.
