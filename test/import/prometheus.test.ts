@@ -126,6 +126,9 @@ test('history moves from Prometheus into a cluster and out again', {
     assert.equal(code, 0, error);
     assertSameSamples(read(blocks).samples, expected);
     const again = await startPrometheus(context, 'prometheus', blocks);
+    const refused = await cli('export', url, '--format=blocks', `--output=${blocks}`);
+    assert.equal(refused.code, 1);
+    assert.match(refused.error, /it has a WAL/);
     const exact = (samples: RawSamples) => filtered(samples, (series) => !/^(odd|custom)/.test(series));
     assertSameSamples(exact(await imported(again.url, 'app')), exact(expected));
     await again.stop();

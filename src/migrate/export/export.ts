@@ -1,5 +1,6 @@
 /** `torchring export`: reads the cluster day by day and writes OpenMetrics text or Prometheus blocks. */
-import { createWriteStream, mkdirSync, openSync } from 'node:fs';
+import { createWriteStream, existsSync, mkdirSync, openSync } from 'node:fs';
+import { join } from 'node:path';
 import { type Clock, errorText } from '../../base/index.ts';
 import type { TimeRange } from '../../promdata/index.ts';
 import type { Selection, TransferClient } from '../../transfer/index.ts';
@@ -53,6 +54,11 @@ function openOutput({ format, path }: ExportOptions, clock: Clock): ExportOutput
     if (format === 'openmetrics') {
       return new TextOutput(
         path === '-' ? process.stdout : createWriteStream(path, { fd: openSync(path, 'w') }),
+      );
+    }
+    if (existsSync(join(path, 'wal'))) {
+      throw new Error(
+        'it has a WAL, and Prometheus would discard the samples in it that are older than the new blocks; export into an empty directory',
       );
     }
     mkdirSync(path, { recursive: true });
