@@ -18,6 +18,8 @@ export interface OutgoingRequest {
   readonly url: string;
   readonly headers: Headers;
   readonly body?: string | Uint8Array;
+  /** A redirect that would continue without the body fails the request. */
+  readonly needsBody?: boolean;
   readonly signal: AbortSignal;
   /** Called when the final response, after redirects, has begun. */
   readonly receive: ExchangeOptions['receive'];
@@ -56,6 +58,10 @@ export async function sendAndFollow(
       own = without(own, credentialHeader);
     }
     if (!repeatStatuses.includes(answer.status)) {
+      if (request.needsBody === true)
+        throw new Error(
+          `HTTP status ${answer.status} redirects to ${place.origin}${place.url.pathname} without the data; check the URL and credentials`,
+        );
       method = 'GET';
       body = undefined;
       own = without(own, bodyHeader);

@@ -69,7 +69,7 @@ export class Endpoint {
       this.#authorize ??= await authorizer(this.#config, this.#clock);
       const all = await this.#authorize({ ...this.#headers, ...headers }, body, abort.signal);
       const request = { method: 'POST', url, headers: all, body, receive, signal: abort.signal } as const;
-      return await send(request, httpClientConfig, pool);
+      return await send({ ...request, needsBody: true }, httpClientConfig, pool);
     } catch (cause) {
       signal.throwIfAborted();
       throw new Error(requestErrorText(cause));

@@ -53,6 +53,7 @@ export class Delivery {
   readonly encoder: RequestEncoder = new RequestEncoder();
   protocol: Protocol;
   #mayTakeVersion2 = true;
+  #hasTakenVersion2 = false;
   /** The last time that the receiver refused data for good. */
   refusal: { readonly atMs: number; readonly reason: string } | undefined;
   #loggedMs = Number.NEGATIVE_INFINITY;
@@ -71,6 +72,14 @@ export class Delivery {
     if (protocol === 2 && exchange !== undefined && lacksVersion2(exchange.response)) {
       this.#fallBack();
       exchange = await this.#exchange(1, segments);
+    } else if (protocol === 2 && exchange !== undefined) {
+      this.#hasTakenVersion2 ||= exchange.response.written !== undefined;
+      if (!this.#hasTakenVersion2 && exchange.response.status === 400) {
+        // Some receivers of 1.0 respond so to a message that they cannot decode.
+        exchange = await this.#exchange(1, segments);
+        if (exchange !== undefined && (isSuccess(exchange.response) || isRollback(exchange.response)))
+          this.#fallBack();
+      }
     }
     if (this.#config.queueConfig.sampleAgeLimitMs > 0) {
       const all = noCounts();

@@ -104,12 +104,12 @@ async function sendMetadata(
   for (let from = 0; from < all.length; from += size) {
     const entries = all.slice(from, from + size);
     const encoded = delivery.encoder.encodeMetadata(entries);
-    // Two attempts: a receiver that fails on metadata alone must not hold up samples.
-    const body = (attempt: number): Uint8Array | undefined => {
-      if (attempt === 1) metrics.countMetadata('retried', entries.length);
-      return attempt < 2 ? encoded : undefined;
-    };
-    const response = await client.post(1, { body });
+    // Two attempts are enough, because the next interval sends everything again.
+    let response = await client.postOnce(1, encoded, 0);
+    if (response === undefined) {
+      metrics.countMetadata('retried', entries.length);
+      response = await client.postOnce(1, encoded, 1);
+    }
     metrics.countMetadata('sent', entries.length, encoded.length);
     if (response !== undefined && isSuccess(response)) continue;
     metrics.countMetadata('failed', entries.length);

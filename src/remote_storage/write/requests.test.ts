@@ -189,3 +189,39 @@ test('series stay right when the table of ended series is renewed', async (conte
   await node.writer.flush();
   assert.deepEqual([...receiver.stored], [['lasting', [nowMs, nowMs + 1]]]);
 });
+
+test('a redirect to a login page is retried, not counted as sent', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  const node = (await TestNode.start(context, writeConfig(receiver.url))).own();
+  receiver.fail(302, { location: '/login' });
+  await node.append(one('m'));
+  await eventually(() => receiver.requests.length > 1);
+  assert.equal(receiver.requests[1]?.headers['retry-attempt'], '1');
+  receiver.intercept = undefined;
+  await eventually(() => receiver.count === 1);
+});
+
+test('a receiver that fails on metadata alone keeps getting samples', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  const config = writeConfig(receiver.url, { metadata_config: { send_interval: '50ms' } });
+  const node = (await TestNode.start(context, config)).own();
+  node.metadata.set('m', { metric: 'm', type: 'gauge', help: '', unit: '' });
+  receiver.intercept = (response) =>
+    receiver.requests.at(-1)?.samples === 0 && response.writeHead(503, { 'retry-after': '600' }).end();
+  await eventually(async () => (await node.metric('metadata_failed_total')) > 0);
+  await node.append(one('m'));
+  await eventually(() => receiver.count === 1);
+});
+
+test('a receiver that responds to 2.0 with 400 gets 1.0', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  const node = (await TestNode.start(context, writeConfig(receiver.url, version2))).own();
+  const versions = () => receiver.requests.map(({ headers }) => headers['x-prometheus-remote-write-version']);
+  receiver.intercept = (response) => versions().at(-1) === '2.0.0' && response.writeHead(400).end();
+  for (const name of ['a', 'b']) {
+    await node.append(one(name));
+    await node.writer.flush();
+  }
+  assert.equal(receiver.count, 2);
+  assert.deepEqual(versions(), ['2.0.0', '0.1.0', '0.1.0']);
+});

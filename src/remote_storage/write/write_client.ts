@@ -85,6 +85,12 @@ export class WriteClient {
     }
   }
 
+  /** One attempt, whose failure holds up no other request. Resolves with undefined if it may be retried. */
+  async postOnce(protocol: Protocol, body: Uint8Array, attempt: number): Promise<FinalResponse | undefined> {
+    const outcome = await this.#attempt(protocol, body, attempt);
+    return 'status' in outcome ? outcome : undefined;
+  }
+
   close(): void {
     this.#closed.abort();
     this.#endpoint.close();
