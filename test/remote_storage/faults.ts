@@ -9,7 +9,8 @@ import { type Cleanup, type PeerNode, startCluster, startJoiner, testDirectory }
 import { query, targets, until } from '../scenario/api.ts';
 import { metricSum, rawSamples, startPrometheus, startVictoriaMetrics, untilReceived } from './receivers.ts';
 
-const targetCount = 8;
+/** Enough for every shard to have one, whichever the new node gets. */
+const targetCount = 32;
 const deadlineMs = 120_000;
 const selector = '{__name__=~"ticks_total|up|job:ticks:sum"}';
 const flags = ['--cluster.shards=8', '--workers=1'];
@@ -56,7 +57,7 @@ export async function writeThroughFaults(
   );
   // Memory holds four scrapes, so the outage is caught up from the shards.
   const queue =
-    '{batch_send_deadline: 300ms, max_backoff: 500ms, capacity: 50, max_shards: 2, max_samples_per_send: 100}';
+    '{batch_send_deadline: 300ms, max_backoff: 500ms, capacity: 200, max_shards: 2, max_samples_per_send: 400}';
   writeFileSync(
     configFile,
     `global: {scrape_interval: 1s, evaluation_interval: 2s, external_labels: {site: a}}
