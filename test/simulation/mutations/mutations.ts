@@ -16,6 +16,7 @@ export interface Mutation {
 const core = 'raft/raft_core.ts';
 /** Owners are a model here: that what they get wrong is seen, too, shows that the ledger looks closely. */
 const owners = '../../test/simulation/replicas/replicas.ts';
+const settlement = '../../test/simulation/replicas/settlement.ts';
 const view = '../shards/cluster_view.ts';
 const tableView = '../shards/table_view.ts';
 
@@ -214,7 +215,7 @@ export const mutations: readonly Mutation[] = [
     name: 'replicas: whoever was on the other side stays in sync',
     edits: [
       {
-        file: 'ring/provisional.ts',
+        file: settlement,
         find: 'inSync.filter((node) => !sharers.includes(node))',
         replace: 'inSync.filter((node) => !sharers.includes(owner) && !sharers.includes(node))',
       },
@@ -222,7 +223,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'replicas: a joining from before the split counts after it',
-    edits: [{ file: 'ring/provisional.ts', find: 'lastLeave > version ? []', replace: 'version >= 0 ? []' }],
+    edits: [{ file: settlement, find: 'lastLeave > version ? []', replace: 'version >= 0 ? []' }],
   },
   {
     name: 'replicas: an owner acknowledges before the set has shrunk',
