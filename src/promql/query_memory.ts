@@ -12,7 +12,7 @@ export function queryMemory(bytesMax: number, hasRoom: (moreBytes: number) => bo
   let granted = grantBytes;
   return (bytes) => {
     held += bytes;
-    if (bytes <= 0) return;
+    if (bytes < 0) return;
     if (held > bytesMax) throw new MemoryLimitError(bytesMax);
     if (held <= granted) return;
     if (!hasRoom(bytes + grantBytes)) throw new NodeMemoryError();
@@ -39,6 +39,6 @@ export class MemoryScope {
   };
 
   resize(bytes: number): void {
-    this.charge(bytes - this.#bytes);
+    if (bytes !== this.#bytes) this.charge(bytes - this.#bytes);
   }
 }

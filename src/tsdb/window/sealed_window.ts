@@ -182,6 +182,8 @@ export class SealedWindow {
       for (let i = 0; i < pages.length; i++) {
         const rest = pace.pause();
         if (rest !== undefined) await rest;
+        // Throws if a block that is read concurrently has exceeded the limit.
+        charge?.(0);
         const read = this.#readPage(
           pages[i] as Page,
           wanted[from + i] as WantedPage,
