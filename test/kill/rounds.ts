@@ -29,6 +29,7 @@ const appender = fileURLToPath(new URL('./appender.ts', import.meta.url));
 const policies: readonly FsyncPolicy[] = ['os', 'interval', 'always'];
 /** Rounds in one folder. */
 const roundsPerFolder = 10;
+const extraRoundsMax = 5;
 /** The kill comes so long after the start of the process, or after its first acknowledgement. */
 const startDelayMaxMs = 800;
 const writingDelayMaxMs = 250;
@@ -57,14 +58,17 @@ export async function killRounds({ rounds, engine, random, report }: KillOptions
   let acknowledgedSamples = 0;
   let killedWhileWriting = 0;
   let windowsSeen = 0;
-  for (let round = 0; round < rounds; ) {
+  // A slow machine writes too little to reach a flush. It gets a few more rounds, each twice as long.
+  const isDue = (round: number): boolean => round < rounds + (windowsSeen === 0 ? extraRoundsMax : 0);
+  for (let round = 0; isDue(round); ) {
     const path = await mkdtemp(join(tmpdir(), 'torchring-kill-'));
     const known: Knowledge = nothingKnown();
     try {
-      for (let i = 0; i < roundsPerFolder && round < rounds; i++, round++) {
+      for (let i = 0; i < roundsPerFolder && isDue(round); i++, round++) {
         const fsync = policies[round % policies.length] ?? 'os';
         const before = total(known);
-        await killOnce([path, engine, fsync], random, known);
+        const writingMs = writingDelayMaxMs * 2 ** Math.max(0, round + 1 - rounds);
+        await killOnce([path, engine, fsync], random, known, writingMs);
         windowsSeen += await check(path, engine, known, `round ${round + 1}, ${fsync}`);
         const gained = total(known) - before;
         if (gained > 0) killedWhileWriting++;
@@ -92,7 +96,7 @@ const fields: ReadonlyMap<string, keyof ShardKnowledge> = new Map([
   ['del', 'deletionDone'],
 ]);
 
-async function killOnce(words: string[], random: Random, known: Knowledge): Promise<void> {
+async function killOnce(words: string[], random: Random, known: Knowledge, writingMs: number): Promise<void> {
   const child = spawn(process.execPath, [appender, ...words], { stdio: ['ignore', 'pipe', 'inherit'] });
   const exited = once(child, 'exit');
   const isEarly = random.below(earlyKillOneIn) === 0;
@@ -108,7 +112,7 @@ async function killOnce(words: string[], random: Random, known: Knowledge): Prom
     const shardKnown = known.get(Number(shard));
     if (field === undefined || shardKnown === undefined || end !== '.') continue;
     shardKnown[field] = Math.max(shardKnown[field], Number(step));
-    killing ??= kill(random.below(writingDelayMaxMs));
+    killing ??= kill(random.below(writingMs));
   }
   const [code, signal] = await exited;
   await killing;
