@@ -87,9 +87,9 @@ test('old work rests after urgent work has begun, but not for more than half of 
   await orderOf({ o: { pace: old, slices: 20 } });
   newPace(true);
   await newPace().pause();
-  assert.equal(nowMs, 0);
+  assert.equal(clock.monotonicMs(), 0);
   await old.pause();
-  assert.equal(nowMs, 25);
+  assert.equal(clock.monotonicMs(), 25);
 
   for (; nowMs < 10_000; nowMs += 5) newPace(true);
   let slices = 0;
