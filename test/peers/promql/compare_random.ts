@@ -257,6 +257,8 @@ function ask(url: string, query: string, { instant, startMs, endMs, stepMs }: Ra
 
 /** Of a refusal, the words alone that a client of the HTTP API gets around it. */
 const aroundErrors = /^invalid parameter "query": /;
+/** Describes the cluster, not the query. */
+const aboutUnreachable = /^nodes? .* unreachable; /;
 
 /**
  * Notes come in no order, and no more than ten of a kind. Which two of the series that are too many a refusal lists, and
@@ -279,7 +281,7 @@ function comparable({ status, errorType = '', error = '', data, warnings, infos 
     status,
     data: withoutLastDigits(scalarAsVector(data)),
     warnings: sorted(warnings),
-    infos: sorted(infos),
+    infos: sorted(infos?.filter((info) => !aboutUnreachable.test(info))),
   };
 }
 
