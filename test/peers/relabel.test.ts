@@ -45,7 +45,8 @@ test(`${jobCount} random relabel configurations, seed ${seed}`, {
     if (!isStill) await new Promise((resolve) => setTimeout(resolve, 1_000));
     return isStill || undefined;
   });
-  const own = await targetsPage(node.url);
+  // On a busy machine the workers may still be applying the jobs when the request's deadline ends.
+  const own = await until('our targets', 60_000, () => targetsPage(node.url));
   const real = await targetsPage(peer.url);
   assert.ok(real.active.length > jobCount / 2 && real.dropped.length > jobCount / 4);
   try {

@@ -23,7 +23,8 @@ export interface TargetsPage {
 
 /** Sorted, one line a target. */
 export async function targetsPage(url: string): Promise<TargetsPage> {
-  const { data } = await api(url, 'targets');
+  const { data, error } = await api(url, 'targets');
+  assert.equal(error, undefined);
   const { activeTargets, droppedTargets } = data as { activeTargets: Active[]; droppedTargets: Dropped[] };
   const active = activeTargets.map((target) =>
     [
