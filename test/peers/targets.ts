@@ -24,7 +24,7 @@ export interface TargetsPage {
 /** Sorted, one line a target. */
 export async function targetsPage(url: string): Promise<TargetsPage> {
   const { data, error } = await api(url, 'targets');
-  assert.equal(error, undefined);
+  if (error !== undefined) throw new Error(error);
   const { activeTargets, droppedTargets } = data as { activeTargets: Active[]; droppedTargets: Dropped[] };
   const active = activeTargets.map((target) =>
     [
