@@ -90,8 +90,11 @@ test('prometheus keeps and refuses the same expositions, in the same words', {
     ((await (await fetch(`http://${prometheus.address}/api/v1/${path}`)).json()) as { data: unknown }).data;
   type ScrapedTarget = { scrapePool: string; health: string; lastError: string };
   let targets: ScrapedTarget[] = [];
+  // On a busy machine, Prometheus' first scrapes time out.
+  const isPending = ({ health, lastError }: ScrapedTarget): boolean =>
+    health === 'unknown' || lastError.endsWith('context deadline exceeded');
   // Discovery hands over its first targets after five seconds; there is nothing to be told when it has.
-  while (targets.length < expositionCases.length || targets.some((each) => each.health === 'unknown')) {
+  while (targets.length < expositionCases.length || targets.some(isPending)) {
     await delay(systemClock, 200, context.signal);
     targets = ((await ask('targets')) as { activeTargets: ScrapedTarget[] }).activeTargets;
   }
