@@ -45,9 +45,12 @@ test(`${jobCount} random relabel configurations, seed ${seed}`, {
     if (!isStill) await new Promise((resolve) => setTimeout(resolve, 1_000));
     return isStill || undefined;
   });
-  // On a busy machine the workers may still be applying the jobs when the request's deadline ends.
-  const own = await until('our targets', 60_000, () => targetsPage(node.url));
   const real = await targetsPage(peer.url);
+  // On a busy machine the workers may still be applying the jobs. After the wait, the comparison names what differs.
+  const own = await until('our targets', 60_000, async () => {
+    const page = await targetsPage(node.url);
+    return page.active.length >= real.active.length ? page : undefined;
+  }).catch(() => targetsPage(node.url));
   assert.ok(real.active.length > jobCount / 2 && real.dropped.length > jobCount / 4);
   try {
     assertSamePages(own, real);
