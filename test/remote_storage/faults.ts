@@ -7,7 +7,15 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type Cleanup, type PeerNode, startCluster, startJoiner, testDirectory } from '../peers/programs.ts';
 import { query, targets, until } from '../scenario/api.ts';
-import { metricSum, rawSamples, startPrometheus, startVictoriaMetrics, untilReceived } from './receivers.ts';
+import {
+  metricSum,
+  type RawSamples,
+  rawSamples,
+  startPrometheus,
+  startVictoriaMetrics,
+  timeMsOf,
+  untilReceived,
+} from './receivers.ts';
 
 /** Enough for every shard to have one, whichever the new node gets. */
 const targetCount = 32;
@@ -67,13 +75,18 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
   );
   const nodes = await startCluster(context, 3, configFile, flags);
   const node = (index: number): PeerNode => nodes[index % nodes.length] as PeerNode;
+  /** What each kill has left. The killed node's WAL may have a later scrape, which then arrives out of order. */
+  const survivors: { readonly atMs: number; readonly samples: RawSamples }[] = [];
   const kill = async (index: number): Promise<void> => {
     await until('all replicas are in sync', deadlineMs, async () => {
       const responses = await Promise.all(nodes.map(({ url }) => fetch(`${url}/-/in-sync`)));
       return responses.every(({ ok }) => ok) || undefined;
     });
     await node(index).stop();
+    const atMs = Date.now();
     await progress(node(index + 1), 3);
+    const read = (): Promise<RawSamples> => rawSamples(node(index + 1).url, selector, atMs);
+    survivors.push({ atMs, samples: await until('a complete result', deadlineMs, read) });
     nodes[index % nodes.length] = await node(index).restart();
     report(`killed and restarted ${node(index).id}`);
   };
@@ -98,7 +111,14 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
   await progress(joiner, 2);
   const expected = await until('a complete result', deadlineMs, () => rawSamples(joiner.url, selector, atMs));
   const sent = selector.replace('}', ',site="a"}');
-  await untilReceived(expected, () => rawSamples(prometheus.url, sent, atMs, 'site'));
+  const isRecovered = (key: string): boolean =>
+    survivors.some((left) => timeMsOf(key) <= left.atMs && !left.samples.has(key));
+  const inOrder = new Map([...expected].filter(([key]) => !isRecovered(key)));
+  assert.ok(
+    inOrder.size > 0.98 * expected.size,
+    `${inOrder.size} of ${expected.size} samples survived the kills`,
+  );
+  await untilReceived(inOrder, () => rawSamples(prometheus.url, sent, atMs, 'site'));
   await untilReceived(expected, async () => {
     await fetch(`${victoria.url}/internal/force_flush`);
     return rawSamples(victoria.url, sent, atMs, 'site');
@@ -107,5 +127,7 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
   const refused = await Promise.all(
     nodes.map(({ url }) => metricSum(url, 'prometheus_remote_storage_samples_failed_total')),
   );
-  report(`both receivers have all ${expected.size} samples; repeats refused, by node: ${refused.join(', ')}`);
+  report(
+    `the receivers have ${inOrder.size} and ${expected.size} samples; repeats refused, by node: ${refused.join(', ')}`,
+  );
 }

@@ -10,6 +10,8 @@ import { until } from '../scenario/api.ts';
 /** Values by series and timestamp. */
 export type RawSamples = Map<string, string>;
 
+export const timeMsOf = (key: string): number => Math.round(Number(key.split(' ').at(-1)) * 1000);
+
 export interface Receiver {
   readonly url: string;
   stop(): Promise<void>;
@@ -103,9 +105,11 @@ export async function untilReceived(expected: RawSamples, read: () => Promise<Ra
   await until('the receiver has every sample', 90_000, async () => {
     const found = await read();
     const missing = [...expected].filter(([key, value]) => found.get(key) !== value);
-    if (missing.length > 0)
-      throw new Error(`${missing.length} of ${expected.size} differ, such as ${missing[0]}`);
-    return true;
+    if (missing.length === 0) return true;
+    const shown = missing
+      .filter((_, i) => i % Math.ceil(missing.length / 8) === 0)
+      .map(([key, value]) => `${key} is ${found.get(key)}, not ${value}`);
+    throw new Error(`${missing.length} of ${expected.size} differ, such as\n${shown.join('\n')}`);
   });
 }
 

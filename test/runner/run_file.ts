@@ -5,6 +5,7 @@ import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 
 const fileDeadlineMs = 15 * 60_000;
+const reasonLengthMax = 2_000;
 
 // Each concurrent run listens for the end of the process.
 process.setMaxListeners(0);
@@ -16,6 +17,13 @@ export interface FileResult {
   readonly failures: readonly string[];
   readonly skips: readonly { readonly test: string; readonly reason: string }[];
   readonly report: string;
+}
+
+/** The summary repeats it, because a CI system may keep only the end of the output. */
+function reasonOf(error: Error): string {
+  const { cause = error } = error;
+  const reason = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
+  return reason.slice(0, reasonLengthMax).replace(/^/gm, '    ');
 }
 
 export async function runFile(file: string): Promise<FileResult> {
@@ -32,7 +40,9 @@ export async function runFile(file: string): Promise<FileResult> {
     file,
     durationMs: performance.now() - startedMs,
     passed: passes.length - skips.length,
-    failures: events.flatMap(({ type, data }) => (type === 'test:fail' ? [`${file}: ${data.name}`] : [])),
+    failures: events.flatMap(({ type, data }) =>
+      type === 'test:fail' ? [`${file}: ${data.name}\n${reasonOf(data.details.error)}`] : [],
+    ),
     skips: skips.map(({ name, skip }) => ({ test: `${file}: ${name}`, reason: String(skip) })),
     report: await text(Readable.from(shown).pipe(new spec())),
   };

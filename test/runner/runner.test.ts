@@ -40,6 +40,7 @@ test('a failed test, a failed hook, a crash and a late error each fail the run',
   for (const i of bodies.keys()) assert.match(stdout, new RegExp(`^✖ .*/${i}\\.mjs: `, 'm'));
   for (const message of ['first', 'second', 'fourth'])
     assert.ok(stdout.includes(`Error: ${message}`), stdout);
+  assert.match(stdout.slice(stdout.indexOf('Slowest files:')), /0\.mjs: a\n {4}Error: first\n/);
 });
 
 test('a skip fails the run only with --no-skips', () => {

@@ -35,12 +35,13 @@ export class TestNode {
   readonly disk: MemoryDisk;
   #isOwner = false;
 
-  private constructor(stores: readonly ShardStore[], disk: MemoryDisk) {
+  private constructor(stores: readonly ShardStore[], disk: MemoryDisk, takeoverWaitMs: number) {
     this.stores = stores;
     this.store = stores[0] as ShardStore;
     this.disk = disk;
     this.writer = new RemoteWriter({
-      view: { owns: () => this.#isOwner, sampleEpoch: () => 1 },
+      view: { owns: () => this.#isOwner, sampleEpoch: () => 1, hasOthers: true },
+      takeoverWaitMs,
       hosted: { hosted: [...stores.keys()], store: (shard) => stores[shard] },
       ...{ registry: this.registry, clock: systemClock, log: silentLogger, workers: 1, version: '1.2.3' },
       metadata: () => this.metadata,
@@ -55,7 +56,13 @@ export class TestNode {
       disk = new MemoryDisk(),
       shards = 1,
       externalLabels = {},
-    }: { disk?: MemoryDisk; shards?: number; externalLabels?: Record<string, string> } = {},
+      takeoverWaitMs = 0,
+    }: {
+      disk?: MemoryDisk;
+      shards?: number;
+      externalLabels?: Record<string, string>;
+      takeoverWaitMs?: number;
+    } = {},
   ): Promise<TestNode> {
     const options = {
       openEngine: disk.openEngine,
@@ -67,7 +74,7 @@ export class TestNode {
     const stores = await Promise.all(
       Array.from({ length: shards }, (_, shard) => directory.openShard(shard)),
     );
-    const node = new TestNode(stores, disk);
+    const node = new TestNode(stores, disk, takeoverWaitMs);
     node.writer.configure([config], { externalLabels, nameScheme: 'utf8' });
     context.after(() => {
       node.writer.stop();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '../../base/index.ts';
 import { WriteBatchBuilder } from '../../model/index.ts';
 import { batchOf, type Row } from '../../tsdb/testing/fixtures.ts';
@@ -64,6 +65,23 @@ for (const takesVersion2 of [true, false]) {
     assert.equal(receiver.count, 18);
   });
 }
+
+test('a scrape of the former owner that arrives after a newer one is sent before it', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  const config = writeConfig(receiver.url);
+  const owner = (await TestNode.start(context, config)).own();
+  const follower = await TestNode.start(context, config, { takeoverWaitMs: hourMs });
+  owner.replicateTo(follower);
+  const nowMs = Date.now();
+  await owner.append(batchOf(...scrape(nowMs)));
+  owner.own(false);
+  await follower.own().append(batchOf(...scrape(nowMs + 2000)));
+  // Time for a writer that does not wait to send the newer scrape.
+  await sleep(200);
+  await follower.append(batchOf(...scrape(nowMs + 1000)));
+  await follower.writer.flush();
+  assert.deepEqual(receiver.stored.get('x{instance="a"}'), [nowMs, nowMs + 1000, nowMs + 2000]);
+});
 
 test('an outage is caught up from blocks, oldest first across shards, within bounded memory', async (context) => {
   const receiver = await TestReceiver.start(context);

@@ -94,12 +94,13 @@ export class Queue {
     return this.#feeds.get(shard);
   }
 
-  attach(store: FeedStore): void {
+  attach(store: FeedStore, readsFromMs: number): void {
     if (this.#feeds.has(store.shard)) return;
     const { name: destination, sendExemplars: sendsExemplars } = this.config;
     const deps = {
       destination,
       sendsExemplars,
+      readsFromMs,
       builder: this.#builder,
       buffers: this.#buffers,
       clock: this.#deps.clock,
@@ -237,7 +238,8 @@ export class Queue {
     let next: ShardFeed | undefined;
     for (const feed of this.#feeds.values()) {
       if (!feed.needsRead || feed.progressMs > horizonMs) continue;
-      const waitMs = (this.#unreadable.get(feed)?.retryMs ?? nowMs) - nowMs;
+      const firstMs = this.#flushed === undefined ? feed.readsFromMs : nowMs;
+      const waitMs = (this.#unreadable.get(feed)?.retryMs ?? firstMs) - nowMs;
       if (waitMs > 0) this.#wake(waitMs);
       else if (next === undefined || feed.progressMs < next.progressMs) next = feed;
     }

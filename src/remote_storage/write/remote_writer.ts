@@ -12,20 +12,33 @@ import { decodePosition, encodePosition, noteName, type Range, TimeRanges } from
 import { Queue, type QueueDeps } from './queue.ts';
 
 export interface WriterDeps extends Omit<QueueDeps, 'metrics'> {
-  readonly view: Pick<ClusterView, 'owns' | 'sampleEpoch'>;
+  readonly view: Pick<ClusterView, 'owns' | 'sampleEpoch' | 'hasOthers'>;
   readonly hosted: Pick<HostedShards, 'hosted' | 'store'>;
   readonly registry: Registry;
+  /** In place of `takeoverWaitMs`. */
+  readonly takeoverWaitMs?: number;
+}
+
+interface Ownership {
+  readonly epoch: number;
+  /** On the monotonic clock. */
+  readonly sendsFromMs: number;
 }
 
 /** After a crash, what was sent within this time is sent again. */
 const saveDelayMs = 1_000;
+/**
+ * A former owner's last scrapes may arrive after the new owner's first ones. Waiting for them, as long as the default scrape
+ * timeout, keeps each series in order.
+ */
+const takeoverWaitMs = 10_000;
 const emptyBatch = new WriteBatchBuilder().finish();
 
 export class RemoteWriter {
   readonly #deps: WriterDeps & QueueDeps;
   #queues: Queue[] = [];
   /** The observed shards, each with the ownership in which its feeds were made. */
-  readonly #observed = new Map<ShardStore, number>();
+  readonly #observed = new Map<ShardStore, Ownership>();
   #saveTimer: Timer | undefined;
 
   constructor(deps: WriterDeps) {
@@ -49,7 +62,7 @@ export class RemoteWriter {
   /** To be called when the shard table changes, and when a shard is opened. */
   reconcile(): void {
     const { view, hosted } = this.#deps;
-    for (const [store, epoch] of this.#observed) {
+    for (const [store, { epoch }] of this.#observed) {
       if (this.#queues.length > 0 && view.owns(store.shard) && view.sampleEpoch(store.shard) === epoch)
         continue;
       store.observer = undefined;
@@ -60,13 +73,22 @@ export class RemoteWriter {
     for (const shard of hosted.hosted) {
       const store = hosted.store(shard);
       if (store === undefined || !view.owns(shard)) continue;
-      for (const queue of this.#queues) queue.attach(store);
-      this.#observed.set(store, view.sampleEpoch(shard));
+      const ownership = this.#observed.get(store) ?? this.#newOwnership(shard);
+      this.#observed.set(store, ownership);
+      for (const queue of this.#queues) queue.attach(store, ownership.sendsFromMs);
       store.observer ??= {
         accepted: (parts, series) => this.#accepted(shard, parts, series),
         blockReceived: (fromMs, toMs) => this.#blockReceived(store, fromMs, toMs),
       };
     }
+  }
+
+  #newOwnership(shard: number): Ownership {
+    const { view, clock, takeoverWaitMs: waitMs = takeoverWaitMs } = this.#deps;
+    return {
+      epoch: view.sampleEpoch(shard),
+      sendsFromMs: clock.monotonicMs() + (view.hasOthers ? waitMs : 0),
+    };
   }
 
   /** The positions that go with a handoff of the shard, limited to the samples that this node has. */
@@ -153,7 +175,11 @@ export class RemoteWriter {
       .filter((feed) => feed.hasAdvanced);
     if (feeds.length === 0) return undefined;
     for (const feed of feeds) feed.wantRewrite();
-    const options = { epoch: this.#observed.get(store) ?? 0, nowMs: this.#deps.clock.nowMs(), mayWait: true };
+    const options = {
+      epoch: this.#observed.get(store)?.epoch ?? 0,
+      nowMs: this.#deps.clock.nowMs(),
+      mayWait: true,
+    };
     return store.append(emptyBatch, options).catch(() => undefined);
   }
 }

@@ -26,6 +26,8 @@ export interface FeedDeps {
   readonly builder: ChunkBuilder;
   readonly buffers: Buffers;
   readonly sendsExemplars: boolean;
+  /** Only a flush reads the backlog before this time of the monotonic clock. */
+  readonly readsFromMs: number;
   readonly clock: Clock;
 }
 
@@ -74,6 +76,10 @@ export class ShardFeed {
     if (this.#reading !== undefined) return this.#reading[0];
     const [chunk] = this.#queue;
     return chunk === undefined ? (this.#backlog.first?.[0] ?? never) : (chunk.arrivedMs ?? chunk.unsent[0]);
+  }
+
+  get readsFromMs(): number {
+    return this.#deps.readsFromMs;
   }
 
   get isReady(): boolean {
