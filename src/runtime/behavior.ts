@@ -29,6 +29,8 @@ export interface ActorProps<M> {
   readonly supervision?: Supervision;
   /** A stop that isn't done by then (a receive that hangs, a child that hangs) is forced; default 10 s. */
   readonly stopDeadlineMs?: number;
+  /** There may be thousands of this kind. They wait in a run queue of their own, so that other actors never wait behind them all. */
+  readonly isNumerous?: boolean;
 }
 
 export const mailboxMaxDefault = 1024;

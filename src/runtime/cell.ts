@@ -106,6 +106,10 @@ export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured 
     return this.#mailbox.size;
   }
 
+  get isNumerous(): boolean {
+    return this.#props.isNumerous === true;
+  }
+
   get turnMessages(): number {
     return this.#turnMessages;
   }

@@ -1,5 +1,5 @@
 /**
- * Who runs next. Actors with something to do stand in one queue; the queue is drained in a microtask, so that a message
+ * Who runs next. Actors with something to do stand in a queue; the queue is drained in a microtask, so that a message
  * told from an I/O callback is handled in the same turn of the event loop. After a slice (a few milliseconds or some
  * thousand turns) the rest goes on in `setImmediate`, so that neither a flood of messages nor a chain of asks awaiting
  * each other can keep sockets and timers waiting.
@@ -14,6 +14,8 @@ export interface Runnable {
   turnTook(elapsedMs: number): void;
   /** Messages that its next turn may handle. */
   readonly turnMessages: number;
+  /** See ActorProps. */
+  readonly isNumerous?: boolean;
 }
 
 /** Takes runnables that are ready. The deterministic one is in testing/. */
@@ -39,11 +41,10 @@ export function nextTurnMessages(turnMessages: number, elapsedMs: number): numbe
 
 export class EventLoopScheduler implements Scheduler {
   readonly #clock: Clock;
-  /** A ring; grows with the number of ready actors, each of which stands in it at most once. */
-  #queue: (Runnable | undefined)[] = new Array(64);
-  #mask = 63;
-  #head = 0;
-  #size = 0;
+  /** The two queues take turns. */
+  readonly #numerous = new RunQueue();
+  readonly #others = new RunQueue();
+  #wasNumerous = false;
   #armed = false;
   #usedMs = 0;
   #usedTurns = 0;
@@ -89,12 +90,37 @@ export class EventLoopScheduler implements Scheduler {
   }
 
   #push(task: Runnable): void {
+    (task.isNumerous === true ? this.#numerous : this.#others).push(task);
+  }
+
+  #shift(): Runnable {
+    this.#wasNumerous = this.#others.size === 0 || (this.#numerous.size > 0 && !this.#wasNumerous);
+    return (this.#wasNumerous ? this.#numerous : this.#others).shift();
+  }
+
+  get #size(): number {
+    return this.#numerous.size + this.#others.size;
+  }
+}
+
+/** A ring; grows with the number of ready actors, each of which stands in it at most once. */
+class RunQueue {
+  #queue: (Runnable | undefined)[] = new Array(64);
+  #mask = 63;
+  #head = 0;
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  push(task: Runnable): void {
     if (this.#size > this.#mask) this.#grow();
     this.#queue[(this.#head + this.#size) & this.#mask] = task;
     this.#size++;
   }
 
-  #shift(): Runnable {
+  shift(): Runnable {
     const task = this.#queue[this.#head] as Runnable;
     this.#queue[this.#head] = undefined;
     this.#head = (this.#head + 1) & this.#mask;

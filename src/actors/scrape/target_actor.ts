@@ -236,6 +236,7 @@ export function targetProps(deps: TargetDeps): ActorProps<TargetMessage> {
   const life: TargetLife = { isGone: false, hasMoved: false };
   return {
     kind: 'target',
+    isNumerous: true,
     create: () => new TargetBehavior(deps, life),
     supervision: { restartsMax: 1_000 },
   };
