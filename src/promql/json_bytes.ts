@@ -3,30 +3,29 @@
  * are put together, then turned into bytes. Numbers and times look as the HTTP API shows them; what repeats is copied.
  */
 import { formatFloatJson, formatTimestamp } from '../model/index.ts';
+import { writeDecimal } from './decimal_bytes.ts';
 
 const quote = 0x22;
 const backslash = 0x5c;
 const firstPrintable = 0x20;
 const firstBeyondAscii = 0x7f;
-const zero = 0x30;
-const minus = 0x2d;
-const point = 0x2e;
+const closingBracket = 0x5d;
+const comma = 0x2c;
 /** Longer than any number or time. */
 const numberBytesMax = 40;
-/** What is written with digits alone; above, a number's own text is asked for. */
-const wholeMax = 2 ** 31;
-const thousandthsMax = 1e12;
+export const wordSlack = 3;
+
+/** The beginning `[time,` of each point of a series. `wordSlack` bytes follow the last. */
+export interface PointTexts {
+  readonly bytes: Uint8Array;
+  readonly ends: Int32Array;
+}
 
 const encoder = new TextEncoder();
 
 export class JsonBytes {
   #bytes: Uint8Array<ArrayBuffer>;
   #length = 0;
-  #lastValue = Number.NaN;
-  /** The text of the last value. */
-  readonly #lastText = new Uint8Array(numberBytesMax);
-  #lastLength = 0;
-  readonly #digits = new Uint8Array(numberBytesMax);
 
   constructor(initialBytes: number) {
     this.#bytes = new Uint8Array(initialBytes);
@@ -106,62 +105,58 @@ export class JsonBytes {
   /** A sample's value in quotes. */
   value(value: number): void {
     const bytes = this.#room(numberBytesMax + 2);
-    bytes[this.#length++] = quote;
-    if (this.#lastLength > 0 && Object.is(value, this.#lastValue))
-      this.copy(this.#lastText, 0, this.#lastLength);
-    else this.#newValue(value);
+    bytes[this.#length] = quote;
+    this.#length = writeValue(value, bytes, this.#length + 1);
     bytes[this.#length++] = quote;
   }
 
-  #newValue(value: number): void {
-    const from = this.#length;
-    const thousandths = Math.round(value * 1000);
-    if (Math.abs(value) < wholeMax && Math.trunc(value) === value && !Object.is(value, -0)) this.whole(value);
-    // No shorter decimal reads back the same: up to 15 digits tell floats apart.
-    else if (Math.abs(thousandths) < thousandthsMax && thousandths / 1000 === value && value !== 0)
-      this.#decimal(thousandths);
-    else this.raw(formatFloatJson(value));
-    this.#lastValue = value;
-    this.#lastLength = this.#length - from;
-    const bytes = this.#bytes;
-    for (let i = 0; i < this.#lastLength; i++) this.#lastText[i] = bytes[from + i] as number;
-  }
-
-  /** An integer. */
-  whole(value: number): void {
-    const bytes = this.#room(numberBytesMax);
-    const digits = this.#digits;
+  /** The points `[time,"value"]` of a series with commas between them. There is one at least. */
+  points(values: Float64Array, { bytes: times, ends }: PointTexts): void {
+    const count = ends.length;
+    const bytes = this.#room(times.length + count * (numberBytesMax + 4));
+    const source = new DataView(times.buffer, times.byteOffset);
+    const target = new DataView(bytes.buffer);
     let at = this.#length;
-    let rest = Math.abs(value);
-    if (value < 0) bytes[at++] = minus;
-    let count = 0;
-    do {
-      const next = Math.floor(rest / 10);
-      digits[count++] = zero + rest - next * 10;
-      rest = next;
-    } while (rest > 0);
-    while (count > 0) bytes[at++] = digits[--count] as number;
-    this.#length = at;
-  }
-
-  /** With as many decimals as are not zero. */
-  #decimal(thousandths: number): void {
-    const magnitude = Math.abs(thousandths);
-    const whole = Math.floor(magnitude / 1000);
-    let decimals = magnitude - whole * 1000;
-    const bytes = this.#room(numberBytesMax);
-    if (thousandths < 0) bytes[this.#length++] = minus;
-    this.whole(whole);
-    bytes[this.#length++] = point;
-    for (let unit = 100; decimals > 0; unit /= 10) {
-      const digit = Math.floor(decimals / unit);
-      bytes[this.#length++] = zero + digit;
-      decimals -= digit * unit;
+    let timeAt = 0;
+    let textAt = 0;
+    let textLength = 0;
+    for (let i = 0; i < count; i++) {
+      const timeEnd = ends[i] as number;
+      copyWords(source, timeAt, timeEnd, target, at);
+      at += timeEnd - timeAt;
+      timeAt = timeEnd;
+      bytes[at++] = quote;
+      const value = values[i] as number;
+      // Zeros of two signs are equal too.
+      if (i > 0 && value === values[i - 1] && value !== 0)
+        copyWords(target, textAt, textAt + textLength, target, at);
+      else {
+        textAt = at;
+        textLength = writeValue(value, bytes, at) - at;
+      }
+      at += textLength;
+      bytes[at++] = quote;
+      bytes[at++] = closingBracket;
+      bytes[at++] = comma;
     }
+    this.#length = at - 1;
   }
 
   /** A sample's time. */
   time(timestampMs: number): void {
     this.raw(formatTimestamp(timestampMs));
   }
+}
+
+function writeValue(value: number, bytes: Uint8Array, from: number): number {
+  const end = writeDecimal(value, bytes, from);
+  if (end >= 0) return end;
+  const text = formatFloatJson(value);
+  for (let i = 0; i < text.length; i++) bytes[from + i] = text.charCodeAt(i);
+  return from + text.length;
+}
+
+/** Reads and writes up to `wordSlack` bytes more. */
+function copyWords(source: DataView, from: number, to: number, target: DataView, at: number): void {
+  for (let i = from; i < to; i += 4) target.setInt32(at + i - from, source.getInt32(i, true), true);
 }

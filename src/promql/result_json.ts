@@ -7,7 +7,7 @@ import {
   formatTimestamp,
   type Labels,
 } from '../model/index.ts';
-import { JsonBytes } from './json_bytes.ts';
+import { JsonBytes, type PointTexts, wordSlack } from './json_bytes.ts';
 import type { MatrixSeries, QueryResult } from './types.ts';
 
 /** Bytes that are handed out at once, or a series more. */
@@ -144,6 +144,7 @@ class PointTimes {
       out.raw(',');
       ends[i] = out.length;
     }
+    out.raw(' '.repeat(wordSlack));
     const texts = { bytes: out.take(), ends };
     if (timestamps.length <= keptPointsMax) {
       // A copy, since the column may be a view of a query's much larger memory.
@@ -164,17 +165,15 @@ const bytesOf = ({ buffer, byteOffset, byteLength }: Float64Array): Uint8Array =
 const areEqual = (a: Float64Array, b: Float64Array): boolean =>
   a.length === b.length && Buffer.compare(bytesOf(a), bytesOf(b)) === 0;
 
-interface PointTexts {
-  readonly bytes: Uint8Array;
-  readonly ends: Int32Array;
-}
-
 /** Floats and histograms of a series are listed apart. */
-function writePoints(
-  out: JsonBytes,
-  { values, histograms }: MatrixSeries,
-  { bytes, ends }: PointTexts,
-): void {
+function writePoints(out: JsonBytes, { values, histograms }: MatrixSeries, texts: PointTexts): void {
+  const { bytes, ends } = texts;
+  if (histograms === undefined && ends.length > 0) {
+    out.raw(',"values":[');
+    out.points(values, texts);
+    out.raw(']}');
+    return;
+  }
   const list = (name: string, isListed: (i: number) => boolean, write: (i: number) => void): void => {
     out.raw(`,"${name}":[`);
     let isFirst = true;

@@ -37,7 +37,13 @@ export function partsOf(expr: Expr, storage: Storage, times: QueryTimes): readon
 /** Memory that waits for the next query of this thread: small ones would make more garbage than answers. */
 const idle: PartMemory[] = [];
 const idleMax = 16;
-const idleBytesMax = 1 << 18;
+/** Of all together. Fresh memory costs a page fault for every 512 samples. */
+const idleBytesMax = 8 << 20;
+
+function keepIdle(memory: PartMemory): void {
+  const bytes = idle.reduce((sum, one) => sum + one.bytes, memory.bytes);
+  if (idle.length < idleMax && bytes <= idleBytesMax) idle.push(memory);
+}
 
 /** Reads one part after the other with `fetch`, into the same memory. */
 export function partReader(
@@ -54,8 +60,7 @@ export function partReader(
     const storage = parts[next++];
     if (storage === undefined) {
       // Where a query fails somebody may still write to it: then it is not used again.
-      if (next === parts.length + 1 && idle.length < idleMax && memory.bytes <= idleBytesMax)
-        idle.push(memory);
+      if (next === parts.length + 1) keepIdle(memory);
       return false;
     }
     memory.reuse();
