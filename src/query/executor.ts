@@ -14,19 +14,12 @@ import {
 import { type ExemplarSeries, encodeExemplars } from './exemplars.ts';
 import { decodePayload, encodePastChanges, encodeStrings, matchersOf, selectRequestOf } from './payload.ts';
 import { presenceIn } from './presence.ts';
+import type { LabelLists } from './replicas.ts';
 
 /** What an executor needs of the shards it answers for. */
-export interface LocalShards extends Storage {
-  /** Of these three the first `limit` in order at most; 0: all. */
+export interface LocalShards extends Storage, LabelLists {
+  /** The first `limit` in order at most; 0: all. */
   series(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<Labels[]>;
-  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<string[]>;
-  labelValues(
-    name: string,
-    matchers: readonly Matcher[],
-    fromMs: number,
-    toMs: number,
-    limit: number,
-  ): Promise<string[]>;
   exemplars(
     anyOf: readonly (readonly Matcher[])[],
     fromMs: number,

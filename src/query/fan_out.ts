@@ -181,18 +181,29 @@ export class Attempt {
   }
 
   /** Raw series of shards that lie in this thread. What can't be read becomes a gap, as with another node. */
-  async selectNear(
+  selectNear(
     at: ShardsAt,
     request: SelectRequest,
     signal: AbortSignal,
     opened?: OpenShards,
   ): Promise<readonly SeriesColumns[]> {
+    const watched = this.#reads?.watched(request) ?? request;
+    return this.readNear(at, (shards) => shards.select(watched, signal), signal, opened);
+  }
+
+  /** The same for any list that is read of them. */
+  async readNear<T>(
+    at: ShardsAt,
+    read: (shards: OpenShards) => Promise<readonly T[]>,
+    signal: AbortSignal,
+    opened?: OpenShards,
+  ): Promise<readonly T[]> {
     try {
       const shards = opened ?? this.open(at);
       if (shards === undefined) return [];
-      const series = await shards.select(this.#reads?.watched(request) ?? request, signal);
+      const found = await read(shards);
       if (shards.unreadable !== undefined) this.#addUnreadable(at, shards.unreadable);
-      return series;
+      return found;
     } catch (error) {
       this.#addFailed(at, error, signal);
       return [];

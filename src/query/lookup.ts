@@ -1,5 +1,5 @@
 /** Series, label names and label values over the whole cluster: sorted, without repeats, cut at a limit. */
-import { compareBytes, type Labels, type SeriesColumns } from '../model/index.ts';
+import { compareBytes, type Labels, type Matcher, type SeriesColumns } from '../model/index.ts';
 import {
   bytesOfSeries,
   decodeLabelSets,
@@ -11,7 +11,7 @@ import { ClusterStorage, type ReadLimits } from './cluster_storage.ts';
 import { FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
 import { decodeStrings, ExecuteKind, encodeLookup, type LookupRequest } from './payload.ts';
-import type { Replicas } from './replicas.ts';
+import type { OpenShards, Replicas } from './replicas.ts';
 
 export interface LookupResult<T> {
   readonly values: readonly T[];
@@ -103,6 +103,28 @@ export async function findDistinct(
   const payload = (tableVersion: number): Uint8Array =>
     encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, kind, withOneMore(request), label);
   const executeKind = label === undefined ? ExecuteKind.LabelNames : ExecuteKind.LabelValues;
-  const { payloads, warnings } = await askAll(replicas, executeKind, payload, signal);
-  return { values: new Set(payloads.flatMap(decodeStrings)), warnings };
+  const { anyOf, fromMs, toMs, limit = 0 } = withOneMore(request);
+  const findHere = (shards: OpenShards, matchers: readonly Matcher[]): Promise<string[]> =>
+    label === undefined
+      ? shards.labelNames(matchers, fromMs, toMs, limit)
+      : shards.labelValues(label, matchers, fromMs, toMs, limit);
+  const gaps = new Gaps();
+  const lists = await new FanOut(replicas, gaps).underOneTable(signal, [], async (attempt) => {
+    const { near, far } = attempt.split([...attempt.assignment.whole, ...attempt.assignment.scattered]);
+    const readHere = async (): Promise<(readonly string[])[]> => {
+      const found: (readonly string[])[] = [];
+      for (const at of near)
+        for (const matchers of anyOf.length === 0 ? [[]] : anyOf)
+          found.push(await attempt.readNear(at, (shards) => findHere(shards, matchers), signal));
+      return found;
+    };
+    const [payloads, here] = await Promise.all([
+      attempt.ask(far, { kind: executeKind, payload }, signal),
+      readHere(),
+    ]);
+    return [...payloads.map(decodeStrings), ...here];
+  });
+  const values = new Set<string>();
+  for (const list of lists) for (const value of list) values.add(value);
+  return { values, warnings: gaps.warnings() };
 }

@@ -8,6 +8,18 @@ import type { Storage } from '../promql/index.ts';
 import type { Unreadable } from './answer.ts';
 import type { UnevenRetention } from './uneven_retention.ts';
 
+/** Each gives the first `limit` in order at most; 0: all, in no order. */
+export interface LabelLists {
+  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<string[]>;
+  labelValues(
+    name: string,
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    limit: number,
+  ): Promise<string[]>;
+}
+
 export interface ShardsAt {
   readonly nodeId: string;
   readonly shards: readonly number[];
@@ -39,7 +51,7 @@ export interface Assignment {
 }
 
 /** Shards that the asking thread reads itself. */
-export interface OpenShards extends Storage {
+export interface OpenShards extends Storage, LabelLists {
   /** What had to be left out of the answers until now. */
   readonly unreadable: Unreadable | undefined;
   /** Of all that lies in this thread. */

@@ -111,6 +111,7 @@ async function cardinality({ hosted, view }: Sources, topMax: number): Promise<o
       valuesByLabel: stores.flatMap(({ valuesByLabel }) => valuesByLabel),
       // Infinity has no JSON text.
       minTimeMs: finite(Math.min(...stats.map(({ minTimeMs }) => minTimeMs))),
+      headMinTimeMs: finite(Math.min(...stats.map(({ headMinTimeMs }) => headMinTimeMs))),
       maxTimeMs: finite(Math.max(...stats.map(({ maxTimeMs }) => maxTimeMs))),
     },
   ];

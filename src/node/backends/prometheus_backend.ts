@@ -42,7 +42,7 @@ import { withProgress } from './movements.ts';
 import { collectProblems } from './node_problems.ts';
 import type { Reports } from './reports.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
-import { askedEntries, tsdbStatus, type WorkerCardinality } from './tsdb_status.ts';
+import { askedEntries, tsdbStatus, ValueCounter, type WorkerCardinality } from './tsdb_status.ts';
 import { verifyCluster } from './verification.ts';
 
 const encoder = new TextEncoder();
@@ -119,9 +119,11 @@ function originOf({ request }: QueryOptions): QueryOrigin {
 
 export class NodeBackend implements PrometheusBackend {
   readonly #deps: BackendDeps;
+  readonly #valueCounter: ValueCounter;
 
   constructor(deps: BackendDeps) {
     this.#deps = deps;
+    this.#valueCounter = new ValueCounter(deps.clock);
   }
 
   get remote(): RemoteBackend {
@@ -269,7 +271,9 @@ export class NodeBackend implements PrometheusBackend {
     const filter = { limit: askedEntries(limit) };
     const { items, warnings } = await reports.everywhere('cardinality', signal, filter);
     const lookup = (spec: LookupSpec): Promise<Answer> => queries.lookup(spec, signal);
-    const status = await tsdbStatus(items as WorkerCardinality[], limit, lookup);
+    const status = await tsdbStatus(items as WorkerCardinality[], limit, (parts) =>
+      this.#valueCounter.count(parts, lookup),
+    );
     return {
       data: encoder.encode(status.data),
       warnings: [...new Set([...warnings, ...status.warnings])],

@@ -1,6 +1,7 @@
 /** The workers' counts of what is in memory, joined to the data of /api/v1/status/tsdb. */
 
 import type { Answer } from '../../api/index.ts';
+import type { Clock } from '../../base/index.ts';
 import type { LookupSpec } from '../../reads/index.ts';
 
 interface Count {
@@ -16,10 +17,17 @@ export interface WorkerCardinality {
   readonly valuesByLabel: readonly Count[];
   readonly minTimeMs: number | null;
   readonly maxTimeMs: number | null;
+  /** Null if the head is empty. Release 0.1.0 does not send it. */
+  readonly headMinTimeMs?: number | null;
 }
 
 interface ValueCount extends Count {
   readonly bytes: number;
+}
+
+interface CountedValues {
+  readonly values: readonly ValueCount[];
+  readonly warnings: readonly string[];
 }
 
 interface NamedValue {
@@ -31,6 +39,8 @@ interface NamedValue {
 const noTimes = '{"minTime":9223372036854775807,"maxTime":-9223372036854775808}';
 /** Labels whose values are counted exactly. */
 const countedLabelsMax = 100;
+/** Counts are reused while the workers' own stay the same, for as long as Prometheus reuses its counts in any case. */
+const reuseMs = 30_000;
 
 /** How many of the largest each worker is asked for: what is large in sum need not be so everywhere. */
 export const askedEntries = (limit: number): number => Math.min(1_000_000, Math.max(200, limit * 10));
@@ -49,30 +59,56 @@ function largest(counts: Iterable<readonly [string, number]>, limit: number): Na
     .slice(0, limit);
 }
 
-/**
- * The status of all nodes. `lookup` counts the values of labels, which several stores may have in common, over the cluster.
- */
+/** Counts the values of labels with a lookup over the cluster, because several stores may have the same ones. */
+export class ValueCounter {
+  readonly #clock: Clock;
+  #last: { readonly key: string; readonly atMs: number; readonly counted: CountedValues } | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  async count(
+    parts: readonly WorkerCardinality[],
+    lookup: (spec: LookupSpec) => Promise<Answer>,
+  ): Promise<CountedValues> {
+    const fromMs = Math.min(
+      ...parts.flatMap(
+        (part) => (part.headMinTimeMs === undefined ? part.minTimeMs : part.headMinTimeMs) ?? [],
+      ),
+    );
+    const toMs = Math.max(...parts.flatMap(({ maxTimeMs }) => maxTimeMs ?? []));
+    if (fromMs > toMs) return { values: [], warnings: [] };
+    const candidates = largest(summed(parts.map(({ valuesByLabel }) => valuesByLabel)), countedLabelsMax);
+    const key = JSON.stringify([fromMs, candidates, parts.reduce((sum, { series }) => sum + series, 0)]);
+    const atMs = this.#clock.monotonicMs();
+    if (this.#last?.key === key && atMs - this.#last.atMs < reuseMs) return this.#last.counted;
+    const selectors = candidates.map(({ name }) => name);
+    const { data, warnings } = await lookup({
+      what: 'valueCounts',
+      label: '',
+      selectors,
+      fromMs,
+      toMs,
+      limit: 0,
+    });
+    const counted = { values: JSON.parse(new TextDecoder().decode(data)) as ValueCount[], warnings };
+    this.#last = warnings.length === 0 ? { key, atMs, counted } : undefined;
+    return counted;
+  }
+}
+
+/** The status of all nodes. */
 export async function tsdbStatus(
   parts: readonly WorkerCardinality[],
   limit: number,
-  lookup: (spec: LookupSpec) => Promise<Answer>,
+  countValues: (parts: readonly WorkerCardinality[]) => Promise<CountedValues>,
 ): Promise<{ readonly data: string; readonly warnings: readonly string[] }> {
   const minTimes = parts.flatMap(({ minTimeMs }) => minTimeMs ?? []);
   const maxTimes = parts.flatMap(({ maxTimeMs }) => maxTimeMs ?? []);
   const hasData = minTimes.length > 0;
   const [minTime, maxTime] = [Math.min(...minTimes), Math.max(...maxTimes)];
-  const candidates = largest(summed(parts.map(({ valuesByLabel }) => valuesByLabel)), countedLabelsMax);
-  const counted = hasData
-    ? await lookup({
-        what: 'valueCounts',
-        label: '',
-        selectors: candidates.map(({ name }) => name),
-        fromMs: minTime,
-        toMs: maxTime,
-        limit: 0,
-      })
-    : { data: new TextEncoder().encode('[]'), warnings: [] };
-  const values = JSON.parse(new TextDecoder().decode(counted.data)) as ValueCount[];
+  const { values, warnings } = await countValues(parts);
   const series = parts.reduce((sum, part) => sum + part.series, 0);
   const json = JSON.stringify({
     headStats: {
@@ -96,5 +132,5 @@ export async function tsdbStatus(
   });
   // Integers beyond those that JavaScript can print.
   const data = hasData ? json : json.replace(/"minTime":null,"maxTime":null/, noTimes.slice(1, -1));
-  return { data, warnings: counted.warnings };
+  return { data, warnings };
 }

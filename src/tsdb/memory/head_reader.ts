@@ -84,7 +84,7 @@ export class HeadReader {
     const to = Math.min(toMs, table.get(shard, Cell.floorMs) - 1);
     if (fromMs > to) return [];
     const state = table.find(shard);
-    const isNone = state === undefined || (state.cut === undefined && table.get(shard, Cell.late) === 0);
+    const isNone = state === undefined || (!state.hasCutSamples && table.get(shard, Cell.late) === 0);
     if (isNone) return [];
     const byEpoch = new Map<number, SeriesColumns[]>();
     const column = this.#column;

@@ -122,7 +122,7 @@ export class HeadSealing {
       minTimeMs = Math.min(minTimeMs, samples.oldestMs);
       maxTimeMs = Math.max(maxTimeMs, samples.newestMs);
     }
-    for (const slot of state.cut === undefined ? [] : state.slots.copy()) {
+    for (const slot of state.hasCutSamples ? state.slots.copy() : []) {
       if (!this.#isOf(slot, shard)) continue;
       const page = this.#index.series.page(slot);
       minTimeMs = Math.min(minTimeMs, this.#samples.runs.oldestMs(page, slot & pageMask));

@@ -52,6 +52,13 @@ export class ShardState {
   newestIsStale = false;
   /** The last one, while it is not dropped. */
   cut: HeadCut | undefined;
+
+  /** Whether samples that came in order may lie below the floor. The cut of a WAL replay is mostly empty. */
+  get hasCutSamples(): boolean {
+    if (this.cut === undefined) return false;
+    for (const startMs of this.windows.keys()) if (startMs < this.cut.floorMs) return true;
+    return false;
+  }
 }
 
 export class ShardTable {

@@ -8,7 +8,7 @@ import type { WindowSet } from '../window/window_set.ts';
 export interface LabelSource {
   readonly shard: number;
   readonly head: Pick<HeadStore, 'labels'>;
-  readonly windows: Pick<WindowSet, 'labels' | 'overlaps'>;
+  readonly windows: Pick<WindowSet, 'labels' | 'addKnownLabels'>;
   readonly pace: () => Pace;
 }
 
@@ -39,7 +39,8 @@ export async function findLabels(
       if (rest !== undefined) await rest;
     }
   }
-  const withBlocks = sources.filter(({ windows }) => windows.overlaps(query.fromMs, query.toMs));
+  const withBlocks = sources.filter(({ windows }) => !windows.addKnownLabels(query, found));
+  found.trim(limit);
   const read = ({ shard, windows }: LabelSource): Promise<void> =>
     windows.labels(query, found).catch(onError && ((error: unknown) => onError(shard, error)));
   for (let from = 0; from < withBlocks.length; from += shardsAtOnce) {

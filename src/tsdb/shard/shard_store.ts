@@ -68,6 +68,8 @@ export interface ShardStats {
   readonly samples: number;
   /** Infinity when there are no samples. */
   readonly minTimeMs: number;
+  /** The same of the head alone. */
+  readonly headMinTimeMs: number;
   /** -Infinity when there are no samples. */
   readonly maxTimeMs: number;
   readonly logBytes: number;

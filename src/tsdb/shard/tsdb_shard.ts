@@ -226,7 +226,7 @@ export class TsdbShard implements ShardStore {
     const newest = head.select(this.shard, matchers, fromMs, toMs, newestAt, memory);
     charge?.(sampleBytes(newest));
     const late = head.selectLate(this.shard, matchers, fromMs, toMs);
-    if (late.length === 0 && !windows.overlaps(fromMs, toMs)) return newest;
+    if (late.length === 0 && !windows.mayMatch(matchers, fromMs, toMs)) return newest;
     const overlays: Overlay[] = [{ epoch: Number.POSITIVE_INFINITY, columns: newest }, ...late];
     return windows.select(matchers, fromMs, toMs, overlays, memory, charge);
   }
@@ -275,10 +275,12 @@ export class TsdbShard implements ShardStore {
     const { series, samples } = head.stats(this.shard);
     const late = head.timesBelowFloor(this.shard);
     const sealed = windows.stats();
+    const headMinTimeMs = Math.min(head.minTimeMs(this.shard), late.minTimeMs);
     return {
       series,
       samples: samples + sealed.samples,
-      minTimeMs: Math.min(head.minTimeMs(this.shard), late.minTimeMs, sealed.minTimeMs),
+      minTimeMs: Math.min(headMinTimeMs, sealed.minTimeMs),
+      headMinTimeMs,
       maxTimeMs: Math.max(head.maxTimeMs(this.shard), late.maxTimeMs, sealed.maxTimeMs),
       logBytes: log.bytes,
       windows: sealed.windows,

@@ -3,13 +3,13 @@
  * counts, names and values come from its dictionary and no series is looked at.
  */
 import type { Labels, Matcher } from '../../model/index.ts';
-import type { FoundLabels } from '../label_query.ts';
+import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import type { LabelSpan } from './index_reader.ts';
 import { windowsAtOnceMax } from './limits.ts';
 import { sortInSlices } from './order.ts';
 import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
-import type { SealedWindow } from './sealed_window.ts';
-import { SharedFinding } from './shared_findings.ts';
+import { type SealedWindow, selectionKey } from './sealed_window.ts';
+import type { SharedFindings } from './shared_findings.ts';
 import { covers, deletesAll, type Tombstone } from './tombstone.ts';
 
 /** What is asked for, of which windows. */
@@ -43,18 +43,27 @@ export async function listSeries(listing: Listing): Promise<Labels[]> {
   return sortedBy([...found.values()], (a, b) => a.compare(b), pace);
 }
 
+/** Selection keys start with a label name or a quote, so the two kinds never meet in the cache. */
+function labelsKey(name: string | undefined, matchers: readonly Matcher[]): string {
+  return `[${name?.length ?? -1}]${name ?? ''}${selectionKey(matchers)}`;
+}
+
+/** As `listLabels` of windows without deletions, if that needs no read. Returns whether it did. */
+export function addKnownLabels(all: SharedFindings, query: LabelQuery, found: FoundLabels): boolean {
+  const spans = all.known<readonly LabelSpan[]>(labelsKey(query.name, query.matchers));
+  if (spans !== undefined) addSpans(spans, query, found);
+  return spans !== undefined;
+}
+
 /** Adds the values that a label has in `listSeries(...)`, or without a name the names of all labels. */
 export async function listLabels(
   name: string | undefined,
   listing: Listing,
   found: FoundLabels,
+  all: SharedFindings,
 ): Promise<void> {
   const { tombstones, matchers, fromMs, toMs } = listing;
-  const key = JSON.stringify([name, matchers.join()]);
-  const isPlain = tombstones.length === 0 && listing.windows.length > 1;
-  const ofAll = isPlain ? new SharedFinding<readonly LabelSpan[]>(listing.windows, key) : undefined;
-  const all = ofAll?.known;
-  if (all !== undefined) return addSpans(all, listing, found);
+  const key = labelsKey(name, matchers);
   const spans: LabelSpan[] = [];
   const reading: (() => Promise<void>)[] = [];
   for (const window of listing.windows) {
@@ -71,7 +80,7 @@ export async function listLabels(
   }
   addSpans(spans, listing, found);
   if (reading.length > 0) await mapAtOnce(reading, windowsAtOnceMax, (read) => read());
-  else ofAll?.keep({ value: spans, bytes: bytesOfSpans(spans) });
+  else if (tombstones.length === 0) all.keep(key, { value: spans, bytes: bytesOfSpans(spans) });
 }
 
 async function addUndeleted(name: string | undefined, listing: Listing, found: FoundLabels): Promise<void> {
@@ -118,7 +127,11 @@ function bytesOfSpans(spans: readonly LabelSpan[]): number {
   return spans.reduce((sum, { text }) => sum + text.length + spanBytes, 0);
 }
 
-function addSpans(spans: readonly LabelSpan[], { fromMs, toMs }: Listing, found: FoundLabels): void {
+function addSpans(
+  spans: readonly LabelSpan[],
+  { fromMs, toMs }: Pick<Listing, 'fromMs' | 'toMs'>,
+  found: FoundLabels,
+): void {
   for (const { text, minTimeMs, maxTimeMs } of spans)
     if (minTimeMs <= toMs && maxTimeMs >= fromMs) found.add(text);
 }

@@ -45,11 +45,15 @@ export function allOrdinals(count: number): Ordinals {
   return all;
 }
 
+/** Strides through the longer list: a metric has a few series where a job has thousands. */
 export function intersect(a: Ordinals, b: Ordinals): Ordinals {
-  const shared = new Uint32Array(Math.min(a.length, b.length));
+  if (a.length > b.length) return intersect(b, a);
+  const shared = new Uint32Array(a.length);
+  const stride = Math.ceil(Math.sqrt(b.length / a.length));
   let count = 0;
   let j = 0;
   for (const x of a) {
+    while (j + stride < b.length && (b[j + stride] as number) < x) j += stride;
     while (j < b.length && (b[j] as number) < x) j++;
     if (b[j] === x) shared[count++] = x;
   }

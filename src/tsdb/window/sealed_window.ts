@@ -51,9 +51,17 @@ export interface Selection {
   readonly charge?: ChargeRead | undefined;
 }
 
+/** A query asks every shard with the same list. */
+const selectionKeys = new WeakMap<readonly Matcher[], string>();
+
 /** Under which the series that pass the matchers are cached. */
 export function selectionKey(matchers: readonly Matcher[]): string {
-  return matchers.join();
+  let key = selectionKeys.get(matchers);
+  if (key === undefined) {
+    key = matchers.join();
+    selectionKeys.set(matchers, key);
+  }
+  return key;
 }
 
 export class SealedWindow {

@@ -1,13 +1,13 @@
 /** What several windows of a shard have together: their parts of each series merged, without what was deleted. */
 
-import type { Labels, PartMemory, SeriesColumns } from '../../model/index.ts';
+import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
 import { ColumnArena } from './column_arena.ts';
 import { sortedBy } from './label_lists.ts';
 import { windowsAtOnceMax } from './limits.ts';
 import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
 import { type SealedWindow, type Selection, selectionKey } from './sealed_window.ts';
 import { comparePrecedence, mergeParts, type Precedence, type SeriesPart } from './series_part.ts';
-import { SharedFinding } from './shared_findings.ts';
+import type { SharedFindings } from './shared_findings.ts';
 import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
 
 /** Columns from elsewhere that are merged as if they were a window written after all others. */
@@ -25,7 +25,7 @@ interface Layer {
 
 /** Sorted by labels, unless there is `memory`. */
 export async function selectWindows(
-  windows: readonly SealedWindow[],
+  all: SharedFindings,
   tombstones: readonly Tombstone[],
   selection: Selection & { readonly overlays: readonly Overlay[] },
   pace: Pace,
@@ -34,7 +34,7 @@ export async function selectWindows(
   const overlays = selection.overlays.filter(({ columns }) => columns.length > 0);
   const [overlay] = overlays;
   const key = selectionKey(selection.matchers);
-  const candidates = mayMatch(windows, key);
+  const candidates = candidatesOf(all, key);
   if (candidates.length === 0 && overlays.length <= 1) return [...(overlay?.columns ?? [])];
   const selected = await mapAtOnce(candidates, windowsAtOnceMax, (window) =>
     window.select(selection, key, pace),
@@ -62,12 +62,16 @@ export async function selectWindows(
   return sortedBy(columns, (a, b) => a.labels.compare(b.labels), pace);
 }
 
+/** False if it is known without reading that no series of the windows passes the matchers. */
+export function mayMatch(all: SharedFindings, matchers: readonly Matcher[]): boolean {
+  return all.windows.length > 0 && candidatesOf(all, selectionKey(matchers)).length > 0;
+}
+
 /** The windows in which a series may pass the matchers of that key. */
-function mayMatch(windows: readonly SealedWindow[], key: string): readonly SealedWindow[] {
-  const allLack = windows.length > 1 ? new SharedFinding<true>(windows, key) : undefined;
-  if (allLack?.known === true) return [];
-  const candidates = windows.filter((window) => !window.lacks(key));
-  if (candidates.length === 0) allLack?.keep({ value: true, bytes: 0 });
+function candidatesOf(all: SharedFindings, key: string): readonly SealedWindow[] {
+  if (all.known<true>(key) === true) return [];
+  const candidates = all.windows.filter((window) => !window.lacks(key));
+  if (candidates.length === 0 && all.windows.length > 1) all.keep(key, { value: true, bytes: 0 });
   return candidates;
 }
 

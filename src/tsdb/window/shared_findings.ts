@@ -5,20 +5,33 @@
 import type { Sized } from './byte_cache.ts';
 import type { SealedWindow } from './sealed_window.ts';
 
-export class SharedFinding<T> {
-  readonly #holder: SealedWindow | undefined;
-  readonly #key: string;
+export class SharedFindings {
+  static readonly none: SharedFindings = new SharedFindings([]);
+  readonly windows: readonly SealedWindow[];
+  readonly #prefix: string;
 
-  constructor(windows: readonly SealedWindow[], name: string) {
-    this.#holder = windows[0];
-    this.#key = `+${windows.map(({ source }) => source.id).join()}:${name}`;
+  constructor(windows: readonly SealedWindow[]) {
+    this.windows = windows;
+    this.#prefix = `+${windows.map(({ source }) => source.id).join()}:`;
   }
 
-  get known(): T | undefined {
-    return this.#holder?.source.known<T>(this.#key);
+  /** Of those of `windows` that overlap the range. Most queries read the same ones as the query before. */
+  within(windows: readonly SealedWindow[], fromMs: number, toMs: number): SharedFindings {
+    let same = 0;
+    for (let i = 0; i < windows.length && same >= 0; i++) {
+      const window = windows[i] as SealedWindow;
+      if (window.overlaps(fromMs, toMs)) same = window === this.windows[same] ? same + 1 : -1;
+    }
+    if (same === this.windows.length) return this;
+    if (same === 0) return SharedFindings.none;
+    return new SharedFindings(windows.filter((window) => window.overlaps(fromMs, toMs)));
   }
 
-  keep(finding: Sized<T>): void {
-    void this.#holder?.source.derived(this.#key, async () => finding);
+  known<T>(name: string): T | undefined {
+    return this.windows[0]?.source.known<T>(this.#prefix + name);
+  }
+
+  keep<T>(name: string, finding: Sized<T>): void {
+    void this.windows[0]?.source.derived(this.#prefix + name, async () => finding);
   }
 }

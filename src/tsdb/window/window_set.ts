@@ -17,12 +17,13 @@ import { frameChunk, Section } from './chunk_frame.ts';
 import { epochOf, mergedStream, planCompaction } from './compaction.ts';
 import { isDamage, WindowError, windowErrorCodes } from './errors.ts';
 import { isSameWindow, KeyKind, kindRange, tombstoneKey, windowKey } from './keys.ts';
-import { type Listing, listLabels, listSeries } from './label_lists.ts';
+import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
 import { importedEpoch, joinedWindowMs, tombstonesMax, windowMs } from './limits.ts';
 import { SetGauges, timed, type WindowMetrics } from './metrics.ts';
 import { Pace } from './pace.ts';
 import { SealedWindow } from './sealed_window.ts';
-import { type Overlay, selectWindows } from './select_windows.ts';
+import { mayMatch, type Overlay, selectWindows } from './select_windows.ts';
+import { SharedFindings } from './shared_findings.ts';
 import { covers, createTombstone, encodeTombstone, type Tombstone } from './tombstone.ts';
 import { type Catalog, type Generations, openCatalog } from './window_catalog.ts';
 import { copyOfWindow, isHeadOf, readHead, type WindowCopy, WindowIntake } from './window_copy.ts';
@@ -52,6 +53,8 @@ export class WindowSet {
   readonly #deps: WindowSetDeps;
   #windows: readonly SealedWindow[] = [];
   #tombstones: readonly Tombstone[] = [];
+  /** Of the windows that were read last. */
+  #lastRead = SharedFindings.none;
   #generations: Generations;
   /** Of the window that was asked for last: what is deleted while a window waits for its turn must count that one. */
   #sequence = 0;
@@ -100,9 +103,9 @@ export class WindowSet {
     );
   }
 
-  /** Whether a sample may lie in the range, both ends included. */
-  overlaps(fromMs: number, toMs: number): boolean {
-    return this.#shown.some((window) => window.overlaps(fromMs, toMs));
+  /** Whether a series that passes the matchers may have a sample in the range, both ends included. Reads nothing. */
+  mayMatch(matchers: readonly Matcher[], fromMs: number, toMs: number): boolean {
+    return mayMatch(this.#within(fromMs, toMs), matchers);
   }
 
   /**
@@ -118,8 +121,8 @@ export class WindowSet {
     memory?: PartMemory,
     charge?: ChargeRead,
   ): Promise<SeriesColumns[]> {
-    return this.#reading(fromMs, toMs, (windows, tombstones, pace) =>
-      selectWindows(windows, tombstones, { matchers, fromMs, toMs, overlays, memory, charge }, pace),
+    return this.#reading(fromMs, toMs, (all, tombstones, pace) =>
+      selectWindows(all, tombstones, { matchers, fromMs, toMs, overlays, memory, charge }, pace),
     );
   }
 
@@ -250,7 +253,13 @@ export class WindowSet {
 
   /** Adds the label names or values of `series(...)` to `found`. */
   labels({ name, matchers, fromMs, toMs }: LabelQuery, found: FoundLabels): Promise<void> {
-    return this.#listing(matchers, fromMs, toMs, (listing) => listLabels(name, listing, found));
+    return this.#listing(matchers, fromMs, toMs, (listing, all) => listLabels(name, listing, found, all));
+  }
+
+  /** As `labels`, if that needs no read. Returns whether it did. */
+  addKnownLabels(query: LabelQuery, found: FoundLabels): boolean {
+    const all = this.#within(query.fromMs, query.toMs);
+    return all.windows.length === 0 || (this.#tombstones.length === 0 && addKnownLabels(all, query, found));
   }
 
   /** The most frequent metrics, labels and pairs of the newest window; undefined when there is no window. */
@@ -559,24 +568,31 @@ export class WindowSet {
     return new Pace(this.#deps.clock, this.#deps.breathe);
   }
 
+  #within(fromMs: number, toMs: number): SharedFindings {
+    const all = this.#lastRead.within(this.#shown, fromMs, toMs);
+    // Queries of the head alone would displace it all the time.
+    if (all.windows.length > 0) this.#lastRead = all;
+    return all;
+  }
+
   #reading<T>(
     fromMs: number,
     toMs: number,
-    read: (windows: readonly SealedWindow[], tombstones: readonly Tombstone[], pace: Pace) => Promise<T>,
+    read: (all: SharedFindings, tombstones: readonly Tombstone[], pace: Pace) => Promise<T>,
   ): Promise<T> {
-    const windows = this.#shown.filter((window) => window.overlaps(fromMs, toMs));
+    const all = this.#within(fromMs, toMs);
     const tombstones = this.#tombstones;
-    return this.#holding(windows, (pace) => read(windows, tombstones, pace));
+    return this.#holding(all.windows, (pace) => read(all, tombstones, pace));
   }
 
   #listing<T>(
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
-    list: (listing: Listing) => Promise<T>,
+    list: (listing: Listing, all: SharedFindings) => Promise<T>,
   ): Promise<T> {
-    return this.#reading(fromMs, toMs, (windows, tombstones, pace) =>
-      list({ windows, tombstones, matchers, fromMs, toMs, pace }),
+    return this.#reading(fromMs, toMs, (all, tombstones, pace) =>
+      list({ windows: all.windows, tombstones, matchers, fromMs, toMs, pace }, all),
     );
   }
 
