@@ -37,6 +37,11 @@ const unavailableCodes: ReadonlySet<string> = new Set([
   'stale_table',
   'no_leader',
   'incomplete_answer',
+  'CLUSTER_NO_LEADER',
+  'CLUSTER_PROPOSAL_UNCERTAIN',
+  'CLUSTER_STOPPED',
+  'CLUSTER_PEER_UNAVAILABLE',
+  'CLUSTER_DEADLINE_EXCEEDED',
 ]);
 
 /** The error kind of anything that was thrown: what carries one says so itself. */
