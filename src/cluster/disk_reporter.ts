@@ -90,7 +90,7 @@ export class DiskReporter {
       const { table } = node.state;
       if (table === undefined) this.#settle();
       else if (this.isFresh) {
-        if (isNamed(table, nodeId))
+        if (isReliedOn(table, nodeId))
           log.warn('The data directory is new; restoring its shards from other replicas');
         // Void when the table has changed meanwhile. Where it does not name this node, others may remember one that did.
         await propose({ kind: 'diskLost', nodeId, version: table.version });
@@ -118,8 +118,7 @@ export class DiskReporter {
   }
 }
 
-function isNamed({ shards }: ShardTable, nodeId: string): boolean {
-  return shards.some(({ replicas, inSync, holders }) =>
-    [replicas, inSync, holders].some((nodes) => nodes.includes(nodeId)),
-  );
+/** A node that has just joined may be a replica already, but is in no in-sync set. */
+function isReliedOn({ shards }: ShardTable, nodeId: string): boolean {
+  return shards.some(({ inSync, holders }) => inSync.includes(nodeId) || holders.includes(nodeId));
 }
