@@ -38,6 +38,18 @@ test('series, names and values of all nodes come sorted by bytes and without rep
   assert.deepEqual(instances.values, ['A', 'z', 'é']);
 });
 
+test('the labels of the asking thread are read without a request, and its unreadable shards are named', async () => {
+  const near = cluster();
+  near.nearNode = 'a';
+  assert.deepEqual((await findStrings(near, everything, 'instance', signal)).values, ['A', 'z', 'é']);
+  assert.deepEqual(
+    near.calls.filter((call) => call.startsWith('a ')),
+    ['a near 0'],
+  );
+  near.unreadable.set('a', { shards: [0], reason: 'bad block' });
+  assert.match((await findStrings(near, everything, undefined, signal)).warnings.join(), /bad block/);
+});
+
 test('a limit takes the first in order of all nodes, and tells that there are more', async () => {
   for (const [limit, expected, isCut] of [
     [1, ['A'], true],

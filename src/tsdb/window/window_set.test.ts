@@ -209,6 +209,17 @@ test('names, values and label sets come from the windows in range', async () => 
   assert.deepEqual((await set.series([], 2, 9)).map(String), ['x{z="q"}']);
 });
 
+test('what is known of some windows is not taken for that of as many others', async () => {
+  const set = await openSet();
+  for (const [i, labels] of [a, a, b].entries())
+    await set.seal({ startMs: i * W, epoch: 1, series: [oneSeries(labels, [i * W, 1])] });
+  const ofB = [equal('job', 'b')];
+  await set.select(ofB, 0, W);
+  assert.equal(set.mayMatch(ofB, 0, W), false);
+  assert.equal(set.mayMatch(ofB, W, 2 * W), true);
+  assert.deepEqual(shown(await set.select(ofB, W, 2 * W)), [`up{job="b"} ${2 * W}=1`]);
+});
+
 test('cardinality names the largest metrics, labels and pairs', async () => {
   const set = await openSet();
   const series = Array.from({ length: 50 }, (_, i) =>
