@@ -64,3 +64,20 @@ for (const [type, parse] of [
     );
   });
 }
+
+const pushText = (type: string, lines: string): string =>
+  expose(finish(parseText(Buffer.from(`# TYPE h ${type}\n${lines}\n`))), 'a', 'text').toString();
+
+test('a histogram keeps counts that are not 64-bit integers', () => {
+  for (const count of ['0.5', '2.5', '1e+30', '+Inf', 'NaN', '3']) {
+    const text = pushText('histogram', `h_bucket{le="1"} ${count}\nh_count 7.5\nh_count ${count}`);
+    assert.deepEqual(text.match(/(?<=^h_(bucket|count)\S+ ).*/gm), [count, count, count]);
+  }
+});
+
+test('negative counts, and counts that a summary cannot hold, are refused', () => {
+  assert.throws(() => pushText('histogram', 'h_count -1'), /line 2: negative count for histogram "h"/);
+  assert.throws(() => pushText('histogram', 'h_bucket{le="1"} -0.5'), /negative bucket population for/);
+  for (const count of ['-1', '2.5', '1e30', '+Inf', 'NaN'])
+    assert.throws(() => pushText('summary', `h_count ${count}`), /count for summary "h" is not/);
+});

@@ -3,7 +3,7 @@
  * histograms, refuses a late TYPE line, and requires the final newline.
  */
 import { isUtf8 } from 'node:buffer';
-import { create } from '@bufbuild/protobuf';
+import { clearField, create } from '@bufbuild/protobuf';
 import {
   BucketSchema,
   HistogramSchema,
@@ -128,7 +128,9 @@ function readSample(line: TextLine, families: Families): void {
   const key = isCompound ? JSON.stringify(sortLabels(labels)) : metrics.size;
   const metric = metrics.get(key) ?? { labels: [...labels], values: create(MetricSchema) };
   metrics.set(key, metric);
-  if (isCompound) addPart(metric.values, type, { suffix: name.slice(family.name.length), bound, value });
+  const part = { family: family.name, suffix: name.slice(family.name.length), bound, value };
+  if (type === 'summary') addToSummary(line, metric.values, part);
+  else if (type === 'histogram') addToHistogram(line, metric.values, part);
   else metric.values[type] = create(ValueSchema, { value });
   if (line.isAtEnd) return;
   const timestamp = line.word();
@@ -145,17 +147,40 @@ function takeBound(line: TextLine, labels: Map<string, string>, name: string): n
   return text === undefined ? Number.NaN : line.float(text, `value for '${name}' label`);
 }
 
-function addPart(
-  values: Metric,
-  type: 'summary' | 'histogram',
-  { suffix, bound, value }: { suffix: string; bound: number; value: number },
-): void {
-  const whole = values[type] ?? (type === 'summary' ? create(SummarySchema) : create(HistogramSchema));
-  Object.assign(values, { [type]: whole });
-  const count = Number.isFinite(value) ? BigInt.asUintN(64, BigInt(Math.trunc(value))) : 0n;
-  if (suffix === '_count') whole.sampleCount = count;
-  else if (suffix === '_sum') whole.sampleSum = value;
-  else if (Number.isNaN(bound)) return;
-  else if ('quantile' in whole) whole.quantile.push(create(QuantileSchema, { quantile: bound, value }));
-  else whole.bucket.push(create(BucketSchema, { upperBound: bound, cumulativeCount: count }));
+/** One line of a summary or histogram. */
+interface Part {
+  readonly family: string;
+  readonly suffix: string;
+  readonly bound: number;
+  readonly value: number;
+}
+
+const isUint64 = (value: number): boolean => Number.isInteger(value) && value >= 0 && value < 2 ** 64;
+
+/** Unlike a histogram, a summary has no field for a count that is not an unsigned integer. */
+function addToSummary(line: TextLine, values: Metric, { family, suffix, bound, value }: Part): void {
+  values.summary ??= create(SummarySchema);
+  const { summary } = values;
+  if (suffix === '_sum') summary.sampleSum = value;
+  else if (suffix === '_count') {
+    if (!isUint64(value)) line.fail(`count for summary ${quoteGo(family)} is not an unsigned 64-bit integer`);
+    summary.sampleCount = BigInt(value);
+  } else if (!Number.isNaN(bound)) summary.quantile.push(create(QuantileSchema, { quantile: bound, value }));
+}
+
+function addToHistogram(line: TextLine, values: Metric, { family, suffix, bound, value }: Part): void {
+  values.histogram ??= create(HistogramSchema);
+  const { histogram } = values;
+  if (suffix === '_sum') histogram.sampleSum = value;
+  else if (suffix === '_count') {
+    if (value < 0) line.fail(`negative count for histogram ${quoteGo(family)}`);
+    clearField(histogram, HistogramSchema.field.sampleCount);
+    clearField(histogram, HistogramSchema.field.sampleCountFloat);
+    if (isUint64(value)) histogram.sampleCount = BigInt(value);
+    else histogram.sampleCountFloat = value;
+  } else if (!Number.isNaN(bound)) {
+    if (value < 0) line.fail(`negative bucket population for histogram ${quoteGo(family)}`);
+    const count = isUint64(value) ? { cumulativeCount: BigInt(value) } : { cumulativeCountFloat: value };
+    histogram.bucket.push(create(BucketSchema, { upperBound: bound, ...count }));
+  }
 }

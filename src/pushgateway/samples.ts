@@ -9,11 +9,14 @@ export interface Sample<Value = number> {
   readonly value: Value;
 }
 
+/** A count is in one of two fields. The float may be NaN. */
+const eitherCount = (float: number, integer: bigint): number => (float === 0 ? Number(integer) : float);
+
 export const countOf = (histogram: Histogram): number =>
-  histogram.sampleCountFloat || Number(histogram.sampleCount);
+  eitherCount(histogram.sampleCountFloat, histogram.sampleCount);
 
 export const bucketsOf = ({ bucket }: Histogram): [bound: number, count: number][] =>
-  bucket.map((each) => [each.upperBound, each.cumulativeCountFloat || Number(each.cumulativeCount)]);
+  bucket.map((each) => [each.upperBound, eitherCount(each.cumulativeCountFloat, each.cumulativeCount)]);
 
 /** The lines of the text format. */
 export function classicSamples(type: MetricType, values: Metric): Sample[] {
@@ -40,7 +43,7 @@ export function classicSamples(type: MetricType, values: Metric): Sample[] {
 /** Undefined for a classic histogram. Throws HistogramError. */
 export function nativeHistogram(pushed: Histogram): FloatHistogram | undefined {
   const { schema, zeroThreshold, positiveSpan, negativeSpan } = pushed;
-  const zeroCount = pushed.zeroCountFloat || Number(pushed.zeroCount);
+  const zeroCount = eitherCount(pushed.zeroCountFloat, pushed.zeroCount);
   if (positiveSpan.length + negativeSpan.length === 0 && zeroThreshold === 0 && zeroCount === 0)
     return undefined;
   const isInteger = pushed.sampleCountFloat === 0 && pushed.zeroCountFloat === 0;

@@ -76,6 +76,9 @@ const texts = [
   '# TYPE s summary\ns 1\n',
   '# TYPE h histogram\nh_bucket{le="1.0"} 1\nh_bucket{le="+Inf"} 2000000\nh_sum 3\nh_count 2000000\n',
   '# TYPE h histogram\nh_bucket{le="2"} 2\nh_bucket{le="1"} 1\nh_count 5\n',
+  '# TYPE h histogram\nh_count -1\n',
+  '# TYPE h histogram\nh_bucket{le="1"} -1\n',
+  '# TYPE h histogram\nh_bucket{le="1"} 0.5\nh_bucket{le="2"} 2\nh_count 2.5\n',
   'h_count 1\n# TYPE h histogram\nh_sum 1\n',
   Buffer.from('a{x="\xff"} 1\n', 'latin1'),
 ];
