@@ -6,6 +6,8 @@ const unwantedBytesMax = 128 * 1024;
 
 export interface Answer {
   readonly status: number;
+  /** The reason phrase, one character per byte. HTTP/2 has none. */
+  readonly reason?: string | undefined;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
 }
 

@@ -15,6 +15,7 @@ import {
   RetryableError,
 } from './exchange.ts';
 import { HeadRepair } from './head_repair.ts';
+import { isReadableAnyway, transferEncodingError } from './transfer_encoding.ts';
 
 const http = process.getBuiltinModule('node:http');
 
@@ -77,7 +78,14 @@ export class Http1Connection implements Connection {
         if (!request.writableFinished) this.#socket.destroy();
         reader.end();
       });
-      reader.start({ status: message.statusCode ?? 0, headers: message.headers });
+      const refusal = transferEncodingError(message);
+      if (refusal !== undefined && !isReadableAnyway(message)) reader.fail(refusal);
+      else
+        reader.start({
+          status: message.statusCode ?? 0,
+          reason: message.statusMessage,
+          headers: message.headers,
+        });
     });
     // With a string, Node.js would encode the headers as UTF-8 a second time.
     request.end(typeof body === 'string' ? Buffer.from(body) : body);

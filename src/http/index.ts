@@ -1,6 +1,7 @@
 export { Dialer, isForwarded } from './dialer.ts';
 export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
 export { type Answer, BodyBeginning, type TakeChunk } from './exchange.ts';
+export { HeadRepair } from './head_repair.ts';
 export { hasSecretHeaders, secretHeaders } from './headers.ts';
 export { proxyRules } from './proxy.ts';
 export { requestErrorText } from './request_error.ts';
@@ -13,3 +14,4 @@ export { type AwsSigner, createAwsSigner } from './sigv4.ts';
 export { statusText } from './status.ts';
 export { trustSystemRoots } from './system_roots.ts';
 export { tlsOptions } from './tls.ts';
+export { transferEncodingError } from './transfer_encoding.ts';

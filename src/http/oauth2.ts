@@ -30,6 +30,7 @@ interface Token {
 
 interface Answer {
   readonly status: number;
+  readonly reason: string | undefined;
   readonly contentType: string;
   readonly text: string;
 }
@@ -178,7 +179,7 @@ export class TokenSource {
       const response = await sendAndFollow(request, opened, { followRedirects: true });
       if (body.isCut) throw new Error('the answer is too long');
       const contentType = String(response.headers['content-type'] ?? '');
-      return { status: response.status, contentType, text: body.bytes.toString() };
+      return { status: response.status, reason: response.reason, contentType, text: body.bytes.toString() };
     } catch (cause) {
       throw new Error(`Post "${url}": ${requestErrorText(cause)}`, { cause });
     } finally {
@@ -188,7 +189,7 @@ export class TokenSource {
 
   #tokenOf(answer: Answer): Token {
     if (!isSuccess(answer)) {
-      const status = statusText(answer.status);
+      const status = statusText(answer.status, answer.reason);
       const shown = answer.text.slice(0, shownBytesMax);
       throw new Error(refusalText(answer) ?? `oauth2: cannot fetch token: ${status}\nResponse: ${shown}`);
     }

@@ -4,7 +4,9 @@
  */
 const { STATUS_CODES } = process.getBuiltinModule('node:http');
 
-/** As Go's http.Response.Status has it: `404 Not Found`, or the number alone. */
-export function statusText(code: number): string {
-  return `${code} ${STATUS_CODES[code] ?? ''}`.trimEnd();
+const reasonLengthMax = 256;
+
+/** As Go's http.Response.Status has it: `404 Not Found`, or the number alone. `reason` is the server's own phrase. */
+export function statusText(code: number, reason: string = STATUS_CODES[code] ?? ''): string {
+  return `${code} ${Buffer.from(reason.slice(0, reasonLengthMax), 'latin1').toString().trim()}`.trimEnd();
 }

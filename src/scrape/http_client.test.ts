@@ -214,3 +214,24 @@ test('a proxy is asked by whole URL, except for hosts that need none', async (co
   assert.match((await scrapeOnce('localhost:1', { httpClientConfig })).lastError, /connection refused/);
   assert.deepEqual(seen, ['http://nowhere.invalid:9100/metrics']);
 });
+
+test("errors keep the target's reason phrase, and name an unsupported transfer encoding", async (context) => {
+  const errorOf = async (head: string, body = exposition): Promise<string> => {
+    const response = `HTTP/1.1 ${head}\r\nContent-Type: ${plain['content-type']}\r\n\r\n${body}`;
+    const address = await serve(context, ({ socket }) =>
+      head.includes('close') ? socket.end(response) : socket.write(response),
+    );
+    return (await scrapeOnce(address)).lastError;
+  };
+  const length = `Content-Length: ${exposition.length}`;
+  assert.equal(await errorOf(`500 Gerät down\r\n${length}`), 'server returned HTTP status 500 Gerät down');
+  assert.equal(await errorOf(`500\r\n${length}`), 'server returned HTTP status 500');
+  const encoded = '200 OK\r\nTransfer-Encoding:';
+  assert.match(
+    await errorOf(`${encoded} identity\r\n${length}`),
+    /^Get .* unsupported transfer encoding: "identity"$/,
+  );
+  assert.match(await errorOf(`${encoded} gzip, chunked`, '0\r\n\r\n'), /transfer encoding: "gzip, chunked"$/);
+  assert.equal(await errorOf(`${encoded} identity\r\n${length}\r\nConnection: close`), '');
+  assert.equal(await errorOf(`${encoded} chunked\r\nTransfer-Encoding: chunked`, '0\r\n\r\n'), '');
+});

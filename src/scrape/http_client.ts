@@ -157,7 +157,10 @@ async function fetchBody(
   try {
     const answer = await send({ method: 'GET', url, headers, signal, receive }, config, opened);
     if (answer.status !== 200) {
-      throw new ScrapeError('http_status', `server returned HTTP status ${statusText(answer.status)}`);
+      throw new ScrapeError(
+        'http_status',
+        `server returned HTTP status ${statusText(answer.status, answer.reason)}`,
+      );
     }
     const encoding = String(answer.headers['content-encoding'] ?? '');
     const options = { encoding, bytesExpected: bodyBytesExpected, signal };
