@@ -1,9 +1,13 @@
 /** The samples of one scrape, rendered in the Prometheus text format. */
+import type { Logger } from '../base/index.ts';
+
 export type LabelValues = Readonly<Record<string, string>>;
 
 interface Family {
   readonly type: string;
   readonly help: string;
+  /** The text files that the samples were read from. */
+  readonly files: readonly string[];
   /** Values by series, written as name and labels. */
   readonly samples: Map<string, number>;
 }
@@ -25,14 +29,26 @@ function valueText(value: number): string {
   return value === Number.NEGATIVE_INFINITY ? '-Inf' : String(value);
 }
 
+/** What the series of a summary or histogram append to the family's name. */
+const suffixes: Readonly<Record<string, readonly string[]>> = {
+  summary: ['_sum', '_count'],
+  histogram: ['_sum', '_count', '_bucket'],
+};
+
 export class Exposition {
   readonly #families = new Map<string, Family>();
+  readonly #files: readonly string[];
+
+  /** `file` is the text file that the samples are read from. */
+  constructor(file?: string) {
+    this.#files = file === undefined ? [] : [file];
+  }
 
   /** Returns the samples of a family, which is created if needed. `help` is already escaped. */
   family(name: string, type: string, help: string): Map<string, number> {
     let family = this.#families.get(name);
     if (family === undefined) {
-      family = { type, help, samples: new Map() };
+      family = { type, help, files: this.#files, samples: new Map() };
       this.#families.set(name, family);
     }
     return family.samples;
@@ -51,20 +67,38 @@ export class Exposition {
     this.family(name, 'untyped', help).set(seriesText(name, labels), value);
   }
 
-  /** Adds the series that are not here yet. Throws, and adds nothing, if a family has another type. */
-  merge(other: Exposition): void {
-    for (const [name, { type }] of other.#families) {
-      const known = this.#families.get(name)?.type ?? type;
-      if (known !== type) throw new Error(`metric ${name} has both type ${known} and type ${type}`);
-    }
+  /** Adds the series that are not here yet. A family that conflicts with one that is here is logged and left out. */
+  merge(other: Exposition, log: Logger): void {
     for (const [name, family] of other.#families) {
+      const { type, files, samples } = family;
+      const rival = this.#conflictingName(name, type);
+      if (rival !== undefined) {
+        const conflict = `${this.#families.get(rival)?.type} ${rival}`;
+        log.error(
+          { metric: name, type, files, conflict },
+          'Metric conflicts with the type of another metric; dropping its series',
+        );
+        continue;
+      }
       const own = this.#families.get(name);
       // `other` can be shared between scrapes, so its samples are never changed.
       this.#families.set(
         name,
-        own ? { ...own, samples: new Map([...family.samples, ...own.samples]) } : family,
+        own
+          ? { ...own, files: [...own.files, ...files], samples: new Map([...samples, ...own.samples]) }
+          : family,
       );
     }
+  }
+
+  /** The family that has this name with another type, or whose series would have the same names. */
+  #conflictingName(name: string, type: string): string | undefined {
+    const own = this.#families.get(name);
+    if (own !== undefined) return own.type === type ? undefined : name;
+    const base = name.slice(0, name.lastIndexOf('_'));
+    const parent = this.#families.get(base);
+    if (parent !== undefined && suffixes[parent.type]?.includes(name.slice(base.length))) return base;
+    return suffixes[type]?.map((suffix) => name + suffix).find((part) => this.#families.has(part));
   }
 
   toString(): string {

@@ -72,9 +72,11 @@ function createRoutes(name: string, instance: ExporterInstance, flags: Flags, ve
   routes.set('/-/healthy', () => 'Healthy');
   if (instance.reload) routes.set('/-/reload', enableReload(name, instance.reload, status, log));
   return routes.set(path, async (request) => {
-    const out = (await instance.collect?.(request)) ?? new Exposition();
-    out.merge(status);
+    const collected = await instance.collect?.(request);
+    const out = new Exposition();
+    out.merge(status, log);
     if (!flags.isOn('web.disable-exporter-metrics')) addProcessMetrics(out);
+    if (collected !== undefined) out.merge(collected, log);
     return out;
   });
 }

@@ -46,22 +46,23 @@ function isolate(name: string, collector: Collector, host: Host): Run {
       })
       .catch((error: unknown) => error);
     return (out) => {
-      let success = 1;
-      try {
-        if (!(result instanceof Exposition)) throw result;
-        out.merge(result);
-      } catch (error) {
-        success = 0;
-        const level = noDataCodes.includes((error as NodeJS.ErrnoException).code) ? 'debug' : 'error';
-        host.log[level]({ ...labels, err: errorText(error) }, 'Collector failed');
-      }
       out.set(
         'node_scrape_collector_duration_seconds',
         'Duration of the collector.',
         seconds ?? elapsed(),
         labels,
       );
-      out.set('node_scrape_collector_success', 'Whether the collector succeeded.', success, labels);
+      out.set(
+        'node_scrape_collector_success',
+        'Whether the collector succeeded.',
+        Number(result instanceof Exposition),
+        labels,
+      );
+      if (result instanceof Exposition) out.merge(result, host.log);
+      else {
+        const level = noDataCodes.includes((result as NodeJS.ErrnoException).code) ? 'debug' : 'error';
+        host.log[level]({ ...labels, err: errorText(result) }, 'Collector failed');
+      }
     };
   };
 }
@@ -92,7 +93,11 @@ export const nodeExporter: Exporter = {
     const path = (name: string): string => flags.text(`path.${name}`).replace(/\/+$/, '');
     const host = { proc: path('procfs'), sys: path('sysfs'), root: path('rootfs'), flags, log };
     const enabled = new Map<string, Run>();
-    for (const [name, collector] of Object.entries(available)) {
+    // Text files come last, so that a conflict costs their series and not those of another collector.
+    const collectors = Object.entries(available).sort(
+      ([a], [b]) => Number(a === 'textfile') - Number(b === 'textfile'),
+    );
+    for (const [name, collector] of collectors) {
       const flag = `collector.${name}`;
       const isEnabled = flags.isGiven(flag) ? flags.isOn(flag) : !flags.isOn('collector.disable-defaults');
       if (isEnabled) enabled.set(name, isolate(name, collector, host));

@@ -27,8 +27,9 @@ function parseSample(line: string) {
 }
 
 /** Throws an error that names the line. */
-export function parseTextFormat(text: string, defaultHelp: string): Exposition {
-  const out = new Exposition();
+export function parseTextFormat(text: string, file: string): Exposition {
+  const out = new Exposition(file);
+  const defaultHelp = `Metric read from ${file.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}`;
   const typeOf = new Map<string, string>();
   const helpOf = new Map<string, string>();
   const addComment = (line: string): void => {

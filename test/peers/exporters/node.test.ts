@@ -165,3 +165,22 @@ test('an unsupported collector or option is an error that names it', async () =>
   await assertRefuses(['node', '--collector.systemd'], /systemd collector is not supported/);
   await assertRefuses(['node', '--collector.cpu.info'], /unknown option '--collector.cpu.info'/);
 });
+
+test('a type conflict drops only the conflicting series of a text file', async (context) => {
+  const directory = writeFiles(context, {
+    'a.prom':
+      'node_load1 99\nnode_time_seconds 99\nnode_exporter_build_info 99\nx 1\n# TYPE s summary\ns_count 1\n',
+    'b.prom': '# TYPE x counter\nx{f="b"} 99\ns_count{f="b"} 99\nnode_textfile_scrape_error 99\nother 2\n',
+  });
+  const exporter = await startExporter(context, 'ours', 'node', [
+    ...only('loadavg', 'textfile', 'time'),
+    `--collector.textfile.directory=${directory}`,
+  ]);
+  const { values, text } = await scrape(`${exporter.url}/metrics`);
+  assert.doesNotMatch(text, /^(?!process_)\w.* 99$/m);
+  assert.deepEqual(
+    ['x', 's_count', 'other', 'node_textfile_scrape_error'].map((series) => values.get(series)),
+    [1, 1, 2, 0],
+  );
+  assert.ok(values.has('node_load1') && values.has('node_time_seconds'));
+});

@@ -7,15 +7,19 @@ import { parseTextFormat } from '../text_format.ts';
 
 const fileMebibytesMax = 64;
 
-async function addFile(out: Exposition, file: string): Promise<void> {
+/** Returns the file's metrics, and adds its modification time to `out`. */
+async function readMetrics(out: Exposition, file: string): Promise<Exposition> {
   const stats = await stat(file);
   if (!stats.isFile()) throw new Error('not a regular file');
   if (stats.size > fileMebibytesMax * 2 ** 20) throw new Error(`larger than ${fileMebibytesMax} MiB`);
-  const help = `Metric read from ${file.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')}`;
-  out.merge(parseTextFormat(new TextDecoder('utf-8', { fatal: true }).decode(await readFile(file)), help));
+  const metrics = parseTextFormat(
+    new TextDecoder('utf-8', { fatal: true }).decode(await readFile(file)),
+    file,
+  );
   out.set('node_textfile_mtime_seconds', 'Modification time of the file.', Math.floor(stats.mtimeMs / 1000), {
     file,
   });
+  return metrics;
 }
 
 async function expand(pattern: string): Promise<string[]> {
@@ -30,7 +34,7 @@ export const textfile: Collector =
     let hasFailed = false;
     const skip =
       (path: string) =>
-      (error: unknown): string[] => {
+      (error: unknown): never[] => {
         hasFailed = true;
         log.error({ path, err: error }, 'Failed to read textfile metrics; skipping them');
         return [];
@@ -38,10 +42,12 @@ export const textfile: Collector =
     const directories = await Promise.all(
       flags.list('collector.textfile.directory').filter(Boolean).map(expand),
     );
+    const parsed: Exposition[] = [];
     for (const directory of directories.flat()) {
       for (const name of await readdir(directory).catch(skip(directory))) {
         const file = join(directory, name);
-        if (name.endsWith('.prom')) await addFile(out, file).catch(skip(file));
+        if (name.endsWith('.prom'))
+          await readMetrics(out, file).then((metrics) => parsed.push(metrics), skip(file));
       }
     }
     out.set(
@@ -49,4 +55,5 @@ export const textfile: Collector =
       'Whether a file or directory could not be read.',
       Number(hasFailed),
     );
+    for (const metrics of parsed) out.merge(metrics, log);
   };
