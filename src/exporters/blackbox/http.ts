@@ -155,11 +155,11 @@ async function sendAndFollow(probe: Probe, config: Settings) {
       body,
     });
     const [location] = [301, 302, 303, 307, 308].includes(response.status) ? response.header('location') : [];
-    if (location === undefined) return response;
+    if (location === undefined) return { ...response, isRedirect: false };
     if (!client.followRedirects || config.noRedirects || redirects === redirectsMax) {
       probe.log('Not following the redirect');
       setRedirects(redirects + 1);
-      return response;
+      return { ...response, isRedirect: true };
     }
     for (const cookie of response.header('set-cookie'))
       jar.set(cookie.replace(/=.*/, ''), cookie.replace(/;.*/, ''));
@@ -238,7 +238,10 @@ async function run(probe: Probe, config: Settings): Promise<void> {
     'Last-Modified, in Unix time.',
     Date.parse(header('last-modified')[0] ?? '') / 1000,
   );
-  const body = await probe.timed('transfer', () => readBody(response, config, setBodyLength));
+  // The original discards the body of a redirect that it does not follow.
+  const body = response.isRedirect
+    ? ''
+    : await probe.timed('transfer', () => readBody(response, config, setBodyLength));
   const isValid =
     config.statuses.length > 0 ? config.statuses.includes(status) : status >= 200 && status < 300;
   if (!isValid)

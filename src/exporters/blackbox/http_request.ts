@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
+import { HeadRepair, transferEncodingError } from '../../http/index.ts';
 import type { Probe } from './probe.ts';
 
 export interface ProbeRequest {
@@ -31,13 +32,18 @@ export function requestHttp1(
     value,
   ]);
   return new Promise((resolve, reject) => {
-    const respond = (response: IncomingMessage): void =>
-      resolve({
-        status: response.statusCode ?? 0,
-        version: response.httpVersion,
-        header: (name) => response.headersDistinct[name] ?? [],
-        body: response,
-      });
+    const respond = (response: IncomingMessage): void => {
+      const refusal = transferEncodingError(response);
+      if (refusal !== undefined) reject(refusal);
+      else
+        resolve({
+          status: response.statusCode ?? 0,
+          version: response.httpVersion,
+          header: (name) => response.headersDistinct[name] ?? [],
+          body: response,
+        });
+    };
+    const head = new HeadRepair();
     process
       .getBuiltinModule('node:http')
       .request(
@@ -51,6 +57,7 @@ export function requestHttp1(
         },
         respond,
       )
+      .on('socket', () => socket.prependListener('data', (bytes: Buffer) => head.apply(bytes)))
       .on('upgrade', respond)
       .on('error', reject)
       .end(body);

@@ -14,10 +14,19 @@ import { firstIdentity } from '../../../src/http/testing/identities.ts';
 import { type Cleanup, freePorts } from '../programs.ts';
 import { listenOnLoopback } from './harness.ts';
 
+const rawHeads: Readonly<Record<string, string>> = {
+  '/two-lengths': '200 OK\r\nContent-Length: 5',
+  '/blank-in-name': '200 OK\r\nX Bad: a',
+  '/identity': '200 OK\r\nTransfer-Encoding: identity',
+  '/moved': '302 Found\r\nLocation: /',
+};
+
 const website: RequestListener = async (request, response) => {
   const { url = '', method, headers } = request;
   const redirect = (location: string) =>
     response.writeHead(302, { location, 'set-cookie': 'seen=1', 'content-length': 0 }).end();
+  if (url in rawHeads)
+    return request.socket.end(`HTTP/1.1 ${rawHeads[url]}\r\nContent-Length: 5\r\n\r\nhello`);
   if (url === '/hang') return undefined;
   if (url === '/reset') return request.socket.destroy();
   if (url === '/loop') return redirect(url);
