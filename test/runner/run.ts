@@ -6,7 +6,7 @@ import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type FileResult, runFile } from './run_file.ts';
-import { coresFor, testFiles } from './tiers.ts';
+import { coresFor, runsInBackground, testFiles } from './tiers.ts';
 
 const slowestShown = 15;
 /** `--no-skips` tolerates what no installation can provide: a privilege, or IPv6. */
@@ -35,21 +35,30 @@ process.env['NODE_COMPILE_CACHE'] ??= resolve('node_modules/.cache/tests');
 
 async function runAll(files: readonly string[]): Promise<FileResult[]> {
   const results: FileResult[] = [];
+  const run = async (file: string, isInBackground: boolean): Promise<void> => {
+    const result = await runFile(file, isInBackground);
+    results.push(result);
+    print(`[${results.length}/${files.length}] ${file}\n${result.report}`);
+  };
+  const background = files.filter(runsInBackground);
+  const runBackground = async (): Promise<void> => {
+    for (let file = background.shift(); file !== undefined; file = background.shift()) await run(file, true);
+  };
+  const firstLane = runBackground();
   const running = new Set<Promise<void>>();
   let freeCores = cores;
-  for (const file of files) {
+  for (const file of files.filter((one) => !runsInBackground(one))) {
     const needed = Math.min(cores, coresFor(file));
     while (needed > freeCores) await Promise.race(running);
     freeCores -= needed;
-    const done = runFile(file).then((result) => {
-      results.push(result);
-      print(`[${results.length}/${files.length}] ${file}\n${result.report}`);
+    const done = run(file, false).then(() => {
       freeCores += needed;
       running.delete(done);
     });
     running.add(done);
   }
-  await Promise.all(running);
+  const moreLanes = Array.from({ length: Math.floor(cores) - 1 }, runBackground);
+  await Promise.all([...running, firstLane, ...moreLanes]);
   return results;
 }
 

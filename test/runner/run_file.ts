@@ -5,6 +5,8 @@ import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 
 const fileDeadlineMs = 15 * 60_000;
+const backgroundDeadlineMs = 45 * 60_000;
+const lowestPriority = `--import=data:text/javascript,process.getBuiltinModule('node:os').setPriority(19)`;
 const reasonLengthMax = 2_000;
 
 // Each concurrent run listens for the end of the process.
@@ -26,11 +28,12 @@ function reasonOf(error: Error): string {
   return reason.slice(0, reasonLengthMax).replace(/^/gm, '    ');
 }
 
-export async function runFile(file: string): Promise<FileResult> {
+export async function runFile(file: string, isInBackground: boolean): Promise<FileResult> {
   const startedMs = performance.now();
   const events: TestEvent[] = await run({
     files: [file],
-    signal: AbortSignal.timeout(fileDeadlineMs),
+    execArgv: isInBackground ? [lowestPriority] : [],
+    signal: AbortSignal.timeout(isInBackground ? backgroundDeadlineMs : fileDeadlineMs),
   }).toArray();
   const passes = events.flatMap(({ type, data }) => (type === 'test:pass' ? [data] : []));
   const skips = passes.filter(({ skip }) => skip !== undefined && skip !== false);

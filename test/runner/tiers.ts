@@ -42,11 +42,18 @@ const alone = [
   'test/peers/{scrape_scripts,side_by_side}.test.ts',
 ];
 
+/** These only compute, in virtual time, so no neighbour can fail them. */
+const computing = ['test/simulation/**'];
+
 const matches = (file: string, patterns: readonly string[]): boolean =>
   patterns.some((pattern) => matchesGlob(file, pattern));
 
 export const tierOf = (file: string): Tier =>
   matches(file, quick) && !matches(file, slow) ? 'quick' : 'slow';
+
+/** Such files run one after the other at the lowest priority, on the CPU time that the others leave. */
+export const runsInBackground = (file: string): boolean =>
+  tierOf(file) === 'slow' && matches(file, computing);
 
 export function coresFor(file: string): number {
   if (matches(file, alone)) return Number.POSITIVE_INFINITY;
