@@ -6,10 +6,16 @@
 const lineFeed = 0x0a;
 
 export class HeadRepair {
+  readonly #dropsIdentity: boolean;
   /** The first bytes of the line that the last read left incomplete. */
   #partial = '';
   #isDone = false;
   #contentLength: string | undefined;
+
+  /** `dropsIdentity` also hides `Transfer-Encoding: identity`, which means no encoding and which Go refuses. */
+  constructor(dropsIdentity = false) {
+    this.#dropsIdentity = dropsIdentity;
+  }
 
   /** To be called with each read of one response. */
   apply(bytes: Buffer): void {
@@ -31,6 +37,7 @@ export class HeadRepair {
   /** Keeps the line's length. */
   #repair(line: string): string {
     if (line.startsWith('HTTP/')) return line.replace(/^(\S+ )( +)(\d{3})/, '$1$3$2');
+    if (this.#dropsIdentity && /^transfer-encoding:\s*identity\s*$/i.test(line)) return `_${line.slice(1)}`;
     const length = /^content-length:\s*(\d+)\s*$/i.exec(line)?.[1];
     if (length === undefined) return line.replace(/^[\w-]+ [\w -]*:/, (name) => name.replaceAll(' ', '_'));
     if (length === this.#contentLength) return `_${line.slice(1)}`;

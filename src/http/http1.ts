@@ -42,7 +42,7 @@ export class Http1Connection implements Connection {
     socket.on('data', (bytes: Buffer) => {
       // Bytes that nobody requested, such as a 408 before the server hangs up, must not become the next response.
       if (!this.#isBusy) socket.destroy();
-      this.#head ??= new HeadRepair();
+      this.#head ??= new HeadRepair(true);
       this.#head.apply(bytes);
     });
   }

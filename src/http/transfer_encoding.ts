@@ -15,12 +15,7 @@ export function transferEncodingError(message: IncomingMessage): Error | undefin
   return new Error(`net/http: HTTP/1.x transport connection broken: ${reason}`);
 }
 
-/** Whether a response that Go refuses still has an unencoded body that ends with a last chunk or the connection. Release 0.1.0 read those. */
+/** Whether a response that Go refuses is plainly chunked all the same. Release 0.1.0 read those. */
 export function isReadableAnyway({ headers }: IncomingMessage): boolean {
-  const encoding = headers['transfer-encoding'] ?? '';
-  return (
-    /^((identity|chunked), *)+chunked$/i.test(encoding) ||
-    (/^identity$/i.test(encoding) &&
-      (headers['content-length'] === undefined || /\bclose\b/i.test(headers.connection ?? '')))
-  );
+  return /^((identity|chunked), *)+chunked$/i.test(headers['transfer-encoding'] ?? '');
 }

@@ -227,10 +227,7 @@ test("errors keep the target's reason phrase, and name an unsupported transfer e
   assert.equal(await errorOf(`500 Gerät down\r\n${length}`), 'server returned HTTP status 500 Gerät down');
   assert.equal(await errorOf(`500\r\n${length}`), 'server returned HTTP status 500');
   const encoded = '200 OK\r\nTransfer-Encoding:';
-  assert.match(
-    await errorOf(`${encoded} identity\r\n${length}`),
-    /^Get .* unsupported transfer encoding: "identity"$/,
-  );
+  assert.equal(await errorOf(`${encoded} identity\r\n${length}`), '');
   assert.match(await errorOf(`${encoded} gzip, chunked`, '0\r\n\r\n'), /transfer encoding: "gzip, chunked"$/);
   assert.equal(await errorOf(`${encoded} identity\r\n${length}\r\nConnection: close`), '');
   assert.equal(await errorOf(`${encoded} chunked\r\nTransfer-Encoding: chunked`, '0\r\n\r\n'), '');
