@@ -8,3 +8,4 @@ export { QuorumWatch } from './quorum_watch.ts';
 export { capacityProblems, featureMark, hasFeatureMark, isReplicated } from './replication.ts';
 export { ReplicatedRuleState, type RuleStateDeps } from './rule_state.ts';
 export { SilenceStore } from './silence_store.ts';
+export { SilentLeader } from './silent_leader.ts';

@@ -34,6 +34,7 @@ const unavailableCodes: ReadonlySet<string> = new Set([
   'mailbox_full',
   'actor_stopped',
   'actor_link_lost',
+  'actor_not_found',
   'stale_table',
   'no_leader',
   'incomplete_answer',

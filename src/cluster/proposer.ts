@@ -69,7 +69,10 @@ export class Proposer {
       );
     }
     if (outcome === 'no_leader') {
-      throw new ProposalError(proposalErrorCodes.noLeader, `no leader accepted the ${command.kind} command`);
+      throw new ProposalError(
+        proposalErrorCodes.noLeader,
+        `no leader accepted the ${command.kind} command: the cluster may have no quorum`,
+      );
     }
   }
 

@@ -29,6 +29,7 @@ class World {
   standIn: string | undefined;
   readonly hooks = new Map<string, ClusterHooks>();
   resends = 0;
+  readonly transfers: string[] = [];
 
   node(id: string, isConfigured = true, onQuorumLoss: 'notify' | 'hold' = 'notify'): AlertService {
     const { scheduler } = this;
@@ -50,6 +51,7 @@ class World {
         },
         keyed: () => ({ get: () => undefined, entries: () => [] }),
         propose: async () => undefined,
+        transferLeadership: async (to) => void this.transfers.push(to),
       },
       quorum: { mayActAlone: true, onChange: () => undefined },
       onQuorumLoss,
@@ -121,6 +123,25 @@ test('a node without alertmanager.yml posts to a leader that has one, and tells 
   bare.elect('c');
   await bare.post(c);
   await bare.post(d);
+});
+
+test('a node with alertmanager.yml reports a leader without one, and asks for the leadership', async () => {
+  const world = new World();
+  const a = world.node('a');
+  world.node('b', false);
+  world.elect('b');
+  for (let i = 0; i < 2; i++)
+    await assert.rejects(world.post(a), {
+      code: 'no_leader',
+      message: /the leader, b, sends no notifications/,
+    });
+  assert.deepEqual(world.transfers, ['a']);
+  assert.deepEqual(
+    a.silentLeader.problems().map(({ code }) => code),
+    ['alert_leader_silent'],
+  );
+  world.elect('a');
+  assert.deepEqual(a.silentLeader.problems(), []);
 });
 
 test('alerts that are posted during an election reach the one who wins it', async () => {

@@ -17,6 +17,7 @@ import {
   NotifierTerm,
   type QuorumWatch,
   restoreLog,
+  SilentLeader,
   viewOf,
 } from '../../alerting/index.ts';
 import {
@@ -64,6 +65,7 @@ export interface AlertServiceDeps {
     | 'supports'
     | 'table'
     | 'member'
+    | 'transferLeadership'
   >;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
   /** In place of the configured integrations. */
@@ -100,9 +102,11 @@ export class AlertService {
   #isStopping = false;
   readonly #handoff: LeaderHandoff;
   readonly history: NotificationHistory;
+  readonly silentLeader: SilentLeader;
 
   constructor(deps: AlertServiceDeps) {
     this.#deps = deps;
+    this.silentLeader = new SilentLeader(deps);
     this.history = new NotificationHistory(deps.cluster, deps.clock, deps.retentionMs ?? entryRetentionMs);
     this.#handoff = new LeaderHandoff({
       hasLeader: () => !this.#isStopping && deps.cluster.leader() !== undefined,
@@ -256,9 +260,14 @@ export class AlertService {
   async post(alerts: unknown, fence?: ShardFence): Promise<void> {
     const isConfigured = this.#dispatching !== undefined;
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
+    const leader = this.#deps.cluster.leader();
     try {
       await this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, fence, replyTo }), isConfigured);
+      this.silentLeader.clear();
     } catch (error) {
+      const lacksDispatcher = error instanceof CodedError && error.code === runtimeErrorCodes.notFound;
+      if (isConfigured && lacksDispatcher && leader !== undefined && leader === this.notifier)
+        throw this.silentLeader.found(leader);
       // The leader dispatches nothing either: nobody is to be told.
       if (isConfigured || !isLeaderless(error)) throw error;
     }

@@ -50,7 +50,11 @@ export function wireAlerting(
     metrics: createAlertmanagerMetrics(registry),
     resendAlerts: () => rules.resendAlerts(),
   });
-  cluster.problems.watch(() => [...quorum.problems(), ...capacityProblems(cluster)]);
+  cluster.problems.watch(() => [
+    ...quorum.problems(),
+    ...capacityProblems(cluster),
+    ...alerts.silentLeader.problems(),
+  ]);
   context.onStop(
     cluster.subscribe({ onMembers: () => rules.followUpgrade(), onEntries: () => rules.followUpgrade() }),
   );
