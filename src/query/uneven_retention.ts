@@ -5,6 +5,8 @@ export interface UnevenRetention {
   readonly nodeId: string;
   readonly fromMs: number;
   readonly toMs: number;
+  /** Set if the node's limits have been raised, so that it would keep some of them now. Differs for each such event. */
+  readonly refillMark?: number;
 }
 
 export function retentionWarnings(

@@ -21,7 +21,7 @@ class Replica {
   readonly control = new TestInbox<ControlMessage>('/control');
   readonly mended: string[] = [];
   readonly registry = new Registry();
-  expiredBeforeMs = Number.NEGATIVE_INFINITY;
+  retainedFromMs = Number.NEGATIVE_INFINITY;
   samples = new Map<number, number>();
   readonly comparisons: Comparisons;
 
@@ -38,7 +38,7 @@ class Replica {
       {
         isMine: () => true,
         host: async () => undefined,
-        expiredBeforeMs: async () => this.expiredBeforeMs,
+        retainedFromMs: async () => this.retainedFromMs,
         store: () => ({ select, stats: () => undefined }) as unknown as ShardStore,
       },
       {
@@ -136,8 +136,8 @@ test('samples that either replica has expired are no difference; newer ones are'
     const replicas = pair();
     const [[a, b], expired] = [replicas, replicas[side]];
     const nowMs = a.scheduler.clock.nowMs();
-    expired.expiredBeforeMs = nowMs - 60 * minuteMs;
-    expired.samples = new Map([...expired.samples].filter(([time]) => time >= expired.expiredBeforeMs));
+    expired.retainedFromMs = nowMs - 60 * minuteMs;
+    expired.samples = new Map([...expired.samples].filter(([time]) => time >= expired.retainedFromMs));
     b.samples.delete(nowMs - 30 * minuteMs);
     await compare(a, b, 10 * minuteMs);
     assert.deepEqual(a.mended, ['0 b']);
@@ -167,7 +167,7 @@ test('a shard has the same digest however its samples came and lie', async () =>
         {
           isMine: () => true,
           host: async () => undefined,
-          expiredBeforeMs: async () => Number.NEGATIVE_INFINITY,
+          retainedFromMs: async () => Number.NEGATIVE_INFINITY,
           store: () => store,
         },
         {

@@ -54,7 +54,7 @@ interface Progress {
   notBeforeMs: number;
 }
 
-type Shards = Pick<HostedShards, 'isMine' | 'store' | 'expiredBeforeMs'> & {
+type Shards = Pick<HostedShards, 'isMine' | 'store' | 'retainedFromMs'> & {
   host(shard: number): Promise<unknown>;
 };
 
@@ -119,18 +119,18 @@ export class Comparisons {
     const { epoch, inSync = [] } = table.shards[request.shard] ?? {};
     const isComparable = epoch === request.epoch && inSync.includes(self);
     if (!isComparable) return encodeDigest(undefined);
-    const expiredBeforeMs = await this.#hosted.expiredBeforeMs(request.shard);
-    if (request.fromMs < expiredBeforeMs) return encodeExpiry(expiredBeforeMs);
+    const retainedFromMs = await this.#hosted.retainedFromMs(request.shard);
+    if (request.fromMs < retainedFromMs) return encodeExpiry(retainedFromMs);
     return encodeDigest(await this.#digest(request));
   }
 
   /**
    * The nodes whose samples differ from this one's, each with a text that stays the same while the difference does. What
-   * any replica has expired is left out. Rejects when a node cannot be compared now.
+   * any replica's retention does not keep is left out. Rejects when a node cannot be compared now.
    */
   async differences(range: DigestRequest, nodes: readonly string[]): Promise<Map<string, string>> {
-    const expiredBeforeMs = Math.ceil(await this.#hosted.expiredBeforeMs(range.shard));
-    const request = { ...range, fromMs: Math.max(range.fromMs, expiredBeforeMs + expiryMarginMs) };
+    const retainedFromMs = Math.ceil(await this.#hosted.retainedFromMs(range.shard));
+    const request = { ...range, fromMs: Math.max(range.fromMs, retainedFromMs + expiryMarginMs) };
     const found = new Map<string, string>();
     if (request.fromMs > request.toMs || nodes.length === 0) return found;
     const [mine, ...responses] = await Promise.all([

@@ -162,10 +162,10 @@ export class HostedShards {
     return [...this.#directories.values()];
   }
 
-  /** Retention has deleted no sample of the shard at or after this time. */
-  async expiredBeforeMs(shard: number): Promise<number> {
+  /** The node's present retention limits keep no older sample of the shard. */
+  async retainedFromMs(shard: number): Promise<number> {
     const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
-    return (await directory?.retentionStatus())?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
+    return (await directory?.retentionStatus())?.retainedFromMs ?? Number.NEGATIVE_INFINITY;
   }
 
   isMine(shard: number): boolean {

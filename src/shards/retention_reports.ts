@@ -8,6 +8,7 @@ export interface RetentionReport {
   readonly bytes: number;
   readonly confirmedMs: number;
   readonly expiredBeforeMs: number;
+  readonly retainedFromMs: number;
   readonly oldestMs: readonly (readonly [shard: number, timeMs: number])[];
 }
 
@@ -15,11 +16,12 @@ const finite = (timeMs: number): number =>
   Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, timeMs));
 
 export async function retentionReport(directory: StoreDirectory): Promise<RetentionReport> {
-  const { bytes, confirmedMs, expiredBeforeMs, oldestMs } = await directory.retentionStatus();
+  const { bytes, confirmedMs, expiredBeforeMs, retainedFromMs, oldestMs } = await directory.retentionStatus();
   return {
     bytes,
     confirmedMs: finite(confirmedMs),
     expiredBeforeMs: finite(expiredBeforeMs),
+    retainedFromMs: finite(retainedFromMs),
     oldestMs: Array.from(oldestMs, ([shard, timeMs]) => [shard, finite(timeMs)]),
   };
 }
@@ -30,20 +32,22 @@ export function unevenRetention(
   reports: ReadonlyMap<string, readonly RetentionReport[]>,
 ): UnevenRetention[] {
   const replicas = [...reports].flatMap(([nodeId, stores]) =>
-    stores.flatMap(({ oldestMs, expiredBeforeMs }) =>
-      oldestMs.map(([shard, timeMs]) => ({ nodeId, shard, timeMs, expiredBeforeMs })),
+    stores.flatMap(({ oldestMs, expiredBeforeMs, retainedFromMs }) =>
+      oldestMs.map(([shard, timeMs]) => ({ nodeId, shard, timeMs, expiredBeforeMs, retainedFromMs })),
     ),
   );
   const inSync = replicas.filter(({ nodeId, shard }) => table.shards[shard]?.inSync.includes(nodeId));
   const ranges = new Map<string, UnevenRetention>();
   for (const ofShard of Map.groupBy(inSync, ({ shard }) => shard).values()) {
     const fromMs = Math.min(...ofShard.map(({ timeMs }) => timeMs));
-    for (const { nodeId, timeMs, expiredBeforeMs } of ofShard) {
-      const toMs = Math.min(timeMs, expiredBeforeMs);
+    for (const { nodeId, timeMs, expiredBeforeMs, retainedFromMs } of ofShard) {
+      const toMs = Math.min(timeMs, Math.max(expiredBeforeMs, retainedFromMs));
       if (toMs <= fromMs) continue;
-      const known = ranges.get(nodeId) ?? { fromMs, toMs };
+      const known: UnevenRetention = ranges.get(nodeId) ?? { nodeId, fromMs, toMs };
+      const isRefillable = toMs > retainedFromMs;
       ranges.set(nodeId, {
-        nodeId,
+        ...known,
+        ...(isRefillable && { refillMark: Math.max(expiredBeforeMs, known.refillMark ?? expiredBeforeMs) }),
         fromMs: Math.min(fromMs, known.fromMs),
         toMs: Math.max(toMs, known.toMs),
       });

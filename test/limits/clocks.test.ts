@@ -73,4 +73,12 @@ test('in a cluster, a wrong clock and uneven retention are reported and cost no 
       },
     );
   }
+
+  await outlier.start(retention);
+  for (const { url } of nodes) {
+    await until('the corrected node has its samples back', deadlineMs, async () => {
+      const { data, warnings } = await query(url, countMonth);
+      return (data.result[0]?.value[1] === '1200' && warnings === undefined) || undefined;
+    });
+  }
 });

@@ -1,7 +1,7 @@
 /** Node processes whose flags can change between starts and whose wall clock can be set, with targets and rules. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -35,6 +35,10 @@ export class TestNode {
   /** A flag for a configuration without targets and rules, whose samples would make older ones out of bounds. */
   get idle(): string {
     return `--config.file=${join(this.#path, '../idle.yml')}`;
+  }
+
+  get log(): string {
+    return readFileSync(`${this.#path}.log`, 'utf8');
   }
 
   setClock(offsetMs: number): void {

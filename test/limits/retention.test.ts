@@ -14,6 +14,7 @@ test('the default retention applies only when neither a time nor a size is set, 
   await node.start(node.idle, ...zero);
   // The block that contains the boundary stays.
   assert.ok([15, 16].includes(await node.value(countMonth)));
+  assert.match(node.log, /Retention deleted old samples.* before=\S+ retentionTime=15d/);
   assert.equal(await write(node.url, samples('after', [Date.now() - 1000])), 204);
   assert.equal(await node.value('count(after)'), 1);
 

@@ -84,7 +84,13 @@ export class Scrub {
     if (nodes.length === 0) return [];
     const toMs = Math.floor(clock.nowMs()) - settleMs[this.isRequested ? 'requested' : 'background'];
     const found: Difference[] = [];
-    for (const span of spansOf({ fromMs: 0, toMs }, hosted.store(shard)?.stats())) {
+    const stats = hosted.store(shard)?.stats();
+    // Another replica may have much older samples, too many for one span.
+    const minTimeMs = Math.min(
+      stats?.minTimeMs ?? toMs,
+      ...hosted.unevenRetention.map(({ fromMs }) => fromMs),
+    );
+    for (const span of spansOf({ fromMs: 0, toMs }, stats && { ...stats, minTimeMs })) {
       const equal = nodes.filter((node) => !found.some((difference) => difference.node === node));
       const more = await this.#differences({ shard, epoch, ...span }, equal);
       if (more === undefined) return found;

@@ -1,5 +1,6 @@
 /**
- * Decides when a worker looks for damage: daily in the background, on request, and after a failed read. Confirmed damage
+ * Decides when a worker looks for damage: daily in the background, on request, after a failed read, and when a
+ * replica's raised retention limit has room for samples that it has expired. Confirmed damage
  * is repaired by restarting the worker, because all repairs happen while a store opens.
  */
 import { CodedError, errorText, Gauge, type Registry } from '../../base/index.ts';
@@ -11,6 +12,9 @@ const firstScrubAfterMs = 30 * 60_000;
 const scrubIntervalMs = 24 * 3_600_000;
 /** Limits the reads and restarts that a disk which keeps failing can cause. */
 const suspicionIntervalMs = 30_000;
+/** Between scrubs for a refill, while they have to skip shards. */
+const refillRetryMs = 60_000;
+const refillAttemptsMax = 10;
 
 export interface ScrubStatus {
   readonly state: 'idle' | 'running' | 'done' | 'failed';
@@ -34,6 +38,10 @@ export class Scrubber {
   #state: ScrubStatus['state'] = 'idle';
   #nextScrubMs: number;
   #nextSuspicionMs = 0;
+  /** The last scrub for a refill. */
+  #refill:
+    | { readonly key: string; readonly scrub: Scrub; readonly attempts: number; readonly atMs: number }
+    | undefined;
 
   constructor(deps: ScrubberDeps) {
     this.#deps = deps;
@@ -80,6 +88,7 @@ export class Scrubber {
   /** To be called regularly, one call at a time. */
   async tick(): Promise<void> {
     const { clock, hosted, signal } = this.#deps;
+    this.#refillExpired();
     if (this.#state !== 'running' && clock.monotonicMs() >= this.#nextScrubMs) this.#start(false);
     if (clock.monotonicMs() < this.#nextSuspicionMs) return;
     for (const store of hosted.damage.stores) {
@@ -91,6 +100,30 @@ export class Scrubber {
         this.#nextSuspicionMs = clock.monotonicMs() + suspicionIntervalMs;
       });
     }
+  }
+
+  #refillExpired(): void {
+    const { clock, hosted, log } = this.#deps;
+    const refillable = hosted.unevenRetention.filter(({ refillMark }) => refillMark !== undefined);
+    if (refillable.length === 0 || this.#isVerifying) return;
+    const key = refillable
+      .map(({ nodeId, refillMark }) => `${nodeId}/${refillMark}`)
+      .sort()
+      .join();
+    const last = this.#refill?.key === key ? this.#refill : undefined;
+    const atMs = clock.monotonicMs();
+    if (last !== undefined) {
+      const isComplete = last.scrub.progress === 1 && last.scrub.skippedShards.size === 0;
+      if (
+        isComplete ||
+        last.attempts >= refillAttemptsMax ||
+        atMs < last.atMs + refillRetryMs * last.attempts
+      )
+        return;
+    }
+    const nodes = refillable.map(({ nodeId }) => nodeId);
+    log.info({ nodes }, 'A retention limit was raised; restoring expired samples from other replicas');
+    this.#refill = { key, scrub: this.#start(true), attempts: (last?.attempts ?? 0) + 1, atMs };
   }
 
   #start(isRequested: boolean): Scrub {

@@ -15,6 +15,8 @@ interface State {
   readonly deletion: ConfirmedTime;
   readonly flush: ConfirmedTime;
   expiredBeforeMs?: number;
+  /** Of deletions ahead of the retention time: by a size limit of `bytesMax`, or by an agent without one. */
+  early?: { readonly beforeMs: number; readonly bytesMax?: number | undefined };
 }
 
 export class StoreTime {
@@ -79,6 +81,27 @@ export class StoreTime {
 
   noteExpired(beforeMs: number): void {
     if (this.#state !== undefined && beforeMs > this.expiredBeforeMs) this.#state.expiredBeforeMs = beforeMs;
+  }
+
+  /** `bytesMax`: the size limit that called for it, if any. */
+  noteExpiredEarly(beforeMs: number, bytesMax?: number): void {
+    this.noteExpired(beforeMs);
+    const state = this.#state;
+    if (state !== undefined && beforeMs > this.#earlyBeforeMs(bytesMax ?? 0))
+      state.early = { beforeMs, bytesMax };
+  }
+
+  /** The present limits keep no older sample. After a limit was raised, this is earlier than `expiredBeforeMs`. */
+  retainedFromMs(bytesMax: number): number {
+    const { retentionMs } = this.#rules;
+    const byAgeMs = retentionMs > 0 ? this.confirmedMs - retentionMs : Number.NEGATIVE_INFINITY;
+    return Math.max(byAgeMs, this.#earlyBeforeMs(bytesMax));
+  }
+
+  #earlyBeforeMs(bytesMax: number): number {
+    const early = this.#state?.early;
+    const isRaised = early?.bytesMax !== undefined && (bytesMax === 0 || bytesMax > early.bytesMax);
+    return early === undefined || isRaised ? Number.NEGATIVE_INFINITY : early.beforeMs;
   }
 
   #advanced(): State | undefined {

@@ -17,7 +17,7 @@ import {
   systemClock,
   systemRandom,
 } from '../../base/index.ts';
-import { PastChanges, SymbolTable } from '../../model/index.ts';
+import { formatDuration, PastChanges, SymbolTable } from '../../model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { OpenEngine, StoreEngine } from '../engine.ts';
 import { isDiskTrouble, StoreError, storeErrorCodes } from '../errors.ts';
@@ -99,12 +99,17 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly pastChanges?: PastChanges;
 }
 
+/** Retention that trims the head does so every minute. */
+const expiryLogStepMs = 3_600_000;
+
 export interface RetentionStatus {
   /** Blocks and WAL. */
   readonly bytes: number;
   readonly confirmedMs: number;
   /** Retention has deleted no sample at or after this time. */
   readonly expiredBeforeMs: number;
+  /** The present limits keep no older sample. */
+  readonly retainedFromMs: number;
   /** The oldest timestamp of each open shard; Infinity for an empty one. */
   readonly oldestMs: ReadonlyMap<number, number>;
 }
@@ -182,6 +187,8 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly #rules: ShardRules;
   readonly #time: StoreTime | undefined;
   #retentionBytes: number;
+  /** The cutoff of the last deletion that was logged, or found at the start. */
+  #loggedExpiryMs = Number.NEGATIVE_INFINITY;
   sizeWeight = 1;
   readonly #maintenance: Maintenance;
   readonly #imagePace: ImagePace;
@@ -283,9 +290,26 @@ class EngineStoreDirectory implements StoreDirectory {
   async confirmTime(): Promise<void> {
     const shards = await this.#openShards();
     await this.#time?.load(this.#engine);
+    this.#loggedExpiryMs = this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
     this.#time?.start(Math.max(...shards.map((shard) => shard.stats().maxTimeMs)));
     for (const shard of shards) await this.#enforceRetention(shard);
+    this.#logExpiry();
     await this.#saveTime();
+  }
+
+  #logExpiry(): void {
+    const beforeMs = this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
+    if (beforeMs <= this.#loggedExpiryMs + expiryLogStepMs) return;
+    this.#loggedExpiryMs = beforeMs;
+    const { retentionMs } = this.#rules;
+    const limits = {
+      ...(retentionMs > 0 && { retentionTime: formatDuration(retentionMs) }),
+      ...(this.#retentionBytes > 0 && { storeBytesMax: this.#retentionBytes }),
+    };
+    this.#options.log.info(
+      { before: new Date(beforeMs).toISOString(), ...limits },
+      'Retention deleted old samples',
+    );
   }
 
   /** A record that is lost only delays deletions. */
@@ -309,6 +333,7 @@ class EngineStoreDirectory implements StoreDirectory {
       bytes: stats.reduce((sum, { logBytes, windowBytes }) => sum + logBytes + windowBytes, 0),
       confirmedMs: this.#time?.confirmedMs ?? this.#clock.nowMs(),
       expiredBeforeMs: this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY,
+      retainedFromMs: this.#time?.retainedFromMs(this.#retentionBytes) ?? Number.NEGATIVE_INFINITY,
       oldestMs: new Map(stats.map(({ shard, minTimeMs }) => [shard, minTimeMs])),
     };
   }
@@ -320,6 +345,7 @@ class EngineStoreDirectory implements StoreDirectory {
     }
     if (this.#retentionBytes > 0 && this.#windows.size > 0)
       await this.#enforceSize(this.#retentionBytes * this.sizeWeight);
+    this.#logExpiry();
     await this.#saveTime();
     await this.#compactLogs();
   }
@@ -349,7 +375,7 @@ class EngineStoreDirectory implements StoreDirectory {
     try {
       const walBytes = (await this.#openShards()).reduce((sum, shard) => sum + shard.stats().logBytes, 0);
       await enforceSize([...this.#windows.values()], Math.max(0, bytesMax - walBytes), (endMs) => {
-        this.#time?.noteExpired(endMs);
+        this.#time?.noteExpiredEarly(endMs, this.#retentionBytes);
         this.#pastChanges.note(0, this.#clock.nowMs());
       });
     } catch (error) {

@@ -454,6 +454,7 @@ export class TsdbShard implements ShardStore {
   }
 
   expireBefore(timeMs: number): Promise<void> {
+    this.#deps.time?.noteExpiredEarly(timeMs);
     return this.#changes.make(() => this.#dropBefore(timeMs));
   }
 
@@ -537,9 +538,12 @@ export class TsdbShard implements ShardStore {
   /** In memory first: a disk that takes no deletions is no reason to show what is too old. */
   async #dropBefore(floorMs: number): Promise<void> {
     if (floorMs === Number.NEGATIVE_INFINITY) return;
-    this.#deps.time?.noteExpired(floorMs);
     const { head, log, windows } = this.#deps;
     const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.lateCount(this.shard) > 0;
+    const hasOldHead =
+      isAnythingOld &&
+      Math.min(head.minTimeMs(this.shard), head.timesBelowFloor(this.shard).minTimeMs) < floorMs;
+    if (hasOldHead || windows.oldestEndMs <= floorMs) this.#deps.time?.noteExpired(floorMs);
     const incarnation = this.#incarnation;
     if (isAnythingOld) {
       const steps = head.dropBefore(this.shard, floorMs);
