@@ -158,6 +158,42 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await see(/\b403\b/);
   });
 
+  test('filters and routes a pending alert with the external labels, and silences it without them', async () => {
+    await open('/alerts', { filter: 'HighLoad region=eu-west' });
+    await press('Silence');
+    assert.doesNotMatch(param('new') ?? 'region', /region/);
+    await page.keyboard.press('Escape');
+    await press('Details');
+    await page.getByRole('link', { name: 'Show its route' }).click();
+    assert.match(param('labels') ?? '', /region="eu-west"/);
+  });
+
+  test('waits for the Alertmanager, and lists the alerts of rules if it fails', async () => {
+    const failure = Promise.withResolvers<void>();
+    await page.route(/v2\/alerts\?/, async (route) => {
+      await failure.promise;
+      await route.fulfill({ contentType: 'text/html', body: 'Sign in' });
+    });
+    await open('/alerts');
+    await see('failed to evaluate');
+    await page.waitForResponse(/v1\/rules/);
+    const rowsWhileLoading = await page.locator('.list-row').count();
+    failure.resolve();
+    await see("Failed to load the Alertmanager's alerts");
+    await see('does not respond to scrapes');
+    await page.unrouteAll({ behavior: 'wait' });
+    assert.equal(rowsWhileLoading, 0);
+  });
+
+  test('lists a failing notification before the history has it', async () => {
+    await page.route(/v2\/notifications/, (route) => route.fulfill({ json: [] }));
+    await open('/notifications', { state: 'failed' });
+    await see('failed 1');
+    await see(/^retrying.*db-tickets.*2 alerts.*403/, page.locator('main'));
+    assert.equal(await page.getByText('No notifications yet').count(), 0);
+    await page.unrouteAll({ behavior: 'wait' });
+  });
+
   test('silences an alert, then edits and expires the silence', async () => {
     await open('/alerts', { filter: 'instance="db-1:9100"' });
     await press('Silence');

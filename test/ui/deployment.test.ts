@@ -143,6 +143,22 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
     assert.match(errors.shift() ?? '', /status of 400/);
   });
 
+  test('counts the dropped targets beyond keep_dropped_targets', async () => {
+    await extend('/api/v1/targets', {
+      droppedTargets: ['a', 'b'].map((host) => ({
+        scrapePool: 'node',
+        discoveredLabels: { __address__: host },
+      })),
+      droppedTargetCounts: { node: 4, other: 3 },
+    });
+    await page.goto(`${url}/service-discovery`);
+    await see('dropped 7');
+    await page.goto(`${url}/service-discovery?pool=node`);
+    await see('dropped 4');
+    await see('all 4');
+    await see('2 dropped targets are not listed');
+  });
+
   test('lists and deletes the groups of a real Pushgateway', { skip: skipWithoutPeers }, async (context) => {
     const [port = 0] = await freePorts(1);
     const gateway = await startReal(context, 'pushgateway', port, [

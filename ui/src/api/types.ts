@@ -53,6 +53,8 @@ export interface Target extends DiscoveredTarget {
 export interface Targets {
   activeTargets: Target[];
   droppedTargets: DiscoveredTarget[];
+  /** For every scrape pool, including the targets beyond `keep_dropped_targets`. */
+  droppedTargetCounts: Record<string, number> | null;
 }
 
 export interface RuleAlert {
@@ -107,6 +109,12 @@ export interface Delivery {
   lastNotifiedAt?: string;
   nextAttemptAt?: string;
   error?: string;
+}
+
+export interface AlertDeliveries {
+  fingerprint: string;
+  labels: Labels;
+  deliveries: Delivery[];
 }
 
 export interface Matcher {

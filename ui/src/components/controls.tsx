@@ -75,17 +75,23 @@ export function FilterInput({
 export function StateFilter({
   states,
   itemStates,
+  unlisted = {},
   value,
   onChange,
-}: ValueProps & { states: readonly string[]; itemStates: string[] }) {
+}: ValueProps & {
+  states: readonly string[];
+  itemStates: string[];
+  /** By state, the number of items that are missing from `itemStates`. */
+  unlisted?: Record<string, number>;
+}) {
+  const countOf = (state: string) =>
+    itemStates.filter((item) => item === state).length + (unlisted[state] ?? 0);
+  const total = Object.values(unlisted).reduce((sum, count) => sum + count, itemStates.length);
   const options = ['', ...states].map((state) => ({
     value: state || 'all',
     label: (
       <span style={{ textTransform: 'capitalize' }}>
-        {state || 'all'}{' '}
-        <span className="muted">
-          {formatCount(itemStates.filter((item) => !state || item === state).length)}
-        </span>
+        {state || 'all'} <span className="muted">{formatCount(state ? countOf(state) : total)}</span>
       </span>
     ),
   }));

@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { compileFilter, formatMatchers, parseFilter, seriesName } from './matchers.ts';
+import {
+  compileFilter,
+  containsPhrase,
+  formatMatchers,
+  parseFilter,
+  selectorOf,
+  seriesName,
+} from './matchers.ts';
 
 test('formatted matchers parse back, whatever their names and values contain', () => {
   const text = fc.string({ unit: fc.constantFrom(...'an"\'\\\n\t{}=~!, ü') });
@@ -40,4 +47,22 @@ test('series names quote UTF-8 names', () => {
     seriesName({ __name__: 'http.requests', 'service.name': 'a' }),
     '{"http.requests", "service.name"="a"}',
   );
+});
+
+test('a quoted phrase is searched as a whole, without its quotes', () => {
+  const matches = (filter: string) =>
+    compileFilter(filter)({ job: 'team/a b&c', path: '{x,y}=1' }, "can't connect");
+  for (const filter of ['"team/a b"', "'A B&' job=`team/a b&c`", '"{x,y}=1"', "can't", `"can't connect"`])
+    assert.ok(matches(filter), filter);
+  for (const filter of ['"b team/a"', '"b&c path"', "'team"]) assert.ok(!matches(filter), filter);
+  for (const filter of ['"by (JOB)"', 'by (job) '])
+    assert.ok(containsPhrase('sum by (job) (up)', filter), filter);
+});
+
+test('a selector takes one metric name, bare or quoted', () => {
+  for (const text of ['{"my.dotted"}', "{'my.dotted'}", '{`my.dotted`}', 'my.dotted'])
+    assert.equal(selectorOf(text, ''), '{__name__="my.dotted"}', text);
+  assert.equal(selectorOf('{"a.b"="c", "größe, in m"}', ''), '{__name__="größe, in m", "a.b"="c"}');
+  for (const text of ['{"a", "b"}', 'a{"b"}', '{""}', '{"a}', 'rate(a)', '{}'])
+    assert.equal(selectorOf(text, ''), undefined, text);
 });

@@ -5,8 +5,13 @@ export const quoteName = (name: string) => (/^[a-zA-Z_]\w*$/.test(name) ? name :
 /** Uses only the escapes that PromQL and Alertmanager have in common. */
 const quote = (text: string) => `"${text.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`;
 
+const quoted = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`/.source;
+const whollyQuoted = new RegExp(`^(?:${quoted})$`, 's');
+const isQuoted = (text: string) => whollyQuoted.test(text);
+
 function unquote(text: string): string {
-  if (!/^["']/.test(text)) return text;
+  if (!isQuoted(text)) return text;
+  if (text.startsWith('`')) return text.slice(1, -1);
   return text.slice(1, -1).replace(/\\(["'\\n])/g, (_, char) => (char === 'n' ? '\n' : char));
 }
 
@@ -34,18 +39,23 @@ export function seriesName({ __name__: name, ...labels }: Labels): string {
   return `{${quote(name)}${pairs && `, ${pairs}`}}`;
 }
 
-const quoted = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`;
 const token = new RegExp(
-  String.raw`(${quoted}|[^\s,{}=!~"']+)\s*(=~|!~|!=|=)\s*(${quoted}|[^\s,{}"'~=][^\s,{}"=]*)|[^\s,{}]+`,
+  String.raw`(${quoted}|[^\s,{}=!~"']+)\s*(=~|!~|!=|=)\s*(${quoted}|[^\s,{}"'~=][^\s,{}"=]*)|${quoted}|[^\s,{}]+`,
   'gs',
 );
 
+/** A quoted phrase is one word. */
+interface Word {
+  text: string;
+  isQuoted: boolean;
+}
+
 /** Splits text into label matchers and the words that are not matchers. Braces, commas and quotes are optional. */
-export function parseFilter(text: string): { matchers: Matcher[]; words: string[] } {
+export function parseFilter(text: string): { matchers: Matcher[]; words: Word[] } {
   const matchers: Matcher[] = [];
-  const words: string[] = [];
+  const words: Word[] = [];
   for (const [word, name, operator = '', value = ''] of text.matchAll(token)) {
-    if (name === undefined) words.push(word);
+    if (name === undefined) words.push({ text: unquote(word), isQuoted: isQuoted(word) });
     else
       matchers.push({
         name: unquote(name),
@@ -73,7 +83,7 @@ export const labelValue = (labels: Labels, name: string) =>
 /** Every matcher must hold for the labels, and every word must occur in the labels or the extra text. */
 export function compileFilter(text: string): (labels: Labels, extra?: string) => boolean {
   const { matchers, words } = parseFilter(text);
-  const needles = words.map((word) => word.toLowerCase());
+  const needles = words.map((word) => word.text.toLowerCase());
   const tests = matchers.map(({ name, value, isEqual, isRegex }) => {
     const regex = isRegex ? anchoredRegex(value) : undefined;
     return (labels: Labels) =>
@@ -84,13 +94,26 @@ export function compileFilter(text: string): (labels: Labels, extra?: string) =>
     if (needles.length === 0) return true;
     const haystack = `${Object.entries(labels)
       .map(([name, value]) => `${name}=${value}`)
-      .join(' ')} ${extra}`.toLowerCase();
+      .join('\n')}\n${extra}`.toLowerCase();
     return needles.every((needle) => haystack.includes(needle));
   };
 }
+
+/** For texts without labels: the whole filter is one phrase, with or without quotes. */
+export const containsPhrase = (text: string, filter: string) =>
+  text.toLowerCase().includes(unquote(filter.trim()).toLowerCase());
 
 export function withMatcher(filter: string, name: string, value: string): string {
   const matcher = formatMatcher(equals(name, value));
   const isPresent = parseFilter(filter).matchers.map(formatMatcher).includes(matcher);
   return isPresent ? filter : `${filter} ${matcher}`.trim();
+}
+
+/** The series of `match`, or without it those that have `label`. Undefined if that is no selector. */
+export function selectorOf(match: string, label: string): string | undefined {
+  const { matchers, words } = parseFilter(match || (label && `${quoteName(label)}!=""`));
+  const isMetricName = (word: Word) => (word.isQuoted ? word.text !== '' : /^[\w:.]+$/.test(word.text));
+  if (words.length > 1 || !words.every(isMetricName)) return undefined;
+  const all = [...words.map(({ text }) => equals('__name__', text)), ...matchers];
+  return all.length > 0 ? `{${formatMatchers(all)}}` : undefined;
 }

@@ -11,6 +11,7 @@ import { formatDuration } from '../../lib/time.ts';
 import { pageLink } from '../../lib/url_state.ts';
 import { type Alert, alertTones } from './merge_alerts.ts';
 import { AlertNotifications } from './notifications_page.tsx';
+import type { OutgoingLabels } from './outgoing_labels.ts';
 
 const deliveryTones: Record<string, Tone> = {
   notified: 'good',
@@ -24,10 +25,12 @@ export function AlertDetails({
   alert,
   alerts,
   deliveries,
+  outgoing,
 }: {
   alert: Alert;
   alerts: Alert[];
   deliveries: Delivery[];
+  outgoing?: OutgoingLabels;
 }) {
   const { labels, annotations, rule, routed, value } = alert;
   const inhibitors = alerts.filter(
@@ -68,6 +71,7 @@ export function AlertDetails({
             </p>
           </div>
         )}
+        {!routed && outgoing && <RouteCaveat outgoing={outgoing} />}
         {deliveries.map((delivery, position) => (
           <DeliveryRow key={position} delivery={delivery} />
         ))}
@@ -87,6 +91,20 @@ export function AlertDetails({
       </Card>
       {routed && <AlertNotifications fingerprint={routed.fingerprint} />}
     </Stack>
+  );
+}
+
+function RouteCaveat({ outgoing: { unknownNames, isRelabeled } }: { outgoing: OutgoingLabels }) {
+  if (unknownNames.length === 0 && !isRelabeled) return null;
+  return (
+    <div className="list-row">
+      <p className="muted">
+        The actual route may differ from the one shown.
+        {unknownNames.length > 0 &&
+          ` External labels set from environment variables are missing: ${unknownNames.join(', ')}.`}
+        {isRelabeled && ' The labels have not passed through alert_relabel_configs.'}
+      </p>
+    </div>
   );
 }
 

@@ -24,7 +24,7 @@ const without = (labels: Labels, names: string[]) =>
 /** Labels that all alerts share appear once, in the heading. */
 export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }: Props) {
   const [, openAlert] = useParam('alert');
-  const common = commonLabels(alerts);
+  const common = commonLabels(alerts.map(({ labels }) => labels));
   return (
     <Card
       title={
@@ -35,7 +35,11 @@ export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }
       aside={
         alerts.length > 1 && (
           <>
-            {plural(alerts.length, 'alert')} <SilenceButton label="Silence all" labels={common} />
+            {plural(alerts.length, 'alert')}{' '}
+            <SilenceButton
+              label="Silence all"
+              labels={commonLabels(alerts.map(({ silenceLabels }) => silenceLabels))}
+            />
           </>
         )
       }
@@ -64,7 +68,7 @@ export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }
               <Button size="compact-sm" onClick={() => openAlert(alert.id)}>
                 Details
               </Button>
-              <SilenceButton label="Silence" labels={alert.labels} />
+              <SilenceButton label="Silence" labels={alert.silenceLabels} />
             </div>
           </div>
         )}

@@ -1,9 +1,11 @@
 import { Drawer, NativeSelect } from '@mantine/core';
+import { type UseQueryResult, useQuery } from '@tanstack/react-query';
 import { CircleCheck } from 'lucide-react';
 import { useMemo } from 'react';
 import { Link } from 'wouter';
+import { get, isAlertmanagerOnly } from '../../api/client.ts';
 import { useAlertmanager, useApi, useHasAlertmanager } from '../../api/hooks.ts';
-import type { Delivery, RoutedAlert, RuleGroup } from '../../api/types.ts';
+import type { AlertDeliveries, Delivery, RoutedAlert, RuleGroup } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import { Empty, Loading, NoMatches, Notice, RequestNotices } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
@@ -15,18 +17,37 @@ import { AlertGroup } from './alert_group.tsx';
 import { type Alert, alertStates, mergeAlerts } from './merge_alerts.ts';
 import { SilenceDrawer } from './silence_form.tsx';
 
+const isAwaited = (query: UseQueryResult) => query.isEnabled && !query.isFetched;
+
+function useOutgoingLabels() {
+  return useQuery({
+    queryKey: ['outgoing labels'],
+    queryFn: async ({ signal }) => {
+      // Imported here to keep the YAML parser out of the other pages' download.
+      const [{ data }, { readOutgoingLabels }] = await Promise.all([
+        get<{ yaml: string }>('status/config', {}, signal),
+        import('./outgoing_labels.ts'),
+      ]);
+      return { data: readOutgoingLabels(data.yaml) };
+    },
+    refetchInterval: 60_000,
+    enabled: !isAlertmanagerOnly,
+  });
+}
+
 export function AlertsPage() {
   const hasAlertmanager = useHasAlertmanager();
   const enabled = hasAlertmanager === true;
   const rules = useApi<{ groups: RuleGroup[] }>('rules', { type: 'alert' }, { refreshMs: 5_000 });
   const routed = useAlertmanager<RoutedAlert[]>('alerts', {}, { enabled });
-  const delivery = useAlertmanager<{ fingerprint: string; deliveries: Delivery[] }[]>(
-    'alerts/delivery',
-    {},
-    { enabled },
-  );
+  const delivery = useAlertmanager<AlertDeliveries[]>('alerts/delivery', {}, { enabled });
+  const config = useOutgoingLabels();
+  const outgoing = config.data?.data;
   const groups = rules.data?.data.groups;
-  const alerts = useMemo(() => mergeAlerts(groups ?? [], routed.data?.data ?? []), [groups, routed.data]);
+  const alerts = useMemo(
+    () => mergeAlerts(groups ?? [], routed.data?.data ?? [], outgoing?.external ?? {}),
+    [groups, routed.data, outgoing],
+  );
   const deliveries = new Map(delivery.data?.data.map((entry) => [entry.fingerprint, entry.deliveries]));
   const deliveriesOf = (alert: Alert) => deliveries.get(alert.routed?.fingerprint ?? '') ?? [];
   const [openId, setOpenId] = useParam('alert');
@@ -34,12 +55,13 @@ export function AlertsPage() {
   const failing =
     groups?.flatMap((group) => group.rules).filter(({ health }) => health === 'err').length ?? 0;
   const sources = [rules, routed].filter(({ isEnabled }) => isEnabled);
-  const isLoading = hasAlertmanager === undefined || sources.some(({ isFetched }) => !isFetched);
+  const isLoading = hasAlertmanager === undefined || [...sources, config].some(isAwaited);
   return (
     <>
       <PageHeader title="Alerts" description="Active alerts, and whether their receivers were notified." />
       <RequestNotices query={rules} what="alerting rules" />
       <RequestNotices query={routed} what="the Alertmanager's alerts" />
+      {rules.isSuccess && <RequestNotices query={config} what="the external labels" />}
       {routed.isSuccess && <RequestNotices query={delivery} what="the notification state" />}
       {failing > 0 && (
         <Notice
@@ -48,8 +70,8 @@ export function AlertsPage() {
           action={<Link href="/rules?state=failing">View errors</Link>}
         />
       )}
-      {alerts.length > 0 && <AlertList alerts={alerts} deliveriesOf={deliveriesOf} />}
-      {alerts.length === 0 && isLoading && <Loading />}
+      {alerts.length > 0 && !isLoading && <AlertList alerts={alerts} deliveriesOf={deliveriesOf} />}
+      {isLoading && <Loading />}
       {alerts.length === 0 && !isLoading && sources.every(({ isSuccess }) => isSuccess) && (
         <Card>
           <Empty icon={CircleCheck} title="No active alerts">
@@ -60,12 +82,12 @@ export function AlertsPage() {
         </Card>
       )}
       <Drawer
-        opened={openId !== '' && !isLoading}
+        opened={openId !== '' && !isLoading && !isAwaited(delivery)}
         onClose={() => setOpenId('')}
         title={open?.labels['alertname'] ?? 'Alert'}
       >
         {open ? (
-          <AlertDetails alert={open} alerts={alerts} deliveries={deliveriesOf(open)} />
+          <AlertDetails alert={open} alerts={alerts} deliveries={deliveriesOf(open)} outgoing={outgoing} />
         ) : (
           openId && <Empty title="This alert is not among the active alerts">{openId}</Empty>
         )}

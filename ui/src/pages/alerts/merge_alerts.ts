@@ -14,7 +14,10 @@ export interface Alert {
   /** Stays the same when a pending alert starts to fire. */
   id: string;
   state: (typeof alertStates)[number];
+  /** Including the external labels. */
   labels: Labels;
+  /** Without the external labels until the Alertmanager has them, because alert_relabel_configs may remove them. */
+  silenceLabels: Labels;
   annotations: Labels;
   since: string;
   value?: string;
@@ -44,7 +47,11 @@ function supersetFinder(alerts: RoutedAlert[]): (labels: Labels) => RoutedAlert 
 }
 
 /** Ordered by state, with critical alerts first. */
-export function mergeAlerts(groups: RuleGroup[], routedAlerts: RoutedAlert[]): Alert[] {
+export function mergeAlerts(
+  groups: RuleGroup[],
+  routedAlerts: RoutedAlert[],
+  externalLabels: Labels,
+): Alert[] {
   const find = supersetFinder(routedAlerts);
   const ofRules = groups
     .flatMap(({ rules }) => rules)
@@ -54,7 +61,8 @@ export function mergeAlerts(groups: RuleGroup[], routedAlerts: RoutedAlert[]): A
         return {
           id: seriesName(labels),
           state: routed ? routedState(routed) : state,
-          labels: routed?.labels ?? labels,
+          labels: routed?.labels ?? { ...externalLabels, ...labels },
+          silenceLabels: routed?.labels ?? labels,
           annotations,
           since: activeAt,
           value,
@@ -72,6 +80,7 @@ export function mergeAlerts(groups: RuleGroup[], routedAlerts: RoutedAlert[]): A
         id: seriesName(labels),
         state: routedState(routed),
         labels,
+        silenceLabels: labels,
         annotations,
         since: startsAt,
         routed,
@@ -82,10 +91,8 @@ export function mergeAlerts(groups: RuleGroup[], routedAlerts: RoutedAlert[]): A
   return [...ofRules, ...others].sort((a, b) => rank(a) - rank(b) || a.id.localeCompare(b.id));
 }
 
-export function commonLabels(alerts: Alert[]): Labels {
+export function commonLabels(sets: Labels[]): Labels {
   return Object.fromEntries(
-    Object.entries(alerts[0]?.labels ?? {}).filter(([name, value]) =>
-      alerts.every(({ labels }) => labels[name] === value),
-    ),
+    Object.entries(sets[0] ?? {}).filter(([name, value]) => sets.every((labels) => labels[name] === value)),
   );
 }

@@ -1,14 +1,24 @@
 import { Send } from 'lucide-react';
 import { useAlertmanager } from '../../api/hooks.ts';
-import type { Labels } from '../../api/types.ts';
+import type { AlertDeliveries, Labels } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
-import { Empty, ErrorText, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
+import {
+  Empty,
+  ErrorText,
+  Loaded,
+  Loading,
+  NoMatches,
+  RequestNotices,
+  Status,
+} from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { LabelChips, RelativeTime } from '../../components/values.tsx';
-import { formatCount } from '../../lib/format.ts';
+import { formatCount, plural } from '../../lib/format.ts';
 import { compileFilter } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { AlertmanagerRequired } from './alertmanager_required.tsx';
+import { commonLabels } from './merge_alerts.ts';
+import { type Retry, retriesOf } from './retries.ts';
 
 interface Notification {
   id: string;
@@ -28,7 +38,7 @@ interface Notification {
 const limit = 1_000;
 const noneYet = (
   <Empty icon={Send} title="No notifications yet">
-    Deliveries and failed attempts will appear here.
+    A notification enters the history when it is delivered or its retries have ended.
   </Empty>
 );
 
@@ -37,7 +47,7 @@ export function NotificationsPage() {
     <>
       <PageHeader
         title="Notifications"
-        description={`Up to ${formatCount(limit)} recent deliveries and failed attempts, newest first.`}
+        description={`Notifications that are being retried, and up to ${formatCount(limit)} delivered or failed ones, newest first.`}
       />
       <AlertmanagerRequired>
         <History />
@@ -48,12 +58,18 @@ export function NotificationsPage() {
 
 function History() {
   const query = useAlertmanager<Notification[]>('notifications', { limit }, { refreshMs: 10_000 });
+  const delivery = useAlertmanager<AlertDeliveries[]>('alerts/delivery');
   const [filter, setFilter] = useParam('filter');
   const [state, setState] = useParam('state');
   const matches = compileFilter(filter);
   const matching = (query.data?.data ?? []).filter(({ receiver, integration, groupLabels, alerts, error }) =>
     alerts.some(({ labels }) => matches({ receiver, integration, ...groupLabels, ...labels }, error)),
   );
+  const retries = retriesOf(delivery.data?.data ?? []);
+  const matchingRetries = retries.filter(({ receiver, integration = '', alerts, error }) =>
+    alerts.some((labels) => matches({ receiver, integration, ...labels }, error)),
+  );
+  const shownRetries = state === 'delivered' ? [] : matchingRetries;
   const shown = matching.filter(({ outcome }) => !state || outcome === state);
   return (
     <>
@@ -66,15 +82,51 @@ function History() {
         />
         <StateFilter
           states={['delivered', 'failed']}
-          itemStates={matching.map(({ outcome }) => outcome)}
+          itemStates={[...matchingRetries.map(() => 'failed'), ...matching.map(({ outcome }) => outcome)]}
           value={state}
           onChange={setState}
         />
       </div>
+      <RequestNotices query={delivery} what="the notifications that are being retried" />
+      {shownRetries.length > 0 && <Retries retries={shownRetries} />}
       <Loaded query={query} what="the notification history">
-        {(all) => <Card>{all.length === 0 ? noneYet : <Rows notifications={shown} />}</Card>}
+        {(all) => {
+          if (shown.length === 0 && shownRetries.length > 0) return null;
+          if (shown.length === 0 && !delivery.isFetched) return <Loading />;
+          return <Card>{all.length + retries.length === 0 ? noneYet : <Rows notifications={shown} />}</Card>;
+        }}
       </Loaded>
     </>
+  );
+}
+
+function Retries({ retries }: { retries: Retry[] }) {
+  return (
+    <Card title="Being retried">
+      <ShowMore items={retries} first={10}>
+        {({ id, receiver, integration, alerts, error, nextAttemptAt }) => (
+          <div key={id} className="list-row">
+            <div style={{ width: 84 }}>
+              <Status tone="bad">retrying</Status>
+            </div>
+            <div className="list-main">
+              <p className="toolbar">
+                <b>{receiver}</b> <LabelChips labels={commonLabels(alerts)} />
+              </p>
+              <p className="muted">
+                {plural(alerts.length, 'alert')} · {integration}
+              </p>
+              <ErrorText>{error}</ErrorText>
+            </div>
+            {nextAttemptAt && (
+              <span className="muted">
+                next attempt <RelativeTime time={nextAttemptAt} />
+              </span>
+            )}
+          </div>
+        )}
+      </ShowMore>
+    </Card>
   );
 }
 

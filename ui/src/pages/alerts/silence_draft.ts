@@ -23,7 +23,7 @@ export function draftOf(
 /** A typo is an error: skipping it would silence more than was meant. */
 export function readMatchers(text: string): { matchers: Matcher[]; error?: string } {
   const { matchers, words } = parseFilter(text);
-  if (words.length > 0) return { matchers, error: `Expected name="value" but found ${words[0]}` };
+  if (words[0]) return { matchers, error: `Expected name="value" but found ${words[0].text}` };
   return { matchers, error: matchers.length === 0 ? 'Enter at least one matcher' : undefined };
 }
 

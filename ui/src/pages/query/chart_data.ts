@@ -36,16 +36,18 @@ export function toLines(result: Series[], grid: TimeGrid): Line[] {
   const { length } = timestamps(grid);
   return result.map(({ metric, values: floats = [], histograms = [] }, index) => {
     const values: Line['values'] = new Array(length).fill(null);
-    let [min, max] = [Number.NaN, Number.NaN];
+    let [min, max, last, lastTime] = [Number.NaN, Number.NaN, Number.NaN, -Infinity];
     const add = (time: number, value: number) => {
-      if (!Number.isFinite(value)) return;
-      values[stepIndex(time, grid)] = value;
+      if (Number.isFinite(value)) values[stepIndex(time, grid)] = value;
+      if (time > lastTime) {
+        last = value;
+        lastTime = time;
+      }
       if (Number.isNaN(min) || value < min) min = value;
       if (Number.isNaN(max) || value > max) max = value;
     };
-    for (const sample of floats) add(sample[0], Number(sample[1]));
-    for (const [time, { count }] of histograms) add(time, Number(count));
-    const last = values.findLast((value) => value !== null) ?? Number.NaN;
+    for (const sample of floats) add(sample[0], parseValue(sample[1]));
+    for (const [time, { count }] of histograms) add(time, parseValue(count));
     return { labels: metric, name: seriesName(metric), color: seriesColor(index), values, min, max, last };
   });
 }

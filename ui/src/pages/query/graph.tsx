@@ -8,7 +8,7 @@ import { LabelChips, RelativeTime } from '../../components/values.tsx';
 import { formatCount, formatValue } from '../../lib/format.ts';
 import { seriesName } from '../../lib/matchers.ts';
 import { Chart } from './chart.tsx';
-import { type Exemplar, type Line, toHeatmap, toLines } from './chart_data.ts';
+import { type Exemplar, type Line, parseValue, toHeatmap, toLines } from './chart_data.ts';
 import type { Panel } from './panel_state.ts';
 import type { PanelProps, PanelResult } from './use_panel_query.ts';
 
@@ -27,7 +27,7 @@ const exemplarColumns: Column<Exemplar>[] = [
     ({ timestamp }) => timestamp * 1000,
     (time) => <RelativeTime time={time} />,
   ),
-  numberColumn('Value', ({ value }) => Number(value), formatValue),
+  numberColumn('Value', ({ value }) => parseValue(value), formatValue),
 ];
 
 export function GraphOptions({ panel, onChange }: PanelProps) {

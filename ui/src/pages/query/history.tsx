@@ -4,6 +4,7 @@ import { History } from 'lucide-react';
 import { useState } from 'react';
 import { FilterInput } from '../../components/controls.tsx';
 import { Empty } from '../../components/feedback.tsx';
+import { containsPhrase } from '../../lib/matchers.ts';
 
 const entriesMax = 100;
 const noEntries: string[] = [];
@@ -27,7 +28,7 @@ export function HistoryDrawer({
 }) {
   const { entries, clear } = useHistory();
   const [filter, setFilter] = useState('');
-  const shown = entries.filter((expr) => expr.toLowerCase().includes(filter.toLowerCase()));
+  const shown = entries.filter((expr) => containsPhrase(expr, filter));
   return (
     <Drawer opened={opened} onClose={onClose} title="Query history">
       <Stack gap="xs">

@@ -45,6 +45,16 @@ test('missing and infinite samples are gaps, and add nothing to a stack', () => 
   assert.deepEqual(stack([line.values, [1, 5, null]]).at(-1), [3, 5, null]);
 });
 
+test('the legend includes the samples that cannot be drawn', () => {
+  const legend = (...texts: string[]) =>
+    toLines([{ metric: {}, values: texts.map((text, i) => [i * grid.step, text]) }], grid).flatMap(
+      ({ min, max, last }) => [min, max, last],
+    );
+  assert.deepEqual(legend('+Inf'), [Infinity, Infinity, Infinity]);
+  assert.deepEqual(legend('NaN', '2', '-Inf'), [-Infinity, 2, -Infinity]);
+  assert.deepEqual(legend('1', '2', 'NaN'), [1, 2, Number.NaN]);
+});
+
 test('a heatmap takes cumulative buckets apart and adds up histograms', () => {
   const bucket = (job: string, le: string, value: string): Series => ({
     metric: { job, le },

@@ -7,8 +7,9 @@ import { Loaded } from '../../components/feedback.tsx';
 import { PageHeader, Stats } from '../../components/layout.tsx';
 import { RelativeTime } from '../../components/values.tsx';
 import { formatBytes, formatCount } from '../../lib/format.ts';
+import { selectorOf } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
-import { Drilldown, labelLink, selectorOf, valueLink } from './drilldown.tsx';
+import { Drilldown, labelLink, valueLink } from './drilldown.tsx';
 import { type Count, Ranking } from './ranking.tsx';
 
 interface TsdbStatus {

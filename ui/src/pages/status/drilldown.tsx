@@ -7,14 +7,7 @@ import { ConfirmButton } from '../../components/controls.tsx';
 import { Loaded } from '../../components/feedback.tsx';
 import { ExpressionLink } from '../../components/values.tsx';
 import { formatCount } from '../../lib/format.ts';
-import {
-  equals,
-  formatMatchers,
-  labelValue,
-  parseFilter,
-  quoteName,
-  withMatcher,
-} from '../../lib/matchers.ts';
+import { labelValue, quoteName, withMatcher } from '../../lib/matchers.ts';
 import { pageLink } from '../../lib/url_state.ts';
 import { type Count, Ranking } from './ranking.tsx';
 
@@ -23,14 +16,6 @@ type Vector = { result: Series[] };
 export const valueLink = (match: string, name: string, value: string) =>
   pageLink('/tsdb-status', { match: withMatcher(match, name, value) });
 export const labelLink = (match: string, label: string) => pageLink('/tsdb-status', { match, label });
-
-/** The series of `match`, or without it those that have `label`. Undefined if that is no selector. */
-export function selectorOf(match: string, label: string): string | undefined {
-  const { matchers, words } = parseFilter(match || (label && `${quoteName(label)}!=""`));
-  if (!/^[\w:.]*$/.test(words.join(' '))) return undefined;
-  const all = [...words.map((name) => equals('__name__', name)), ...matchers];
-  return all.length > 0 ? `{${formatMatchers(all)}}` : undefined;
-}
 
 const numberOf = (series?: Series) => Number(series?.value?.[1] ?? 0);
 

@@ -5,6 +5,7 @@ import { FilterInput } from '../../components/controls.tsx';
 import { Loaded, NoMatches, Status } from '../../components/feedback.tsx';
 import { Card, Facts, PageHeader } from '../../components/layout.tsx';
 import { RelativeTime, Yaml } from '../../components/values.tsx';
+import { containsPhrase } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { AlertmanagerRequired } from '../alerts/alertmanager_required.tsx';
 
@@ -69,7 +70,7 @@ export function FlagsPage() {
   const query = useFlags();
   const [filter, setFilter] = useParam('filter');
   const flags = Object.entries(query.data?.data ?? {}).filter(([name, value]) =>
-    `--${name}=${value}`.toLowerCase().includes(filter.trim().toLowerCase()),
+    containsPhrase(`--${name}=${value}`, filter),
   );
   return (
     <>

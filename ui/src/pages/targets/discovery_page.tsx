@@ -6,6 +6,7 @@ import { type Column, DataTable, textColumn } from '../../components/data_table.
 import { Empty, Loaded, Notice, Status } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { LabelChips } from '../../components/values.tsx';
+import { plural } from '../../lib/format.ts';
 import { compileFilter } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { PoolSelect } from './pool_select.tsx';
@@ -38,12 +39,20 @@ const columns: Column<DiscoveredTarget>[] = [
   { title: 'Details', width: 96, cell: (target) => <RelabelingButton target={target} /> },
 ];
 
+function countUnlisted({ droppedTargets, droppedTargetCounts }: Targets, pool: string): number {
+  const dropped = Object.entries(droppedTargetCounts ?? {})
+    .filter(([name]) => !pool || name === pool)
+    .reduce((sum, [, count]) => sum + count, 0);
+  return Math.max(0, dropped - droppedTargets.length);
+}
+
 export function DiscoveryPage() {
   const [pool] = useParam('pool');
   const [filter, setFilter] = useParam('search');
   const [state, setState] = useParam('state');
   const query = useApi<Targets>('targets', { scrapePool: pool || undefined }, { refreshMs: 30_000 });
   const targets = query.data && [...query.data.data.activeTargets, ...query.data.data.droppedTargets];
+  const unlisted = query.data ? countUnlisted(query.data.data, pool) : 0;
   const matches = compileFilter(filter);
   const matching = (targets ?? []).filter(
     ({ discoveredLabels, labels }) => !filter || matches({ ...discoveredLabels, ...labels }),
@@ -66,10 +75,19 @@ export function DiscoveryPage() {
         <StateFilter
           states={['active', 'dropped']}
           itemStates={matching.map(stateOf)}
+          unlisted={{ dropped: filter ? 0 : unlisted }}
           value={state}
           onChange={setState}
         />
       </div>
+      {unlisted > 0 && state !== 'active' && (
+        <Notice
+          tone="info"
+          title={`${plural(unlisted, 'dropped target is', 'dropped targets are')} not listed`}
+        >
+          Raise <code>keep_dropped_targets</code> to list and search them.
+        </Notice>
+      )}
       <Loaded query={query} what="discovered targets">
         {() => (
           <Card>
