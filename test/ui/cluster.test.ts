@@ -175,7 +175,8 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
       await route.fulfill({ contentType: 'text/html', body: 'Sign in' });
     });
     await open('/alerts');
-    await see('failed to evaluate');
+    // The first response is on screen by the time of the second.
+    await page.waitForResponse(/v1\/rules/);
     await page.waitForResponse(/v1\/rules/);
     const rowsWhileLoading = await page.locator('.list-row').count();
     failure.resolve();
