@@ -13,7 +13,8 @@ import { openLevelEngine } from '../../src/tsdb/level_engine.ts';
 import { ByteCache } from '../../src/tsdb/window/byte_cache.ts';
 import { compareMetricFirst } from '../../src/tsdb/window/order.ts';
 import type { Overlay } from '../../src/tsdb/window/select_windows.ts';
-import { WindowSet, type WindowSetDeps } from '../../src/tsdb/window/window_set.ts';
+import { WindowSet } from '../../src/tsdb/window/window_set.ts';
+import type { WindowSetDeps } from '../../src/tsdb/window/window_set_deps.ts';
 import type { SealSeries } from '../../src/tsdb/window/window_writer.ts';
 import type { Figure } from '../figure.ts';
 

@@ -2,7 +2,8 @@
 import { errorText } from '../../base/index.ts';
 import { isCorruption } from '../../disk/index.ts';
 import { kindRange, LogKeyKind, shardRange, storeKey } from '../log/keys.ts';
-import type { WindowSet, WindowSetDeps } from '../window/window_set.ts';
+import type { WindowSet } from '../window/window_set.ts';
+import type { WindowSetDeps } from '../window/window_set_deps.ts';
 import { blockDamage } from './block_repair.ts';
 import type { RepairRequest } from './incident.ts';
 import type { StoreFiles } from './store_files.ts';

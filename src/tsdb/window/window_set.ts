@@ -5,13 +5,12 @@
  * a change or the one behind it.
  */
 
-import { assert, type Clock, type Counter, errorText, type Logger } from '../../base/index.ts';
+import { assert, type Counter, errorText } from '../../base/index.ts';
 import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
-import type { KeyOperation, StoreEngine } from '../engine.ts';
+import type { KeyOperation } from '../engine.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import type { ChargeRead } from '../sample_bytes.ts';
-import type { ByteCache } from './byte_cache.ts';
 import { countCardinality } from './cardinality.ts';
 import { frameChunk, Section } from './chunk_frame.ts';
 import { epochOf, mergedStream, planCompaction } from './compaction.ts';
@@ -28,22 +27,10 @@ import { covers, createTombstone, encodeTombstone, type Tombstone } from './tomb
 import { type Catalog, type Generations, openCatalog } from './window_catalog.ts';
 import { copyOfWindow, isHeadOf, readHead, type WindowCopy, WindowIntake } from './window_copy.ts';
 import { compareWindows, nameOfWindow, type WindowHeader } from './window_header.ts';
+import type { WindowSetDeps } from './window_set_deps.ts';
 import { statsOf, type WindowStats } from './window_stats.ts';
 import type { ExportedSeries, IsWanted, ReceiveHooks, SealRequest, SpanPlan } from './window_types.ts';
 import { type SealPlan, type SeriesSource, WindowWriter } from './window_writer.ts';
-
-/** What the sets of one store share. */
-export interface WindowSetDeps {
-  readonly engine: StoreEngine;
-  readonly cache: ByteCache;
-  readonly clock: Clock;
-  readonly log: Logger;
-  /** Lets other business of the thread run; called between slices of long work. */
-  readonly breathe: () => Promise<void>;
-  readonly metrics?: WindowMetrics;
-  /** A read of one of the shard's blocks failed. */
-  readonly onDamage?: (shard: number) => void;
-}
 
 /** How long compaction leaves windows alone that it could not read. */
 const blockedMs = 3_600_000;

@@ -5,7 +5,8 @@ import { ManualClock } from '../../testing/fixtures.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { ByteCache } from '../byte_cache.ts';
 import { compareMetricFirst } from '../order.ts';
-import { WindowSet, type WindowSetDeps } from '../window_set.ts';
+import { WindowSet } from '../window_set.ts';
+import type { WindowSetDeps } from '../window_set_deps.ts';
 import type { SealSeries } from '../window_writer.ts';
 
 export const everything: readonly [number, number] = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY];
