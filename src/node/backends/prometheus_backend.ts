@@ -271,9 +271,8 @@ export class NodeBackend implements PrometheusBackend {
     const filter = { limit: askedEntries(limit) };
     const { items, warnings } = await reports.everywhere('cardinality', signal, filter);
     const lookup = (spec: LookupSpec): Promise<Answer> => queries.lookup(spec, signal);
-    const status = await tsdbStatus(items as WorkerCardinality[], limit, (parts) =>
-      this.#valueCounter.count(parts, lookup),
-    );
+    const parts = items as WorkerCardinality[];
+    const status = tsdbStatus(parts, limit, await this.#valueCounter.count(parts, lookup));
     return {
       data: encoder.encode(status.data),
       warnings: [...new Set([...warnings, ...status.warnings])],

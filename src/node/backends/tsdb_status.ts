@@ -99,16 +99,15 @@ export class ValueCounter {
 }
 
 /** The status of all nodes. */
-export async function tsdbStatus(
+export function tsdbStatus(
   parts: readonly WorkerCardinality[],
   limit: number,
-  countValues: (parts: readonly WorkerCardinality[]) => Promise<CountedValues>,
-): Promise<{ readonly data: string; readonly warnings: readonly string[] }> {
+  { values, warnings }: CountedValues,
+): { readonly data: string; readonly warnings: readonly string[] } {
   const minTimes = parts.flatMap(({ minTimeMs }) => minTimeMs ?? []);
   const maxTimes = parts.flatMap(({ maxTimeMs }) => maxTimeMs ?? []);
   const hasData = minTimes.length > 0;
   const [minTime, maxTime] = [Math.min(...minTimes), Math.max(...maxTimes)];
-  const { values, warnings } = await countValues(parts);
   const series = parts.reduce((sum, part) => sum + part.series, 0);
   const json = JSON.stringify({
     headStats: {
