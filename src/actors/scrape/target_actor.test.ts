@@ -84,6 +84,10 @@ test('when the wall clock is set back the target is scraped within an interval a
   assert.ok(next?.effect === 'timerStarted' && next.delayMs <= intervalMs);
 });
 
+test('targets wait in the run queue for numerous actors, so that they do not hold up appends', () => {
+  assert.equal(targetProps(depsOf(() => new Promise(() => undefined))).isNumerous, true);
+});
+
 test('a target that is gone stays so over a failure of its actor', async () => {
   const { scheduler, system } = testWorld();
   let fail: (error: Error) => void = () => undefined;
