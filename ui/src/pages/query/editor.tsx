@@ -4,6 +4,7 @@ import {
   closeBrackets,
   closeBracketsKeymap,
   closeCompletion,
+  completionStatus,
   moveCompletionSelection,
 } from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap, insertNewlineAndIndent } from '@codemirror/commands';
@@ -88,6 +89,7 @@ export function Editor({ expr, onRun, ref }: { expr: string; onRun: () => void; 
         syntaxHighlighting(highlighting),
         // Nothing is preselected, so that Enter runs what was typed unless the user chose a completion.
         autocompletion({ icons: false, selectOnOpen: false, interactionDelay: 0 }),
+        EditorView.domEventHandlers({ blur: (_, editor) => cancelPendingCompletion(editor) }),
         new PromQLExtension().setComplete({ remote: { url: baseUrl } }).asExtension(),
         placeholder('Enter a PromQL expression'),
         EditorView.lineWrapping,
@@ -107,6 +109,11 @@ export function Editor({ expr, onRun, ref }: { expr: string; onRun: () => void; 
   }, []);
   useEffect(() => replaceText(view.current, expr), [expr]);
   return <div ref={parent} className="editor" />;
+}
+
+/** On blur, CodeMirror closes only a list that is already shown. */
+function cancelPendingCompletion(view: EditorView): void {
+  if (completionStatus(view.state) === 'pending') closeCompletion(view);
 }
 
 function completeFirst(view: EditorView): boolean {
