@@ -1,5 +1,5 @@
 /**
- * Three faults in the head of an HTTP/1 response that Go accepts and even Node's lenient parser rejects: extra blanks
+ * Faults in the head of an HTTP/1 response that Go accepts and even Node's lenient parser rejects: extra blanks
  * before the status code, blanks in a header name, and a Content-Length repeated with the same value. They are
  * overwritten in place, before the parser sees the bytes. A line that is split between two reads is left as it is.
  */
