@@ -15,6 +15,7 @@ export interface Server {
   readonly writePath: string;
   /** Of all its processes since they started. */
   readonly cpuSeconds: () => number;
+  readonly residentBytes: () => number;
 }
 
 export class SideBySide {
@@ -70,6 +71,7 @@ function serverOf(name: string, processes: readonly PeerProcess[], writePath: st
     urls: processes.map(({ url }) => url),
     writePath,
     cpuSeconds: () => processes.reduce((sum, one) => sum + one.usage().cpuSeconds, 0),
+    residentBytes: () => processes.reduce((sum, one) => sum + one.usage().residentBytes, 0),
   };
 }
 

@@ -22,11 +22,12 @@ export async function startTargets(targetCount: number, seriesPerTarget: number)
   return { child, port: Number(port) };
 }
 
-/** Scrapes every target each second. */
-export function configurationFor(targetCount: number, port: number): string {
-  const addresses = Array.from({ length: targetCount }, (_, k) => `'127.0.1.${k + 1}:${port}'`);
+export const hostOfTarget = (k: number): string => `127.0.${1 + Math.floor(k / 250)}.${(k % 250) + 1}`;
+
+export function configurationFor(targetCount: number, port: number, interval = '1s'): string {
+  const addresses = Array.from({ length: targetCount }, (_, k) => `'${hostOfTarget(k)}:${port}'`);
   return [
-    'global: { scrape_interval: 1s, scrape_timeout: 1s, external_labels: { cluster: prod-eu-1 } }',
+    `global: { scrape_interval: ${interval}, scrape_timeout: ${interval}, external_labels: { cluster: prod-eu-1 } }`,
     'scrape_configs:',
     '  - job_name: api',
     `    static_configs: [{ targets: [${addresses.join(', ')}] }]`,

@@ -1,5 +1,5 @@
 /**
- * A hundred exporters in one process, for `bench/node/scrape`: target k listens on 127.0.1.k. Their answers are rendered and
+ * Many exporters in one process, each at its own loopback address. Their answers are rendered and
  * compressed beforehand, some per target, and given in turn, so that serving costs next to nothing and values change.
  *
  * Arguments: targets, series of each. Writes its port when all is ready; `GET /served` answers how many scrapes there were.
@@ -8,6 +8,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { DataSet, type Target } from '../../workload/data_set.ts';
+import { hostOfTarget } from './served_targets.ts';
 
 const intervalMs = 1000;
 /** Values come again after so many scrapes. */
@@ -81,10 +82,11 @@ function main(targetCount: number, series: number): void {
     const bodies = Array.from({ length: variants }, (_, k) => render(sources, k * intervalMs));
     return { next: 0, bodies: bodies.map((plain) => ({ plain, gzip: gzipSync(plain) })) };
   });
+  const byHost = new Map(exporters.map((exporter, k) => [hostOfTarget(k), exporter]));
   let served = 0;
   const server = createServer((request, response) => {
     if (request.url === '/served') return response.end(String(served));
-    const exporter = exporters[Number(/^127\.0\.1\.(\d+)/.exec(request.headers.host ?? '')?.[1]) - 1];
+    const exporter = byHost.get(request.headers.host?.split(':')[0] ?? '');
     if (exporter === undefined) return response.writeHead(404).end();
     const { plain, gzip } = exporter.bodies[exporter.next++ % variants] as Exporter['bodies'][number];
     served++;
