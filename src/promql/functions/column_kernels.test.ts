@@ -72,9 +72,8 @@ function compute(kernel: ColumnKernel, cache: StepWindowsCache, list: [number, n
   const windows = cache.of(timestamps);
   const { present, count } = windows.withAtLeast(kernel.samplesMin);
   assert.equal(count, plainSum(Float64Array.from(present)));
-  const resets = kernel.isCounter === true ? resetsWithoutNaN(values) : undefined;
   const results = new Float64Array(steps);
-  kernel.fill(values, windows, results, resets);
+  kernel.fill(values, windows, results, kernel.scan?.(values));
   // What a step without a result has does not count.
   return { values: results.map((one, i) => (present[i] === 1 ? one : 0)), present };
 }
@@ -163,4 +162,16 @@ test('resets are found in one pass, unless any value is NaN', () => {
   assert.deepEqual(resetsWithoutNaN(new Float64Array(0)), []);
   for (const values of [[nan], [nan, 1], [1, nan], [2, 1, nan, 3]])
     assert.equal(resetsWithoutNaN(Float64Array.from(values)), undefined);
+});
+
+test('a scan never vouches for samples among which is a NaN', () => {
+  const kernels = [extrapolatedColumn(true, true), sumColumn(false, () => 0)];
+  const samples = fc.array(fc.oneof(fc.integer(), fc.double({ noNaN: true })), { maxLength: 20 });
+  fc.assert(
+    fc.property(samples, fc.nat(), (values, place) => {
+      const column = Float64Array.from(values.toSpliced(place % (values.length + 1), 0, Number.NaN));
+      for (const { scan } of kernels) assert.equal(scan?.(column), undefined);
+    }),
+  );
+  for (const { scan } of kernels) assert.notEqual(scan?.(Float64Array.of(0.1, 0.2, 3)), undefined);
 });

@@ -6,28 +6,23 @@
 import type { StepWindows } from '../eval/step_windows.ts';
 import { RunningSums } from './running_sums.ts';
 
-export interface ColumnKernel {
+export interface ColumnKernel<Scanned = unknown> {
   /** Windows with fewer samples have no result. */
   readonly samplesMin: 1 | 2;
-  /** Whether `fill` looks for resets. */
-  readonly isCounter?: boolean;
   /**
-   * Sets the values of the steps that have a result, others to anything. `resets` are those of `resetsWithoutNaN`,
-   * where the caller has them already.
+   * The pass over all samples that `fill` needs, or undefined if one may be NaN. It spares the caller a pass of its own for
+   * staleness markers.
    */
-  readonly fill: (
-    samples: Float64Array,
-    windows: StepWindows,
-    values: Float64Array,
-    resets?: readonly number[],
-  ) => void;
+  readonly scan?: ((samples: Float64Array) => Scanned | undefined) | undefined;
+  /** Sets the values of the steps that have a result, others to anything. */
+  fill(samples: Float64Array, windows: StepWindows, values: Float64Array, scanned?: Scanned): void;
 }
 
 /** rate, increase, delta. */
-export function extrapolatedColumn(isCounter: boolean, isRate: boolean): ColumnKernel {
+export function extrapolatedColumn(isCounter: boolean, isRate: boolean): ColumnKernel<readonly number[]> {
   return {
     samplesMin: 2,
-    isCounter,
+    scan: isCounter ? resetsWithoutNaN : undefined,
     fill: (samples, windows, values, knownResets) => {
       const { factor, ratePerSecond, zeroShare } = windows.distances;
       const factors = isRate ? ratePerSecond : factor;
@@ -202,11 +197,11 @@ export function lastTwoColumn(isRate: boolean): ColumnKernel {
 export function sumColumn(
   isMean: boolean,
   ofWindow: (samples: Float64Array, from: number, to: number) => number,
-): ColumnKernel {
+): ColumnKernel<RunningSums> {
   return {
     samplesMin: 1,
-    fill: (samples, { from: froms, to: tos }, values) => {
-      const sums = RunningSums.of(samples);
+    scan: RunningSums.withoutNaN,
+    fill: (samples, { from: froms, to: tos }, values, sums = RunningSums.of(samples)) => {
       for (let step = 0, steps = values.length; step < steps; step++) {
         const from = froms[step] as number;
         const to = tos[step] as number;

@@ -26,6 +26,12 @@ export class RunningSums {
     return sums;
   }
 
+  /** The same, or undefined if a sample may be NaN. */
+  static withoutNaN(samples: Float64Array): RunningSums | undefined {
+    const sums = RunningSums.of(samples);
+    return Number.isNaN(sums.#high[samples.length]) ? undefined : sums;
+  }
+
   /** False when a sum is not exact, or not finite. */
   #fillExactly(samples: Float64Array): boolean {
     const { length } = samples;

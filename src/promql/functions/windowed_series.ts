@@ -19,7 +19,7 @@ import {
 } from '../eval/windows.ts';
 import type { Expr, Span } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
-import { type ColumnKernel, resetsWithoutNaN } from './column_kernels.ts';
+import type { ColumnKernel } from './column_kernels.ts';
 
 /** What is done with each series. */
 export interface SeriesKernels {
@@ -101,17 +101,17 @@ class SeriesRunner {
     return this.#isRaw ? withoutStale(columns) : columns;
   }
 
-  #whole(columns: RangeSeries, { samplesMin, isCounter, fill }: ColumnKernel): void {
+  #whole(columns: RangeSeries, { samplesMin, scan, fill }: ColumnKernel): void {
     const { context } = this.#evaluator;
-    const resets = isCounter === true ? resetsWithoutNaN(columns.values) : undefined;
-    const { labels, values, timestamps, dropName } = resets === undefined ? this.#clean(columns) : columns;
+    const scanned = scan?.(columns.values);
+    const { labels, values, timestamps, dropName } = scanned === undefined ? this.#clean(columns) : columns;
     const windows = this.#windows.of(timestamps);
     const coverage = windows.withAtLeast(samplesMin);
     context.holdBriefly(windows.windowMax);
     this.#evaluator.counts.addWindows(windows.from, windows.to, windows.samples);
     if (coverage.count === 0) return;
     const cells = this.#run.cells.nextCovering(coverage);
-    fill(values, windows, cells.values, resets);
+    fill(values, windows, cells.values, scanned);
     context.hold(coverage.count);
     context.holdBriefly(windows.lastCount);
     this.#give({ labels, values: cells.values, present: cells.present }, dropName);

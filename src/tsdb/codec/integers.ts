@@ -12,7 +12,16 @@
  */
 import type { ByteWriter } from '../../base/index.ts';
 import type { ByteCursor } from './byte_cursor.ts';
-import { decodeLaneSums, decodeLanes, encodeLanes, laneBits, laneLimit, lanesBytes } from './lanes.ts';
+import {
+  canSumLanes,
+  decodeLanes,
+  encodeLanes,
+  type LaneSteps,
+  laneBits,
+  laneLimit,
+  lanesBytes,
+  sumLanes,
+} from './lanes.ts';
 import { PageFormatError } from './page_format_error.ts';
 import { Scratch } from './scratch.ts';
 
@@ -300,8 +309,14 @@ export function decodeIntegers(cursor: ByteCursor, count: number, out: Float64Ar
   const restAt = outAt + order;
   const restCount = count - order;
   const hasExceptions = (head & exceptionsFlag) !== 0;
-  if (order === 1 && !hasExceptions && decodeLaneSums(cursor, restCount, width, first, base, out, outAt))
+  if (order === 1 && canSumLanes(width)) {
+    out[outAt] = first;
+    walk.count = restCount;
+    walk.code = width;
+    walk.base = base;
+    decodeWalk(cursor, hasExceptions ? exceptionCount(cursor, restCount) : 0, out, outAt);
     return;
+  }
   if (!hasExceptions) decodeLanes(cursor, restCount, width, base, out, restAt);
   else decodeWithExceptions(cursor, restCount, width, base, out, restAt);
   const end = outAt + count;
@@ -328,6 +343,36 @@ export function decodeIntegers(cursor: ByteCursor, count: number, out: Float64Ar
   }
 }
 
+/** Used for every column. */
+const walk: LaneSteps = { bytes: new Uint8Array(0), at: 0, count: 0, code: 0, base: 0 };
+
+/** Sums up the steps of `walk` from one exception to the next, such as from reset to reset of a counter. */
+function decodeWalk(cursor: ByteCursor, exceptions: number, out: Float64Array, outAt: number): void {
+  const { count, code } = walk;
+  const exceptionsAt = cursor.at;
+  cursor.skipVarints(exceptions * 2);
+  walk.bytes = cursor.bytes;
+  walk.at = cursor.take(lanesBytes(code, count));
+  const end = cursor.at;
+  cursor.at = exceptionsAt;
+  let from = 0;
+  for (let i = 0; i < exceptions; i++) {
+    const index = from + cursor.varint();
+    if (index >= count) throw new PageFormatError(`exception ${index} of ${count} integers`);
+    sumLanes(walk, from, index, out, outAt);
+    out[outAt + index + 1] = (out[outAt + index] as number) + cursor.varsint();
+    from = index + 1;
+  }
+  sumLanes(walk, from, count, out, outAt);
+  cursor.at = end;
+}
+
+function exceptionCount(cursor: ByteCursor, count: number): number {
+  const exceptions = cursor.varint();
+  if (exceptions > count) throw new PageFormatError(`${exceptions} exceptions among ${count}`);
+  return exceptions;
+}
+
 function addLine(out: Float64Array, outAt: number, count: number, slope: number): void {
   for (let i = 0; i < count; i++) out[outAt + i] = (out[outAt + i] as number) + slope * i;
 }
@@ -341,8 +386,7 @@ function decodeWithExceptions(
   out: Float64Array,
   outAt: number,
 ): void {
-  const exceptions = cursor.varint();
-  if (exceptions > count) throw new PageFormatError(`${exceptions} exceptions among ${count}`);
+  const exceptions = exceptionCount(cursor, count);
   const exceptionsAt = cursor.at;
   cursor.skipVarints(exceptions * 2);
   decodeLanes(cursor, count, width, base, out, outAt);

@@ -80,44 +80,50 @@ export function decodeLanes(
   else decodeMany(bytes, at, count, bits / 8, base, out, outAt);
 }
 
-/**
- * Writes `first` to `out[outAt]` and behind it the running sum of `count` lanes, each plus `base`: a counter or a walk in one
- * pass. False, with nothing read, for widths other than one to three bytes.
- */
-export function decodeLaneSums(
-  cursor: ByteCursor,
-  count: number,
-  code: number,
-  first: number,
-  base: number,
-  out: Float64Array,
-  outAt: number,
-): boolean {
-  const planes = (laneBits[code] as number) / 8;
-  if (planes < 1 || planes > 3) return false;
-  const at = cursor.take(planes * count);
-  const { bytes } = cursor;
-  out[outAt] = first;
-  let sum = out[outAt] as number;
-  let into = outAt + 1;
-  const end = at + count;
+/** Whether `sumLanes` reads lanes of that width: none, or one to three bytes. */
+export function canSumLanes(code: number): boolean {
+  return code === 0 || (code >= wholeByteCode && code < wholeByteCode + 3);
+}
+
+/** `count` lanes that begin at `bytes[at]`, each the step from one element of a column to the next, less `base`. */
+export interface LaneSteps {
+  bytes: Uint8Array;
+  at: number;
+  count: number;
+  code: number;
+  base: number;
+}
+
+/** Continues the column at `out[outAt]` with the steps `[from, to)`, which decodes a counter or a walk in one pass. */
+export function sumLanes(steps: LaneSteps, from: number, to: number, out: Float64Array, outAt: number): void {
+  const { bytes, at, count, code, base } = steps;
+  const planes = (laneBits[code] as number) >> 3;
+  let into = outAt + from;
+  let sum = out[into++] as number;
+  const end = at + to;
+  if (planes === 0) {
+    for (let i = from; i < to; i++) {
+      sum += base;
+      out[into++] = sum;
+    }
+    return;
+  }
   if (planes === 1) {
-    for (let i = at; i < end; i++) {
+    for (let i = at + from; i < end; i++) {
       sum += base + (bytes[i] as number);
       out[into++] = sum;
     }
-    return true;
+    return;
   }
   // Of two planes the second is read again as the third, and masked.
   const third = (planes - 1) * count;
   const mask = (1 << (planes * 8)) - 1;
-  for (let i = at; i < end; i++) {
+  for (let i = at + from; i < end; i++) {
     const lane =
       (bytes[i] as number) | ((bytes[i + count] as number) << 8) | ((bytes[i + third] as number) << 16);
     sum += base + (lane & mask);
     out[into++] = sum;
   }
-  return true;
 }
 
 function decodeParts(

@@ -205,3 +205,19 @@ test('places behind the end of a column are refused', () => {
   refuses(2, kindDictionary, 0, ...double, 0, 0, 1);
   refuses(2, kindScaled, 0, 0b1010, 0, 0, ...new Uint8Array(40));
 });
+
+test('counters with steps of any width come back, with resets at any places', () => {
+  const steps = fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { minLength: 40, maxLength: 200 });
+  const spans = fc.constantFrom(0, 3, 15, 200, 60_000, 2 ** 23, 2 ** 30);
+  fc.assert(
+    fc.property(steps, spans, fc.array(fc.nat(), { maxLength: 3 }), (shares, span, places) => {
+      const resets = new Set([1, shares.length - 1, ...places].map((place) => place % shares.length));
+      let total = 2 ** 45;
+      const values = shares.map((share, i) => {
+        total += resets.has(i) ? -(2 ** 40) : 7 + Math.round(((share + i * 0.618) % 1) * span);
+        return total;
+      });
+      roundTrip(Float64Array.from(values));
+    }),
+  );
+});
