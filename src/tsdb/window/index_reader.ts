@@ -47,6 +47,12 @@ const stepsAtOnce = 256;
 
 const noOrdinals: Ordinals = new Uint32Array(0);
 
+/** A shorter list is read again about as fast as it is found in the cache. */
+const keptListMin = 64;
+
+/** No other key in the cache starts with this character: a label name with it is quoted. */
+const listKey = (matcher: Matcher): string => `@${matcher}`;
+
 const literalsFirst = (a: Matcher, b: Matcher): number =>
   Number(a.setMatches === undefined) - Number(b.setMatches === undefined);
 
@@ -64,15 +70,20 @@ export class IndexReader {
   /** The ordinals of the series that pass all matchers, ascending. */
   async find(matchers: readonly Matcher[], pace: Pace): Promise<Ordinals> {
     let found: Ordinals | undefined;
-    const needed: number[][] = [];
+    const needed: (() => Ordinals | Promise<Ordinals>)[] = [];
     // Most windows lack a value that a selective query names: then no posting list is read, and no regular expression run.
     for (const matcher of matchers.filter((one) => !one.matches('')).sort(literalsFirst)) {
+      const known = this.#source.known<Ordinals>(listKey(matcher));
+      if (known !== undefined) {
+        needed.push(() => known);
+        continue;
+      }
       const pairs = await this.#accepted(matcher, pace);
       if (pairs.length === 0) return noOrdinals;
-      needed.push(pairs);
+      needed.push(() => this.#listOf(matcher, pairs, pace));
     }
-    for (const pairs of needed) {
-      const ordinals = await this.#withPairs(pairs, pace);
+    for (const list of needed) {
+      const ordinals = await list();
       found = found === undefined ? ordinals : intersect(found, ordinals);
       if (found.length === 0) return noOrdinals;
     }
@@ -82,6 +93,14 @@ export class IndexReader {
       found = subtract(found, await this.#withPairs(await this.#refused(matcher, pace), pace));
     }
     return found;
+  }
+
+  /** Long lists are kept: the queries of a dashboard name different metrics, but the same job and instance. */
+  async #listOf(matcher: Matcher, pairs: readonly number[], pace: Pace): Promise<Ordinals> {
+    const value = await this.#withPairs(pairs, pace);
+    if (value.length >= keptListMin)
+      await this.#source.derived(listKey(matcher), async () => ({ value, bytes: value.byteLength }));
+    return value;
   }
 
   /** Labels and time ranges of these series, in their order, without those outside the time range. */

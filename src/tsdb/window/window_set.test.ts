@@ -417,3 +417,22 @@ test('what is written alongside a window is there with it, and alone where there
   assert.deepEqual(disk.writes.at(-1), { operations: [put(2)], sync: true });
   assert.equal(set.stats().windows, 1);
 });
+
+test('queries that share a matcher of many series each get their own series', async () => {
+  const all = ['a', 'b'].flatMap((job) =>
+    ['x', 'y'].flatMap((name) => Array.from({ length: 100 }, (_, i) => ({ __name__: name, job, i: `${i}` }))),
+  );
+  const set = await openSet();
+  await set.seal({ startMs: 0, epoch: 1, series: inOrder(all.map((labels) => oneSeries(labels, [1, 1]))) });
+  const notA = Matcher.create(MatchType.NotEqual, 'job', 'a');
+  const jobs = [equal('job', 'a'), equal('job', 'b'), Matcher.create(MatchType.Regexp, 'job', '.+'), notA];
+  for (const rest of [[], [equal('__name__', 'x')], [equal('__name__', 'y'), equal('i', '7')], [notA]])
+    for (const job of jobs) {
+      const matchers = [job, ...rest];
+      const expected = all
+        .map((labels) => Labels.fromRecord(labels))
+        .filter((labels) => matchers.every((matcher) => matcher.matches(labels.get(matcher.name))));
+      const found = await set.select(matchers, ...everything);
+      assert.deepEqual(found.map(({ labels }) => `${labels}`).sort(), expected.map(String).sort());
+    }
+});

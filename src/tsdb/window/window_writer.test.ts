@@ -66,7 +66,9 @@ test('selections and lists of labels pause when their slice is over', async () =
   // Time goes on by a millisecond with each look at the clock, so that pauses count the looks.
   assert.ok((await pausesOf(() => set.select([], ...everything))) > 800);
   assert.ok((await pausesOf(() => set.series(job, ...everything))) > 100);
-  assert.ok((await pausesOf(() => labelsOf(set, undefined, job, ...everything))) > 100);
+  // Another matcher, since the series of the first are cached now.
+  const odd = [Matcher.create(MatchType.Regexp, 'i', '.*[13579]')];
+  assert.ok((await pausesOf(() => labelsOf(set, undefined, odd, ...everything))) > 100);
   assert.ok((await pausesOf(() => labelsOf(set, 'i', [], ...everything))) > 5);
   await set.delete(job, ...everything);
   assert.ok((await pausesOf(() => set.select([], ...everything))) > 1500);
