@@ -127,9 +127,9 @@ export class RemoteReplicas implements Replicas {
     const { hosted, clock } = this.#deps;
     const { startMs, endMs, stepMs = 0, limits } = this.#query;
     if (startMs === undefined || endMs === undefined || limits === undefined) return false;
-    if (endMs < clock.nowMs() - recentMs) return false;
     // One node reads all of a single target anyway, so that may as well be this one.
     if (pinnedShards(selections, this)?.size === 1) return true;
+    if (endMs < clock.nowMs() - recentMs) return false;
     const here = near.whole.find(({ nodeId }) => nodeId === this.#view.self);
     const own = here === undefined ? [] : hosted.ownOf(here.shards);
     const steps = stepMs > 0 ? (endMs - startMs) / stepMs + 1 : 1;
