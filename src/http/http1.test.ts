@@ -129,3 +129,30 @@ test('malformed chunks and conflicting lengths are rejected', async (context) =>
   );
   for (const [index, rest] of rests.entries()) assert.match(bodies[index] ?? '', /^HPE_/, rest);
 });
+
+test('a connection that the server announces to close within a second is not reused', async (context) => {
+  const kept = (seconds: number) => [
+    `HTTP/1.1 200 OK\r\nKeep-Alive: timeout=${seconds}, max=9\r\nContent-Length: 2\r\n\r\na\n`,
+  ];
+  assert.equal((await ask(context, [kept(1), kept(1), kept(1)])).connections, 3);
+  assert.equal((await ask(context, [kept(60), kept(60), kept(60)])).connections, 1);
+});
+
+test('an idle connection is closed, but not one that waits for a response', async (context) => {
+  const idleMs = 100;
+  const closed: Promise<unknown>[] = [];
+  let requests = 0;
+  const server = createServer((socket) => {
+    closed.push(once(socket, 'close', { signal: AbortSignal.timeout(20_000) }));
+    socket.on('data', () => setTimeout(() => socket.write(first[0] ?? ''), requests++ * 3 * idleMs));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const opened = await openDispatcher(config, { perOriginMax: 2, idleMs, connectTimeoutMs: 5_000 });
+  context.after(() => opened.destroy().then(() => server.close()));
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const signal = AbortSignal.timeout(20_000);
+  const request = { method: 'GET', url, headers: {}, signal, receive: () => undefined } as const;
+  for (let i = 0; i < 2; i++) assert.equal((await send(request, config, opened)).status, 200);
+  assert.equal(requests, 2);
+  await Promise.all(closed);
+});

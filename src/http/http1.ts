@@ -2,7 +2,7 @@
  * An HTTP/1 connection, driven by Node's own client. Its lenient parser accepts what home-made exporters send and Go
  * reads: bare line feeds, folded headers, padded chunk sizes. That is safe here because responses are never forwarded.
  */
-import type { Agent, IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ProxyServer } from './dialer.ts';
 import {
@@ -19,13 +19,18 @@ import { isReadableAnyway, transferEncodingError } from './transfer_encoding.ts'
 
 const http = process.getBuiltinModule('node:http');
 
+/** An idle connection is closed this long before the server has announced to close it. */
+const closeMarginMs = 1_000;
+
+/** Requests bypass `http.Agent`, whose bookkeeping for a single socket would take a tenth of a small scrape. */
 export class Http1Connection implements Connection {
   readonly #socket: Socket;
-  /** Holds this one socket. It closes it when it is idle, or shortly before the server has announced to do so. */
-  readonly #agent: Agent;
+  readonly #idleMs: number;
   readonly #proxy: ProxyServer | undefined;
   #isBusy = false;
   #isReused = false;
+  /** How long the connection may stay idle after the last response. */
+  #keepMs: number;
   /** Set from the first byte of a response on. */
   #head: HeadRepair | undefined;
 
@@ -33,11 +38,11 @@ export class Http1Connection implements Connection {
   constructor(socket: Socket, idleMs: number, proxy: ProxyServer | undefined) {
     this.#socket = socket;
     this.#proxy = proxy;
-    this.#agent = new http.Agent({ keepAlive: true, keepAliveMsecs: 15_000, timeout: idleMs });
-    this.#agent.createConnection = () => socket;
-    socket.on('free', () => {
-      this.#isBusy = false;
-      this.#isReused = true;
+    this.#idleMs = idleMs;
+    this.#keepMs = idleMs;
+    socket.on('free', () => this.#becomeIdle());
+    socket.on('timeout', () => {
+      if (!this.#isBusy) socket.destroy();
     });
     socket.on('data', (bytes: Buffer) => {
       // Bytes that nobody requested, such as a 408 before the server hangs up, must not become the next response.
@@ -47,6 +52,19 @@ export class Http1Connection implements Connection {
     });
   }
 
+  #becomeIdle(): void {
+    const socket = this.#socket;
+    this.#isBusy = false;
+    this.#isReused = true;
+    // As an agent does. Otherwise the last request and its response stay in memory until the next one.
+    Object.assign(socket, { _httpMessage: null });
+    if (this.#keepMs <= 0 || !socket.writable) socket.destroy();
+    else if (socket.timeout !== this.#keepMs) socket.setTimeout(this.#keepMs);
+    socket.unref();
+  }
+
+  readonly #connect = (): Socket => this.#socket.ref();
+
   get isAvailable(): boolean {
     return !this.#isBusy && this.#socket.writable;
   }
@@ -54,10 +72,15 @@ export class Http1Connection implements Connection {
   exchange(url: URL, options: ExchangeOptions): Promise<Answer> {
     const { method, path, headers, body } = options;
     const request = http.request({
-      agent: this.#agent,
+      createConnection: this.#connect,
       method,
       path: this.#proxy === undefined ? path : options.origin + path,
-      headers: { Host: url.host, ...this.#proxy?.headers, ...canonicalHeaders(headers) },
+      headers: {
+        Host: url.host,
+        ...this.#proxy?.headers,
+        ...canonicalHeaders(headers),
+        Connection: 'keep-alive',
+      },
       insecureHTTPParser: true,
       maxHeaderSize: headerBytesMax,
     });
@@ -73,6 +96,7 @@ export class Http1Connection implements Connection {
     request.on('upgrade', () => reader.fail(new Error('unexpected 101 Switching Protocols')));
     request.on('response', (message) => {
       response = message;
+      this.#keepMs = Math.min(this.#idleMs, announcedIdleMs(message) - closeMarginMs);
       message.on('error', fail).on('data', reader.data);
       message.on('end', () => {
         if (!request.writableFinished) this.#socket.destroy();
@@ -107,6 +131,11 @@ export class Http1Connection implements Connection {
   destroy(reason: Error): void {
     this.#socket.destroy(reason);
   }
+}
+
+function announcedIdleMs({ headers }: IncomingMessage): number {
+  const seconds = /^timeout=(\d+)/.exec(String(headers['keep-alive'] ?? ''))?.[1];
+  return seconds === undefined ? Number.POSITIVE_INFINITY : Number(seconds) * 1000;
 }
 
 type Headers = ExchangeOptions['headers'];
