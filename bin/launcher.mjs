@@ -18,11 +18,15 @@ const nodeMajorMin = 24;
  * where a program lets it, for an eighth of a cluster's CPU. The young one is so small that threads that help to collect it
  * cost more than they do. `gc` is for the end of the start. The warning is about TLS to nodes that are named
  * by their address, which gRPC does.
+ *
+ * Pretenuring is off because the backlog of a start makes V8 take a scrape's objects for long-lived ones, and allocate them in the old
+ * generation from then on.
  */
 export const nodeFlags = [
   '--max-semi-space-size=4',
   '--heap-growing-percent=100',
   '--no-parallel-scavenge',
+  '--no-allocation-site-pretenuring',
   '--expose-gc',
   '--disable-warning=DEP0123',
 ];
