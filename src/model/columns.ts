@@ -15,6 +15,8 @@ export interface SeriesColumns {
   readonly histograms?: readonly (FloatHistogram | null)[];
   /** Milliseconds since when a cumulative sample counts, 0 where unknown; absent when none is known. */
   readonly startTimes?: Float64Array;
+  /** Only for a reader that takes totals: the one sample listed is the exact sum of so many. */
+  readonly summedSamples?: number;
 }
 
 /** Instants at each of which a reader looks for the newest sample that is not younger: the others are nothing to it. */

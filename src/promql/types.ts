@@ -21,6 +21,8 @@ export interface SelectRequest {
   readonly by?: boolean;
   /** Samples of floats that are not the newest at any of these instants are not looked at and may be left out. */
   readonly newestAt?: Lookups;
+  /** Only the sum and the number of each series' samples are used; see `summedSamples`. For a part of the data only. */
+  readonly takesTotals?: boolean;
   /** The sum of each Column that is not looked at and may be left out. Default 0. */
   readonly unneeded?: number;
   /**

@@ -41,7 +41,7 @@ export class ShardReads {
   ): SeriesColumns[] | Promise<SeriesColumns[]> {
     const startMs = this.#clock.monotonicMs();
     const note = (found: SeriesColumns[]): SeriesColumns[] => {
-      const samples = found.reduce((sum, { timestamps }) => sum + timestamps.length, 0);
+      const samples = found.reduce((sum, one) => sum + (one.summedSamples ?? one.timestamps.length), 0);
       const ms = this.#clock.monotonicMs() - startMs;
       this.#byShard.set(shard, sumOf(this.#byShard.get(shard), { shard, series: found.length, samples, ms }));
       return found;

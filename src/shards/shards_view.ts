@@ -56,13 +56,14 @@ export class ShardsView implements LocalShards {
     fromMs,
     toMs,
     newestAt,
+    takesTotals,
     memory,
     readShard,
     charge,
   }: SelectRequest): Promise<readonly SeriesColumns[]> {
     this.#onRead?.({ fromMs, toMs });
     const read = (store: ShardStore): SeriesColumns[] | Promise<SeriesColumns[]> =>
-      store.select(matchers, fromMs, toMs, newestAt, memory, charge);
+      store.select(matchers, fromMs, toMs, takesTotals === true ? 'totals' : newestAt, memory, charge);
     const series = await this.#all(
       readShard === undefined ? read : (store) => readShard(store.shard, () => read(store)),
     );

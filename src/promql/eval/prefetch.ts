@@ -46,6 +46,9 @@ const readsNoValues: ReadonlySet<string> = new Set([
   'group',
 ]);
 
+/** Their column kernels have `ofTotal`. */
+const readsTotals: ReadonlySet<string> = new Set(['sum_over_time', 'avg_over_time', 'count_over_time']);
+
 /** Where the data of a query comes from. */
 export interface Sources {
   readonly storage: Storage;
@@ -64,7 +67,7 @@ export async function prefetch(
   signal: AbortSignal,
 ): Promise<void> {
   const bucketless = bucketlessSelectors(expr, context.options.fragment?.histogramUse);
-  const plan = new ReadPlan(context, bucketless);
+  const plan = new ReadPlan(context, bucketless, sources.memory !== undefined);
   plan.visit(expr, grid, {});
   const memory = sources.memory === undefined ? {} : { memory: sources.memory };
   const reads = [...plan.reads.values()].map(async ({ request, nodes, unneeded }) => {
@@ -99,8 +102,11 @@ class ReadPlan {
   readonly fragments: Map<number, Fragment> = new Map<number, Fragment>();
   readonly #context: QueryContext;
   readonly #bucketless: ReadonlySet<VectorSelector>;
+  /** A part has one selector, and each of its series whole: nothing else shares or joins what is read. */
+  readonly #isPart: boolean;
 
-  constructor(context: QueryContext, bucketless: ReadonlySet<VectorSelector>) {
+  constructor(context: QueryContext, bucketless: ReadonlySet<VectorSelector>, isPart: boolean) {
+    this.#isPart = isPart;
     this.#bucketless = bucketless;
     this.#context = context;
   }
@@ -115,8 +121,12 @@ class ReadPlan {
     } else if (expr.kind === 'matrix') {
       const rangeMs = resolveDuration(expr.range, times, 'positive');
       const reach = rangeReach(expr, grid, times, options.lookbackMs);
-      const { matchers } = expr.selector;
-      this.#add(expr.selector, { matchers, ...reach, stepMs: grid.stepMs, rangeMs, ...hints });
+      const { matchers, extension } = expr.selector;
+      const isOneWindow = grid.steps === 1 && extension === undefined;
+      const needed = this.#isPart &&
+        isOneWindow &&
+        readsTotals.has(hints.func ?? '') && { takesTotals: true };
+      this.#add(expr.selector, { matchers, ...reach, stepMs: grid.stepMs, rangeMs, ...needed, ...hints });
     } else if (expr.kind === 'subquery') {
       this.visit(expr.expr, subqueryGrid(expr, grid, times, options.subqueryStepMs), {});
     } else this.#inner(expr, grid, hints);

@@ -16,6 +16,8 @@ export interface ColumnKernel<Scanned = unknown> {
   readonly scan?: ((samples: Float64Array) => Scanned | undefined) | undefined;
   /** Sets the values of the steps that have a result, others to anything. */
   fill(samples: Float64Array, windows: StepWindows, values: Float64Array, scanned?: Scanned): void;
+  /** The result of a window of which only the exact sum and the number of samples are known. */
+  readonly ofTotal?: (sum: number, count: number) => number;
 }
 
 /** rate, increase, delta. */
@@ -201,6 +203,7 @@ export function sumColumn(
   return {
     samplesMin: 1,
     scan: RunningSums.withoutNaN,
+    ofTotal: (sum, count) => (isMean ? sum / count : sum),
     fill: (samples, { from: froms, to: tos }, values, sums = RunningSums.of(samples)) => {
       for (let step = 0, steps = values.length; step < steps; step++) {
         const from = froms[step] as number;
@@ -256,6 +259,7 @@ export function extremumColumn(isMax: boolean): ColumnKernel {
 /** count_over_time. */
 export const countColumn: ColumnKernel = {
   samplesMin: 1,
+  ofTotal: (_sum, count) => count,
   fill: (_samples, { from, to }, values) => {
     for (let step = 0, steps = values.length; step < steps; step++) {
       values[step] = (to[step] as number) - (from[step] as number);

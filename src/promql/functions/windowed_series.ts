@@ -2,6 +2,7 @@
  * Runs a function of windows over the series of a range vector, one after the other: each series is looked at once, while
  * it is in the processor's cache, and where results only pass by no column of any series is kept.
  */
+import { assert } from '../../base/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { type MixedKernel, runMixedWindows } from '../eval/mixed_windows.ts';
 import { SeriesNotes } from '../eval/notes.ts';
@@ -92,7 +93,8 @@ class SeriesRunner {
   run(columns: RangeSeries): void {
     const isMixed =
       columns.histograms !== undefined || (this.#usesStartTimes && columns.startTimes !== undefined);
-    if (isMixed) this.#mixed(this.#clean(columns));
+    if (columns.summedSamples !== undefined) this.#total(columns, columns.summedSamples);
+    else if (isMixed) this.#mixed(this.#clean(columns));
     else if (this.#column === undefined) this.#floats(this.#clean(columns));
     else this.#whole(columns, this.#column);
   }
@@ -115,6 +117,21 @@ class SeriesRunner {
     context.hold(coverage.count);
     context.holdBriefly(windows.lastCount);
     this.#give({ labels, values: cells.values, present: cells.present }, dropName);
+  }
+
+  /** The only window of a series, as storage has summed it up. Its samples count as if they had been read. */
+  #total({ labels, values: [sum = 0] }: RangeSeries, samples: number): void {
+    const { context, counts } = this.#evaluator;
+    const ofTotal = this.#column?.ofTotal;
+    assert(ofTotal !== undefined, 'only functions that can use a total are given one');
+    context.holdBriefly(samples);
+    counts.addAt(0, samples);
+    const { values, present } = this.#run.cells.next();
+    values[0] = ofTotal(sum, samples);
+    present[0] = 1;
+    context.hold(1);
+    context.holdBriefly(samples);
+    this.#give({ labels, values, present }, undefined);
   }
 
   #floats(columns: RangeSeries): void {

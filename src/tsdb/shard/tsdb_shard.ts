@@ -218,17 +218,18 @@ export class TsdbShard implements ShardStore {
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
-    newestAt?: Lookups,
+    needed?: Lookups | 'totals',
     memory?: PartMemory,
     charge?: ChargeRead,
   ): SeriesColumns[] | Promise<SeriesColumns[]> {
     const { head, windows } = this.#deps;
-    const newest = head.select(this.shard, matchers, fromMs, toMs, newestAt, memory);
+    const takesTotals = needed === 'totals';
+    const newest = head.select(this.shard, matchers, fromMs, toMs, takesTotals ? undefined : needed, memory);
     charge?.(sampleBytes(newest));
     const late = head.selectLate(this.shard, matchers, fromMs, toMs);
     if (late.length === 0 && !windows.mayMatch(matchers, fromMs, toMs)) return newest;
     const overlays: Overlay[] = [{ epoch: Number.POSITIVE_INFINITY, columns: newest }, ...late];
-    return windows.select(matchers, fromMs, toMs, overlays, memory, charge);
+    return windows.select(matchers, fromMs, toMs, overlays, { memory, charge, takesTotals });
   }
 
   matchCount(matchers: readonly Matcher[]): number {

@@ -68,7 +68,7 @@ export function mayMatch(all: SharedFindings, matchers: readonly Matcher[]): boo
 }
 
 /** The windows in which a series may pass the matchers of that key. */
-function candidatesOf(all: SharedFindings, key: string): readonly SealedWindow[] {
+export function candidatesOf(all: SharedFindings, key: string): readonly SealedWindow[] {
   if (all.known<true>(key) === true) return [];
   const candidates = all.windows.filter((window) => !window.lacks(key));
   if (candidates.length === 0 && all.windows.length > 1) all.keep(key, { value: true, bytes: 0 });

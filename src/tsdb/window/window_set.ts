@@ -6,11 +6,10 @@
  */
 
 import { assert, type Counter, errorText } from '../../base/index.ts';
-import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
+import type { Labels, Matcher, SeriesColumns } from '../../model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation } from '../engine.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
-import type { ChargeRead } from '../sample_bytes.ts';
 import { countCardinality } from './cardinality.ts';
 import { frameChunk, Section } from './chunk_frame.ts';
 import { epochOf, mergedStream, planCompaction } from './compaction.ts';
@@ -21,6 +20,7 @@ import { importedEpoch, joinedWindowMs, tombstonesMax, windowMs } from './limits
 import { SetGauges, timed, type WindowMetrics } from './metrics.ts';
 import { Pace } from './pace.ts';
 import { SealedWindow } from './sealed_window.ts';
+import { type ReadOptions, selectTotals } from './select_totals.ts';
 import { mayMatch, type Overlay, selectWindows } from './select_windows.ts';
 import { SharedFindings } from './shared_findings.ts';
 import { covers, createTombstone, encodeTombstone, type Tombstone } from './tombstone.ts';
@@ -105,11 +105,11 @@ export class WindowSet {
     fromMs: number,
     toMs: number,
     overlays: readonly Overlay[] = [],
-    memory?: PartMemory,
-    charge?: ChargeRead,
+    { memory, charge, takesTotals = false }: ReadOptions = {},
   ): Promise<SeriesColumns[]> {
+    const select = takesTotals ? selectTotals : selectWindows;
     return this.#reading(fromMs, toMs, (all, tombstones, pace) =>
-      selectWindows(all, tombstones, { matchers, fromMs, toMs, overlays, memory, charge }, pace),
+      select(all, tombstones, { matchers, fromMs, toMs, overlays, memory, charge }, pace),
     );
   }
 
