@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Logger, silentLogger } from '../base/index.ts';
+import type { ControlCommand } from './control/commands.ts';
+import type { GroupNode } from './control/group_node.ts';
+import { DiskReporter } from './disk_reporter.ts';
+import { type ShardEntry, singleEntry } from './index.ts';
+import type { ClusterStorage } from './storage/level_storage.ts';
+
+/** What node `a` logs and proposes when it starts on an empty disk and finds this entry in the shard table. */
+async function startFresh(entry: ShardEntry) {
+  const warnings: unknown[] = [];
+  const log = { ...silentLogger, warn: (text: unknown) => warnings.push(text) } as unknown as Logger;
+  const notes = new Set<string>();
+  const storage = {
+    loadBirth: async () => undefined,
+    setNote: async (note: string) => void notes.add(note),
+    hasNote: async (note: string) => notes.has(note),
+  } as unknown as ClusterStorage;
+  const proposed = Promise.withResolvers<ControlCommand>();
+  const propose = async (command: ControlCommand) => {
+    reporter.stop();
+    proposed.resolve(command);
+  };
+  const deps = { log, storage, propose, catchUp: async () => true, onSettled: () => undefined };
+  const reporter: DiskReporter = await DiskReporter.open({ nodeId: 'a' }, deps);
+  const state = { table: { version: 4, shards: [entry] } };
+  reporter.check({ isCurrent: true, hasToldOfDisk: false, state } as unknown as GroupNode);
+  return { command: await proposed.promise, warnings };
+}
+
+test('an empty disk is always reported, but is a warning only if the table expects data on it', async () => {
+  const command = { kind: 'diskLost', nodeId: 'a', version: 4 };
+  const warnings = ['The data directory is new; restoring its shards from other replicas'];
+  const joined = { ...singleEntry('b', 1), replicas: ['b', 'a'] };
+  assert.deepEqual(await startFresh(joined), { command, warnings: [] });
+  assert.deepEqual(await startFresh({ ...joined, inSync: ['b', 'a'] }), { command, warnings });
+  assert.deepEqual(await startFresh({ ...joined, holders: ['b', 'a'] }), { command, warnings });
+});
