@@ -17,10 +17,7 @@ const nodeMajorMin = 24;
  * bounded to a fourth of Node's default. The old one is collected when it has doubled: V8 would do it after a tenth already
  * where a program lets it, for an eighth of a cluster's CPU. The young one is so small that threads that help to collect it
  * cost more than they do. `gc` is for the end of the start. The warning is about TLS to nodes that are named
- * by their address, which gRPC does.
- *
- * Pretenuring is off because the backlog of a start makes V8 take a scrape's objects for long-lived ones, and allocate them in the old
- * generation from then on.
+ * by their address, which gRPC does. docs/design/runtime.md says why pretenuring is off.
  */
 export const nodeFlags = [
   '--max-semi-space-size=4',
