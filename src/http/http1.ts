@@ -19,7 +19,7 @@ import { isReadableAnyway, transferEncodingError } from './transfer_encoding.ts'
 
 const http = process.getBuiltinModule('node:http');
 
-/** An idle connection is closed this long before the server has announced to close it. */
+/** An idle connection is closed this long before the timeout in the server's `Keep-Alive` header. */
 const closeMarginMs = 1_000;
 
 /** Requests bypass `http.Agent`, whose bookkeeping for a single socket would take a tenth of a small scrape. */

@@ -15,7 +15,7 @@ export interface SeriesColumns {
   readonly histograms?: readonly (FloatHistogram | null)[];
   /** Milliseconds since when a cumulative sample counts, 0 where unknown; absent when none is known. */
   readonly startTimes?: Float64Array;
-  /** Only for a reader that takes totals: the one sample listed is the exact sum of so many. */
+  /** Only for a reader that takes totals: the number of samples whose exact sum is the only value listed. */
   readonly summedSamples?: number;
 }
 

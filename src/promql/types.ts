@@ -21,7 +21,10 @@ export interface SelectRequest {
   readonly by?: boolean;
   /** Samples of floats that are not the newest at any of these instants are not looked at and may be left out. */
   readonly newestAt?: Lookups;
-  /** Only the sum and the number of each series' samples are used; see `summedSamples`. For a part of the data only. */
+  /**
+   * Only the sum and the number of each series' samples are used; see `summedSamples`. A storage that may join samples of one
+   * series from several sources must not pass this on.
+   */
   readonly takesTotals?: boolean;
   /** The sum of each Column that is not looked at and may be left out. Default 0. */
   readonly unneeded?: number;

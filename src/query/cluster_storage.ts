@@ -19,10 +19,11 @@ export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax' | 'isEssen
 
 const textOf = ({ matchers }: SelectRequest): string => `{${matchers.join()}}`;
 
-/** Who has only some samples of a series can't tell where its histograms were reset. */
-const withBuckets = (request: SelectRequest): SelectRequest => ({
+/** A place with only some samples of a series can neither tell where its histograms were reset, nor sum it up. */
+const forJoining = (request: SelectRequest): SelectRequest => ({
   ...request,
   unneeded: (request.unneeded ?? 0) & ~Column.buckets,
+  takesTotals: false,
 });
 
 /** Reads raw series of some nodes' shards under one table. */
@@ -40,14 +41,14 @@ export class HoldersStorage implements Storage {
   async select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]> {
     const { timeoutMs, memoryMax = 0, isEssential } = this.#limits;
     const tellsShards = this.#attempt.calls !== undefined;
-    const asked = this.#attempt.assignment.scattered.length === 0 ? request : withBuckets(request);
+    const asked = this.#attempt.assignment.scattered.length === 0 ? request : forJoining(request);
     const payload = (tableVersion: number): Uint8Array =>
       encodeSelect({ tableVersion, deadlineMs: timeoutMs, tellsShards }, asked, memoryMax, isEssential);
     const send = { kind: ExecuteKind.Select, payload, text: textOf(request) };
     const answers = await Promise.all(
       this.#sets.map((at) => {
         const { near, far } = this.#attempt.split([at]);
-        const own = Promise.all(near.map((here) => this.#attempt.selectNear(here, request, signal)));
+        const own = Promise.all(near.map((here) => this.#attempt.selectNear(here, asked, signal)));
         return Promise.all([own, this.#attempt.ask(far, send, signal)]);
       }),
     );
@@ -79,7 +80,7 @@ export class ClusterStorage implements Storage {
   }
 
   select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]> {
-    const asked = this.#liesWhole(request.matchers) ? request : withBuckets(request);
+    const asked = this.#liesWhole(request.matchers) ? request : forJoining(request);
     return this.#fanOut.underOneTable(signal, [request.matchers], async (attempt) => {
       const { whole, scattered } = attempt.assignment;
       const sets = [...whole, ...scattered];

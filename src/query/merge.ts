@@ -2,10 +2,15 @@
  * Joins series that several holders of a shard sent. A sample is (series, time, value) in a grow-only set, so the join is
  * a union; for the same time the first holder's value stands. Bits are moved, never numbers.
  */
+import { assert } from '../base/index.ts';
 import type { FloatHistogram, SeriesColumns } from '../model/index.ts';
 
 /** Merges two columns of one series into one, ascending in time without repeats. */
 function mergeColumns(a: SeriesColumns, b: SeriesColumns): SeriesColumns {
+  assert(
+    (a.summedSamples ?? b.summedSamples) === undefined,
+    'a series that is merged has not been summed up',
+  );
   const aLength = a.timestamps.length;
   const bLength = b.timestamps.length;
   const timestamps = new Float64Array(aLength + bLength);

@@ -49,6 +49,7 @@ async function openWorld(context: TestContext) {
       return found;
     },
   };
+  const plain: Storage = { select: (request) => view.select({ ...request, takesTotals: false }) };
   const run = async (expr: string, atMs: number, storage: Storage) => {
     const range = { startMs: atMs, endMs: atMs, stepMs: 1, instant: true };
     const { value, warnings, infos, stats } = await engine.evaluate(expr, range, { storage }, never);
@@ -69,12 +70,11 @@ async function openWorld(context: TestContext) {
       }
       await store.append(builder.finish(), { epoch, nowMs, bypassOutOfOrder: true });
     },
-    /** Only a storage with parts is asked for totals. */
     async compare(expr: string, atMs: number, note = '') {
-      const expected = await run(expr, atMs, { select: (request) => view.select(request) });
-      const found = await run(expr, atMs, { ...watched, parts: () => [watched] });
-      assert.deepEqual(found, expected, `${expr} at ${atMs} ${note}`);
-      return found.series;
+      const expected = await run(expr, atMs, plain);
+      const storage = seen.summed % 2 === 0 ? watched : { ...watched, parts: () => [watched] };
+      assert.deepEqual(await run(expr, atMs, storage), expected, `${expr} at ${atMs} ${note}`);
+      return expected.series;
     },
   };
 }
@@ -102,7 +102,13 @@ test('totals give the same results as samples, whatever is written late or delet
     const ask = async () => {
       const window = `m${pick(['', '{i!="1"}'])}[${(1 + random.below(steps)) * stepMs + pick([0, 1])}ms]`;
       const call = `${pick(['sum', 'avg', 'count', 'max'])}_over_time(${window}${pick(['', '', ' offset 1h'])})`;
-      const expr = pick([call, call, `sum(${call})`, `sum_over_time(${call}[${pick([1, 3])}h:1h])`]);
+      const expr = pick([
+        call,
+        `${call} > 1`,
+        `sum(${call})`,
+        `${call} / min_over_time(${window})`,
+        `sum_over_time(${call}[${pick([1, 3])}h:1h])`,
+      ]);
       await world.compare(expr, nowMs - random.below(9) * stepMs, `with seed ${seed}`);
     };
     for (let step = 0; step < steps; step++) {

@@ -67,7 +67,7 @@ export async function prefetch(
   signal: AbortSignal,
 ): Promise<void> {
   const bucketless = bucketlessSelectors(expr, context.options.fragment?.histogramUse);
-  const plan = new ReadPlan(context, bucketless, sources.memory !== undefined);
+  const plan = new ReadPlan(context, bucketless);
   plan.visit(expr, grid, {});
   const memory = sources.memory === undefined ? {} : { memory: sources.memory };
   const reads = [...plan.reads.values()].map(async ({ request, nodes, unneeded }) => {
@@ -102,11 +102,8 @@ class ReadPlan {
   readonly fragments: Map<number, Fragment> = new Map<number, Fragment>();
   readonly #context: QueryContext;
   readonly #bucketless: ReadonlySet<VectorSelector>;
-  /** A part has one selector, and each of its series whole: nothing else shares or joins what is read. */
-  readonly #isPart: boolean;
 
-  constructor(context: QueryContext, bucketless: ReadonlySet<VectorSelector>, isPart: boolean) {
-    this.#isPart = isPart;
+  constructor(context: QueryContext, bucketless: ReadonlySet<VectorSelector>) {
     this.#bucketless = bucketless;
     this.#context = context;
   }
@@ -123,9 +120,7 @@ class ReadPlan {
       const reach = rangeReach(expr, grid, times, options.lookbackMs);
       const { matchers, extension } = expr.selector;
       const isOneWindow = grid.steps === 1 && extension === undefined;
-      const needed = this.#isPart &&
-        isOneWindow &&
-        readsTotals.has(hints.func ?? '') && { takesTotals: true };
+      const needed = isOneWindow && readsTotals.has(hints.func ?? '') && { takesTotals: true };
       this.#add(expr.selector, { matchers, ...reach, stepMs: grid.stepMs, rangeMs, ...needed, ...hints });
     } else if (expr.kind === 'subquery') {
       this.visit(expr.expr, subqueryGrid(expr, grid, times, options.subqueryStepMs), {});
@@ -180,7 +175,7 @@ class ReadPlan {
     const { fromMs, toMs, newestAt } = request;
     const kind = newestAt === undefined ? 'all' : `${newestAt.stepMs}x${newestAt.steps}`;
     // Whatever is done with the samples, they are the same: the hints are those of the first.
-    const key = `${fromMs} ${toMs} ${kind} ${matchers}`;
+    const key = `${fromMs} ${toMs} ${request.takesTotals === true ? 'totals' : kind} ${matchers}`;
     const read = this.reads.get(key);
     const unneeded =
       (readsNoValues.has(request.func ?? '') ? Column.values : 0) |

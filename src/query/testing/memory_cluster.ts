@@ -11,7 +11,7 @@ import {
   PastChanges,
   type SeriesColumns,
 } from '../../model/index.ts';
-import { Engine } from '../../promql/index.ts';
+import { Engine, type SelectRequest } from '../../promql/index.ts';
 import { GivenStorage } from '../../promql/testing/storage.ts';
 import { errorAnswer, okAnswer, type Unreadable } from '../answer.ts';
 import { combineAnswers } from '../combine.ts';
@@ -52,6 +52,12 @@ class SeriesShards extends GivenStorage implements LocalShards {
     this.#labels = series.map(({ labels }) => labels);
   }
 
+  /** Sums up whatever it is allowed to, as a store does with its blocks. */
+  override async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
+    const series = await super.select(request);
+    return request.takesTotals === true ? series.map(totalOf) : series;
+  }
+
   #matching(matchers: readonly Matcher[]): Labels[] {
     return this.#labels.filter((labels) => matchers.every((m) => m.matches(labels.get(m.name) ?? '')));
   }
@@ -89,6 +95,13 @@ class SeriesShards extends GivenStorage implements LocalShards {
     const found = anyOf.flatMap((matchers) => this.#matching(matchers));
     return found.map((labels) => ({ labels, exemplars: [{ labels, value: 1, timestampMs: 1500 }] }));
   }
+}
+
+function totalOf(series: SeriesColumns): SeriesColumns {
+  const { labels, timestamps, values, histograms } = series;
+  if (histograms !== undefined || values.length === 0 || !values.every(Number.isSafeInteger)) return series;
+  const sum = Float64Array.of(values.reduce((a, b) => a + b));
+  return { labels, timestamps: timestamps.slice(-1), values: sum, summedSamples: values.length };
 }
 
 const first = <T>(limit: number, values: T[]): T[] => (limit > 0 ? values.slice(0, limit) : values);

@@ -107,8 +107,8 @@ export interface ShardStore {
   recordsSince(sequence: number, bytesMax: number): Promise<RecordPage | undefined>;
   /**
    * Series sorted by labels, samples with fromMs <= t <= toMs; series without samples in range are left out. Rejects with
-   * WindowError (`window_damaged`) when something that the answer needs can't be read. If lookups are `needed`, samples that are not
-   * the newest at any of their instants may be left out; if totals are, a series may come as one sum, and in any order.
+   * WindowError (`window_damaged`) when something that the answer needs can't be read. With lookups as `needed`, samples that are
+   * not the newest at any of their instants may be left out. With `'totals'`, each series may come as one sum, in any order.
    * With `memory` the columns are cut from that, and good until it is used again. What lies in memory alone is given at once.
    */
   select(

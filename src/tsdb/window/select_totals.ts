@@ -88,7 +88,7 @@ async function blockTotals(window: SealedWindow, selection: Selection, pace: Pac
 
 type Samples = Pick<SeriesColumns, 'labels' | 'values'> & { readonly histograms?: unknown };
 
-/** The samples count against the query's memory only until they are summed. */
+/** The samples are garbage once they are summed, so they neither take the query's reusable memory nor stay charged to it. */
 async function readTotals(
   selection: Selection,
   pace: Pace,
@@ -99,7 +99,7 @@ async function readTotals(
     charged += bytes;
     selection.charge?.(bytes);
   };
-  const series = await read({ ...selection, charge });
+  const series = await read({ ...selection, memory: undefined, charge });
   selection.charge?.(-charged);
   const totals: Total[] = [];
   for (const one of series) {
