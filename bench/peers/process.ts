@@ -102,6 +102,7 @@ export async function startProcess(start: PeerStart): Promise<PeerProcess> {
       child.kill('SIGCONT');
     },
     kill: async () => {
+      if (child.exitCode !== null || child.signalCode !== null) return;
       const exit = once(child, 'exit');
       child.kill('SIGKILL');
       await exit;
