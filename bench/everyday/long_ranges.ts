@@ -1,6 +1,6 @@
 /**
  * Seven days of 2,000 series (100 targets, four metrics of 500 series, one sample a minute), mostly in blocks. Range queries
- * cover the week at a ten-minute step. "First time" is the first query after a restart, the median of three restarts.
+ * cover the week at a ten-minute step. "First time" is a metric's first query after a restart, the median of three restarts.
  */
 import type { Figure } from '../figure.ts';
 import { LoadedServers } from '../peers/loaded.ts';
@@ -26,6 +26,11 @@ export default async function* longRanges(): AsyncGenerator<Figure> {
       results,
     });
     const sumOfRates = overWeek('sum by (job) (rate(requests_total[10m]))', 10);
+    const weekMean: TimedRequest = {
+      path: 'query',
+      parameters: { query: 'avg(avg_over_time(memory_bytes[7d]))', time: week.end },
+      results: 1,
+    };
     const requests: Record<string, TimedRequest> = {
       'label values with a matcher': {
         path: 'label/instance/values',
@@ -34,20 +39,19 @@ export default async function* longRanges(): AsyncGenerator<Figure> {
       },
       'rate of one target': overWeek('rate(requests_total{instance="host-7:8080"}[10m])', 5),
       'sum by (job) (rate), warm': sumOfRates,
-      'avg(avg_over_time(x[7d]))': {
-        path: 'query',
-        parameters: { query: 'avg(avg_over_time(memory_bytes[7d]))', time: week.end },
-        results: 1,
-      },
+      'avg(avg_over_time(x[7d]))': weekMean,
     };
     for (const [what, request] of Object.entries(requests))
       yield* figuresOf(what, loaded.servers, await timeWarm(loaded.servers, request));
     const firstTimes: Timing[][] = [];
+    const firstMeans: Timing[][] = [];
     for (let run = 0; run < restarts; run++) {
       await loaded.restart();
       firstTimes.push(await timeOnce(loaded.servers, sumOfRates));
+      firstMeans.push(await timeOnce(loaded.servers, weekMean));
     }
     yield* figuresOf('sum by (job) (rate), first time', loaded.servers, firstTimes);
+    yield* figuresOf('avg(avg_over_time(x[7d])), first time', loaded.servers, firstMeans);
   } finally {
     await loaded.close();
   }
