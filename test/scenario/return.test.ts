@@ -10,7 +10,7 @@ const changeMs = 60_000;
 /** Who was not in sync itself this long ago can't know what others missed. */
 const memoryMs = 32_000;
 /** Since then a node may have been in sync. */
-const beginTexts = ['Node started', 'a node is late'];
+const beginTexts = ['Node started', 'Removed a lagging replica', 'Replica joined the in-sync set'];
 const sentText = 'Replica caught up';
 
 let cluster: ProcessCluster;
