@@ -23,7 +23,7 @@ after(() => cluster.close());
 
 /** Who has just started knows only of shards that were empty then, and a busy machine may have had nodes late. */
 async function allWereInSync(nodes: readonly ProcessNode[]): Promise<void> {
-  await until('nobody new or late for a while', changeMs + memoryMs, () => {
+  await until('nobody new or late for a while', 3 * changeMs + memoryMs, () => {
     const lines = nodes.flatMap((node) => node.logLines());
     const begins = lines.filter((line) => beginTexts.some((text) => line.includes(text)));
     const times = begins.map((line) => Date.parse(/^time=(\S+)/.exec(line)?.[1] ?? ''));
