@@ -7,6 +7,7 @@ import {
   Labels,
   Matcher,
   MatchType,
+  PartMemory,
   PastChanges,
   setStaleNaN,
   WriteBatchBuilder,
@@ -137,4 +138,30 @@ test('blocks whose sums are exact one by one, but not together, are read sample 
   for (const [i, value] of [2 ** 53 - 1, 2, -(2 ** 53 - 1)].entries()) await world.write(i * 12, [value]);
   await world.store.sealNow();
   assert.deepEqual(await world.compare('sum_over_time(m[1d])', nowMs), { '{i="0"}': 2 });
+});
+
+test('selectors share one read, which has totals only if all of them can use those', async (context) => {
+  const world = await openWorld(context);
+  for (let step = 0; step < steps; step++) await world.write(step, [2]);
+  await world.store.sealNow();
+  const oneRead = steps * 8;
+  for (const [i, expr] of [
+    'sum_over_time(m[1d]) / max_over_time(m[1d])',
+    'max_over_time(m[1d]) / sum_over_time(m[1d])',
+  ].entries()) {
+    await world.compare(expr, nowMs);
+    assert.deepEqual([world.seen.summed, world.seen.chargedBytes], [0, (i + 1) * oneRead], expr);
+  }
+  await world.compare('sum_over_time(m[1d]) / count_over_time(m[1d])', nowMs);
+  assert.deepEqual([world.seen.summed, world.seen.chargedBytes], [1, 3 * oneRead]);
+});
+
+test('samples that are summed do not stay in the memory of the query', async (context) => {
+  const { store, write } = await openWorld(context);
+  for (let step = 0; step < steps; step++) await write(step, [2]);
+  await store.sealNow();
+  const memory = new PartMemory();
+  const [total] = await store.select([], 0, nowMs, 'totals', memory);
+  assert.equal(total?.summedSamples, steps);
+  assert.equal(memory.bytes, 0);
 });

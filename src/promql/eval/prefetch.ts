@@ -29,7 +29,7 @@ interface Hints {
 }
 
 interface Read {
-  readonly request: SelectRequest;
+  request: SelectRequest;
   readonly nodes: VectorSelector[];
   /** Columns that none of the nodes looks at. */
   unneeded: number;
@@ -174,8 +174,8 @@ class ReadPlan {
     const matchers = request.matchers.map((matcher) => matcher.toString()).join(',');
     const { fromMs, toMs, newestAt } = request;
     const kind = newestAt === undefined ? 'all' : `${newestAt.stepMs}x${newestAt.steps}`;
-    // Whatever is done with the samples, they are the same: the hints are those of the first.
-    const key = `${fromMs} ${toMs} ${request.takesTotals === true ? 'totals' : kind} ${matchers}`;
+    // Whatever is done with the samples, they are the same: the hints are those of the first that needs every sample.
+    const key = `${fromMs} ${toMs} ${kind} ${matchers}`;
     const read = this.reads.get(key);
     const unneeded =
       (readsNoValues.has(request.func ?? '') ? Column.values : 0) |
@@ -185,6 +185,7 @@ class ReadPlan {
     else {
       read.nodes.push(node);
       read.unneeded &= unneeded;
+      if (read.request.takesTotals === true && request.takesTotals !== true) read.request = request;
     }
   }
 }
