@@ -43,7 +43,7 @@ export interface DrainerOptions {
 const statusOf = (view: ClusterView, nodeId: string): string | undefined =>
   view.members.find(({ id }) => id === nodeId)?.status;
 
-/** Whether the cluster needs neither the node's samples nor its vote. */
+/** Whether the cluster needs neither this node's samples nor its vote. */
 function isDispensable(view: ClusterView, nodeId: string): boolean {
   const isVoter = view.controlGroup?.voters.includes(nodeId) ?? true;
   return !view.frozen && view.leader !== null && statusOf(view, nodeId) === 'drained' && !isVoter;

@@ -11,7 +11,7 @@ import { AnchoredRegex } from '../model/index.ts';
 
 export type AlertsViewKind = 'alerts' | 'groups' | 'delivery';
 
-/** Which alerts a view is to show; plain data, since it may come from another node. */
+/** Filters of an alerts view. Plain data, since it may come from another node. */
 export interface AlertsViewQuery {
   readonly active: boolean;
   readonly silenced: boolean;

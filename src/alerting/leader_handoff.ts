@@ -1,4 +1,7 @@
-/** Carries what a former leader or stand-in could not commit to the next leader, which would otherwise repeat it. */
+/**
+ * Passes the state that a former leader or stand-in could not commit to the next leader, which would otherwise repeat
+ * notifications.
+ */
 import type { Outcome, StoredAlert } from '../alertmanager/index.ts';
 import { type Clock, delay, errorText, type Logger } from '../base/index.ts';
 import type { PostedAlert } from '../rules/index.ts';

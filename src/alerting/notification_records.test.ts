@@ -34,7 +34,7 @@ const entry = (timestampMs: number, changes: Partial<LogEntry> = {}): LogEntry =
   ...changes,
 });
 
-/** The group's keyed entries, and a leader's log beside them. */
+/** The Raft group's keyed entries, and a leader's notification log. */
 class World {
   readonly stored = new Map<string, KeyedEntry>();
   log = new NotificationLog();
@@ -52,7 +52,7 @@ class World {
   }
 }
 
-test('a new leader finds an intent that was begun, and beside it what the receiver was told before', () => {
+test('a new leader finds an open intent and the last notification sent to the receiver', () => {
   const world = new World();
   world.commit({ kind: 'intent', intent: intent('k1', 100) });
   world.commit({ kind: 'outcome', key: 'k1', atMs: 200, entry: entry(200) });
@@ -71,7 +71,7 @@ test('an outcome takes the place of its intent in one step', () => {
   assert.deepEqual(world.restored().entry(target), entry(200));
 });
 
-test('a notification that was given up leaves what was there before it', () => {
+test('an abandoned notification leaves the previous log entry in place', () => {
   const world = new World();
   world.commit({ kind: 'intent', intent: intent('k1', 100) });
   world.commit({ kind: 'outcome', key: 'k1', atMs: 200, entry: undefined });

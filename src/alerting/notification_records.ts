@@ -1,7 +1,7 @@
 /**
- * The notification log over the control group's keyed entries: one entry per receiver, integration and group, which
- * holds what the receiver was last told and what has been begun since. So an outcome replaces its intent in one step,
- * and a new leader rebuilds the whole log from the entries.
+ * Stores the notification log in the Raft group's keyed entries: one entry per receiver, integration and group, with
+ * the last notification sent and any open intent. An outcome thus replaces its intent in one step, and a new leader
+ * rebuilds the whole log from the entries.
  */
 
 import {
@@ -50,7 +50,7 @@ export function restoreLog(entries: Pick<KeyedEntries, 'entries'>): Notification
   });
 }
 
-/** What is to be committed for a record, given the log before it; undefined when it changes nothing. */
+/** The entry update to commit for a record, given the current log. Undefined if the record changes nothing. */
 export function entryFor(record: NotificationRecord, log: NotificationLog): KeyedEntry | undefined {
   if (record.kind === 'intent') {
     const { intent } = record;

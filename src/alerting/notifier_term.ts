@@ -31,7 +31,7 @@ export interface NotifierTermDeps {
     signal: AbortSignal,
     onRetry: (message: string) => void,
   ) => Promise<NotifyFailure | undefined>;
-  /** Receives what the next leader must know and this term could not commit. */
+  /** Receives the outcomes and alerts that this term could not commit, for the next leader. */
   readonly handOff: (outcomes: readonly Outcome[], alerts: readonly StoredAlert[]) => void;
   readonly clock: Clock;
   readonly log: Logger;

@@ -62,7 +62,10 @@ export class ReplicatedRuleState implements SharedGroupState {
   readonly #shard: number;
   /** The key prefix of each rule's entries. */
   #prefixes = new Map<AlertingRule, string>();
-  /** What is committed, by key prefix and label set. An empty signature: the outcome of the write is unknown. */
+  /**
+   * The committed signatures, by key prefix and label set. An empty signature means that the outcome of the write is
+   * unknown.
+   */
   readonly #saved = new Map<string, Map<string, string>>();
   /** The ownership under which the alerts in memory are current. */
   #epoch: number | undefined;

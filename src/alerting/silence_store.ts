@@ -1,4 +1,4 @@
-/** Silences as the control group remembers them: read at any node, changed by a proposal. */
+/** Silences in the Raft state: read on any node, changed by a proposal. */
 import { randomUUID } from 'node:crypto';
 import {
   defaultSilenceLimits,

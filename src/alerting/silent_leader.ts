@@ -25,7 +25,7 @@ export class SilentLeader {
     this.#deps = deps;
   }
 
-  /** That leader has had no dispatcher for as long as a post waits. Returns the error for the post. */
+  /** Reports that the leader has had no dispatcher for the whole timeout of a post. Returns the error for the post. */
   found(leader: string): CodedError {
     const { cluster, clock, log } = this.#deps;
     this.#leader = leader;

@@ -9,7 +9,7 @@ function outcome(groupKey: string, key: string, isDelivered = true): Outcome {
   return { kind: 'outcome', key, atMs: 1, entry: delivered };
 }
 
-test('the last of each group is told once, and again when nobody took it', async () => {
+test('the last outcome of each group is reported once, and again if the report failed', async () => {
   const outcomes = new UncommittedOutcomes();
   for (const each of [outcome('g', '1'), outcome('h', '2'), outcome('g', '3'), outcome('i', '4', false)]) {
     outcomes.add(each);

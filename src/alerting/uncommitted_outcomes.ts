@@ -1,14 +1,14 @@
-/** Notifications that this node sent while no majority could take note of them, until the next leader has heard of them. */
+/** Notifications that this node sent without a quorum, kept until they are reported to the next leader. */
 import type { Outcome } from '../alertmanager/index.ts';
 
-/** The oldest are forgotten beyond that: their receivers may be told twice. */
+/** Beyond this the oldest outcomes are dropped, so their receivers may be notified twice. */
 const outcomesMax = 10_000;
 
 export class UncommittedOutcomes {
-  /** By receiver, integration and group, of which only the last counts. */
+  /** The latest outcome per receiver, integration and group. */
   readonly #outcomes = new Map<string, Outcome>();
 
-  /** One that was not delivered tells nothing. */
+  /** Ignores failed notifications. */
   add(outcome: Outcome): void {
     const { entry } = outcome;
     if (entry === undefined) return;
@@ -19,7 +19,7 @@ export class UncommittedOutcomes {
     if (this.#outcomes.size > outcomesMax && oldest !== undefined) this.#outcomes.delete(oldest);
   }
 
-  /** Tells them one by one; those that were not told, when `tell` rejects, are kept for the next time. */
+  /** Reports the outcomes one by one. If `tell` rejects, the remaining ones are kept for the next call. */
   async bring(tell: (outcome: Outcome) => Promise<void>): Promise<void> {
     for (const [key, outcome] of [...this.#outcomes]) {
       await tell(outcome);

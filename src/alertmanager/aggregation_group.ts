@@ -1,4 +1,4 @@
-/** The alerts of one route that share their group labels, and when they are looked at next. */
+/** The alerts of one route that share their group labels, and the time of their next flush. */
 import type { Labels } from '../model/index.ts';
 import { isResolved, type StoredAlert } from './alert.ts';
 import { labelSetText } from './matchers.ts';
@@ -6,7 +6,7 @@ import type { RouteNode } from './route.ts';
 
 /** A flush whose notifications are under way. */
 interface Flush {
-  /** Resolved alerts that it tells about, as they were. */
+  /** The resolved alerts that the flush reports, as they were when it began. */
   readonly resolved: ReadonlyMap<string, StoredAlert>;
   /** Keys of notifications without outcome. */
   readonly waiting: Set<string>;
@@ -17,7 +17,7 @@ export class AggregationGroup {
   readonly id: string;
   readonly route: RouteNode;
   readonly labels: Labels;
-  /** Route key and group labels: what the notification log knows the group by. */
+  /** Route key and group labels: the group's key in the notification log. */
   readonly key: string;
   readonly alerts: Map<string, StoredAlert> = new Map();
   nextFlushMs: number;
@@ -34,7 +34,7 @@ export class AggregationGroup {
     this.nextFlushMs = nextFlushMs;
   }
 
-  /** Takes over what the same group did before a reload. */
+  /** Takes over the state that the same group had before a reload. */
   inherit(before: AggregationGroup): void {
     this.nextFlushMs = before.nextFlushMs;
     this.hasFlushed = before.hasFlushed;
@@ -46,8 +46,8 @@ export class AggregationGroup {
   }
 
   /**
-   * Begins a flush; with nothing to wait for it is over at once. `incomplete`: somebody could not be told now, so
-   * resolved alerts stay for the next flush.
+   * Begins a flush, which ends at once if no notification is pending. `incomplete`: an integration could not be
+   * notified now, so resolved alerts stay for the next flush.
    */
   beginFlush(waiting: readonly string[], incomplete: boolean, nowMs: number): void {
     this.hasFlushed = true;
@@ -57,7 +57,7 @@ export class AggregationGroup {
     else if (!incomplete) this.#finish(flush);
   }
 
-  /** A notification ended. Resolved alerts leave the group once everybody was told about them. */
+  /** A notification ended. Resolved alerts leave the group once every integration has been notified of them. */
   conclude(key: string, delivered: boolean): void {
     for (const flush of this.#flushes) {
       if (!flush.waiting.delete(key)) continue;

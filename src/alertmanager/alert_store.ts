@@ -27,7 +27,7 @@ export class AlertStore {
     return this.#alerts.values();
   }
 
-  /** The limit that leaves no room for this alert, if any. */
+  /** The limit that this alert would exceed, if any. */
   exceededLimit({ fingerprint, labels }: StoredAlert, nowMs: number): 'total' | 'alertname' | undefined {
     if (this.#alerts.size >= alertsMax && !this.#alerts.has(fingerprint)) return 'total';
     const counted = this.#counted.get(labels.get('alertname'));

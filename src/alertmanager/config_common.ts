@@ -1,5 +1,4 @@
-// What the decoders of alertmanager.yml share: its URLs, and integrations that wait for `global` to inherit
-// from it.
+// Shared by the decoders of alertmanager.yml: URLs, and integrations that inherit from `global`.
 import {
   type Decoder,
   decode,
@@ -13,7 +12,7 @@ import type { AlertmanagerGlobalConfig } from './config_types.ts';
 
 const { field, bool } = decode;
 
-/** What a redacted file shows in place of a secret; read back it must not be an error. */
+/** The placeholder for a secret in a redacted file. Parsing it must not fail. */
 const redacted = '<secret>';
 
 /** Throws an Error when the text is no http or https URL with a host. */
@@ -71,7 +70,7 @@ export interface NotifierConfig {
 /** Returns the syntax error of a template, if it has one. */
 export type ValidateTemplate = (text: string) => string | undefined;
 
-/** Something that must still inherit from `global`. Problems are reported at its own lines. */
+/** A setting that has yet to inherit from `global`. Problems are reported at its own lines. */
 export interface Pending<T> {
   readonly resolve: (global: AlertmanagerGlobalConfig) => T;
 }
@@ -89,7 +88,7 @@ export type Inherit<T extends NotifierConfig> = (
 
 const ownHttpClient = decode.optional(httpClient());
 
-/** An integration's decoder: its own fields, what must hold in them, and what it takes from `global`. */
+/** An integration's decoder: its own fields, their validation, and what it inherits from `global`. */
 export function integration<T extends NotifierConfig>(options: {
   readonly sendResolved: boolean;
   readonly fields: Fields<Omit<T, keyof NotifierConfig>>;

@@ -1,5 +1,5 @@
-// The whole of alertmanager.yml: sections composed, receivers given what they inherit, references between
-// sections checked as Alertmanager checks them.
+// Decodes alertmanager.yml: composes the sections, resolves inheritance, and checks references between sections as
+// Alertmanager does.
 import {
   ConfigError,
   type DecodeOptions,
@@ -29,11 +29,11 @@ import { type NotifierConfigs, notifiersByName } from './receivers.ts';
 const { field, string, bool, int, float, duration, list, map, optional } = decode;
 
 export interface AlertmanagerOptions extends DecodeOptions {
-  /** Says what is wrong with a template's syntax, if anything. Default: nothing ever is. */
+  /** Returns a template's syntax error, if any. By default every template is valid. */
   readonly validateTemplate?: (text: string) => string | undefined;
 }
 
-/** A loaded alertmanager.yml: what the core works with, and what is shown of the file. */
+/** A loaded alertmanager.yml: the decoded configuration, and its text for display. */
 export interface LoadedAlertmanagerConfig extends AlertmanagerConfig {
   /** The parsed document, with every secret replaced by `<secret>`. */
   readonly shownYaml: string;
@@ -226,7 +226,7 @@ interface Tracing {
   readonly timeoutMs: number;
 }
 
-/** Read so that a mistake is found; tracing itself is the node's, configured in prometheus.yml. */
+/** Only validated: the node's tracing is configured in prometheus.yml. */
 const tracing = decode.object<Tracing>(
   {
     clientType: field<string | undefined>(
@@ -320,7 +320,7 @@ const kafkaOutput = decode.object<KafkaOutput>(
   },
 );
 
-/** Read so that a mistake is found; events are not recorded. */
+/** Only validated: events are not recorded. */
 const eventRecorder = decode.object<{
   readonly fileOutputs: readonly unknown[];
   readonly webhookOutputs: readonly unknown[];

@@ -62,7 +62,7 @@ const weekdays = range(weekday, ({ begin, end }) =>
 );
 
 const monthDayMax = 31;
-/** The shortest month: a range that is empty in it may be empty for good. */
+/** The shortest month: a range that is empty in it may never match. */
 const shortestMonth = 28;
 
 const daysOfMonth = range(wholeNumber, ({ begin, end }) => {
@@ -123,7 +123,7 @@ function attemptMinute(text: string, report: (message: string) => void): number 
 /** A time zone's name in the IANA database, `UTC`, or `Local`. */
 const location: Decoder<string> = decode.fromText('UTC', (text) => {
   if (text === '' || text === 'Local') return text === '' ? 'UTC' : text;
-  // The platform takes offsets such as +01:00 as names; Alertmanager does not.
+  // Intl accepts offsets such as +01:00 as zone names; Alertmanager does not.
   if (!/^[A-Za-z]/.test(text)) throw new Error(`unknown time zone ${text}`);
   let resolved: string;
   try {
@@ -131,7 +131,7 @@ const location: Decoder<string> = decode.fromText('UTC', (text) => {
   } catch {
     throw new Error(`unknown time zone ${text}`);
   }
-  // The platform does not mind the case of names; the database that Alertmanager reads does.
+  // Intl ignores the case of zone names; the database that Alertmanager reads does not.
   if (resolved !== text && resolved.toLowerCase() === text.toLowerCase()) {
     throw new Error(`unknown time zone ${text}; is ${resolved} meant?`);
   }
@@ -147,7 +147,7 @@ const interval = decode.object<TimeInterval>({
   location: field('location', location),
 });
 
-/** `time_intervals`, or with another word in its message the older `mute_time_intervals`. */
+/** Decodes `time_intervals` or the older `mute_time_intervals`; `what` names the section in errors. */
 export function namedIntervals(what: string): Decoder<readonly NamedTimeInterval[]> {
   return list(
     decode.object<NamedTimeInterval>(

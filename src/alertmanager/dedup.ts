@@ -1,6 +1,6 @@
 /**
- * Whether a group must be notified now: a function of what the notification log says was sent last, what is
- * firing and resolved now, and the time. The reason reaches log lines and metrics.
+ * Decides whether a group must be notified now, from its last entry in the notification log, its firing and resolved
+ * alerts, and the time. The reason appears in logs and metrics.
  */
 import type { LogEntry } from './notification_log.ts';
 
@@ -42,8 +42,8 @@ export function decideNotification(input: DedupInput): Decision {
     return { notify: true, reason: entry.firing.length === 0 ? 'first notification' : 'new alerts added' };
   }
   if (firing.size === 0) {
-    // Whatever send_resolved says: the entry must lose its firing alerts. What fired and resolved in between
-    // is unknown to the receiver and stays so.
+    // Regardless of send_resolved, the entry must lose its firing alerts. Alerts that fired and resolved in between
+    // are never sent.
     if (entry.firing.length > 0) return { notify: true, reason: 'all alerts resolved' };
     return { notify: false, reason: 'already sent' };
   }

@@ -1,9 +1,8 @@
 /**
- * The dispatcher: alerts are routed into groups; a group is looked at after group_wait, then every
- * group_interval, and whoever has not been told what the group is like now is notified. A pure machine: events
- * and the time go in, effects come out; it lives on the leader only. What was sent is not its own memory but
- * the replicated notification log's, so that a new leader, built from the log and the replicated alerts,
- * neither repeats nor forgets a notification.
+ * The dispatcher routes alerts into groups. It flushes a group after group_wait, then every group_interval, and
+ * notifies each integration that has not been sent the group's current state. It is a pure state machine (events and
+ * time in, effects out) and runs on the leader only. The replicated notification log records what was sent, so a new
+ * leader, built from that log and the replicated alerts, neither repeats nor loses a notification.
  */
 
 import type { Labels } from '../model/index.ts';
@@ -33,18 +32,21 @@ import type { Silence } from './silence.ts';
 
 export interface DispatcherOptions {
   readonly config: AlertmanagerConfig;
-  /** Applied to by the node as records are committed; the dispatcher only reads it. */
+  /** The node applies committed records to it; the dispatcher only reads it. */
   readonly log: NotificationLog;
   readonly silences: readonly Silence[];
-  /** No group is looked at before: alerts must first come back, or half groups and inhibited alerts would go out. */
+  /**
+   * No group is flushed before this delay: alerts must be restored first, or partial groups and inhibited alerts
+   * would be sent.
+   */
   readonly startDelayMs: number;
   /** How long the previous leader gets to report the outcomes of its open intents before they are sent again. */
   readonly resumeDelayMs?: number;
   /** 0 or absent: no limit. */
   readonly perAlertnameLimit?: number | undefined;
-  /** Of notification log entries. */
+  /** Retention of notification log entries. */
   readonly retentionMs?: number | undefined;
-  /** Without a majority: notify anyway (rather twice than never), or hold back. */
+  /** Without a quorum: notify anyway (a duplicate is better than a loss), or hold notifications back. */
   readonly onQuorumLoss: 'notify' | 'hold';
   readonly metrics?: AlertmanagerMetrics;
 }
@@ -65,7 +67,7 @@ interface InFlight {
   phase: Phase;
 }
 
-/** Where one integration stands with one group. Sets hold the fingerprints of firing alerts. */
+/** The state of one integration for one group. Sets hold the fingerprints of firing alerts. */
 export interface IntegrationStatus extends Integration {
   readonly notified: ReadonlySet<string>;
   readonly notifiedAtMs: number;
@@ -75,7 +77,7 @@ export interface IntegrationStatus extends Integration {
 
 interface UncommittedOutcome {
   readonly record: Outcome;
-  /** Waiting for its answer. */
+  /** The record was proposed, and the result is pending. */
   offered: boolean;
 }
 
@@ -154,7 +156,7 @@ export class Dispatcher {
     return [...this.#groups.values()];
   }
 
-  /** When the next tick has something to do; undefined: when alerts arrive. */
+  /** The time of the next tick that has work; undefined if there is none until alerts arrive. */
   nextDueMs(): number | undefined {
     let due = this.#resumeAtMs;
     for (const group of this.#groups.values()) due = Math.min(due ?? group.nextFlushMs, group.nextFlushMs);
@@ -263,7 +265,10 @@ export class Dispatcher {
     return [];
   }
 
-  /** A group that the log knows keeps its rhythm; a new one waits, unless its alert is old already. */
+  /**
+   * A group in the notification log keeps its schedule. A new one waits group_wait, unless its alert is already
+   * older.
+   */
   #firstFlushMs(group: AggregationGroup, alert: StoredAlert, nowMs: number): number {
     const { groupWaitMs, groupIntervalMs, receiver } = group.route.options;
     const earliest = Math.max(nowMs, this.#startAtMs);
@@ -325,7 +330,7 @@ export class Dispatcher {
     let blocked = false;
     if (alerts.length > 0) {
       for (const integration of this.#integrations.get(options.receiver) ?? []) {
-        // Decided again at the next flush, when it is known what the receiver knows.
+        // Decided again at the next flush, when the outcome of the running notification is known.
         if (this.#running.has(integrationId({ ...integration, groupKey: group.key }))) {
           blocked = true;
           continue;
@@ -340,7 +345,7 @@ export class Dispatcher {
     return effects;
   }
 
-  /** Begins a notification of one integration; undefined: nothing to tell. */
+  /** Begins a notification of one integration; undefined if there is nothing to send. */
   #decide(
     group: AggregationGroup,
     integration: Integration,
@@ -384,7 +389,7 @@ export class Dispatcher {
       repeatIntervalMs,
     };
     const request = requestFor(intent, sent, entry, nowMs);
-    // Only resolutions, and nobody wants them: the log forgets the firing alerts without a message.
+    // Only resolved alerts, with send_resolved off: the log entry drops its firing alerts, and nothing is sent.
     const quiet = sent.length === 0;
     this.#begin({ request, groupId: group.id, phase: quiet ? 'outcome' : 'intent' });
     const effect: DispatcherEffect = quiet
@@ -451,7 +456,7 @@ export class Dispatcher {
       if (intent !== undefined) this.#keepUncommitted(integrationId(intent), record);
       this.#conclude(record.key, record.entry !== undefined);
       if (begun === undefined) return [];
-      // Once, however often it is offered.
+      // Logged once, however often the record is proposed.
       const fields = { receiver: begun.receiver, groupKey: begun.groupKey };
       return [warning('Failed to commit the outcome of a notification; retrying', fields)];
     }
@@ -477,7 +482,7 @@ export class Dispatcher {
     this.#uncommitted.set(id, { record: kept, offered: false });
   }
 
-  /** What the log knows to be later stands. */
+  /** A later entry in the notification log wins. */
   #told(outcome: Outcome): void {
     const { entry } = outcome;
     if (entry === undefined) return;
@@ -561,7 +566,7 @@ export class Dispatcher {
     for (const alert of this.#alerts.values()) {
       this.#muting.inhibitor.put(alert);
       for (const route of this.#root.match(alert.labels)) {
-        // Resolved alerts that every receiver was told about have left their group for good.
+        // Resolved alerts that every receiver was notified of have left their group for good.
         const known = before.get(groupId(route, route.groupLabels(alert.labels)));
         if (isResolved(alert, nowMs) && known?.alerts.has(alert.fingerprint) !== true) continue;
         effects.push(...this.#insert(alert, route, nowMs));
@@ -574,7 +579,7 @@ export class Dispatcher {
     return effects;
   }
 
-  /** The routes' receivers of a label set. */
+  /** The receivers of the routes that match a label set. */
   receiversOf(labels: Labels): string[] {
     return this.#root.match(labels).map((route) => route.options.receiver);
   }

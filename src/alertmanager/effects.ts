@@ -1,4 +1,4 @@
-/** What goes into the dispatcher and what it wants done. */
+/** The dispatcher's input events and output effects. */
 import type { StoredAlert } from './alert.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import type { FailureReason } from './errors.ts';
@@ -15,9 +15,9 @@ export type DispatcherEvent =
   | { readonly kind: 'silences'; readonly silences: readonly Silence[] }
   /** A record was committed and applied to the notification log. */
   | { readonly kind: 'committed'; readonly record: NotificationRecord }
-  /** A record could not be committed: no majority. */
+  /** A record could not be committed: no quorum. */
   | { readonly kind: 'commitFailed'; readonly record: NotificationRecord }
-  /** Somebody delivered this while there was no majority: it is to be committed, and counts from now on. */
+  /** Another node delivered this while there was no quorum. It counts from now on, and has to be committed. */
   | { readonly kind: 'told'; readonly outcome: Outcome }
   /** An attempt failed and will be retried. */
   | { readonly kind: 'retrying'; readonly key: string; readonly message: string }
@@ -41,7 +41,7 @@ export interface NotifyRequest {
   readonly receiverData?: Record<string, string>;
 }
 
-/** Carried out in order; each `persist…` is answered by committed or commitFailed, each `notify` by notified. */
+/** Executed in order. Each `persist…` results in committed or commitFailed, each `notify` in notified. */
 export type DispatcherEffect =
   /** These alerts may have changed, and these fingerprints are gone. */
   | {

@@ -165,7 +165,7 @@ function splitOutsideQuotes(text: string): readonly string[] {
 const classicMatcher = /^\s*([a-zA-Z_:][a-zA-Z0-9_:]*)\s*(=~|=|!=|!~)\s*(.*)$/s;
 const blank = /\s/;
 
-/** Not by a pattern: one that ends in a run of blanks tries every run that comes before. */
+/** No regular expression: one that ends in a run of blanks backtracks over every earlier run. */
 function withoutTrailingBlanks(text: string): string {
   let end = text.length;
   while (end > 0 && blank.test(text.charAt(end - 1))) end--;

@@ -43,7 +43,7 @@ export class Muting {
     return this.#activeNames(muteTimeIntervals, nowMs);
   }
 
-  /** The alerts that may be notified; tells how many were held back and why. */
+  /** Returns the alerts that may be notified, and reports how many were muted and why. */
   filter(
     alerts: readonly StoredAlert[],
     options: RouteOptions,

@@ -1,10 +1,9 @@
 /**
- * The notification log: what each receiver was last told about each group, and which notifications were begun
- * but not concluded. Its records are committed to the control group's replicated log and applied in the same
- * order on every node, so applying is deterministic: time comes from the records.
- *
- * An intent is committed before a notification is sent and its outcome after it. A leader that finds an intent
- * without outcome completes it under the same idempotency key.
+ * The notification log: the last notification of each receiver about each group, and the notifications that were
+ * begun but not concluded. Its records are committed to the Raft log and applied in the same order on every node, so
+ * applying is deterministic: time comes from the records. An intent is committed before a notification is sent, and
+ * its outcome afterwards. A leader that finds an intent without an outcome completes it under the same idempotency
+ * key.
  */
 import { createHash } from 'node:crypto';
 import type { NotifyReason } from './dedup.ts';
@@ -87,8 +86,8 @@ export function entryKey(key: IntegrationKey): string {
 }
 
 /**
- * The same for every attempt to tell the same thing: also for the next flush after a failure, and for another
- * leader. The last entry's time tells repeats, and later incidents of the same alerts, apart.
+ * The same for every attempt to send the same content, including the next flush after a failure and attempts by
+ * another leader. The last entry's time distinguishes repeats, and later incidents of the same alerts.
  */
 export function idempotencyKey(
   target: IntegrationKey,

@@ -344,7 +344,7 @@ for (const [part, message] of badSilences) {
   });
 }
 
-test('posted alerts: times are filled in, bad ones are told, good ones kept', () => {
+test('posted alerts: times are filled in, invalid alerts are reported, valid ones kept', () => {
   const { alerts, errors } = parsePostedAlerts(
     [
       { labels: { a: '1', empty: '' } },

@@ -29,7 +29,7 @@ export function textRecord(value: unknown, what: string): [string, string][] {
 /** undefined for an absent time and for Go's zero time. */
 export function parseTime(value: unknown, what: string): number | undefined {
   if (value === undefined || value === null || value === '') return undefined;
-  // Small letters and a space are taken too.
+  // Lowercase letters and a space separator are accepted too.
   const timeMs = typeof value === 'string' ? parseRfc3339(value.toUpperCase().replace(' ', 'T')) : undefined;
   if (timeMs === undefined) throw new BadAlertError(`${what} must be an RFC 3339 time`);
   return new Date(timeMs).getUTCFullYear() <= 1 ? undefined : timeMs;
@@ -58,7 +58,7 @@ function parseAlert(value: unknown, nowMs: number, resolveTimeoutMs: number): St
   };
 }
 
-/** Throws BadAlertError when the body is no list; single bad alerts are told in `errors`. */
+/** Throws BadAlertError when the body is not a list. Invalid alerts are reported in `errors`. */
 export function parsePostedAlerts(
   body: unknown,
   nowMs: number,

@@ -10,7 +10,7 @@ import {
   type Outcome,
 } from './notification_log.ts';
 
-/** Least time that a notification is tried, however short the group interval. */
+/** A notification is retried for at least this long, however short the group interval. */
 const notifyTimeMinMs = 10_000;
 
 export function deadlineMs(intent: Intent, nowMs: number): number {

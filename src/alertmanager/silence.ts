@@ -1,6 +1,6 @@
 /**
- * Silences: who is muted until when. The set of them is replicated; here are its pure rules: validation,
- * states, edits (a change of scope expires the old one and makes a new one), retention.
+ * The pure rules for the replicated set of silences: validation, states, edits (a change of scope expires the old
+ * silence and creates a new one), and retention.
  */
 import { type Labels, Matcher, MatchType, matchesAll } from '../model/index.ts';
 import { BadSilenceError, SilenceNotFoundError } from './errors.ts';
@@ -61,7 +61,7 @@ function compileSilenceMatcher(matcher: SilenceMatcher): Matcher {
   return Matcher.createSingleLine(silenceMatchType(matcher), matcher.name, matcher.value);
 }
 
-/** Answers which silences mute a label set. */
+/** Finds the silences that mute a label set. */
 export class Silencer {
   readonly #compiled: readonly { readonly silence: Silence; readonly matchers: readonly Matcher[] }[];
 
@@ -116,7 +116,7 @@ function sameScope(a: Silence, b: SilenceRequest, nowMs: number): boolean {
   }
 }
 
-/** What the replicated set must take in, and the id to answer. */
+/** The changes to the replicated set, and the ID for the response. */
 export interface SilenceChange {
   readonly id: string;
   readonly put: readonly Silence[];

@@ -12,11 +12,11 @@ interface CalendarTime {
 
 const weekdays: readonly string[] = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
 
-/** Zones whose formatter is kept; making one takes longer than all else here by far. */
+/** Number of cached formatters. Creating one costs far more than anything else here. */
 const formattersMax = 64;
 const formatters = new Map<string, Intl.DateTimeFormat>();
 
-/** The formatter of an IANA zone; '' is UTC. Throws RangeError for a zone that there is not. */
+/** The formatter of an IANA zone; '' is UTC. Throws RangeError for an unknown zone. */
 export function zoneFormatter(zone: string): Intl.DateTimeFormat {
   const known = formatters.get(zone);
   if (known !== undefined) return known;
@@ -36,7 +36,7 @@ export function zoneFormatter(zone: string): Intl.DateTimeFormat {
   return made;
 }
 
-/** Time on the wall in an IANA zone; '' is UTC. */
+/** Local time in an IANA zone; '' is UTC. */
 function calendarTime(nowMs: number, zone: string): CalendarTime {
   const parts = zoneFormatter(zone).formatToParts(nowMs);
   const part = new Map(parts.map(({ type, value }) => [type, value]));

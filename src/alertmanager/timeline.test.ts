@@ -47,7 +47,7 @@ test('an alert without endsAt resolves after resolve_timeout', () => {
   assert.deepEqual(line.pass(10 * minute), ['team all alerts resolved: -a']);
 });
 
-test('what fired and resolved before anybody was told stays unsaid', () => {
+test('an alert that fires and resolves before the first notification is never sent', () => {
   const line = new Timeline(alertmanagerConfig());
   line.push({ id: 'a' });
   line.pass(10 * second);
@@ -120,7 +120,7 @@ test('one integration failing does not make the other repeat; the resolution wai
   assert.equal(line.leader.groups.length, 0);
 });
 
-test('while a slow receiver is being told, nothing else is sent to it; afterwards it hears of the rest', () => {
+test('nothing else is sent to a slow receiver during a notification; the rest follows afterwards', () => {
   const line = new Timeline(alertmanagerConfig());
   line.slow = true;
   line.push({ id: 'a' });
@@ -132,7 +132,7 @@ test('while a slow receiver is being told, nothing else is sent to it; afterward
   assert.deepEqual(line.pass(6 * minute), ['team all alerts resolved: -a']);
 });
 
-test('the next leader says nothing that was said: not until repeat_interval, while a new incident is sent', () => {
+test('a new leader repeats nothing until repeat_interval, but sends a new incident', () => {
   const line = new Timeline(alertmanagerConfig());
   line.push({ id: 'a' });
   line.pass(minute);
@@ -183,7 +183,7 @@ for (const [point, deliveries] of crashes) {
   });
 }
 
-test('no group is looked at before the start delay: alerts that inhibit may still be on their way', () => {
+test('no group is flushed before the start delay, because inhibiting alerts may still arrive', () => {
   const config = alertmanagerConfig({
     route: routeConfig({ receiver: 'team', groupByAll: true }),
     inhibitRules: [
@@ -247,7 +247,7 @@ test('a route is mute inside its mute intervals and outside its active ones', ()
   }
 });
 
-test('without a majority: notify anyway, remember it, and commit it when there is one again', () => {
+test('without a quorum: notify anyway, and commit the outcome when the quorum returns', () => {
   const line = new Timeline(alertmanagerConfig());
   line.quorum = false;
   const keep = (): void => line.push({ id: 'a' });
@@ -261,7 +261,7 @@ test('without a majority: notify anyway, remember it, and commit it when there i
   assert.deepEqual(line.pass(20 * minute, keep), []);
 });
 
-test('what another sent without a majority is not sent again, and is committed', () => {
+test('a notification that another node sent without a quorum is committed, not repeated', () => {
   const line = new Timeline(alertmanagerConfig());
   const alone = new Timeline(alertmanagerConfig(), {}, line.nowMs);
   alone.quorum = false;
@@ -277,7 +277,7 @@ test('what another sent without a majority is not sent again, and is committed',
   assert.deepEqual(line.pass(20 * minute, keep), []);
   assert.equal(line.log.size, 1);
   const told = line.log.snapshot().entries;
-  // Of long ago.
+  // An old outcome.
   line.step({
     kind: 'told',
     outcome: { ...outcome, entry: { ...(told[0] as LogEntry), timestampMs: 1, firing: [] } },
@@ -285,7 +285,7 @@ test('what another sent without a majority is not sent again, and is committed',
   assert.deepEqual(line.pass(20 * minute, keep), []);
 });
 
-test('without a majority and `hold`: nothing is sent until there is one', () => {
+test('without a quorum and with `hold`, nothing is sent until the quorum returns', () => {
   const line = new Timeline(alertmanagerConfig(), { onQuorumLoss: 'hold' });
   line.quorum = false;
   const keep = (): void => line.push({ id: 'a' });
@@ -294,7 +294,7 @@ test('without a majority and `hold`: nothing is sent until there is one', () => 
   assert.deepEqual(line.pass(6 * minute, keep), ['team first notification: +a']);
 });
 
-test('a reload keeps groups, their rhythm and what was said', () => {
+test('a reload keeps groups, their schedule and the notification log', () => {
   const line = new Timeline(alertmanagerConfig());
   const keep = (): void => line.push({ id: 'a' });
   keep();
@@ -334,7 +334,7 @@ test('after a resolution a new incident waits group_wait, not the rest of the gr
   assert.deepEqual(line.pass(31 * second), ['team first notification: +b']);
 });
 
-test('without a majority, a later failure does not hide what was delivered', () => {
+test('without a quorum, a later failure does not hide a delivery', () => {
   const line = new Timeline(alertmanagerConfig());
   line.quorum = false;
   line.push({ id: 'a' });
@@ -357,7 +357,7 @@ test('a reload does not begin group_wait again', () => {
   assert.deepEqual(line.pass(10 * second), ['team first notification: +a']);
 });
 
-test('under a new leader a group that was told of keeps its group_interval, however old its alerts are', () => {
+test('under a new leader a notified group keeps its group_interval, however old its alerts are', () => {
   const line = new Timeline(alertmanagerConfig());
   line.push({ id: 'a' });
   assert.deepEqual(line.pass(minute), ['team first notification: +a']);

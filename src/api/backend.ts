@@ -1,11 +1,11 @@
 /**
- * What the HTTP APIs ask of a node. `src/node` implements it over actors; the plugins here know nothing of threads,
- * shards or other nodes. Times are milliseconds since the epoch, label matchers travel as selector texts.
+ * What the HTTP APIs need from a node. `src/node` implements it over actors; the plugins here know nothing of
+ * threads, shards or other nodes. Times are milliseconds since the epoch, and label matchers are selector strings.
  */
 import type { Problem } from '../base/index.ts';
 import type { RemoteBackend } from './remote_backend.ts';
 
-/** The JSON text of a result, made by a worker; `warnings` name what the answer lacks. */
+/** The JSON text of a result, made by a worker. `warnings` name the data that it lacks. */
 export interface Answer {
   /** UTF-8 JSON of the API's `data` field. */
   readonly data: Uint8Array;
@@ -15,16 +15,16 @@ export interface Answer {
 
 export interface QueryOptions {
   readonly timeoutMs?: number;
-  /** Result series at most; 0 or absent = all. */
+  /** Maximum number of result series; 0 or absent means all. */
   readonly limit?: number;
   readonly lookbackMs?: number;
-  /** False turns an answer that lacks data into an error. Absent: as the server is configured. */
+  /** False turns an incomplete result into an error. If absent, the server's setting applies. */
   readonly partialResponse?: boolean;
-  /** Statistics in the answer: of the query, or of its steps, too. */
+  /** Includes statistics of the query, or also of each step. */
   readonly stats?: 'query' | 'all';
-  /** The plan in the answer. Default false. */
+  /** Includes the query plan. Default false. */
   readonly explains?: boolean;
-  /** Nothing that was computed before is used. Default false. */
+  /** Bypasses the result cache. Default false. */
   readonly isFresh?: boolean;
   /** The header of that name, for traces. */
   readonly traceparent?: string;
@@ -54,41 +54,44 @@ export interface RulesFilter {
   readonly match: readonly string[];
   /** Groups per page; absent = all at once. */
   readonly groupLimit?: number;
-  /** Where the page before ended. */
+  /** Where the previous page ended. */
   readonly groupNextToken?: string;
 }
 
 export interface MetadataFilter {
   readonly metric?: string;
-  /** Metrics at most; 0 = none. */
+  /** Maximum number of metrics; 0 means none. */
   readonly limit?: number;
   readonly limitPerMetric?: number;
 }
 
 export interface TargetMetadataFilter {
   readonly metric?: string;
-  /** Once so many entries are there, no further target is asked. */
+  /** Maximum number of entries. */
   readonly limit?: number;
   /** A selector for the labels of targets. */
   readonly matchTarget?: string;
 }
 
-/** Something that users should know right now. */
+/** A notice for the banner of the web UI. */
 export interface Notification {
   readonly text: string;
   /** RFC 3339. */
   readonly date: string;
-  /** False as it ends. */
+  /** False when the notification is withdrawn. */
   readonly active: boolean;
 }
 
 export interface LiveNotifications {
   list(): readonly Notification[];
-  /** Tells what holds now and every change, until the function that is returned is called; undefined when there are too many listeners. */
+  /**
+   * Sends the active notifications and every change until the returned function is called. Undefined when there are
+   * too many listeners.
+   */
   subscribe(listener: (notification: Notification) => void): (() => void) | undefined;
 }
 
-/** Each over all nodes; each rejects with CodedError `unavailable`, naming nodes, when it was not done everywhere. */
+/** Each operation runs on all nodes, and rejects with CodedError `unavailable`, naming the nodes where it failed. */
 export interface AdminBackend {
   deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void>;
   cleanTombstones(): Promise<void>;
@@ -100,55 +103,60 @@ export interface ClusterMemberView {
   readonly id: string;
   /** alive, suspect, dead or left. */
   readonly state: string;
-  /** What was asked of it: active, draining, drained or forgotten. */
+  /** The administrative status: active, draining, drained or forgotten. */
   readonly status: string;
-  /** RFC 3339: when it started, or, while it is not alive, when the answering node learnt of that. */
+  /** RFC 3339: when the node started or, if it is not alive, when the responding node noticed that. */
   readonly since: string;
-  /** node, or witness: one that votes and has no data. */
+  /** `node`, or `witness` for a voter without data. */
   readonly role: string;
   readonly zone: string;
-  /** How many it owns. */
+  /** The number of shards that it owns. */
   readonly shards: number;
   /** host:port for other nodes. */
   readonly address: string;
   readonly httpAddress: string;
   readonly version: string;
-  /** Equal where the configuration is. */
+  /** Equal on nodes with the same configuration. */
   readonly configHash: string;
 }
 
-/** What an operator can ask for a node: give its shards away, take shards again, not be expected back, lead. */
+/**
+ * Operator actions on a node: move its shards away, let it take shards again, remove it for good, make it the leader.
+ */
 export const clusterActions = ['drain', 'undrain', 'forget', 'transfer'] as const;
 export type ClusterAction = (typeof clusterActions)[number];
 
-/** Data of a shard on its way to a node that is to have it. */
+/** A shard transfer between two nodes. */
 export interface MovementView {
   readonly shard: number;
   readonly from: string;
   readonly to: string;
-  /** Others may lack it until it has arrived; otherwise it is one more copy. */
+  /** True for a handoff, whose data other replicas may lack until it arrives; false for a new replica. */
   readonly handover: boolean;
-  /** One of the two is away. */
+  /** The sender or the receiver is down. */
   readonly waiting: boolean;
-  /** Null where the sender says nothing of it. */
+  /** Null if the sender reports no progress. */
   readonly progress: MoveProgressView | null;
 }
 
 export interface MoveProgressView {
   readonly bytesDone: number;
-  /** About; null where the node gets only what it missed while it was away. */
+  /** An estimate; null if the node only receives what it missed while it was down. */
   readonly bytesTotal: number | null;
-  /** Until the one node has sent the other all that it is to have, at the present pace; null where nothing is sent. */
+  /** Estimated time until all transfers between the two nodes end; null if nothing is being sent. */
   readonly secondsLeft: number | null;
 }
 
 export interface JobPlacementView {
   readonly job: string;
-  /** Empty: by job and instance alone again. */
+  /** Empty when the job is placed by job and instance again. */
   readonly labels: readonly string[];
-  /** Whether every member goes by these labels. */
+  /** Whether every member uses these labels. */
   readonly settled: boolean;
-  /** RFC 3339: queries over older samples join series from several shards first. Null: none have to, or all while not settled. */
+  /**
+   * RFC 3339: queries over older samples must first merge series from several shards. Null if none have to, or if all
+   * do because the change has not settled.
+   */
   readonly mixedUntil: string | null;
 }
 
@@ -157,16 +165,16 @@ export interface ClusterView {
   readonly name: string;
   /** The answering node. */
   readonly self: string;
-  /** Null while nobody is known to lead. */
+  /** Null while no leader is known. */
   readonly leader: string | null;
-  /** Without a majority: the shard table and the silences can't change. */
+  /** True without a quorum: the shard table and the silences cannot change. */
   readonly frozen: boolean;
-  /** Who sends notifications: the leader, or without a majority who stands in for it; null: nobody. */
+  /** The node that sends notifications: the leader, or its stand-in without a quorum. Null if there is none. */
   readonly notifier: string | null;
-  /** Of the shard table; 0 before the first. */
+  /** The shard table's version; 0 before the first. */
   readonly version: number;
   readonly members: readonly ClusterMemberView[];
-  /** Null before its birth. */
+  /** Null before bootstrap. */
   readonly controlGroup: {
     readonly id: string;
     readonly term: number;
@@ -176,11 +184,11 @@ export interface ClusterView {
     readonly shard: number;
     readonly owner: string;
     readonly epoch: number;
-    /** Nodes that have data of it which others may lack, the owner first. */
+    /** Nodes with a pending handoff, whose data other replicas may lack; the owner comes first. */
     readonly holders: readonly string[];
-    /** Nodes that are to have a copy. */
+    /** Nodes assigned as replicas. */
     readonly replicas: readonly string[];
-    /** Those who have all that was acknowledged, but for what is still with `holders`. */
+    /** Replicas that have every acknowledged sample, except those still with `holders`. */
     readonly inSync: readonly string[];
   }[];
   readonly movements: readonly MovementView[];
@@ -202,7 +210,7 @@ export interface PrometheusBackend {
   series(request: SelectorsRequest, signal: AbortSignal): Promise<Answer>;
   labelNames(request: SelectorsRequest, signal: AbortSignal): Promise<Answer>;
   labelValues(name: string, request: SelectorsRequest, signal: AbortSignal): Promise<Answer>;
-  /** Of the series of all selectors in an expression; without `data` when it has none. */
+  /** Exemplars of all selectors in an expression; without `data` when it has no selector. */
   exemplars(expr: string, request: Omit<SelectorsRequest, 'selectors'>, signal: AbortSignal): Promise<Answer>;
   /** An expression laid out over lines, as a JSON string. */
   formatQuery(expr: string, signal: AbortSignal): Promise<Answer>;
@@ -215,9 +223,9 @@ export interface PrometheusBackend {
   metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Answer>;
   /** The `data` of /api/v1/targets/metadata. */
   targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Answer>;
-  /** The `data` of /api/v1/status/tsdb, lists of so many entries at most. */
+  /** The `data` of /api/v1/status/tsdb, with at most `limit` entries per list. */
   tsdbStatus(limit: number, signal: AbortSignal): Promise<Answer>;
-  /** How many of the shards' workers have replayed their logs. */
+  /** How many shard workers have replayed their WAL. */
   walReplay(): { readonly min: number; readonly max: number; readonly current: number };
   features(): Readonly<Record<string, Readonly<Record<string, boolean>>>>;
   readonly notifications: LiveNotifications;
@@ -230,10 +238,12 @@ export interface PrometheusBackend {
   runtimeInfo(): Promise<Readonly<Record<string, unknown>>>;
   buildInfo(): Readonly<Record<string, string>>;
   alertmanagers(): unknown;
-  /** Other programs' samples. */
+  /** Remote write, OTLP, remote read and federation. */
   readonly remote: RemoteBackend;
   cluster(): Promise<ClusterView>;
-  /** Rejects with CodedError: `bad_data` when it is refused as things are, `unavailable` when nobody leads. */
+  /**
+   * Rejects with CodedError: `bad_data` when the cluster's state forbids the change, `unavailable` without a leader.
+   */
   changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
   /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
   verifyCluster(start: boolean): Promise<readonly NodeVerification[]>;
@@ -242,7 +252,7 @@ export interface PrometheusBackend {
   metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
   healthy(): boolean;
   ready(): boolean;
-  /** Rejects with the reason when the new configuration is bad; the old one goes on. */
+  /** Rejects with the reason when the new configuration is invalid; the old one stays in force. */
   reload(): Promise<void>;
   quit(): void;
 }
@@ -250,12 +260,12 @@ export interface PrometheusBackend {
 export interface AlertsQuery {
   /** Only for the delivery status. */
   readonly fingerprint?: string;
-  /** Whether alerts that are ... are wanted too. */
+  /** Whether to include alerts in each of these states. */
   readonly active: boolean;
   readonly silenced: boolean;
   readonly inhibited: boolean;
   readonly unprocessed: boolean;
-  /** Of groups: whether those that a time interval mutes are wanted too. */
+  /** For groups: whether to include those muted by a time interval. */
   readonly muted: boolean;
   /** Matchers, one each, that all must hold for an alert's labels. */
   readonly filter: readonly string[];
@@ -278,7 +288,7 @@ export interface AlertmanagerBackend {
   /** Why each active alert has or has not been notified. */
   alertDelivery(query: AlertsQuery): Promise<unknown>;
   notifications(query: NotificationsQuery): Promise<unknown>;
-  /** The list as posted, each an object with labels; the message says which alert is malformed. */
+  /** The list as posted, each an object with labels. The error message names the malformed alert. */
   postAlerts(alerts: readonly unknown[]): Promise<void>;
   /** The same for alerts that must reach no receiver. */
   postCanaryAlerts(alerts: readonly unknown[]): Promise<void>;

@@ -8,7 +8,7 @@ import fastify from 'fastify';
 import { ByteBudget } from '../base/index.ts';
 import { limitBodies } from './body_budget.ts';
 
-test('bodies beyond the budget are put off, and a sender that goes away gives its bytes back', async (context) => {
+test('bodies beyond the budget get 503, and a disconnected sender releases its bytes', async (context) => {
   const budget = new ByteBudget(100);
   const app = fastify();
   context.after(() => app.close());

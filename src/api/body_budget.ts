@@ -1,6 +1,6 @@
 /**
- * How many bytes of large bodies a server takes in at a time, over all requests: without it as many senders as like could
- * each fill memory up to the bound of one body. What doesn't fit is answered 503, for senders keep what they could not send.
+ * Limits the bytes of large request bodies that a server holds at a time; otherwise any number of senders could each
+ * fill memory up to the size limit of one body. A body that does not fit gets 503, which senders retry.
  */
 import { Transform } from 'node:stream';
 import type { FastifyInstance } from 'fastify';

@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib';
 import { encodingFor } from './compression.ts';
 import { answerOf, prometheusServer } from './testing/fake_backend.ts';
 
-test('the first encoding that the client names and we know is taken', () => {
+test('the first supported encoding that the client lists is used', () => {
   assert.equal(encodingFor('br, gzip;q=0.5, zstd'), 'gzip');
   assert.equal(encodingFor('zstd,gzip'), 'zstd');
   assert.equal(encodingFor('GZIP;q=0, deflate'), 'deflate');

@@ -1,6 +1,6 @@
 /**
- * Bodies on their way out: compressed as the client likes it, small ones in one piece, big ones in pieces that wait for
- * the client. Compression runs in zlib's own threads; no step here takes longer than a piece.
+ * Compresses response bodies as the client accepts: small ones in one piece, large ones in pieces with backpressure.
+ * Compression runs in zlib's threads, so no step here takes longer than one piece.
  */
 import { Readable, type Transform } from 'node:stream';
 import { promisify } from 'node:util';
@@ -39,7 +39,7 @@ const encodings: Readonly<Record<string, Encoding>> = {
   zstd: { whole: promisify<Uint8Array, Buffer>(zstdCompress), stream: () => createZstdCompress() },
 };
 
-/** The first that the client names and that we know, as Prometheus chooses; undefined: none. */
+/** The first supported encoding that the client lists, as in Prometheus; undefined if there is none. */
 export function encodingFor(acceptEncoding: string | string[] | undefined): string | undefined {
   for (const part of String(acceptEncoding ?? '').split(',')) {
     const [name = '', ...parameters] = part.split(';').map((text) => text.trim().toLowerCase());
@@ -50,8 +50,8 @@ export function encodingFor(acceptEncoding: string | string[] | undefined): stri
 }
 
 /**
- * Sends the parts, in their order, as one body. The headers but those of length and encoding are set. Large bodies give their
- * memory back once they are sent: left to the collector, a few of them would have it walk over the whole heap.
+ * Sends the parts in order as one body. The caller has set all headers except length and encoding. Large bodies are
+ * freed once sent: left to the garbage collector, a few of them would trigger a full collection.
  */
 export async function sendParts(reply: FastifyReply, parts: readonly Uint8Array[]): Promise<FastifyReply> {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
@@ -63,7 +63,7 @@ export async function sendParts(reply: FastifyReply, parts: readonly Uint8Array[
     const body = Buffer.concat(parts);
     return reply.send(encoding === undefined ? body : await encoding.whole(body));
   }
-  // One that is not sent to its end may still be read by zlib's threads: that is left to the collector.
+  // zlib's threads may still read an unfinished response, so that is left to the garbage collector.
   reply.raw.once('finish', () => parts.forEach(detach));
   const pieces = Readable.from(piecesOf(parts), { objectMode: false });
   if (encoding === undefined) return reply.header('content-length', length).send(pieces);

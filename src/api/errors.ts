@@ -1,4 +1,4 @@
-/** Prometheus' error kinds and the HTTP status of each; what the API answers when something was wrong. */
+/** Prometheus' error types and the HTTP status of each. */
 import { CodedError, errorText } from '../base/index.ts';
 
 const statusOfErrorType = {
@@ -17,7 +17,7 @@ export type ApiErrorType = keyof typeof statusOfErrorType;
 export class ApiError extends CodedError {
   override readonly name = 'ApiError';
   readonly errorType: ApiErrorType;
-  /** In place of that of its kind. */
+  /** Overrides the status of the error type. */
   readonly status: number | undefined;
 
   constructor(errorType: ApiErrorType, message: string, options: { cause?: unknown; status?: number } = {}) {
@@ -27,7 +27,7 @@ export class ApiError extends CodedError {
   }
 }
 
-/** Codes of other rooms that mean "not now": the same question may be answered later. */
+/** Error codes of other modules that are temporary: the request may succeed later. */
 const unavailableCodes: ReadonlySet<string> = new Set([
   'shard_unavailable',
   'too_many_queries',
@@ -45,7 +45,7 @@ const unavailableCodes: ReadonlySet<string> = new Set([
   'CLUSTER_DEADLINE_EXCEEDED',
 ]);
 
-/** The error kind of anything that was thrown: what carries one says so itself. */
+/** The error type of any thrown value. An error's own `errorType` takes precedence. */
 export function errorTypeOf(error: unknown): ApiErrorType {
   if (error instanceof Error && 'errorType' in error && typeof error.errorType === 'string') {
     return Object.hasOwn(statusOfErrorType, error.errorType) ? (error.errorType as ApiErrorType) : 'internal';

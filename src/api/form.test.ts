@@ -34,7 +34,7 @@ test('more pairs than the bound are refused at once', () => {
   assert.throws(() => parseForm('a&'.repeat(5_000_000)), { errorType: 'bad_data' });
 });
 
-test('the first fault is told and only its pair is left out', () => {
+test('the first error is reported and only its pair is left out', () => {
   assert.deepEqual(pairs('a=1&b=%zz&c=3&d=4;5&e=%'), [
     ['a', '1'],
     ['c', '3'],

@@ -5,7 +5,7 @@
 import { quoteGo } from '../model/index.ts';
 import { ApiError } from './errors.ts';
 
-/** Beyond it, reading them would hold up everything else on this thread. */
+/** Parsing more pairs would block this thread for too long. */
 const pairsMax = 200_000;
 
 const badEscape = /%(?![0-9a-fA-F]{2}).{0,2}/su;

@@ -11,7 +11,7 @@ interface HttpMetrics {
   readonly size: Histogram;
 }
 
-/** Of the registry, where a server on another address may have put them already. */
+/** Reuses the registry's metrics if a server on another address has already created them. */
 function metricsOf(registry: Registry): HttpMetrics {
   const counter = (name: string, help: string): Counter => {
     const known = registry.getSingleMetric(name);

@@ -1,7 +1,7 @@
 /**
- * Requests that the platform's parser refuses and Go's takes: letters beyond ASCII in a URL, as curl sends them, and lines without
- * a carriage return, as shell scripts do. They are written anew and handed to the server as a connection of their own, which
- * ends with the answer.
+ * Handles requests that Node's parser refuses and Go's accepts: non-ASCII characters in a URL, as curl sends them,
+ * and lines without a carriage return, as shell scripts do. They are rewritten and passed to the server as a separate
+ * connection that ends with the response.
  */
 import type { Server } from 'node:http';
 import { Duplex } from 'node:stream';
@@ -14,7 +14,10 @@ interface ParserError extends Error {
   readonly rawPacket: unknown;
 }
 
-/** A request without a body that came in one piece, in the form that the parser wants; undefined: it is something else. */
+/**
+ * Rewrites a request that has no body and arrived in one piece into a form that the parser accepts. Undefined for
+ * anything else.
+ */
 export function mendedRequest({ code, rawPacket }: ParserError): Buffer | undefined {
   if (!mendable.has(code) || !Buffer.isBuffer(rawPacket)) return undefined;
   const text = rawPacket.toString('latin1');
@@ -26,7 +29,7 @@ export function mendedRequest({ code, rawPacket }: ParserError): Buffer | undefi
   return Buffer.from(`${[url, ...kept, 'Connection: close'].join('\r\n')}\r\n\r\n`, 'latin1');
 }
 
-/** Has the server answer `request` to the one at the other end of `socket`. */
+/** Passes `request` to the server and sends its response to `socket`. */
 export function answerInstead(server: Server, socket: Duplex, request: Buffer): void {
   const connection = new Duplex({
     read: () => undefined,

@@ -28,7 +28,7 @@ export class Params {
     return new Params(isForm(request.body) ? [request.body, query] : [query]);
   }
 
-  /** For routes that take no parameters from a request with a malformed one. Throws ApiError. */
+  /** For routes that refuse a request with any malformed parameter. Throws ApiError. */
   checkForm(): void {
     const fault = this.#forms.find((form) => form.fault !== undefined)?.fault;
     if (fault !== undefined) throw new ApiError('bad_data', `error parsing form values: ${fault}`);
@@ -86,7 +86,7 @@ export class Params {
     return value;
   }
 
-  /** Go's ParseBool, upper case allowed; false when absent. `what` was not possible when it is neither. */
+  /** Go's ParseBool, upper case allowed; false when absent. `what` begins the error message for any other value. */
   flag(name: string, what = `error converting ${name}`): boolean {
     const text = this.text(name)?.toLowerCase();
     if (text === undefined || falseWords.has(text)) return false;

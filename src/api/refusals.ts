@@ -51,7 +51,7 @@ export function refuseOtherMethods(app: FastifyInstance, refuse: Refusal): () =>
   };
 }
 
-/** Those of the path itself and of wildcards above it. */
+/** The methods of the path itself and of wildcard routes above it. */
 function methodsAt(url: string, methodsOf: ReadonlyMap<string, ReadonlySet<string>>): string[] {
   const methods = new Set<string>();
   for (const [pattern, served] of methodsOf) {

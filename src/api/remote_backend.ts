@@ -1,7 +1,7 @@
-/** What the endpoints for other programs' samples ask of a node: remote write, OTLP, remote read, federation. */
+/** What remote write, OTLP, remote read and federation need from a node. */
 
 export interface WriteAnswer {
-  /** 204 all stored, 400 some refused for good, 503 not now. */
+  /** 204: all stored. 400: some samples refused permanently. 503: retry later. */
   readonly status: 204 | 400 | 503;
   readonly message?: string;
   readonly samplesWritten: number;
@@ -21,7 +21,7 @@ export interface OtlpBody {
 export type ReadAnswer =
   /** A snappy block. */
   | { readonly type: 'samples'; readonly body: Uint8Array }
-  /** Frames, several in a piece; they are made as they are taken, and not at all once the taker is gone. */
+  /** Frames, several per piece. They are produced on demand, and no more once the consumer is gone. */
   | { readonly type: 'chunks'; readonly pieces: AsyncIterable<Uint8Array> }
   | { readonly type: 'refused'; readonly status: 400 | 500 | 503; readonly message: string };
 
@@ -30,10 +30,10 @@ export type FederateAnswer =
   | { readonly status: 400 | 500 | 503; readonly message: string };
 
 export interface RemoteBackend {
-  /** The body as it came: a snappy block. */
+  /** The snappy-compressed body as received. */
   write(body: Uint8Array, protocol: WriteProtocol, signal: AbortSignal): Promise<WriteAnswer>;
   otlp(body: OtlpBody, signal: AbortSignal): Promise<WriteAnswer>;
-  /** The body as it came: a snappy block. */
+  /** The snappy-compressed body as received. */
   read(body: Uint8Array, signal: AbortSignal): Promise<ReadAnswer>;
   /** `accept`: the header. */
   federate(selectors: readonly string[], accept: string): Promise<FederateAnswer>;

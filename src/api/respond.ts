@@ -10,7 +10,7 @@ const head = encoder.encode('{"status":"success","data":');
 
 /** `{"status":"success","data":...}` with warnings and infos where there are any. */
 export async function sendAnswer(reply: FastifyReply, { data, warnings, infos }: Answer): Promise<void> {
-  // Prometheus has no envelope for what has no data.
+  // Prometheus omits the envelope when there is no data.
   if (data.length === 0) {
     await reply.code(204).send();
     return;
@@ -50,7 +50,7 @@ export function sendJson(reply: FastifyReply, body: string): FastifyReply {
   return reply.header('content-type', 'application/json').send(Buffer.from(body));
 }
 
-/** Aborted when the client goes away before the answer. */
+/** Aborted when the client disconnects before the response. */
 export function clientSignal(request: FastifyRequest, reply: FastifyReply): AbortSignal {
   const abort = new AbortController();
   reply.raw.on('close', () => {

@@ -15,14 +15,14 @@ const clientErrors: Readonly<Record<string, string>> = {
   ERR_HTTP_REQUEST_TIMEOUT: '408 Request Timeout',
 };
 
-/** Not imported: an import of node:http loads another HTTP client into the thread, megabytes that nobody uses. */
+/** Not imported, because importing node:http also loads an unused HTTP client of several megabytes. */
 const { createServer } = process.getBuiltinModule('node:http');
 
 type MakeServer = (handle: RequestListener) => Server;
 
 const plainServer: MakeServer = (handle) => createServer({ maxHeaderSize: headerBytesMax }, handle);
 
-/** Options of a fastify server on which this room's plugins are mounted. `makeServer` makes what is under it. */
+/** Options of a fastify server for this module's plugins. `makeServer` creates the underlying server. */
 export function httpServerOptions(makeServer: MakeServer = plainServer): FastifyServerOptions {
   let server: Server | undefined;
   return {
@@ -47,7 +47,7 @@ export function httpServerOptions(makeServer: MakeServer = plainServer): Fastify
     },
     clientErrorHandler: (error, socket) => {
       if (!socket.writable) return;
-      // One that was mended before is no socket.
+      // The connection of a request that was already rewritten is not a Socket.
       const isPlain = socket instanceof Socket && !('encrypted' in socket);
       const mended = isPlain ? mendedRequest(error) : undefined;
       if (mended !== undefined && server !== undefined) return answerInstead(server, socket, mended);
@@ -59,7 +59,7 @@ export function httpServerOptions(makeServer: MakeServer = plainServer): Fastify
   };
 }
 
-/** Stands for fastify's own compilers, which are megabytes of code, as the plugins check what they read by themselves. */
+/** Replaces fastify's schema compilers, which are megabytes of code; the plugins validate their own input. */
 function noSchemas(): never {
   throw new Error('routes have no schemas here');
 }

@@ -109,7 +109,7 @@ async function copyCluster(
   return { manifest, uploaded, rangesRead };
 }
 
-/** Of the same cluster's newest backup. */
+/** The ranges of the same cluster's newest backup. */
 async function earlierRanges(
   repository: Repository,
   name: string,

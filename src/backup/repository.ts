@@ -21,7 +21,7 @@ export class Repository {
     this.store = store;
   }
 
-  /** Of the complete backups, the oldest first. */
+  /** The names of the complete backups, oldest first. */
   async names(): Promise<string[]> {
     const names: string[] = [];
     for await (const { key } of this.store.list('backups'))

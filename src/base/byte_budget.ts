@@ -1,4 +1,4 @@
-/** How many bytes many may hold together: whoever wants more than is left has to come again or fail. */
+/** A shared limit on bytes in use. A caller that needs more than is left must retry or fail. */
 export class ByteBudget {
   readonly #bytesMax: number;
   #bytes = 0;
@@ -12,9 +12,9 @@ export class ByteBudget {
     return this.#bytes;
   }
 
-  /** False when there is no room now; otherwise they are to be given back. */
+  /** False if the bytes do not fit now; otherwise the caller must release them later. */
   take(bytes: number): boolean {
-    // One who wants more than all room there is has its turn when nobody else has anything.
+    // A request larger than the whole budget is admitted when nothing else is in use.
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) return false;
     this.#bytes += bytes;
     return true;

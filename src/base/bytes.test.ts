@@ -43,7 +43,7 @@ test('a text that starts with a byte order mark keeps it', () => {
   assert.equal(new ByteReader(writer.finish()).text(), '\ufeffx');
 });
 
-test('what has no varint is a broken invariant, not other bytes', () => {
+test('a number that a varint cannot hold fails an assertion', () => {
   for (const bad of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 2 ** 53])
     assert.throws(() => new ByteWriter().varint(bad), AssertionError, String(bad));
 });

@@ -1,6 +1,6 @@
 /**
- * Little-endian binary writing and reading over caller-visible buffers, used by log frames, wire payloads
- * and pages. Varints are LEB128 as in Protocol Buffers ("Encoding", base 128 varints). 64-bit floats move as bits.
+ * Little-endian binary writing and reading over caller-visible buffers, used by WAL frames, wire payloads and pages.
+ * Varints are LEB128 as in Protocol Buffers ("Encoding", base 128 varints). 64-bit floats move as bits.
  */
 import { AssertionError, assert } from './assert.ts';
 
@@ -12,7 +12,7 @@ const shortTextMax = 64;
 /** V8 keeps a longer text that was put together as a tree of its parts. */
 const joinedTextMax = 12;
 
-/** A label's name, say, is read sooner than the decoder is called. Undefined where it is not ASCII. */
+/** Faster than TextDecoder for short strings such as label names. Undefined if the bytes are not ASCII. */
 function asciiAt(bytes: Uint8Array, at: number, length: number): string | undefined {
   let text = '';
   for (let i = at; i < at + length; i++) {
@@ -93,7 +93,7 @@ export class ByteWriter {
     // Anything else would be read back as another number, and Infinity written for ever.
     if (!Number.isSafeInteger(value) || value < 0) throw new AssertionError(`${value} has no varint`);
     let rest = value;
-    // The remainder of a division is slow where it is not one of integers.
+    // The remainder operator is slow on numbers beyond 32-bit integers.
     for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 0x80)) this.u8((rest % 0x80) | 0x80);
     for (rest |= 0; rest >= 0x80; rest >>>= 7) this.u8((rest & 0x7f) | 0x80);
     this.u8(rest);
@@ -105,7 +105,7 @@ export class ByteWriter {
   }
 
   raw(bytes: Uint8Array): void {
-    // Room first: making it may replace the buffer.
+    // Reserve first, because that may replace the buffer.
     const at = this.reserve(bytes.length);
     this.#bytes.set(bytes, at);
   }
@@ -121,7 +121,9 @@ export class ByteWriter {
     if (value.length > shortTextMax || !this.#shortText(value)) this.block(encoder.encode(value));
   }
 
-  /** Most texts are short and ASCII, which takes less than a call of the encoder; writes nothing and is false for others. */
+  /**
+   * Fast path for short ASCII strings, which avoids calling the encoder. Writes nothing and returns false for others.
+   */
   #shortText(value: string): boolean {
     const { length } = value;
     const start = this.reserve(1 + length);

@@ -22,7 +22,7 @@ export interface Clock {
 /** The longest delay that a platform timer takes: 2^31 - 1 ms. */
 const platformDelayMsMax = 0x7fffffff;
 
-/** An object and no closure: the timers of all targets are alive at a time. */
+/** An object rather than a closure, to save memory: every target has a live timer. */
 class SystemTimer implements Timer {
   readonly #handle: NodeJS.Timeout;
 

@@ -1,6 +1,6 @@
 /**
- * Errors that a user or operator sees carry a stable code. Each room lists its codes in its own
- * `errors.ts`; the message names the file, line or parameter and what was expected.
+ * Errors that a user or operator sees carry a stable code. Each module lists its codes in its own `errors.ts`; the
+ * message names the file, line or parameter and what was expected.
  */
 export class CodedError extends Error {
   override readonly name: string = 'CodedError';

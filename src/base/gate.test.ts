@@ -4,7 +4,7 @@ import { Gate } from './gate.ts';
 
 const whenFull = (): Error => new Error('full');
 
-test('who waits and goes is not waited for, and who came first is next', async () => {
+test('an aborted waiter is skipped, and the others enter in order', async () => {
   const gate = new Gate({ max: 1, waitingMax: 2, whenFull });
   await gate.enter(new AbortController().signal);
   const gone = new AbortController();

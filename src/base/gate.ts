@@ -1,10 +1,10 @@
-/** Lets so many through at a time; the others wait in a bounded line, in the order in which they came. */
+/** A semaphore with a bounded FIFO queue. */
 
 export interface GateOptions {
-  /** How many may be inside; 0 lets all in. */
+  /** Maximum number of holders; 0 means no limit. */
   readonly max: number;
   readonly waitingMax: number;
-  /** What one is told that finds the line full. */
+  /** Creates the error for a caller that finds the queue full. */
   readonly whenFull: () => Error;
 }
 
@@ -21,12 +21,12 @@ export class Gate {
     return this.#inside;
   }
 
-  /** Those that are inside or wait. */
+  /** The number of holders and waiters. */
   get size(): number {
     return this.#inside + this.#waiting.size;
   }
 
-  /** Lets one in that need not wait, and tells whether it did. */
+  /** Enters if no waiting is needed, and returns whether it did. */
   tryEnter(): boolean {
     const { max } = this.#options;
     if (max !== 0 && this.#inside >= max) return false;
@@ -34,7 +34,7 @@ export class Gate {
     return true;
   }
 
-  /** Each that is let in leaves once. Rejects with `whenFull`'s error, or with the signal's reason. */
+  /** Call `leave` once after it resolves. Rejects with `whenFull`'s error, or with the signal's reason. */
   async enter(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     if (this.tryEnter()) return;
@@ -54,7 +54,7 @@ export class Gate {
     });
   }
 
-  /** Hands the place to the one who waited longest. */
+  /** Admits the longest waiter. */
   leave(): void {
     const next = this.#waiting.values().next().value;
     if (next === undefined) {

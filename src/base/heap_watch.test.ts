@@ -23,7 +23,7 @@ test('a heap is collected when garbage gathers, unless it is large', () => {
   let live = 20;
   let collections = 0;
   let shrinks = 0;
-  /** By a collection, in megabytes. */
+  /** Megabytes emptied by a collection. */
   let emptied = 2;
   let held = 100;
   const stop = watchHeap({

@@ -1,7 +1,7 @@
 /**
- * V8 collects a heap when it has doubled or more, which is right for speed and not for a node that is to be small: what a
- * thousand scrapes or the first series of a start leave behind would stay resident. While a heap is so small that a
- * collection takes a few tens of milliseconds, it is collected sooner.
+ * V8 collects a heap once it has doubled, which favours speed over size: the garbage of a thousand scrapes, or of a
+ * start, would stay resident. While the heap is small enough for a collection to take tens of milliseconds, this
+ * collects it sooner.
  */
 import type { Clock, Timer } from './clock.ts';
 
@@ -9,26 +9,26 @@ const intervalMs = 2_000;
 const garbageBytesMax = 12 * 1024 * 1024;
 /** Larger ones, which queries make, are left to V8 alone. */
 const heapBytesMax = 128 * 1024 * 1024;
-/** V8 keeps pages that a collection emptied, unless it is told to shrink: some of them are worth a second collection. */
+/** V8 keeps the pages that a collection emptied unless told to shrink. More than this is worth a second collection. */
 const emptiedBytesMax = 4 * 1024 * 1024;
 
 export interface HeapWatch {
   readonly clock: Clock;
-  /** Of this thread's heap, garbage included. */
+  /** This thread's heap, including garbage. */
   readonly usedBytes: () => number;
-  /** Of the pages that this heap lies in. */
+  /** The size of the heap's pages. */
   readonly heldBytes: () => number;
-  /** Begins a collection, which is mostly over when the watch looks again. */
+  /** Starts a collection, which usually ends before the next check. */
   readonly beginCollection: () => void;
   /** Empties pages and gives them back to the system. */
   readonly shrink: () => void;
 }
 
-/** Watches from now on; returns what ends that. */
+/** Starts watching. Returns a function that stops it. */
 export function watchHeap({ clock, usedBytes, heldBytes, beginCollection, shrink }: HeapWatch): () => void {
-  /** The least since the last collection: what is in use, or little more. */
+  /** The minimum since the last collection, which approximates the live size. */
   let leastBytes = usedBytes();
-  /** When a collection was begun at the last look; else 0. */
+  /** Set if the last check started a collection; otherwise 0. */
   let heldBeforeBytes = 0;
   let timer: Timer;
   const look = (): void => {

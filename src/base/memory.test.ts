@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Clock } from './clock.ts';
 import { keepHeapSmall } from './memory.ts';
 
-test('garbage is collected beside other work, not while the thread stands still', async () => {
+test('garbage is collected incrementally, without stopping the thread', async () => {
   let look: () => void = () => undefined;
   const clock: Clock = {
     nowMs: () => 0,
@@ -18,7 +18,7 @@ test('garbage is collected beside other work, not while the thread stands still'
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       const { kind, flags } = (entry as unknown as { readonly detail: Collection }).detail;
-      // By itself V8 has another reason.
+      // V8's own collections have other flags.
       const isPrompted = (flags & constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY) !== 0;
       if (kind === constants.NODE_PERFORMANCE_GC_MAJOR && isPrompted) collected.resolve(flags);
     }

@@ -1,15 +1,15 @@
 /**
- * What the start of a thread leaves behind in memory: the compile cache that it read, and the garbage of loading a
- * thousand modules, a third of an idle heap. V8 would come for it late, as an idle node allocates little.
+ * Frees what a thread's start leaves in memory: the compile cache, and the garbage of loading a thousand modules, a
+ * third of an idle heap. V8 would collect it late, because an idle node allocates little.
  */
 import { flushCompileCache } from 'node:module';
 import type { Clock, Timer } from './clock.ts';
 import { watchHeap } from './heap_watch.ts';
 
-/** Whoever waits for the start to be over is answered first: a heap that has replayed much holds its thread for a tenth of a second. */
+/** Lets the start be reported first: collecting after a long WAL replay blocks the thread for 100 ms. */
 const forgetStartMs = 1_000;
 
-/** To be called once by a thread that is up: it forgets a second later. The compile cache is safe on disk then. */
+/** Call once when the thread is up. Frees the memory a second later, when the compile cache is on disk. */
 export function forgetStart(clock: Clock): Timer {
   return clock.after(forgetStartMs, () => {
     flushCompileCache();
@@ -23,22 +23,23 @@ function shrinkHeap(): void {
   globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }
 
-/** Of memory outside the heap V8 lets 64 MB be taken before it looks for garbage that holds some. */
+/** V8 starts a collection after 64 MB of external memory have been allocated. */
 const promptingBytes = 65 << 20;
 
 /**
- * Has V8 collect the heap as it does by itself, piece by piece beside other work. `gc()` would stop the thread, and drop the compiled code
- * for objects of which there are none at that moment: for most of what answers a query. Of memory that nobody writes to there is none.
+ * Triggers V8's own incremental collection. `gc()` would stop the thread, and discard the optimized code for object
+ * shapes with no live instance, which covers most of the query path. The allocated memory is never written, so it
+ * does not become resident.
  */
 function beginCollection(): void {
   try {
     new ArrayBuffer(promptingBytes).transfer(0);
   } catch {
-    // The system lends no memory in advance. V8 has collected the heap before it gave up.
+    // The system does not overcommit memory. V8 has collected the heap before failing.
   }
 }
 
-/** Keeps this thread's heap small; returns what ends that. */
+/** Keeps this thread's heap small. Returns a function that stops it. */
 export function keepHeapSmall(clock: Clock): () => void {
   return watchHeap({
     clock,

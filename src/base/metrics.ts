@@ -1,6 +1,6 @@
 /**
- * prom-client, by its parts. Its own door also loads a client of HTTP and an API of tracing, which nobody here uses:
- * 15 MB resident and 0.15 s for each thread that keeps metrics.
+ * Imports prom-client's files one by one. Its index also loads an HTTP client and a tracing API, which are unused and
+ * cost 15 MB and 0.15 s per thread.
  */
 import { createRequire } from 'node:module';
 import type * as client from 'prom-client';
@@ -38,7 +38,7 @@ const processParts = [
   'gc',
 ];
 
-/** Puts the usual metrics of a process into `registry`; the event loop's lag is looked at every `loopProbeMs`. */
+/** Registers the standard process metrics. Event loop lag is sampled every `loopProbeMs`. */
 export function collectProcessMetrics(registry: Registry, loopProbeMs: number): void {
   for (const part of processParts) {
     const collect: Collector = require(`prom-client/lib/metrics/${part}`);

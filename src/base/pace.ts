@@ -1,6 +1,6 @@
 /**
- * Long work (evaluating a query, joining what places sent, making an answer, reading a large exposition) lets other events
- * in from time to time, so that a deadline and a cancellation are noticed, and scrapes and rules stay on schedule.
+ * Long work (evaluating a query, merging partial results, encoding a response, parsing a large scrape) yields to the
+ * event loop regularly, so that deadlines and cancellations are noticed, and scrapes and rules stay on schedule.
  */
 import type { Clock } from './clock.ts';
 
@@ -14,7 +14,7 @@ const restMs = 25;
 const restShare = 0.5;
 const restCreditMaxMs = 2_000;
 
-/** Who gets the next turn: the lowest. */
+/** The lowest rank runs next. */
 const Rank = { urgent: 0, new: 1, young: 2, old: 3 } as const;
 type Rank = (typeof Rank)[keyof typeof Rank];
 
@@ -29,7 +29,7 @@ class Turns {
   readonly #clock: Clock;
   readonly #queues = Object.values(Rank).map(() => ({ waiting: [] as (() => void)[], streak: 0 }));
   #waiting = 0;
-  /** Of the slice that work which began in this turn of the event loop shares. */
+  /** The end of the slice shared by all work that began in this turn of the event loop. */
   #sharedEndMs: number | undefined;
   #restEndMs = Number.NEGATIVE_INFINITY;
   /** The time from which the credit for rests has accrued. */

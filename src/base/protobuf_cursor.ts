@@ -1,6 +1,6 @@
 /**
- * A cursor over protobuf bytes ("Encoding", protobuf.dev) that makes no objects: fields are visited where they lie.
- * Nested messages are windows of the same cursor.
+ * An allocation-free cursor over protobuf bytes ("Encoding", protobuf.dev). Nested messages are ranges of the same
+ * cursor.
  */
 
 /** Wire types. */
@@ -127,7 +127,7 @@ export abstract class ProtobufCursor {
     }
   }
 
-  /** Steps over the value of a field that nobody asked for. */
+  /** Skips the value of an unwanted field. */
   skip(tag: number, end: number): void {
     const type = tag & 7;
     if (type === Wire.varint) this.varint64(end);

@@ -5,7 +5,7 @@
 import type { Metric } from 'prom-client';
 import type { Registry } from './metrics.ts';
 
-/** Quantiles are of so many observations at most. */
+/** Quantiles cover at most this many observations. */
 const rememberedMax = 2048;
 
 interface SummaryOptions {
@@ -18,7 +18,7 @@ interface SummaryOptions {
 
 /** As a registry reads it. */
 interface Value {
-  /** Where it is not the summary's own. */
+  /** Set if it differs from the summary's name. */
   readonly metricName?: string;
   readonly labels: Readonly<Record<string, string | number>>;
   readonly value: number;

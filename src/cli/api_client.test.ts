@@ -11,7 +11,7 @@ import { ApiClient, type AskedNode } from './api_client.ts';
 
 const certificates = join(import.meta.dirname, '../web/testing/tls');
 
-/** A node that wants TLS and a user; where it is, and a way to write files for its clients. */
+/** Starts a node that requires TLS and basic auth. Returns its address and a function that writes client files. */
 async function serve(context: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), 'torchring-client-'));
   const file = (name: string, text: string): string => {
@@ -44,7 +44,7 @@ async function ask(node: AskedNode): Promise<unknown> {
   }
 }
 
-test('a node is asked with the credentials and the TLS of a file, or with the user of its URL', async (context) => {
+test('requests use the credentials and TLS settings of a file, or the user in the URL', async (context) => {
   const { address, file } = await serve(context);
   const tls = `tls_config: {ca_file: ${join(certificates, 'ca.pem')}, server_name: server.test}\n`;
   const url = `https://${address}/`;

@@ -1,4 +1,4 @@
-/** How commands ask a running node over its HTTP API, with the credentials and the TLS that it wants. */
+/** The HTTP client with which commands call a running node, including credentials and TLS. */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { decodeFileText, decodeYaml, type HttpClientConfig, httpClient } from '../config/index.ts';
@@ -11,9 +11,9 @@ import {
   shownUrl,
 } from '../http/index.ts';
 
-/** The node that a command asks, as its options say. */
+/** The node that a command calls. */
 export interface AskedNode {
-  /** Of its Prometheus API. A user and a password in it count where the file gives none. */
+  /** The base URL of its Prometheus API. Credentials in it apply if the file has none. */
   readonly url: string;
   /** The HTTP section of Prometheus' configuration in a file of its own, as promtool takes it. */
   readonly httpConfigFile?: string | undefined;
@@ -53,14 +53,14 @@ export class ApiClient {
     this.#connections = opened;
   }
 
-  /** Rejects with what is wrong with the file, or with one that it names. To be closed. */
+  /** Rejects if the file, or one that it names, is invalid. The caller closes the client. */
   static async open({ url, httpConfigFile = '' }: AskedNode): Promise<ApiClient> {
     const config = httpConfigFile === '' ? httpClient().initial() : read(httpConfigFile);
     const withScheme = /^[^/]+:\d+(\/|$)/.test(url) ? `http://${url}` : url;
     return new ApiClient(withScheme.replace(/\/$/, ''), config, await openDispatcher(config, connections));
   }
 
-  /** `form`: the body. Rejects with what to tell the user when no answer comes in time. */
+  /** `form` is the body. Rejects with a message for the user if no response arrives in time. */
   ask(method: 'GET' | 'POST', path: string, deadlineMs: number, form?: URLSearchParams): Promise<NodeAnswer> {
     const content = { headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: String(form) };
     return this.request({
@@ -119,7 +119,7 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // The caller knows better what to say of a server that is none of ours.
+    // The caller has a better message for a server that is not Torchring.
     return undefined;
   }
 }

@@ -113,7 +113,7 @@ test('files of targets are read as their job would read them, and named when the
   }
 });
 
-test('each rule file that a configuration names has its own verdict', async () => {
+test('each rule file that a configuration names has its own result', async () => {
   const config = await file('with-rules.yml', 'rule_files: ["r-*.yml"]');
   await file('r-a.yml', 'groups: [{name: g, rules: [{record: a, expr: up}]}]');
   await file('r-b.yml', 'groups: [{name: g, rules: [{record: a, expr: "sum("}]}]');

@@ -1,5 +1,4 @@
-// `torchring check`: says of configuration files whether they are good, in promtool's manner, naming file, line
-// and field of everything that is not.
+// `torchring check`: validates configuration files as promtool does, naming the file, line and field of every error.
 import {
   type LoadedAlertmanagerConfig,
   loadAlertmanagerConfig,
@@ -28,7 +27,7 @@ export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config';
 
 export interface CheckOptions {
   readonly syntaxOnly: boolean;
-  /** Which Prometheus' fields are known. */
+  /** The Prometheus release whose fields are accepted. */
   readonly compatibility: '3.5' | 'latest';
   /** Names of --enable-feature, by which the rules are judged. */
   readonly enabledFeatures: readonly string[];
@@ -36,7 +35,7 @@ export interface CheckOptions {
 
 const failedExitCode = 1;
 
-/** What is said of a good file, and the rule files that it names. */
+/** The message for a valid file, and the rule files that it names. */
 interface Verdict {
   readonly lines: readonly string[];
   readonly ruleFiles?: readonly string[];
@@ -112,7 +111,7 @@ async function existingRuleFiles(config: PrometheusConfig): Promise<readonly str
   throw new ConfigError(first, [{ line: 1, column: 1, field: '', message }]);
 }
 
-/** The problems of one file, the first that has any: of the configuration, or of one that it takes jobs from. */
+/** The problems of the first file that has any: the configuration, or a file that it takes jobs from. */
 async function placed(
   problems: readonly FileProblem[],
   config: PrometheusConfig,

@@ -1,5 +1,5 @@
-// Files that a configuration names for its credentials and certificates: `torchring check config` says of those
-// which promtool looks at whether they are there. What is in them is read when they are used.
+// `torchring check config` checks that the credential and certificate files exist, for the same fields as promtool.
+// Their contents are read when they are used.
 import { stat } from 'node:fs/promises';
 import type { HttpClientConfig } from '../config/index.ts';
 import type { PrometheusConfig } from '../node/index.ts';
@@ -17,7 +17,7 @@ interface NamedFile {
   readonly file: string;
 }
 
-/** One problem for each file that is not there or may not be asked for, in the order of the configuration. */
+/** One problem for each missing or inaccessible file, in the order of the configuration. */
 export async function missingFiles(config: PrometheusConfig): Promise<readonly FileProblem[]> {
   const problems: FileProblem[] = [];
   for (const { path, what, file } of namedFiles(config)) {

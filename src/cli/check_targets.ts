@@ -1,5 +1,5 @@
-// The targets that `torchring check config` can know without asking anybody: those in the configuration and those in
-// the files of file discovery. Each is made into a target as its job would make it.
+// Validates the targets that `torchring check config` can know offline: static targets and those of file discovery.
+// Each is relabeled as its job would do.
 import { extname } from 'node:path';
 import { errorText } from '../base/index.ts';
 import { type DiscoveryConfig, parseGroupList } from '../discovery/index.ts';
@@ -14,10 +14,10 @@ export interface TargetFindings {
   readonly warnings: readonly string[];
 }
 
-/** Where targets are written, and who would have them. */
+/** Where targets are written, and the job or endpoint that uses them. */
 interface Place {
   readonly path: readonly (string | number)[];
-  /** Of the job or endpoint, in promtool's words. */
+  /** The job or endpoint, in promtool's words. */
   readonly owner: string;
   readonly sections: readonly DiscoveryConfig[];
   /** What is wrong with a target, if anything. */

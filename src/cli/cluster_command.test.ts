@@ -49,7 +49,7 @@ function view(changes: Partial<ClusterView> = {}): ClusterView {
   };
 }
 
-test('a view tells who owns, who votes, what moves, and what waits for a node that is away', () => {
+test('the view shows owners, voters, transfers, and transfers that wait for a node that is down', () => {
   const clock = new VirtualClock();
   const known = (id: string, state: Member['state']): Member => {
     const meta = { ...member(id), startedAtMs: 0, groupId: 'g' } as unknown as MemberMeta;
@@ -82,7 +82,7 @@ test('a view tells who owns, who votes, what moves, and what waits for a node th
   assert.deepEqual([seen.leader, seen.frozen, seen.notifier, seen.version], [null, true, null, 7]);
 });
 
-test('what is wrong is told worst first', () => {
+test('problems are listed worst first', () => {
   assert.deepEqual(clusterProblems(view(), nowMs), []);
   const dead = member('b', { state: 'dead' });
   const broken = view({
@@ -183,7 +183,7 @@ test('a node is drained, and waited for', async (context) => {
   assert.deepEqual([refused.code, refused.out], [1, '']);
 });
 
-test('a node that is starting, is none of ours, or is not there: exit code 1 and the reason', async (context) => {
+test('a node that is starting, is not Torchring or is down gives exit code 1 and the reason', async (context) => {
   const starting = await run(context, [{ status: 'error', error: 'this node is starting' }]);
   assert.deepEqual([starting.code, starting.out], [1, '']);
   assert.equal(starting.error, 'torchring: this node is starting\n');

@@ -1,4 +1,4 @@
-/** `torchring cluster`: shows a running cluster and changes it, by way of any of its nodes. */
+/** `torchring cluster`: shows and changes a running cluster through any of its nodes. */
 import type { ClusterAction, ClusterView } from '../api/index.ts';
 import { delay, errorText, systemClock } from '../base/index.ts';
 import { statusText as httpStatusText } from '../http/index.ts';
@@ -9,13 +9,13 @@ export type ClusterArguments = AskedNode &
   (
     | {
         readonly action: 'status' | 'members' | 'shards';
-        /** The API's data instead of a text. */
+        /** Prints the API's data instead of text. */
         readonly json: boolean;
       }
     | {
         readonly action: ClusterAction;
         readonly nodeId: string;
-        /** Of a drain: until all is handed over. */
+        /** For a drain: waits until all shards are handed off. */
         readonly wait: boolean;
       }
   );
@@ -25,7 +25,7 @@ export interface ClusterOutput {
   readonly error: (text: string) => void;
 }
 
-/** Exit codes: that of a node that did not answer or refused, and that of a cluster that needs somebody. */
+/** Exit codes for a request that failed or was refused, and for a cluster that needs attention. */
 const exitFailed = 1;
 const exitUnwell = 3;
 const deadlineMs = 10_000;
@@ -77,7 +77,7 @@ function show(
 const twoVotersNote =
   'A drained node does not vote. The two remaining nodes lose their quorum if either crashes; add a node or a witness\n';
 
-/** Tells every change. Rejects when the drain was called off. */
+/** Prints every change. Rejects if the drain is cancelled. */
 async function waitUntilDrained(client: ApiClient, nodeId: string, output: ClusterOutput): Promise<void> {
   for (let told = ''; ; await delay(systemClock, lookMs)) {
     const { members, shards, movements } = await askCluster(client);
@@ -97,7 +97,7 @@ async function waitUntilDrained(client: ApiClient, nodeId: string, output: Clust
   output.out(`${nodeId} is drained: it can be stopped\n`);
 }
 
-/** Who has something of a shard that somebody may need. */
+/** The nodes that have needed data of a shard. */
 const named = ({ replicas, inSync, holders }: ClusterView['shards'][number]): readonly string[] => [
   ...replicas,
   ...inSync,
@@ -117,7 +117,7 @@ async function change(client: ApiClient, action: ClusterAction, nodeId: string):
   if (answer.status < 200 || answer.status > 299) throw refusal(answer);
 }
 
-/** In the node's words, where it has any. */
+/** Uses the node's error message if there is one. */
 export function refusal({ status, json, line }: NodeAnswer): Error {
   const { error } = (json ?? {}) as { error?: string };
   if (status === 401) return new Error('authentication failed: see --http.config.file');

@@ -1,10 +1,10 @@
-/** What `torchring cluster` shows: tables for people, and what is wrong before them. */
+/** The output of `torchring cluster status`: problems first, then tables. */
 import type { ClusterMemberView, ClusterView, MovementView } from '../api/index.ts';
 import { formatDuration } from '../model/index.ts';
 
 const isThere = ({ state }: ClusterMemberView): boolean => state === 'alive' || state === 'suspect';
 
-/** What an operator should see to, worst first, a sentence each. */
+/** One sentence per problem, worst first. */
 export function clusterProblems(view: ClusterView, nowMs: number): string[] {
   const problems: string[] = [];
   if (view.controlGroup === null) problems.push('the cluster is waiting for more nodes to bootstrap');
@@ -34,7 +34,7 @@ function frozenText({ members, notifier }: ClusterView, voters: readonly string[
   return `No quorum, ${count}: shard placement is frozen. ${paged}`;
 }
 
-/** A node that stopped in order and left nothing behind is no problem. */
+/** A node that stopped cleanly with no pending handoff is not a problem. */
 function absence(
   { movements }: ClusterView,
   { id, state, since }: ClusterMemberView,
@@ -110,7 +110,7 @@ export function shardsText({ shards }: ClusterView): string {
   return table(['SHARD', 'OWNER', 'EPOCH', 'PENDING HANDOFF'], rows);
 }
 
-/** By pair of nodes: single shards are too many to read. */
+/** Grouped by pair of nodes, because single shards are too many to read. */
 function movementsText({ movements }: ClusterView): string {
   if (movements.length === 0) return 'No shard transfers are in progress.';
   const pairs = Map.groupBy(movements, ({ from, to }) => JSON.stringify([from, to]));
@@ -131,7 +131,7 @@ function sentText(moves: readonly MovementView[]): string {
 
 const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0);
 
-/** Until all of these are done, as far as that can be said. */
+/** The estimated time until all of these transfers end. */
 export function timeLeft(moves: readonly MovementView[]): string {
   const seconds = moves.flatMap(({ progress }) => progress?.secondsLeft ?? []);
   return seconds.length === 0 ? '-' : formatDuration(Math.max(1, ...seconds) * 1000);
@@ -153,7 +153,7 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
 
 export const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
 
-/** In whole seconds, at least none: clocks differ. */
+/** In whole seconds, and never negative, because clocks differ. */
 function ago(since: string, nowMs: number): string {
   const seconds = Math.max(0, Math.round((nowMs - Date.parse(since)) / 1000));
   return formatDuration(seconds * 1000);

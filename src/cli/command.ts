@@ -7,7 +7,7 @@ export interface CliOutput {
   readonly error: (text: string) => void;
 }
 
-/** Exit code of a command line that makes no sense, and of settings that don't. */
+/** The exit code for an invalid command line or invalid settings. */
 export const usageExitCode = 2;
 
 export interface Cli extends CliOutput {

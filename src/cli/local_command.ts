@@ -83,7 +83,7 @@ function watchForDeath(running: RunningNode, stop: AbortSignal): void {
   });
 }
 
-/** Calls back when a node ends by itself rather than by a signal: what it was refused now it would be refused again. */
+/** Calls back when a node exits by itself rather than by a signal; a restart would fail the same way. */
 function onRefused(running: readonly RunningNode[], run: (one: RunningNode) => void): void {
   for (const one of running) {
     one.child.once('exit', (_code, signal) => {
@@ -113,7 +113,7 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   const running = nodes.map((node) => startNode(node, nodes, options));
   const processes = machine === undefined ? running : [...running, machine];
   const stopped = new Promise<void>((resolve) => {
-    // Not once: on a terminal Ctrl-C comes to the whole group, and once more by way of the launcher.
+    // Not `once`: on a terminal, Ctrl-C reaches the whole process group, and arrives again through the launcher.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => resolve());
   });
   void stopped.then(() => stop.abort());

@@ -1,6 +1,6 @@
 /**
- * The entry. A node that starts again waits for its first worker, which replays the logs: it is begun before anything else is
- * loaded, the reading of the command line included.
+ * The entry point. A restart waits for the first worker's WAL replay, so that worker starts before anything else is
+ * loaded, even before the command line is parsed.
  */
 import { EarlyWorkers } from '../node/index.ts';
 

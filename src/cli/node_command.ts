@@ -15,9 +15,9 @@ import { TorchringNode } from '../node/index.ts';
 /** The exit code of a start that the user's input prevented. */
 const exitBadInput = 2;
 
-/** So long a start may go on when the node is to stop: whoever asked will not wait for ever. */
+/** How long a start may continue after a stop signal. */
 const startGraceMs = 5_000;
-/** For what was said last to get out. */
+/** Time for the last log lines to be written. */
 const lingerMs = 1_000;
 
 /** Resolves with the exit code once the node has stopped. */
@@ -48,15 +48,15 @@ export async function runNode(flags: ParsedNodeFlags, workers: EarlyWorkers): Pr
   log.info({ reason }, 'stopping');
   await node.stop();
   log.info({}, 'See you next time!');
-  // A connection whose other end is gone without a word would keep the process.
+  // A half-open connection would keep the process alive.
   setTimeout(() => process.exit(0), lingerMs).unref();
   return 0;
 }
 
-/** From the beginning, so that a node which is just up leaves its cluster in order. */
+/** Installed at the beginning, so that a node that has just started leaves its cluster cleanly. */
 function nextStopSignal(): Promise<string> {
   return new Promise((resolve) => {
-    // Not once: on a terminal Ctrl-C comes to the whole group, and once more by way of the launcher.
+    // Not `once`: on a terminal, Ctrl-C reaches the whole process group, and arrives again through the launcher.
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => resolve(signal));
   });
 }
@@ -71,7 +71,10 @@ function giveUpStart(isStarted: AbortSignal, log: Logger): void {
   isStarted.addEventListener('abort', () => late.cancel());
 }
 
-/** From the beginning, as an unheard signal ends the process. One that comes during the start is heeded at its end. */
+/**
+ * Installed at the beginning, because an unhandled SIGHUP ends the process. One that arrives during the start takes
+ * effect afterwards.
+ */
 function reloadOnHangUp(): { start(node: TorchringNode): void } {
   let isAsked = false;
   let reload = (): void => {

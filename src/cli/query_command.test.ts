@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { runCli } from './cli.ts';
 
-/** A server that remembers what it was asked and gives one answer; `run` is the command line. */
+/** A server that records requests and gives one response; `run` is the command line. */
 async function serve(context: TestContext, answer: object) {
   const asked: string[] = [];
   const server = createServer(async (request, response) => {
@@ -30,7 +30,7 @@ async function serve(context: TestContext, answer: object) {
   return { url, asked, said, run };
 }
 
-test('a plan is asked of the node and shown, warnings apart', async (context) => {
+test('the plan is requested from the node and shown, with warnings separately', async (context) => {
   const { url, asked, said, run } = await serve(context, {
     status: 'success',
     data: { explain: 'vector up' },
@@ -45,7 +45,7 @@ test('a plan is asked of the node and shown, warnings apart', async (context) =>
   assert.deepEqual(said, { out: 'vector up\nvector up\n', error: 'w\nw\n' });
 });
 
-test('an error of the query, and a node that is not there, are told with exit code 1', async (context) => {
+test('a query error and an unreachable node are reported with exit code 1', async (context) => {
   const { url, said, run } = await serve(context, { status: 'error', error: 'bad query' });
   assert.equal(await run('--url', url, ')'), 1);
   assert.equal(said.error, 'bad query\n');

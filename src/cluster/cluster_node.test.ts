@@ -34,7 +34,7 @@ after(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** A log that keeps what was said, for tests of what an operator reads. */
+/** A logger that records its lines, for tests of operator-facing messages. */
 function recordingLog(): { log: Logger; lines: string[]; said: (pattern: RegExp) => Promise<void> } {
   const lines: string[] = [];
   const waiting = new Map<RegExp, () => void>();
@@ -81,7 +81,7 @@ async function stop(node: ClusterNode): Promise<void> {
   await node.stop();
 }
 
-/** Resolves when `holds`, asked again whenever a hook of the node is called. */
+/** Resolves once `holds` is true. It is checked again whenever a hook of the node is called. */
 function when(node: ClusterNode, holds: () => boolean, withinMs = 15_000): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`not within ${withinMs} ms: ${holds}`)), withinMs);
@@ -108,7 +108,7 @@ const owners = (node: ClusterNode): string[] =>
   [...new Set(node.table()?.shards.map(({ owner }) => owner))].sort();
 const payload = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-test('a node without seeds is a group of one with a table at once, and after a restart the same', async () => {
+test('a node without seeds bootstraps alone and has a shard table at once, also after a restart', async () => {
   const node = await start({ nodeId: 'solo' });
   await when(node, () => node.isLeader() && node.readyForService, 2_000);
   await node.propose({
@@ -126,7 +126,7 @@ test('a node without seeds is a group of one with a table at once, and after a r
   await stop(again);
 });
 
-test('with two copies a replica leaves those in sync and joins again, whoever asks for it', async () => {
+test('with two replicas, any node can remove a replica from the in-sync set and add it again', async () => {
   const a = await start({ nodeId: 'copy-a', expect: 2, copies: 2 });
   const b = await start({ nodeId: 'copy-b', expect: 2, copies: 2, join: [a.advertiseAddress] });
   await Promise.all([a, b].map((node) => when(node, () => node.readyForService)));
@@ -145,7 +145,7 @@ test('with two copies a replica leaves those in sync and joins again, whoever as
   await Promise.all([stop(a), stop(b)]);
 });
 
-test('three nodes form one group; calls pass; the death of one re-places its shards in time; it comes back', async () => {
+test('three nodes form one Raft group and call each other; a dead node\'s shards move in time, and it rejoins', async () => {
   const a = await start({ nodeId: 'a', expect: 3 });
   const seed = { expect: 3, join: [a.advertiseAddress] };
   const b = await start({ nodeId: 'b', ...seed });
@@ -243,7 +243,7 @@ async function callsPass(a: ClusterNode, b: ClusterNode): Promise<void> {
     assert.equal(bytes.length, 100_000);
     chunks++;
   };
-  // Side by side, each with its own.
+  // Concurrent calls each get their own response.
   await Promise.all(
     [1, 2].map(() => a.client('b').execute(clone(ExecuteRequestSchema, request), count, options)),
   );
@@ -284,7 +284,7 @@ async function callsPass(a: ClusterNode, b: ClusterNode): Promise<void> {
   );
 }
 
-test('a wrong secret or cluster name is refused, with one line on each side', async () => {
+test('a wrong secret or cluster name is refused, and both nodes log it once', async () => {
   const host = recordingLog();
   const a = await start({ nodeId: 'host' }, host.log);
   for (const wrong of [{ secret: 'open' }, { clusterName: 'other' }]) {
@@ -306,7 +306,7 @@ test('a wrong secret or cluster name is refused, with one line on each side', as
   await stop(a);
 });
 
-test('a node with a certificate of another authority is refused, and the one that it called says so', async () => {
+test('a node with a certificate of another authority is refused, and the called node logs it', async () => {
   const file = (name: string): string => join(import.meta.dirname, '../web/testing/tls', name);
   const tls = (name: string): ClusterOptions['tls'] => ({
     caFile: file('ca.pem'),
@@ -326,7 +326,7 @@ test('a node with a certificate of another authority is refused, and the one tha
   await Promise.all([stranger, friend, home].map(stop));
 });
 
-test('of two nodes the survivor says that it has no majority, and keeps the table', async () => {
+test('the survivor of two nodes reports that it has no quorum, and keeps the table', async () => {
   const { log, said } = recordingLog();
   const a = await start({ nodeId: 'left', expect: 2 }, log);
   const b = await start({ nodeId: 'right', expect: 2, join: [a.advertiseAddress] });
@@ -342,7 +342,7 @@ test('of two nodes the survivor says that it has no majority, and keeps the tabl
   await Promise.all([a, back].map(stop));
 });
 
-test('a node that speaks only other versions of the protocol is refused, with one line on each side', async () => {
+test('a node with an incompatible protocol version is refused, and both nodes log it once', async () => {
   const host = recordingLog();
   const guest = recordingLog();
   const node = await start({ nodeId: 'today' }, host.log);
@@ -374,7 +374,7 @@ test('a node that speaks only other versions of the protocol is refused, with on
   await stop(node);
 });
 
-test('a single node grows to a group of three that outlives it, hands over, and takes it back without its disk', async () => {
+test('a single node grows to three, transfers leadership, and rejoins after losing its disk', async () => {
   const a = await start({ nodeId: 'first' });
   await when(a, () => a.readyForService);
   const seed = { join: [a.advertiseAddress] };
@@ -390,7 +390,7 @@ test('a single node grows to a group of three that outlives it, hands over, and 
   const dataPath = join(folder, 'first-again');
   const wiped = await start({ nodeId: 'first', join: [b.advertiseAddress], dataPath });
   await when(wiped, () => wiped.keyed('notification').get('k') !== undefined);
-  // It votes as somebody else now: without that, b's end would leave no majority.
+  // It votes under a new Raft ID now; otherwise stopping b would lose the quorum.
   await when(b, () => b.group()?.voters.at(-1) === 'first');
   await when(wiped, () => wiped.group()?.voters.at(-1) === 'first');
   await stop(b);
@@ -398,7 +398,7 @@ test('a single node grows to a group of three that outlives it, hands over, and 
   await Promise.all([wiped, c].map(stop));
 });
 
-test('who comes back without its disk before anybody misses it is relied on by no table that it goes by, the second time, too', async () => {
+test('a node that returns with an empty disk before it is declared dead never uses a table that relies on its data, even twice in a row', async () => {
   const a = await start({ nodeId: 'disk-a', expect: 3, copies: 2 });
   const seed = { expect: 3, copies: 2, join: [a.advertiseAddress] };
   const [b, c] = [await start({ nodeId: 'disk-b', ...seed }), await start({ nodeId: 'disk-c', ...seed })];
@@ -413,7 +413,7 @@ test('who comes back without its disk before anybody misses it is relied on by n
     const later = new Set<boolean>();
     const unsubscribe = b.subscribe({
       onTable: ({ shards }) => {
-        // While it is only away it keeps its place.
+        // While it is only down, it keeps its replicas.
         const hasLost = shards.some(
           ({ replicas }, shard) =>
             before[shard]?.replicas.includes('disk-c') === true && !replicas.includes('disk-c'),
@@ -441,7 +441,7 @@ test('who comes back without its disk before anybody misses it is relied on by n
     }
     const isReplica = ({ replicas }: ShardEntry): boolean => replicas.includes('disk-c');
     await when(wiped, () => wiped.table()?.shards.some(isReplica) === true);
-    // Until it has been sent everything again.
+    // Until it has caught up again.
     const { version = 0, shards = [] } = wiped.table() ?? {};
     const copied = [...shards.keys()].filter((shard) => isReplica(shards[shard] as ShardEntry));
     const epochs = copied.map((shard) => shards[shard]?.epoch ?? 0);
@@ -467,13 +467,13 @@ test('of two nodes either may lose its disk, one after the other', async () => {
     await when(wiped, () => wiped.keyed('notification').get('k') !== undefined, 40_000);
     await when(wiped, () => wiped.table()?.shards.every(({ replicas }) => replicas.length === 2) === true);
     await when(other, () => !other.isFrozen);
-    // Until it votes with its new disk the other is the only one who knows what was agreed on.
+    // Until it votes with its new disk, only the other node has the committed entries.
     await when(wiped, () => wiped.group()?.voters.length === 2 && wiped.member(nodeId)?.meta.voter === true);
   }
   await Promise.all(nodes.map(stop));
 });
 
-test('two nodes and a witness: the survivor has a majority, and the witness no data', async () => {
+test('two nodes and a witness: the survivor has a quorum, and the witness no data', async () => {
   const a = await start({ nodeId: 'data-1', expect: 3 });
   const seed = { expect: 3, join: [a.advertiseAddress] };
   const b = await start({ nodeId: 'data-2', ...seed });
@@ -486,7 +486,7 @@ test('two nodes and a witness: the survivor has a majority, and the witness no d
   await Promise.all([a, witness].map(stop));
 });
 
-test('before a node goes on without a majority it tells those that it reaches', async () => {
+test('a node notifies its reachable peers before it continues without a quorum', async () => {
   const a = await start({ nodeId: 'alone-a', expect: 3 });
   const seed = { expect: 3, join: [a.advertiseAddress] };
   const [b, c] = [await start({ nodeId: 'alone-b', ...seed }), await start({ nodeId: 'alone-c', ...seed })];
@@ -520,7 +520,7 @@ test('a node joins through any seed, by name, also one that starts later than it
   await Promise.all([early, late].map(stop));
 });
 
-test('a node that leaves is no failure: its shards are placed anew at once', async () => {
+test('a node that leaves is not treated as failed, and its shards move at once', async () => {
   const a = await start({ nodeId: 'stay' });
   await when(a, () => a.readyForService);
   const b = await start({ nodeId: 'go', join: [a.advertiseAddress] });
@@ -538,7 +538,7 @@ test('a node that leaves is no failure: its shards are placed anew at once', asy
   await stop(a);
 });
 
-test('of two nodes that vote, whichever leaves, the other leads alone and decides', async () => {
+test('when either of two voters leaves, the other leads and commits alone', async () => {
   for (const leaves of ['leader', 'follower']) {
     const a = await start({ nodeId: 'one', expect: 2 });
     const b = await start({ nodeId: 'two', expect: 2, join: [a.advertiseAddress] });
@@ -553,7 +553,7 @@ test('of two nodes that vote, whichever leaves, the other leads alone and decide
   }
 });
 
-test('a node that catches up has what another was answered for', async () => {
+test('after catching up, a node sees every proposal that was acknowledged to another', async () => {
   const a = await start({ nodeId: 'read-a', expect: 2 });
   const b = await start({ nodeId: 'read-b', expect: 2, join: [a.advertiseAddress] });
   await Promise.all([a, b].map((node) => when(node, () => owners(node).length === 2)));

@@ -1,6 +1,6 @@
 /**
- * A node's part in the cluster: membership, control group and transport put together behind what the other
- * rooms need: who is there, who leads, who owns what, calls to peers, and proposals to the group.
+ * The cluster module's facade over gossip, the Raft group and the transport. It provides the members, the leader, the
+ * shard table, calls to peers, and Raft proposals.
  */
 import { type Clock, type Logger, Problems, type Random, type Registry } from '../base/index.ts';
 import { type Calls, PeerClient } from '../rpc/index.ts';
@@ -51,7 +51,7 @@ export interface ClusterDeps {
   readonly storage?: ClusterStorage;
   /** In place of sockets. */
   readonly openTransport?: typeof openGrpcTransport;
-  /** Nobody hears of this node before it is fulfilled; the disk is read meanwhile. */
+  /** The node contacts no peer until this resolves; the disk is read meanwhile. */
   readonly ready?: Promise<unknown>;
 }
 
@@ -64,7 +64,10 @@ interface Parts extends Transport {
   readonly proposer: Proposer;
 }
 
-/** Starts the listener, joins, and takes part. Rejects when an option, the disk or the address is unusable, and as `ready` does. */
+/**
+ * Starts the listener and joins the cluster. Rejects when an option, the disk or the address is unusable, or when
+ * `ready` rejects.
+ */
 export async function startCluster(options: ClusterOptions, deps: ClusterDeps): Promise<ClusterNode> {
   checkClusterOptions(options, deps.log);
   const node = new ClusterNode(options, deps);
@@ -91,11 +94,11 @@ export class ClusterNode {
   readonly #takeOverTimer: TakeOverTimer;
   readonly #reachable: PartitionSide;
   #isTakingOver = false;
-  /** Who shares the work here without a majority, in the order of their ids. */
+  /** The nodes that share the work on this side of a partition without a quorum, sorted by ID. */
   #side: readonly string[] = [];
-  /** What this node goes by when it has started and nobody leads. */
+  /** The table from the Raft log, used when the node starts and finds no leader. */
   #logged: ShardTable | undefined;
-  /** Made when first asked for after the members have changed. */
+  /** Computed on first use after the members have changed. */
   #provisional: ShardTable | undefined;
   #stopped = false;
   readonly #voterChanges: VoterChanges;
@@ -143,7 +146,7 @@ export class ClusterNode {
     });
   }
 
-  // ---- what is known
+  // ---- state
 
   /** host:port that others reach this node at. */
   get advertiseAddress(): string {
@@ -157,8 +160,9 @@ export class ClusterNode {
     return this.#parts?.membership.member(id);
   }
   /**
-   * The table in force here: the committed one, or what this side of a split goes by without a majority. Undefined until one
-   * is committed and this node, since its start, has caught up with it, or has waited in vain for somebody who leads.
+   * The table in force: the committed one, or the provisional one of this side of a partition without a quorum.
+   * Undefined until this node has caught up with a committed table since its start, or has given up waiting for a
+   * leader.
    */
   table(): ShardTable | undefined {
     if (!this.#isTakingOver) return this.#committed;
@@ -171,7 +175,7 @@ export class ClusterNode {
     const { group: { node } = {}, disk } = this.#parts ?? {};
     return node?.isCurrent === true && disk?.isSettled === true ? node.state.table : undefined;
   }
-  /** The control group and who votes in it, by node id; undefined before its birth. */
+  /** The Raft group and its voters, by node ID; undefined before bootstrap. */
   group(): Group | undefined {
     return this.#parts?.group.node.group;
   }
@@ -179,8 +183,8 @@ export class ClusterNode {
     return this.#parts?.group.node.leader;
   }
   /**
-   * Without a majority, once this side takes over what it can't reach: who does here what else only the leader does. All on
-   * this side name the same one. Changes come with `onTable`.
+   * The node that acts as the leader on this side of a partition, once the side has taken over without a quorum. All
+   * nodes on the side name the same one. Changes come with `onTable`.
    */
   standIn(): string | undefined {
     return this.#isTakingOver ? this.#side[0] : undefined;
@@ -192,16 +196,16 @@ export class ClusterNode {
   isLeader(): boolean {
     return !this.#stopped && this.#parts?.group.node.leadsFully === true;
   }
-  /** Whether no majority of the control group is heard of, so that table, silences and notification log can't change. */
+  /** Whether this node sees no quorum, so that the table, silences and the notification log cannot change. */
   get isFrozen(): boolean {
-    // Nor does a node that has stopped hear of any.
+    // A stopped node has no quorum either.
     return this.#stopped || this.#parts?.group.node.isFrozen === true;
   }
-  /** Whether `table` is what this side goes by without a majority. */
+  /** Whether `table` is a provisional table, used without a quorum. */
   get isProvisional(): boolean {
     return this.#isTakingOver;
   }
-  /** Whether there is a table to act by. */
+  /** Whether the node has a shard table. */
   get readyForService(): boolean {
     return this.table() !== undefined;
   }
@@ -209,15 +213,15 @@ export class ClusterNode {
   supports(capability: Capability): boolean {
     return this.#capabilities.common.has(capability);
   }
-  /** What the group remembers of one kind. */
+  /** The replicated entries of one space. */
   keyed(space: EntrySpace): KeyedEntries {
     const { state } = this.#started().group.node;
     return { get: (key) => state.get(space, key), entries: () => state.entries(space) };
   }
 
-  // ---- what others do with it
+  // ---- operations
 
-  /** Calls these from now on, and at once for what is known; returns the way to stop it. */
+  /** Calls the hooks on every change, and at once with the current state. Returns a function that unsubscribes. */
   subscribe(hooks: ClusterHooks): () => void {
     const unsubscribe = this.#subscribers.add(hooks);
     const table = this.table();
@@ -229,7 +233,7 @@ export class ClusterNode {
     return unsubscribe;
   }
 
-  /** Registers who answers the peers' calls; later registrations replace earlier ones of the same name. */
+  /** Registers handlers for the peers' calls; later registrations replace earlier ones of the same name. */
   handle(handlers: UpperHandlers): void {
     this.#upper = { ...this.#upper, ...handlers };
   }
@@ -250,25 +254,25 @@ export class ClusterNode {
     await this.#started().proposer.propose(command, deadlineMs);
   }
 
-  /** Whether this node has applied, within the deadline, all that had been committed anywhere when it was asked. */
+  /** Resolves with whether this node applied, within the deadline, every entry that was committed before the call. */
   async catchUp(deadlineMs: number): Promise<boolean> {
     return !this.#stopped && (await this.#started().proposer.catchUp(deadlineMs));
   }
 
-  /** Says that a node handed over all it had of a shard. Rejects with ProposalError. */
+  /** Records that a node has completed its handoff of a shard. Rejects with ProposalError. */
   holderDone(shard: number, epoch: number, nodeId: string): Promise<void> {
     return this.propose({ kind: 'holderDone', shard, epoch, nodeId });
   }
 
-  /** Says that a node has data of shards that the table doesn't know of. Rejects with ProposalError. */
+  /** Records that a node has data of shards that the table does not list. Rejects with ProposalError. */
   holderFound(shards: readonly number[], nodeId: string): Promise<void> {
     return this.propose({ kind: 'holderFound', shards, nodeId });
   }
 
   /**
-   * Has a replica of these shards, in the epochs of their ownership, join or leave those in sync; `version` is that of the table
-   * that the caller goes by. Resolves when that is committed and applied here: whether it was void, and for which shards, the
-   * table says then. After a rejection it may still come. Rejects with ProposalError.
+   * Adds a replica to the in-sync sets of these shards, or removes it. `epochs` and `version` are from the caller's
+   * table. Resolves when the command is applied here; the table then shows for which shards it had an effect. After a
+   * rejection it may still be committed. Rejects with ProposalError.
    */
   changeInSync(
     nodeId: string,
@@ -280,14 +284,14 @@ export class ClusterNode {
     return this.propose({ kind: 'changeInSync', nodeId, isInSync, shards, epochs, version });
   }
 
-  /** What the control group has agreed on about its members, by id; empty before the first table. */
+  /** The committed member list, sorted by ID; empty before the first table. */
   controlMembers(): readonly ControlMember[] {
     return this.#parts?.group.node.state.members ?? [];
   }
 
   /**
-   * Has a member give its shards away, or take shards again, or forgets it. Resolves when the group has agreed, which is
-   * before anything has moved. Rejects with ProposalError; with the code `refused` its message is for the operator.
+   * Drains, reactivates or forgets a member. Resolves when that is committed, before any shard has moved. Rejects
+   * with ProposalError; with the code `refused` its message is for the operator.
    */
   async setMember(nodeId: string, status: SettableStatus): Promise<void> {
     const { membership, group } = this.#started();
@@ -303,22 +307,22 @@ export class ClusterNode {
   }
 
   /**
-   * Has another voter lead the control group; resolves when it does, as far as this node hears. Rejects with ProposalError;
-   * with the code `refused` its message is for the operator.
+   * Transfers leadership to another voter, and resolves when this node sees it lead. Rejects with ProposalError; with
+   * the code `refused` its message is for the operator.
    */
   async transferLeadership(nodeId: string, deadlineMs: number = proposalDeadlineMs): Promise<void> {
     await this.#voterChanges.transferLeadership(nodeId, deadlineMs);
   }
 
   /**
-   * How this node's configuration would have series placed, in the order of jobs and of labels. In force is what more than
-   * half of the members have configured. `keptMs`: how long this node keeps samples; Infinity: for ever.
+   * Reports this node's configured placement rules, sorted by job and label. Rules apply once more than half of the
+   * members have configured them. `keptMs` is this node's retention time; Infinity for unlimited.
    */
   setPlacementRules(rules: readonly PlacementRule[], keptMs: number): void {
     this.#placement.configure(rules, keptMs);
   }
 
-  /** A number that is another one when the node has lost its disk, no later than `table` says so. */
+  /** A number that changes when the node loses its disk, no later than `table` reflects the loss. */
   diskOf(nodeId: string): number {
     return this.#parts?.group.node.diskOf(nodeId) ?? 0;
   }
@@ -328,27 +332,27 @@ export class ClusterNode {
     return meta.hasUnlistedData || this.#parts?.unlisted.isNewsOf(meta.id, incarnation) === true;
   }
 
-  /** Whether there is a committed table again that may not know of data that is here. */
+  /** Whether a committed table is in force again and may not list data that is stored here. */
   get mustDeclare(): boolean {
     return this.#parts?.unlisted.canBeSettled === true && !this.#isTakingOver && !this.isFrozen;
   }
 
-  /** How often others without a majority have begun to have something stored here since this node's start. */
+  /** How often owners without a quorum have started to replicate to this node since its start. */
   get timesShared(): number {
     return this.#parts?.unlisted.times ?? 0;
   }
 
-  /** Tells the other members that the table knows of all data that is here, unless the majority is lost again. */
+  /** Announces that the table lists all data stored here, unless the quorum is lost again. */
   async declaredAll(): Promise<void> {
     if (this.mustDeclare) await this.#parts?.unlisted.settle();
   }
 
-  /** To be awaited before an owner without a majority hears that this node has stored what it sent. */
+  /** Must be awaited before acknowledging a write to an owner that has no quorum. */
   async noteShared(): Promise<void> {
     await this.#parts?.unlisted.share();
   }
 
-  /** Tells the other members where the worker of each store takes lines of theirs. */
+  /** Announces the port on which each store's worker accepts worker streams. */
   setLinePorts(linePorts: readonly number[]): void {
     this.#parts?.membership.setMeta({ linePorts });
   }
@@ -363,7 +367,7 @@ export class ClusterNode {
     this.#parts?.membership.setMeta({ isStopping: true });
   }
 
-  /** Leaves for good reasons: the others place its shards anew without suspecting a failure. Then stops. */
+  /** Leaves gracefully, so that the others move its shards without suspecting a failure. Then stops. */
   async leave(): Promise<void> {
     if (this.#reachable.owners().length > 1) await this.#voterChanges.resignIfNeededForQuorum();
     await this.#voterChanges.stepDown();
@@ -489,7 +493,7 @@ export class ClusterNode {
     };
   }
 
-  // ---- what happens
+  // ---- events
 
   #membersChanged(): void {
     const { membership, group } = this.#parts ?? {};
@@ -503,7 +507,7 @@ export class ClusterNode {
   }
 
   #updateSide(): void {
-    // Who has just come back scrapes nothing until there is a majority, or it goes on without one, too.
+    // A node that has just returned scrapes nothing until there is a quorum, or until it takes over without one too.
     const works = (id: string): boolean =>
       !this.#isTakingOver || this.#side.includes(id) || this.member(id)?.meta.hasUnlistedData === true;
     const side = withRoom(this.#reachable.owners().filter(works), this.members());
@@ -527,7 +531,7 @@ export class ClusterNode {
     this.#takeOverTimer.update(this.isFrozen, this.group()?.voters ?? [], unreachable);
   }
 
-  /** First it is written down, and told, that there will be data here that the table does not know of. */
+  /** First persists and announces that this node will have data that the table does not list. */
   async #takeOver(): Promise<void> {
     const { group, disk, unlisted } = this.#started();
     const others = this.members().filter(
@@ -555,8 +559,8 @@ export class ClusterNode {
   }
 
   /**
-   * From now on the committed table holds, if there is one and a majority. Those that were applied before this node had caught up
-   * were told to nobody.
+   * Switches to the committed table if there is one and a quorum. Subscribers were not told of tables that were
+   * applied before this node had caught up.
    */
   #withCommittedTable(changes: ReadonlySet<ControlChange>): ReadonlySet<ControlChange> {
     if (this.#committed === undefined) return changes;

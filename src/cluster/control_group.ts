@@ -1,6 +1,6 @@
 /**
- * The shell of the control group: gives `GroupNode` its disk, its peers and its ticks, and lets callers wait
- * for their proposals. Effects run one batch at a time, persists awaited; events that come meanwhile gather.
+ * Runs `GroupNode` with a real disk, peers and ticks, and lets callers wait for their proposals. Effects run one
+ * batch at a time, with persists awaited; events that arrive meanwhile are queued.
  */
 import { create } from '@bufbuild/protobuf';
 import {
@@ -39,7 +39,7 @@ export interface ControlGroupHooks {
   onBorn(groupId: string): void;
   onVoters(voters: readonly string[]): void;
   onLeader(leader: string | undefined, term: number): void;
-  /** No majority is heard of any more, or one is again. */
+  /** The quorum was lost or restored. */
   onFrozen(frozen: boolean): void;
   /** After entries were applied, in log order; `changes` is empty when they changed nothing. */
   onApplied(changes: ReadonlySet<ControlChange>): void;
@@ -59,7 +59,7 @@ export class ControlGroup {
   readonly #deps: ControlGroupDeps;
   readonly #waiters = new Set<Waiter>();
   readonly #appliedWaiters = new Set<{ index: number; done: () => void }>();
-  /** Reads that wait until a majority has confirmed this leader. */
+  /** Reads that wait until a quorum has confirmed this leader. */
   readonly #reads = new Map<ReadPoint, (outcome: Outcome) => void>();
   #timer: Timer | undefined;
   #running = false;
@@ -99,7 +99,7 @@ export class ControlGroup {
     this.#pump();
   }
 
-  /** Messages of one peer; what there is to say back to it at once, which saves a call. */
+  /** Takes one peer's messages. Returns the immediate replies, which saves a call. */
   receive(groupId: string, messages: readonly RaftMessage[]): readonly RaftMessage[] {
     const [first] = messages;
     if (first === undefined || groupId !== this.node.groupId) return [];
@@ -150,7 +150,10 @@ export class ControlGroup {
     }
   }
 
-  /** A proposal that another node sent here. Rejects with ClusterFormatError: what is in the log, all must read. */
+  /**
+   * A proposal forwarded by another node. Rejects with ClusterFormatError if it is malformed, because every node must
+   * be able to read the log.
+   */
   async answerProposal(command: Uint8Array): Promise<ProposeResponse> {
     if (command.length > commandBytesMax)
       throw new ClusterFormatError(`a command of ${command.length} bytes`);

@@ -1,7 +1,7 @@
 /**
- * A node that comes back with a new disk, or without what it had not synced when its power went, is still in the shard table as if it had
- * everything. It has the control group forget that before it goes by any table: until then it would answer with less, and others would
- * rely on it.
+ * A node that returns with a new disk, or lost unsynced writes in a power failure, is still in the shard table as if
+ * it had all its data. It reports the loss to the Raft group before it uses any table; otherwise it would serve
+ * incomplete results.
  */
 import { errorText, type Logger } from '../base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
@@ -14,9 +14,9 @@ interface Deps {
   readonly log: Logger;
   readonly storage: ClusterStorage;
   readonly propose: (command: ControlCommand) => Promise<void>;
-  /** Whether this node has applied all that had been committed; after a while, if not. */
+  /** Resolves with whether this node has applied all committed entries within a deadline. */
   readonly catchUp: () => Promise<boolean>;
-  /** The table can be gone by now. */
+  /** The table may now be used. */
   readonly onSettled: () => void;
 }
 
@@ -25,7 +25,7 @@ type Loss = Extract<Note, 'freshDisk' | 'lostPower'>;
 export class DiskReporter {
   readonly #nodeId: string;
   readonly #deps: Deps;
-  /** What the group has not heard of yet, the worse first. */
+  /** The losses that are not reported yet, worst first. */
   readonly #losses: Loss[];
   #isTelling = false;
   #isStopped = false;
@@ -85,14 +85,15 @@ export class DiskReporter {
     const { log, propose, catchUp } = this.#deps;
     const nodeId = this.#nodeId;
     try {
-      // A table from before this node was in it would say nothing of the disk.
+      // A table from before this node joined says nothing about its disk.
       if (!(await catchUp())) return;
       const { table } = node.state;
       if (table === undefined) this.#settle();
       else if (this.isFresh) {
         if (isReliedOn(table, nodeId))
           log.warn('The data directory is new; restoring its shards from other replicas');
-        // Void when the table has changed meanwhile. Where it does not name this node, others may remember one that did.
+        // No effect if the table has changed meanwhile. Reported even if the table does not name this node, because
+        // peers may remember one that did.
         await propose({ kind: 'diskLost', nodeId, version: table.version });
       } else {
         await propose({ kind: 'powerLost', nodeId });
@@ -103,7 +104,7 @@ export class DiskReporter {
     }
   }
 
-  /** The group has heard of the first of the losses. */
+  /** The first of the losses has been committed. */
   #settle(): void {
     const loss = this.#isStopped ? undefined : this.#losses.shift();
     if (loss === undefined) return;

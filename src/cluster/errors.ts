@@ -1,7 +1,7 @@
-/** Every coded error of the cluster room: what an operator or a caller in another room can meet. */
+/** The coded errors of the cluster module. */
 import { CodedError } from '../base/index.ts';
 
-/** The control group could not take a command, or did not answer for it in time. */
+/** The Raft group could not accept a command, or did not confirm it in time. */
 export class ProposalError extends CodedError {
   override readonly name = 'ProposalError';
 }
@@ -13,6 +13,6 @@ export const proposalErrorCodes = {
   uncertain: 'CLUSTER_PROPOSAL_UNCERTAIN',
   tooLarge: 'CLUSTER_COMMAND_TOO_LARGE',
   stopped: 'CLUSTER_STOPPED',
-  /** The group took it and changed nothing; the message says why. */
+  /** The command was committed but had no effect; the message says why. */
   refused: 'CLUSTER_REFUSED',
 } as const;

@@ -1,4 +1,4 @@
-/** Drops what has expired: the leader says what time it is, so that all replicas of the group's state do it alike. */
+/** Removes expired entries. The leader commits the time, so that all nodes remove the same ones. */
 import type { Clock, Logger, Timer } from '../base/index.ts';
 import { type ControlCommand, entrySpaces } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';

@@ -1,4 +1,4 @@
-/** What a node answers to its peers: the cluster's own calls here, the others by whoever registered for them. */
+/** Handles the calls of peers: the cluster module's own here, the others through registered handlers. */
 import { create } from '@bufbuild/protobuf';
 import { BirthResponseSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import type { NodeHandlers } from '../rpc/index.ts';
@@ -9,7 +9,7 @@ import type { UnlistedData } from './unlisted_data.ts';
 import { packetFromWire, responseToWire } from './wire/gossip_codec.ts';
 import { birthFromWire, raftAnswerToWire, raftFromWire } from './wire/raft_codec.ts';
 
-/** The calls that upper rooms answer. */
+/** The calls that other modules handle. */
 export type UpperHandlers = Partial<Pick<NodeHandlers, 'deliver' | 'store' | 'execute'>>;
 
 interface Parts {

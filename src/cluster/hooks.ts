@@ -1,4 +1,4 @@
-/** What a node tells the other rooms of the cluster, and what it lets them read. */
+/** The events and read access that the cluster module offers to other modules. */
 import type { EntrySpace, KeyedEntry } from './control/commands.ts';
 import type { Member } from './gossip/types.ts';
 import type { ShardTable } from './ring/shard_table.ts';
@@ -9,7 +9,7 @@ export interface ClusterHooks {
   onTable?(table: ShardTable): void;
   /** Undefined: no leader is heard of. */
   onLeader?(leader: string | undefined): void;
-  /** The control group lost its majority, as far as this node hears, or has one again. */
+  /** The quorum was lost or restored, as seen by this node. */
   onFrozen?(frozen: boolean): void;
   /** This node began or ceased to lead, with all applied that was committed before. */
   onLeading?(leads: boolean): void;

@@ -1,6 +1,6 @@
 /**
- * The shell of gossip: carries packets over gRPC, resolves the seeds' names, ticks. What the receiver of a
- * packet wants to say back at once rides in the call's response.
+ * Runs the gossip state machine: sends packets over gRPC, resolves the seeds' names, and ticks. An immediate reply to
+ * a packet is carried in the call's response.
  */
 import type { Clock, Logger, Random, Timer } from '../base/index.ts';
 import type { Calls } from '../rpc/index.ts';
@@ -110,7 +110,7 @@ export class Membership {
     await Promise.all(this.#underWay);
   }
 
-  /** A packet from a peer; what to answer in the same call. */
+  /** Takes a packet from a peer. Returns the reply for the same call. */
   receive(received: GossipPacket): GossipPacket | undefined {
     const packet = this.#deps.admission.filterGossip(received);
     if (this.#stopped || packet === undefined) return undefined;
@@ -229,7 +229,7 @@ export class Membership {
     }
   }
 
-  /** Seeds that start a little later are normal; a node that stays alone is what an operator must hear of. */
+  /** Seeds that start a little later are normal, but a node that stays alone needs a warning. */
   #warnIfLonely(address: string, error: TransportError): void {
     const aloneMs = this.#deps.clock.monotonicMs() - this.#startedMs;
     if (aloneMs < lonelyAfterMs || this.#node.members().length > 1 || !this.#throttle.allows(address)) return;

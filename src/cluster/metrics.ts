@@ -1,4 +1,4 @@
-/** What the cluster room counts. */
+/** The cluster module's metrics. */
 import { Counter, Gauge, type Registry } from '../base/index.ts';
 
 /** Where the gauges read from at scrape time. */

@@ -1,4 +1,4 @@
-/** What a node's operator decides about the cluster, and what is checked of it. */
+/** The cluster options and their validation. */
 import type { Logger } from '../base/index.ts';
 import type { ClusterTlsFiles } from '../rpc/index.ts';
 import { ClusterOptionError, parseHostPort } from '../rpc/index.ts';
@@ -26,13 +26,13 @@ export interface ClusterOptions {
   readonly configHash: string;
   /** host:port of seeds; a name may stand for several addresses. */
   readonly join: readonly string[];
-  /** How many nodes form the control group at its birth; 0 or 1 with seeds: wait for an existing one. */
+  /** How many nodes bootstrap the Raft group. With seeds, 0 or 1 means to wait for an existing group. */
   readonly expect: number;
   /** Shards of a new cluster; an existing one keeps its number. */
   readonly shards: number;
-  /** Replicas of each shard, where there are as many nodes; 1 unless given. What the leader was given counts. */
+  /** Replicas of each shard, given enough nodes; 1 by default. The leader's value applies. */
   readonly copies?: number | undefined;
-  /** Folder of the control group's disk. */
+  /** Directory of the Raft store. */
   readonly dataPath: string;
   /** The stores may lack what this node has acknowledged before this start. Default false. */
   readonly hasLostPower?: boolean;

@@ -1,7 +1,6 @@
 /**
- * Messages of the control group on their way to peers: one call at a time per peer, what gathers meanwhile
- * goes with the next. Raft repeats what is lost, so a failed call drops what was waiting. What a peer has to answer at once
- * comes back with its call.
+ * Outgoing Raft messages: one call at a time per peer, and messages queued meanwhile go with the next. Raft
+ * retransmits, so a failed call drops its messages. A peer's immediate replies come back in the response.
  */
 import type { Logger } from '../base/index.ts';
 import type { Calls } from '../rpc/index.ts';
@@ -26,7 +25,7 @@ export class PeerOutbox {
   readonly #unlisted: Pick<UnlistedData, 'incarnation' | 'hear'>;
   readonly #waiting = new Map<string, RaftMessage[]>();
   readonly #busy = new Set<string>();
-  /** Whose call is being answered: what there is to say goes with the answer. */
+  /** The peer whose call is being handled: messages to it go with the response. */
   #answering: string | undefined;
 
   constructor(
@@ -53,7 +52,7 @@ export class PeerOutbox {
     this.#waiting.set(to, waiting);
   }
 
-  /** Runs what a peer's call leads to; the messages to that peer that came of it. */
+  /** Handles a peer's call with `run`, and returns the resulting messages to that peer. */
   answer(id: string, run: () => void): readonly RaftMessage[] {
     this.#answering = id;
     try {
@@ -85,7 +84,7 @@ export class PeerOutbox {
     }
   }
 
-  /** Never rejects: what the peer answered, nothing when it was not reached. */
+  /** Never rejects. Resolves with the peer's replies, or none if it was unreachable. */
   async #call(id: string, groupId: string, waiting: readonly RaftMessage[]): Promise<readonly RaftMessage[]> {
     const address = this.#addressOf(id);
     if (address === undefined) return [];
@@ -109,7 +108,7 @@ export class PeerOutbox {
     return waiting;
   }
 
-  /** Births are rare and repeat themselves: each message is a call of its own. */
+  /** Bootstrap messages are rare and are retried, so each is a call of its own. */
   sendBirth(message: BirthMessage): void {
     const address = this.#addressOf(nodeOf(message.to));
     if (address === undefined) return;

@@ -1,4 +1,4 @@
-/** What a node tells the other members of itself when it starts. */
+/** The metadata that a node announces when it starts. */
 import { capabilities } from './capabilities.ts';
 import type { ControlGroup } from './control_group.ts';
 import type { MemberMeta } from './gossip/types.ts';

@@ -1,6 +1,6 @@
 /**
- * Tells the control group what this node has configured about placement, and which rules it goes by, whenever the group does
- * not know it yet.
+ * Reports this node's configured placement rules, and the rules that it uses, whenever the Raft group's record is out
+ * of date.
  */
 import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
@@ -25,7 +25,7 @@ export class PlacementReporter {
   #wanted: { readonly rules: readonly PlacementRule[]; readonly keptMs: number } | undefined;
   #isTelling = false;
   #retry: Timer | undefined;
-  /** The rules that the log has told of last. */
+  /** The rules that were logged last. */
   #logged = 0;
 
   constructor(nodeId: string, deps: Deps) {
@@ -39,7 +39,7 @@ export class PlacementReporter {
     this.check();
   }
 
-  /** To be called when the group's state has changed, after those who place series have been told of it. */
+  /** Call when the replicated state has changed, after the modules that place series have been notified. */
   check(): void {
     this.#logChange();
     if (this.#isTelling || this.#retry !== undefined) return;
@@ -62,7 +62,7 @@ export class PlacementReporter {
       );
     }
     this.#isTelling = false;
-    // What was told may have changed the rules in force, which is news again.
+    // The report may have changed the rules in force, which must be reported in turn.
     if (this.#told() !== before) this.check();
     else if (this.#news() !== undefined) {
       this.#retry = this.#deps.clock.after(retryMs, () => {
@@ -97,7 +97,7 @@ export class PlacementReporter {
     const { rules, keptMs } = this.#wanted;
     const since = state.table?.placement?.since ?? 0;
     const told = this.#told();
-    // Who has never had rules in a cluster without any has nothing to say.
+    // A node without rules, in a cluster that never had any, has nothing to report.
     if (told === undefined && rules.length === 0 && since === 0) return undefined;
     const isKnown =
       told?.since === since && told.keptMs === keptMs && JSON.stringify(told.rules) === JSON.stringify(rules);

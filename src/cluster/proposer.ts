@@ -103,7 +103,7 @@ export class Proposer {
     return (await this.#bring(new Uint8Array(), deadlineMs)) === 'done';
   }
 
-  /** To whoever leads, again and again. */
+  /** Retries at the current leader until the deadline. */
   async #bring(bytes: Uint8Array, deadlineMs: number): Promise<'done' | 'uncertain' | 'no_leader'> {
     const { clock } = this.#deps;
     const endMs = clock.monotonicMs() + deadlineMs;

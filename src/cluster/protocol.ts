@@ -7,7 +7,7 @@ import type { ClusterIdentity } from '../rpc/index.ts';
 export const protocolMin = 1;
 export const protocolMax = 1;
 
-/** As whom a node calls others. */
+/** The identity with which a node calls its peers. */
 export function identityOf({
   nodeId,
   clusterName,

@@ -33,7 +33,7 @@ function scene(): { timer: TakeOverTimer; pass: (ms: number) => number } {
   return { timer, pass };
 }
 
-test('an election is waited for as long as enough voters are there, or may come', () => {
+test('the timer waits for an election while enough voters are up or may still start', () => {
   for (const unreachable of [['c'], []]) {
     const { timer, pass } = scene();
     timer.update(true, ['a', 'b', 'c'], unreachable);
@@ -42,7 +42,7 @@ test('an election is waited for as long as enough voters are there, or may come'
   }
 });
 
-test('where most voters are dead nobody waits for an election, from when the majority was lost', () => {
+test('with most voters dead, the timer does not wait for an election, and counts from the loss of quorum', () => {
   const { timer, pass } = scene();
   timer.update(true, ['a', 'b'], []);
   assert.equal(pass(1_000), 0);

@@ -1,10 +1,13 @@
-/** When a side without a majority takes over what it can't reach: scraping must not stop because nobody can commit a table. */
+/**
+ * Decides when nodes without a quorum take over the shards of unreachable nodes, so that scraping continues although
+ * no table can be committed.
+ */
 import type { Clock, Timer } from '../base/index.ts';
 import { quorumOf } from './raft/progress.ts';
 
 /** An election is over sooner. */
 const electionMs = 5_000;
-/** Where too many voters are dead for one, there is only to wait for who was taken for dead too soon. */
+/** With too many voters dead for an election, wait only for a voter that was wrongly declared dead. */
 const returnMs = 2_000;
 
 export class TakeOverTimer {
@@ -14,13 +17,16 @@ export class TakeOverTimer {
   #isOver = false;
   #timer: Timer | undefined;
 
-  /** Calls `takeOver` once for every time that the majority is lost for long enough. */
+  /** Calls `takeOver` once each time the quorum has been lost for long enough. */
   constructor(clock: Clock, takeOver: () => void) {
     this.#clock = clock;
     this.#takeOver = takeOver;
   }
 
-  /** To be told of every change: whether there is no majority, of which voters, by node id, and which members are down or unreachable. */
+  /**
+   * Call on every change, with whether the quorum is lost, the voters' node IDs, and the members that are down or
+   * unreachable.
+   */
   update(isFrozen: boolean, voters: readonly string[], unreachable: readonly string[]): void {
     this.stop();
     if (!isFrozen) {
@@ -42,7 +48,7 @@ export class TakeOverTimer {
   }
 }
 
-/** Whoever has not been heard of since this node's start may still come. */
+/** A voter that has not been seen since this node's start may still come up. */
 function canElect(voters: readonly string[], unreachable: readonly string[]): boolean {
   const dead = unreachable.filter((id) => voters.includes(id)).length;
   return dead === 0 || voters.length - dead >= quorumOf(voters.length);

@@ -51,7 +51,7 @@ class World {
   }
 }
 
-test('what an owner without a majority has stored here is known after a restart, too, until it is settled', async () => {
+test('data replicated here by an owner without a quorum is remembered across a restart, until it is declared', async () => {
   const world = new World();
   const before = await world.open();
   assert.equal(before.canBeSettled, false);
@@ -65,7 +65,7 @@ test('what an owner without a majority has stored here is known after a restart,
   assert.deepEqual([world.isWritten, world.told, after.isThere], [false, [true, false], false]);
 });
 
-test('what peers say with messages of the control group counts until gossip has come as far', async () => {
+test('a peer\'s flag on its Raft messages counts until gossip has caught up', async () => {
   const world = new World();
   const data = await world.open();
   for (const incarnation of [0, 5, 5, 0]) data.hear('b', incarnation);
@@ -79,7 +79,7 @@ test('what peers say with messages of the control group counts until gossip has 
   assert.equal(data.incarnation, 7);
 });
 
-test('nothing is settled while such an owner may go on', async () => {
+test('nothing is declared while an owner without a quorum may still write', async () => {
   const world = new World();
   const data = await world.open();
   for (let i = 0; i < 5; i++) {

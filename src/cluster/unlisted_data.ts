@@ -1,27 +1,30 @@
 /**
- * Whether this node has samples that the shard table does not know of: stored without a majority, by itself or for an owner that
- * had none. It is written down before anybody relies on them, and told to all members until it is settled; so they are looked for here
- * even if that owner never comes back.
+ * Tracks whether this node has samples that the shard table does not list: stored without a quorum, as an owner or as
+ * a replica. The flag is persisted before the samples are acknowledged, and gossiped until they are declared, so
+ * queries find them even if their owner never returns.
  */
 import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
 import type { PeerClient } from '../rpc/index.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 
-/** An owner that stored something here without a majority may go on doing so: nothing is settled for so long. */
+/**
+ * An owner without a quorum may keep replicating to this node, so nothing is declared for this long after its last
+ * write.
+ */
 const sharedMs = 10_000;
 
-/** Who does not answer by then is not there. */
+/** A peer that does not respond by then counts as down. */
 const askDeadlineMs = 1_000;
 
 interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
   readonly storage: Pick<ClusterStorage, 'hasNote' | 'setNote'>;
-  /** Has the other members know. */
+  /** Announces the flag to the other members. */
   readonly tell: (isThere: boolean) => void;
-  /** By which they hear of this node now. */
+  /** This node's current gossip incarnation. */
   readonly incarnation: () => number;
-  /** It can be settled now, or there is news for this node itself. */
+  /** The data can be declared now, or a peer's flag has changed. */
   readonly onChange: () => void;
 }
 
@@ -29,9 +32,9 @@ export class UnlistedData {
   readonly #deps: Deps;
   #isThere: boolean;
   #shared: Timer | undefined;
-  /** How often others have begun to have something stored here. */
+  /** How often owners without a quorum have started to replicate to this node. */
   times = 0;
-  /** Others that have said so with messages of the control group, and from which incarnation on gossip says how it is. */
+  /** Peers that set the flag on their Raft messages, with the incarnation from which gossip is authoritative. */
   readonly #voters = new Map<string, number>();
   /** Notes reach the disk in their order. */
   #written: Promise<void> = Promise.resolve();
@@ -41,7 +44,7 @@ export class UnlistedData {
     this.#deps = deps;
   }
 
-  /** With what was written down in an earlier life. */
+  /** Restores the flag from the disk. */
   static async open(deps: Deps): Promise<UnlistedData> {
     return new UnlistedData(await deps.storage.hasNote('unlistedData'), deps);
   }
@@ -50,14 +53,15 @@ export class UnlistedData {
     return this.#isThere;
   }
 
-  /** What this node says with its messages of the control group: 0 when there is none. */
+  /** The value that this node sends with its Raft messages: 0 without unlisted data. */
   get incarnation(): number {
     return this.#isThere ? this.#deps.incarnation() : 0;
   }
 
   /**
-   * What a peer says with its messages of the control group. Gossip may come later, and a majority that this peer makes possible must not
-   * take its own copies for all there is. That it is over comes by gossip alone: followers send each other nothing.
+   * Records the flag on a peer's Raft messages. Gossip may be slower, and a quorum that this peer restores must not
+   * assume that its own replicas are complete. Only gossip clears the flag, because followers send each other no Raft
+   * messages.
    */
   hear(nodeId: string, incarnation: number): void {
     if (incarnation <= (this.#voters.get(nodeId) ?? 0)) return;
@@ -65,17 +69,17 @@ export class UnlistedData {
     this.#deps.onChange();
   }
 
-  /** Whether gossip, which has come to that incarnation of the node, doesn't know of it yet. */
+  /** Whether gossip, at this incarnation of the node, does not show the flag yet. */
   isNewsOf(nodeId: string, incarnation: number): boolean {
     return (this.#voters.get(nodeId) ?? 0) > incarnation;
   }
 
-  /** Whether there is any, and no more of it will come from others for now. */
+  /** Whether there is unlisted data, and other nodes have stopped sending more. */
   get canBeSettled(): boolean {
     return this.#isThere && this.#shared === undefined;
   }
 
-  /** Resolves when it is written down that there will be such data. */
+  /** Resolves when the flag is persisted. */
   async begin(): Promise<void> {
     this.#isThere = true;
     this.#deps.tell(true);
@@ -87,7 +91,7 @@ export class UnlistedData {
     }
   }
 
-  /** An owner without a majority has had something stored here: to be awaited before it hears so. */
+  /** Must be awaited before acknowledging a write to an owner that has no quorum. */
   async share(): Promise<void> {
     const isNews = this.#shared === undefined;
     this.#shared?.cancel();
@@ -101,7 +105,7 @@ export class UnlistedData {
     this.#deps.onChange();
   }
 
-  /** The table knows of everything. */
+  /** The table now lists all data. */
   settle(): Promise<void> {
     this.#isThere = false;
     this.#deps.tell(false);
@@ -120,8 +124,8 @@ export class UnlistedData {
 }
 
 /**
- * What a node is about to acknowledge without those that it can't reach, the others may have got from it before: should they have a
- * majority, they have to note that as well. Resolves when they have, or are not there.
+ * Asks the peers to set their flag too, because they may already have received writes that this node is about to
+ * acknowledge without the unreachable replicas. Resolves when they have, or are down.
  */
 export async function askToNote(others: readonly Pick<PeerClient, 'store'>[]): Promise<void> {
   const copies = { shards: [], frames: new Uint8Array(), isAlone: true };

@@ -1,4 +1,4 @@
-// The decoder combinators under one name: other rooms write `decode.field('url', decode.string)`.
+// The decoder combinators under one name: other modules write `decode.field('url', decode.string)`.
 export {
   checked,
   field,

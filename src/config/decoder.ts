@@ -79,7 +79,7 @@ export class DecodeContext {
   }
 }
 
-/** The way to a node, for messages, and the pass it belongs to. */
+/** The path to a node, for messages, and the pass that it belongs to. */
 export class Scope {
   readonly context: DecodeContext;
   readonly #parent: Scope | undefined;

@@ -1,5 +1,5 @@
-// What can be wrong with a configuration file. A file is read to its end and everything found is reported at
-// once, each with its line and field, because mending a file one error at a time is tedious.
+// Configuration errors. A file is read to its end and all errors are reported at once, each with its line and field,
+// because fixing one error at a time is tedious.
 import { CodedError } from '../base/index.ts';
 
 /** One thing wrong. `line` counts from 1; `field` is a path such as `scrape_configs[0].job_name`. */

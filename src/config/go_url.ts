@@ -1,6 +1,5 @@
-// Go's url.Parse as far as configuration needs it: whether a text is a URL there, and its scheme, host and
-// path. The platform's own URL class is no help: it wants a scheme, mends what Go refuses and refuses what Go
-// takes.
+// Go's url.Parse as far as configuration needs it: validity, scheme, host and path. The platform's URL class differs:
+// it requires a scheme, repairs what Go refuses and refuses what Go accepts.
 import { quoteGo } from '../model/index.ts';
 
 export interface GoUrl {

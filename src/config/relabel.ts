@@ -94,7 +94,7 @@ function check(raw: RawRelabel, report: Report): void {
 const isLegacyTemplate = (text: string): boolean =>
   AnchoredRegex.compile('(?:(?:[a-zA-Z_]|\\$(?:\\{\\w+\\}|\\w+))+\\w*)+').test(text);
 
-/** What of a rule can make no name of the legacy scheme, if anything. */
+/** The error, if any, for a rule that cannot produce a legacy label name. */
 export function legacyNameProblem({
   action: name,
   targetLabel,

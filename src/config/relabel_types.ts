@@ -1,6 +1,6 @@
-// A relabeling rule as written in configuration. It lives here and not in the scrape room because targets,
-// scraped samples, alerts and remote writes all carry such rules, and rooms beside each other don't import
-// each other. Plain data: whoever applies a rule compiles its pattern once.
+// A relabeling rule as written in configuration. It is here rather than in the scrape module because targets, scraped
+// samples, alerts and remote write all use such rules, and sibling modules do not import each other. It is plain
+// data: each user compiles the pattern once.
 
 export type RelabelAction =
   | 'replace'

@@ -1,4 +1,4 @@
-/** What can go wrong in discovery: bad lists of targets, and those who were asked for them. */
+/** The errors of discovery: invalid target lists, and failed requests for them. */
 import { CodedError } from '../base/index.ts';
 
 /** A list of target groups (file, HTTP answer) that is not one. */

@@ -97,7 +97,7 @@ test('a bad file keeps its last good targets and is counted', async (context) =>
   assert.ok((values[0]?.value ?? 0) >= 1);
 });
 
-test('without a word from the file system the interval finds the change', async (context) => {
+test('without a file system event, the refresh interval finds the change', async (context) => {
   const directory = await directoryFor(context);
   const path = join(directory, 'later', 'a.json');
   // The directory doesn't exist yet, so nothing can be watched.

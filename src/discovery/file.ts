@@ -127,7 +127,7 @@ class FileDiscovery {
     }
     for (const [directory, names] of namesByDirectory) {
       try {
-        // A directory that was made anew is another one, if with the same number; the old one tells nothing any more.
+        // A recreated directory needs a new watch, even if it has the same inode number.
         const { ino, birthtimeMs } = await stat(directory);
         const identity = `${ino} ${birthtimeMs}`;
         if (this.#watchers.get(directory)?.identity === identity) continue;

@@ -47,7 +47,7 @@ async function start(
   return Object.assign(world, { running });
 }
 
-test('groups carry the URL, and the server is told who asks and how often', async (context) => {
+test('groups carry the URL, and the request names the user agent and the refresh interval', async (context) => {
   let seen: IncomingMessage['headers'] = {};
   const { url, running } = await start(
     context,
@@ -85,7 +85,7 @@ test('groups carry the URL, and the server is told who asks and how often', asyn
   assert.equal(seen.authorization, `Basic ${Buffer.from('u:p').toString('base64')}`);
 });
 
-test('an answer that is the one before is not read again', async (context) => {
+test('a response that equals the previous one is not parsed again', async (context) => {
   const world = await start(context, json([{ targets: ['a:1'] }]));
   const first = await world.running.nextGroups();
   await world.running.refresh();
@@ -95,7 +95,7 @@ test('an answer that is the one before is not read again', async (context) => {
   assert.notEqual(await world.running.nextGroups(), first);
 });
 
-test('what is no good answer keeps the last targets and is counted', async (context) => {
+test('a bad response keeps the last targets and is counted', async (context) => {
   const good = json([{ targets: ['a:1'] }]);
   const world = await start(context, good);
   const { running } = world;

@@ -1,4 +1,4 @@
-/** What discovery counts about itself; names and texts are Prometheus'. */
+/** The metrics of discovery. Names and help texts are Prometheus'. */
 import { Counter, Gauge, Histogram, Problems, type Registry, Summary } from '../base/index.ts';
 
 export interface DiscoveryMetrics {
@@ -17,7 +17,7 @@ export interface DiscoveryMetrics {
   readonly problems: Problems;
 }
 
-/** Of what runs the mechanisms; `name` says for whom, as Prometheus has several. */
+/** The metrics of a discovery manager. `name` is the manager's, as Prometheus has several. */
 export interface ManagerMetrics {
   readonly failedConfigs: Gauge<'name'>;
   readonly discoveredTargets: Gauge<'name' | 'config'>;

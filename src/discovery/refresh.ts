@@ -1,6 +1,6 @@
 /**
- * The loop of every mechanism that asks: at once, then at an interval, and earlier when woken. An answer that
- * can't be had leaves the last good one in force.
+ * The loop of every polling mechanism: it refreshes at once, then at an interval, and earlier when woken. After a
+ * failure the last good result stays.
  */
 import type { Clock, Logger, Random } from '../base/index.ts';
 import { ProviderHealth } from './health.ts';
@@ -12,7 +12,7 @@ export interface DiscoveryDeps {
   readonly log: Logger;
   readonly metrics: DiscoveryMetrics;
   readonly random: Random;
-  /** Of this program, as servers are told it. */
+  /** Torchring's version, for the User-Agent. */
   readonly version: string;
 }
 
@@ -39,7 +39,7 @@ export async function runRefreshLoop(
   const alarm = new Alarm(deps.clock, signal);
   const health = new ProviderHealth(options.mechanism, deps);
   options.onStart?.(() => alarm.wake());
-  // What begins at one has not increased: nobody would be told of the first failure.
+  // Starts the counter at 0, so that `increase` sees the first failure.
   deps.metrics.refreshFailures.inc({ mechanism: options.mechanism }, 0);
   while (!signal.aborted) {
     alarm.reset();

@@ -1,7 +1,6 @@
 /**
- * What discovery finds and how it tells. A mechanism says what there is, in labels, and decides nothing:
- * meaning is given by relabeling. Stale beats partial: a mechanism that can't see keeps quiet rather than
- * publish less than there is.
+ * The types of discovery results. A mechanism only reports labels; relabeling gives them meaning. An outdated result
+ * is better than a partial one, so a mechanism that fails publishes nothing.
  */
 import type { Labels } from '../model/index.ts';
 

@@ -96,7 +96,7 @@ test('HTTP/2 is spoken where both sides may, and the name that the certificate m
   await opened.destroy();
 });
 
-test('a target that refused the certificate over HTTP/2 is asked anew the next time', async (context) => {
+test('after a target refuses the certificate over HTTP/2, the next request opens a new connection', async (context) => {
   const options = { ...firstIdentity, allowHTTP1: true, requestCert: true, ca: firstIdentity.cert };
   const server = createSecureServer(options, (_, response) => response.end());
   server.listen(0, '127.0.0.1');
@@ -120,7 +120,7 @@ test('a target that refused the certificate over HTTP/2 is asked anew the next t
   }
 });
 
-test('failures are told in the words of Go', async (context) => {
+test('failures use Go\'s error messages', async (context) => {
   const server = createPlainServer((request, response) => {
     if (request.url === '/elsewhere') response.writeHead(302, { location: 'ftp://x/' }).end();
     else request.socket.end('garbage\r\n\r\n');

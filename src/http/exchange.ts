@@ -1,7 +1,7 @@
 /** One request and its response, whatever the HTTP version. */
 
 export const headerBytesMax: number = 1024 * 1024;
-/** Of a body that nobody wants so much is read, to keep the connection. */
+/** This much of an unwanted body is read, to keep the connection usable. */
 const unwantedBytesMax = 128 * 1024;
 
 export interface Answer {
@@ -11,7 +11,7 @@ export interface Answer {
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
 }
 
-/** Takes a piece of the body, which is its own from then on; false when the rest is not wanted. What it throws ends all. */
+/** Takes ownership of a chunk of the body. Returns false to discard the rest. If it throws, the request fails. */
 export type TakeChunk = (chunk: Uint8Array) => boolean;
 
 export interface ExchangeOptions {
@@ -21,7 +21,7 @@ export interface ExchangeOptions {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | Uint8Array | undefined;
   readonly signal: AbortSignal;
-  /** Called when the answer has begun; who takes its body, undefined when nobody wants it. */
+  /** Called when the response headers arrive. Returns the consumer of the body, or undefined to discard it. */
   readonly receive: (answer: Answer) => TakeChunk | undefined;
 }
 
@@ -29,8 +29,8 @@ export interface Connection {
   /** Whether a request would be sent at once. */
   readonly isAvailable: boolean;
   /**
-   * Resolves when the body has been taken. Rejects with the connection's error, with what `receive` or the taker threw,
-   * or with the signal's reason.
+   * Resolves when the body has been consumed. Rejects with the connection's error, with what `receive` or the
+   * consumer threw, or with the signal's reason.
    */
   exchange(url: URL, options: ExchangeOptions): Promise<Answer>;
   /** Closes the connection once the requests in progress have ended. */

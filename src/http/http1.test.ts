@@ -11,13 +11,13 @@ const config = httpClient().initial();
 const chunked = 'Transfer-Encoding: chunked';
 
 interface Asked {
-  /** Bodies as they came, or what failed. */
+  /** The response bodies, or the errors. */
   readonly bodies: string[];
   readonly connections: number;
   readonly requests: readonly string[];
 }
 
-/** Sends some GETs, to which the answers come in the pieces given. */
+/** Sends GET requests, whose responses arrive in the given pieces. */
 async function ask(
   context: TestContext,
   answers: readonly (readonly string[])[],
@@ -61,7 +61,7 @@ async function ask(
 
 const first = ['HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na\n'];
 
-test('a server that has answered is asked again over one connection, however its answers are cut', async (context) => {
+test('a connection is reused, however the responses are split into packets', async (context) => {
   const { bodies, connections, requests } = await ask(context, [
     first,
     ['HTTP/1.1 200 OK\r\nConte', 'nt-Length: 4\r\n\r', '\nb ', '1\n'],

@@ -82,7 +82,7 @@ export class Http2Connection implements Connection {
     });
     stream.on('data', (chunk: Buffer) => {
       bytesMissing -= chunk.length;
-      // The taker may free the chunk's memory, which Node.js shares among the streams of a session.
+      // The consumer may free the chunk's memory, which Node.js shares among the streams of a session.
       reader.data(new Uint8Array(chunk));
     });
     stream.on('end', () => {

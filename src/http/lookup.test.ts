@@ -12,7 +12,7 @@ const typeA = 1;
 const noSuchName = 3;
 const serverFailure = 2;
 
-/** Knows `up.zone.test`, says nothing to names that begin with `silent`, and fails at `broken`. */
+/** Resolves `up.zone.test`, ignores names that begin with `silent`, and fails for `broken`. */
 async function begin(context: TestContext): Promise<{ dns: DnsTestServer; find: Find }> {
   const dns = await startDnsServer(({ name, type }) => {
     if (name.startsWith('silent')) return undefined;
@@ -49,7 +49,7 @@ test('names are found in the hosts file, then in DNS with the search list', asyn
   assert.deepEqual(await find('up.zone.test'), ['10.0.0.7']);
 });
 
-test('names whose server is silent keep no other from being found', async (context) => {
+test('names whose server does not respond delay no other lookup', async (context) => {
   const { find } = await begin(context);
   let given = 0;
   const silent = Array.from({ length: 30 }, (_, i) => find(`silent${i}.test`).finally(() => given++));
@@ -59,7 +59,7 @@ test('names whose server is silent keep no other from being found', async (conte
   for (const { status } of await outcomes) assert.equal(status, 'rejected');
 });
 
-test('a server that fails says nothing of a name', async (context) => {
+test('a server failure does not mean that the name does not exist', async (context) => {
   const { find } = await begin(context);
   await assert.rejects(find('broken.test'), (error) => {
     assert.equal(requestErrorText(error), 'dial tcp: lookup broken.test: server misbehaving');

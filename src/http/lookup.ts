@@ -1,6 +1,6 @@
 /**
- * The addresses of a host's name, asked for over sockets. The platform's own lookup occupies one of a few threads until it
- * is over: thirty names whose server is silent would keep every other target with a name from being reached.
+ * Resolves host names over sockets. Node's own lookup blocks one of a few threads, so thirty names whose DNS server
+ * does not respond would block every other target that has a host name.
  */
 import { type LookupAddress, lookup as platformLookup } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
@@ -9,9 +9,9 @@ import { isIP, type LookupFunction } from 'node:net';
 import { errorText } from '../base/index.ts';
 import { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';
 
-/** Per server, and so often. */
+/** Timeout and attempts per server. */
 const systemPatience = { timeout: 2_000, tries: 2 };
-/** Said of a name by a server that knows: there is no such name, or it has no address of this kind. */
+/** Authoritative results: the name does not exist, or has no address of this family. */
 const certainCodes: ReadonlySet<unknown> = new Set(['ENOTFOUND', 'ENODATA']);
 
 export interface ResolverFiles {
@@ -22,8 +22,8 @@ export interface ResolverFiles {
 const systemFiles: ResolverFiles = { resolvConf: '/etc/resolv.conf', hosts: '/etc/hosts' };
 
 /**
- * As getaddrinfo is usually set up, and as Go has it: the hosts file, then DNS with the search list. The platform is asked
- * for names that neither knows, and where there is no resolv.conf.
+ * Like Go and the usual getaddrinfo setup: the hosts file, then DNS with the search list. Falls back to the system
+ * resolver for names that neither has, and when there is no resolv.conf.
  */
 export function createLookup(
   files: ResolverFiles = systemFiles,
@@ -45,7 +45,7 @@ export function createLookup(
 }
 
 interface Servers {
-  /** Of the file that names them. */
+  /** The contents of resolv.conf. */
   readonly text: string;
   readonly config: ResolverConfig;
   readonly resolver: Resolver;
@@ -63,13 +63,13 @@ class Names {
     this.#patience = patience;
   }
 
-  /** Empty when nobody knows the name; rejects when a server that may know it does not answer. */
+  /** Empty when the name does not exist. Rejects when a server that may have it does not respond. */
   async addresses(host: string): Promise<LookupAddress[]> {
     const own = inHostsFile(await textOf(this.#files.hosts), host);
     if (own.length > 0) return own;
     const text = await textOf(this.#files.resolvConf);
     if (text === '') return [];
-    // Files may change under a container that runs.
+    // The files may change while a container runs.
     if (this.#servers?.text !== text) this.#servers = openServers(text, this.#patience);
     const { config, resolver } = this.#servers;
     let failure: unknown;
@@ -88,7 +88,7 @@ class Names {
 
 const withFamily = (address: string): LookupAddress => ({ address, family: isIP(address) });
 
-/** Empty when there is none. */
+/** Empty when the file is missing. */
 const textOf = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
 
 function openServers(text: string, patience: typeof systemPatience): Servers {

@@ -68,7 +68,7 @@ function movableClock(): Clock & { nowMsValue: number } {
   return clock;
 }
 
-test('a token is asked for once, and again shortly before it expires', async (context) => {
+test('a token is requested once, and again shortly before it expires', async (context) => {
   let count = 0;
   const { url, asked } = await tokenServer(context, (_, response) => {
     response.end(JSON.stringify({ access_token: `t${++count}`, token_type: 'bearer', expires_in: 60 }));
@@ -102,7 +102,7 @@ test('a server that wants the credentials in the body gets them there', async (c
   assert.equal(asked.length, 2);
 });
 
-test('a refusal is told in its own words, a changed secret file asks anew', async (context) => {
+test('a refusal quotes the server, and a changed secret file requests a new token', async (context) => {
   const directory = await mkdtemp(join(tmpdir(), 'torchring-oauth-'));
   context.after(() => rm(directory, { recursive: true }));
   const clientSecretFile = join(directory, 'secret');
@@ -127,12 +127,12 @@ test('a refusal is told in its own words, a changed secret file asks anew', asyn
   await assert.rejects(source.header(signal), /invalid_client/);
 });
 
-test('a server without a token in its answer is at fault', async (context) => {
+test('a response without a token is an error', async (context) => {
   const { url } = await tokenServer(context, (_, response) => response.end('{}'));
   await assert.rejects(new TokenSource(configOf(url), systemClock).header(signal), /missing access_token/);
 });
 
-test('the JWT bearer grant signs who asks for whom', async (context) => {
+test('the JWT bearer grant signs the issuer and subject', async (context) => {
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const { url, asked } = await tokenServer(context, (_, response) => response.end('{"access_token":"t"}'));
   const source = new TokenSource(

@@ -13,7 +13,7 @@ import { readSecret } from './secret.ts';
 import { statusText } from './status.ts';
 
 const jwtBearer = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
-/** So long before its end a token is not used any more. */
+/** A token is renewed this long before it expires. */
 const expiryMarginMs = 10_000;
 const assertionSeconds = 600;
 const tokenBytesMax = 1 << 20;
@@ -37,7 +37,7 @@ interface Answer {
 
 const sources = new WeakMap<OAuth2Config, TokenSource>();
 
-/** The value of `authorization`; rejects with an Error when no token is to be had. */
+/** The value of `authorization`. Rejects when no token can be obtained. */
 export function oauth2Header(config: OAuth2Config, signal: AbortSignal): Promise<string> {
   let source = sources.get(config);
   if (source === undefined) {
@@ -53,7 +53,7 @@ export class TokenSource {
   #secret: string | undefined;
   #token: Token | undefined;
   #fetching: Promise<Token> | undefined;
-  /** Where the server wants the client's name and secret; found out at the first token. */
+  /** Where the server expects the client ID and secret; detected with the first token. */
   #style: 'header' | 'body' | undefined;
 
   constructor(config: OAuth2Config, clock: Clock) {
@@ -71,7 +71,7 @@ export class TokenSource {
     const nowMs = this.#clock.monotonicMs();
     if (this.#token !== undefined && nowMs < this.#token.expiresMs - expiryMarginMs)
       return this.#token.header;
-    // One request serves all who wait; whoever began it ends it.
+    // Concurrent callers share one request, which only the first caller's signal can abort.
     this.#fetching ??= this.#fetch(secret, signal).finally(() => {
       this.#fetching = undefined;
     });
@@ -164,7 +164,7 @@ export class TokenSource {
     signal: AbortSignal,
   ): Promise<Answer> {
     const url = new URL(this.#config.tokenUrl);
-    // Tokens last: connections to their server need not.
+    // Tokens are long-lived, so the connection to their server is not kept.
     const opened = await openDispatcher({ ...this.#config, enableHttp2: true }, connections);
     try {
       const body = new BodyBeginning(tokenBytesMax);
@@ -206,10 +206,10 @@ export class TokenSource {
   }
 }
 
-/** As a form has it (RFC 6749, section 2.3.1). */
+/** Form encoding (RFC 6749, section 2.3.1). */
 const formEncoded = (text: string): string => new URLSearchParams([['', text]]).toString().slice(1);
 
-/** What a server says that refuses by the standard (RFC 6749, section 5.2). */
+/** The text of a standard error response (RFC 6749, section 5.2). */
 function refusalText(answer: Answer): string | undefined {
   try {
     const { error, error_description, error_uri } = parsedToken(answer);

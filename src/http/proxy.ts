@@ -6,7 +6,7 @@ import type { ProxyConfig } from '../config/index.ts';
 export interface ProxyRules {
   readonly http: string;
   readonly https: string;
-  /** Hosts that need none, between commas. */
+  /** Comma-separated hosts that bypass the proxy. */
   readonly noProxy: string;
   /** Loopback addresses never go through a proxy. */
   readonly sparesLoopback: boolean;

@@ -1,4 +1,4 @@
-/** Failures of a request in the words of Go's net packages, which is how Prometheus' users know and search for them. */
+/** Request errors worded as in Go's net packages, which Prometheus users know and search for. */
 import { errorText } from '../base/index.ts';
 import { tlsErrorText } from './tls_error.ts';
 
@@ -24,7 +24,7 @@ const connectReasons: Readonly<Record<string, string>> = {
 const joined = (host: string, port: number | undefined): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port ?? 0}`;
 
-/** What went wrong with a request, from whatever the platform threw. */
+/** The error text for whatever Node.js threw. */
 export function requestErrorText(cause: unknown): string {
   // When every address of a host failed, the platform's error has no text of its own.
   if (cause instanceof AggregateError && cause.errors.length > 0) return requestErrorText(cause.errors[0]);
@@ -48,7 +48,7 @@ export function requestErrorText(cause: unknown): string {
   return cause.message;
 }
 
-/** An answer that is no HTTP, with the line that is wrong. */
+/** The error for a response that is not HTTP, with the offending line. */
 function malformedText({ rawPacket, bytesParsed = 0 }: Failure): string {
   const text = rawPacket?.toString('latin1') ?? '';
   const line = text

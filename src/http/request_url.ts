@@ -1,4 +1,4 @@
-/** URLs of outgoing requests, taken apart once. */
+/** Parses and caches the URLs of outgoing requests. */
 const portMax = 65_535;
 
 /** The value of an authorization header for the credentials in a URL, if it has any. */
@@ -22,7 +22,7 @@ export function placeAt(url: URL): Place {
   return { url, origin: url.origin, path: url.pathname + url.search, credentials };
 }
 
-/** Those that were asked, by their texts: taking one apart again and again would cost as much as the request. */
+/** Parsed URLs by their text: parsing one each time would cost as much as the request. */
 const places = new Map<string, Place>();
 const placesMax = 20_000;
 
@@ -36,7 +36,7 @@ export function placeOf(text: string): Place {
   return place;
 }
 
-/** Throws in Go's words for what can't be asked. */
+/** Throws Go's error message for a URL that cannot be requested. */
 export function urlOf(text: string, base?: URL): URL {
   const url = URL.parse(text, base?.href);
   if (url?.protocol === 'http:' || url?.protocol === 'https:') return url;

@@ -2,9 +2,9 @@
 
 export interface ResolverConfig {
   readonly servers: readonly string[];
-  /** Tried as ends of names that have few dots. */
+  /** Suffixes that are tried for names with few dots. */
   readonly search: readonly string[];
-  /** A name with as many dots is tried as it is before the search list. */
+  /** A name with at least this many dots is tried as it is before the search list. */
   readonly dotsMin: number;
 }
 

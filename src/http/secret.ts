@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { getSystemErrorMessage } from 'node:util';
 import { errorText } from '../base/index.ts';
 
-/** Rejects when the file can't be read, with an Error that says of what it is: `basic auth password`, say. */
+/** Rejects when the file cannot be read. `what` names the secret in the error, such as `basic auth password`. */
 export async function readSecret(file: string, what: string): Promise<string> {
   try {
     return (await readFile(file, 'utf8')).trim();
@@ -14,7 +14,7 @@ export async function readSecret(file: string, what: string): Promise<string> {
   }
 }
 
-/** As Go tells it: `open FILE: no such file or directory`. */
+/** Go's wording: `open FILE: no such file or directory`. */
 function fileErrorText(file: string, cause: unknown): string {
   const errno = cause instanceof Error && 'errno' in cause ? cause.errno : undefined;
   return typeof errno === 'number' ? `open ${file}: ${getSystemErrorMessage(errno)}` : errorText(cause);

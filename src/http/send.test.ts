@@ -99,7 +99,7 @@ test('credentials stay with the host that they were configured for', async (cont
     first.seen.map(({ headers }) => headers.authorization),
     ['Bearer secret'],
   );
-  // Nor do they come back when another host sends on to the first.
+  // Nor are they restored when another host redirects back to the first.
   assert.deepEqual(
     [...other.seen, ...last.seen].map(({ headers }) => headers.authorization),
     [undefined, undefined],
@@ -123,7 +123,7 @@ test('credentials in the URL serve where no others are configured', async (conte
   assert.equal(shownUrl(`${own}/a`), `${url.replace('://', '://me:***@')}/a`);
 });
 
-test('redirects that go round in circles end', async (context) => {
+test('redirect loops end', async (context) => {
   const { url, seen } = await serve(context, '/302');
   const dispatcher = await open(context);
   await assert.rejects(status(`${url}/302`, dispatcher, 'GET'), /stopped after 10 redirects/);

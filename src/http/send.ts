@@ -1,4 +1,4 @@
-/** One exchange with what its HTTP section asks for: authentication, own headers, redirects. */
+/** Sends one request with the settings of its HTTP section: authentication, custom headers and redirects. */
 import type { HttpClientConfig } from '../config/index.ts';
 import type { HttpConnections } from './dispatcher.ts';
 import type { Answer } from './exchange.ts';
@@ -10,7 +10,9 @@ export type { OutgoingRequest };
 /** A URL for logs and errors, without its password. */
 export const shownUrl = (url: string): string => url.replace(/^(\w+:\/\/[^/?#:]*):[^/]*@/, '$1:***@');
 
-/** Resolves with the final response. Rejects when none came, or not all of it, or after too many redirects. */
+/**
+ * Resolves with the final response. Rejects when the response is missing or incomplete, or after too many redirects.
+ */
 export async function send(
   request: OutgoingRequest,
   config: HttpClientConfig,

@@ -1,4 +1,4 @@
-/** `tls_config` as the platform's TLS wants it. Its files may change at any time; what they hold is compared by content. */
+/** Converts `tls_config` to Node's TLS options. Its files may change at any time, and are compared by content. */
 import type { SecureContextOptions } from 'node:tls';
 import type { TlsConfig, TlsVersion } from '../config/index.ts';
 import { readSecret } from './secret.ts';

@@ -1,4 +1,4 @@
-/** Failures of TLS in the words of Go's crypto/tls and crypto/x509. */
+/** TLS errors worded as in Go's crypto/tls and crypto/x509. */
 import { isIP } from 'node:net';
 
 const untrusted = 'x509: certificate signed by unknown authority';
@@ -12,7 +12,7 @@ const verifyReasons: Readonly<Record<string, string>> = {
   CERT_NOT_YET_VALID: outdated,
 };
 
-/** What the other side says of us. Those that are missing read as their OpenSSL names do. */
+/** TLS alerts from the peer. Those not listed here use their OpenSSL names. */
 const alertTexts: Readonly<Record<string, string>> = {
   'protocol version': 'protocol version not supported',
   'unknown ca': 'unknown certificate authority',
@@ -28,12 +28,12 @@ interface TlsFailure extends Error {
   readonly cert?: { readonly subjectaltname?: string };
 }
 
-/** Undefined: it has not to do with TLS. */
+/** Undefined if it is not a TLS error. */
 export function tlsErrorText(error: TlsFailure): string | undefined {
   const code = error.code ?? '';
   const reason = code === 'ERR_TLS_CERT_ALTNAME_INVALID' ? wrongName(error) : verifyReasons[code];
   if (reason !== undefined) return `tls: failed to verify certificate: ${reason}`;
-  // Few but HTTP servers answer the beginning of TLS with anything else.
+  // A server that responds to a TLS handshake with something else is nearly always an HTTP server.
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'http: server gave HTTP response to HTTPS client';
   if (code === 'ERR_SSL_NO_PROTOCOLS_AVAILABLE')
     return 'tls: no supported versions satisfy MinVersion and MaxVersion';

@@ -72,7 +72,7 @@ test('the parts together are the batch: bits, histograms, start times and exempl
   );
 });
 
-test('the same series array gives parts with the same arrays, until the number of shards is another', () => {
+test('the same series array yields parts with the same arrays until the shard count changes', () => {
   const series = ['i0', 'i1', 'i2', 'i3', 'i4'].map((instance) => labelsOf(instance));
   const splitter = new BatchSplitter();
   const first = splitter.split(batchOf(series, [0, 1, 2, 3, 4]), table);
@@ -166,7 +166,7 @@ test("a rule spreads a job's series over shards, those without its labels stay w
   assert.equal(shardOf(8), shardOf(1), 'series that differ only in name live together');
 });
 
-test("what a batch's sender keeps of references is good where the target is, before, under and after a rule", () => {
+test('references that a sender caches stay valid in the target\'s shard before, during and after a placement rule', () => {
   const series = ['', '/a', '/b', '/c'].map((path) =>
     Labels.fromRecord({ __name__: 'm', job: 'big', instance: 'i', path }),
   );

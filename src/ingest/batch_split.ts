@@ -1,8 +1,7 @@
 /**
- * Divides a batch among the shards of its series. Senders that repeat themselves give the same `series` again, so the
- * division is remembered by them: a whole batch costs one lookup, and where it has to be divided, the parts have
- * the same arrays each time too, with the store's references in them. Metadata has no series: its shard is that of the
- * metric's name.
+ * Splits a batch among the shards of its series. Repeating senders pass the same `series` array, so the split is
+ * cached by it: an unsplit batch costs one lookup, and the parts of a split one reuse their arrays, with the store's
+ * references in them. Metadata has no series, so it goes to the shard of its metric name.
  */
 import { placementShard, type ShardTable } from '../cluster/index.ts';
 import {
@@ -27,14 +26,14 @@ interface PartPlan {
   readonly shard: number;
   readonly series: LabelSets;
   readonly storeRefs: Int32Array;
-  /** Where the batch has the series of the part. */
+  /** The indexes of the part's series in the batch. */
   readonly places: Uint32Array;
 }
 
 interface SplitPlan {
-  /** For so many shards. */
+  /** The shard count that the plan was made for. */
   readonly shards: number;
-  /** For the placement rules that came with this version of the table. */
+  /** The table version of the placement rules that the plan was made for. */
   readonly placedSince: number;
   /** The shard that has all series; the columns are empty then. */
   readonly only: number | undefined;
@@ -42,7 +41,7 @@ interface SplitPlan {
   /** Per series of the batch: its part, and its place there. */
   readonly partOf: Uint32Array;
   readonly placeIn: Uint32Array;
-  /** 1 for each series of the batch that a placement rule has put elsewhere than its target; undefined: there is none. */
+  /** 1 for each series that a placement rule moves out of its target's shard. Undefined if there is none. */
   readonly away: Uint8Array | undefined;
 }
 
@@ -60,8 +59,8 @@ export class BatchSplitter {
   }
 
   /**
-   * What the stores have noted in the parts' references goes back to the batch, whose sender may have kept its own. What a sender
-   * keeps outlives a change of placement rules, so it has to be good where the target's shard is.
+   * Copies the references that the stores wrote into the parts back to the batch, whose sender may cache them. That
+   * cache outlives a change of placement rules, so it only gets references that are valid in the target's shard.
    */
   noteStoreRefs({ series, storeRefs }: WriteBatch): void {
     const plan = this.#plans.get(series);
@@ -154,7 +153,7 @@ class Placer {
   #job = '';
   #instance = '';
   #ofRule: readonly string[] | undefined;
-  /** Of the series that was placed last: the shard of its target, where it would be without rules. */
+  /** The target's shard for the last placed series, where it would be without rules. */
   home = 0;
 
   constructor({ shards, placement }: ShardTable) {
@@ -165,7 +164,7 @@ class Placer {
   shardOf(labels: Labels): number {
     const instance = labels.get('instance');
     const job = labels.get('job');
-    // Neighbours mostly come from one target.
+    // Adjacent series usually come from one target.
     if (instance === '' || instance !== this.#instance || job !== this.#job) {
       this.#instance = instance;
       this.#job = job;

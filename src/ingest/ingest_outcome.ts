@@ -1,4 +1,4 @@
-/** What has become of batches, added up. */
+/** The summed outcome of batches. */
 import { type AppendOutcome, emptyOutcome as emptyAppendOutcome } from '../tsdb/index.ts';
 
 export function emptyOutcome(): IngestOutcome {
@@ -22,13 +22,13 @@ export function addOutcome(sum: IngestOutcome, one: AppendOutcome & Partial<Inge
   if (one.isHeld === true) sum.isHeld = true;
 }
 
-/** What became of a batch that was routed to the owners of its series. */
+/** The outcome of routing a batch to the owners of its series. */
 export interface IngestOutcome extends AppendOutcome {
   /** Samples whose owner could not be reached in time: to be sent again. */
   unavailable: number;
   unavailableReason?: string;
   /** One SampleVerdict per sample of the batch, 255 for a sample whose shard gave none; absent when all are ok. */
   verdicts?: Uint8Array;
-  /** An append that was not answered in time may still read the batch: its columns must stay as they are. */
+  /** An append that timed out may still read the batch, so its columns must not be reused. */
   isHeld?: true;
 }

@@ -1,11 +1,10 @@
 /**
- * Batches that would hold the thread for long, cut into pieces that go to their shards one behind the other: a scrape of a
- * million new series takes seconds, and other targets of the thread are scraped and queries answered meanwhile.
- *
- * Each piece is atomic for readers and in the log, the batch as a whole is not: until the last piece is stored a query finds
- * for some of the series the sample before, a series that has vanished may be there beside the one that took its place, and
- * a crash leaves the first pieces only. A scrape's report comes last, so that `up` of a scrape says that all of it is there.
- * Batches of known series are that long from 16,384 samples on, batches of new ones from 4,096.
+ * Cuts batches that would block the thread into pieces that are stored in sequence. A scrape of a million new series
+ * takes seconds, and the thread must serve other targets and queries meanwhile.  Each piece is atomic for readers and
+ * in the WAL, but the whole batch is not. Until the last piece is stored, a query may see the previous sample of some
+ * series, or a vanished series beside its replacement, and a crash leaves only the first pieces. A scrape's report
+ * series come last, so `up` means that the whole scrape is stored. Batches are cut from 16,384 samples of known
+ * series, or 4,096 of new ones.
  */
 import { type Clock, Pace } from '../base/index.ts';
 import {
@@ -19,13 +18,13 @@ import { noVerdict } from './batch_split.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
 import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
 
-/** A piece costs no more than so many samples of known series. */
+/** The maximum cost of a piece, in samples of known series. */
 const pieceCostMax = 1 << 14;
-/** Of a sample whose series has to be looked up or made first. */
+/** The cost of a sample whose series must be looked up or created. */
 const newSeriesCost = 4;
 /** Shorter batches are never cut. */
 export const shortSamplesMax: number = pieceCostMax / newSeriesCost;
-/** A piece looks at so many neighbouring series of the batch at most. */
+/** The maximum number of adjacent series that a piece spans. */
 const pieceSeriesMax = pieceCostMax;
 
 export interface Piece {
@@ -34,7 +33,7 @@ export interface Piece {
   readonly batch: WriteBatch;
 }
 
-/** Some neighbours among the series of a batch. */
+/** A range of adjacent series in a batch. */
 interface SeriesRange {
   readonly from: number;
   readonly to: number;
@@ -42,10 +41,10 @@ interface SeriesRange {
 }
 
 export class BatchCutter {
-  /** By the series of the whole: what is remembered by those of a piece is right for the next batch, too. */
+  /** Cached by the whole batch's series, so that caches keyed by a piece's series also hit for the next batch. */
   readonly #ranges = new WeakMap<LabelSets, Map<number, SeriesRange>>();
 
-  /** To be asked for the next piece when the one before is stored. One piece is the batch itself. */
+  /** Take the next piece only after the previous one is stored. A single piece is the batch itself. */
   *pieces(batch: WriteBatch): Generator<Piece> {
     const count = batch.refs.length;
     let exemplars = batch.exemplars ?? [];
@@ -119,7 +118,7 @@ function pieceOf(
     refs: refs.slice(from, to).map((ref) => ref - range.from),
     timestamps: timestamps.subarray(from, to),
     values: values.subarray(from, to),
-    // The same memory, so that what the store notes is there for the next batch.
+    // Shares memory with the batch, so that references written by the store are there for the next batch.
     ...(storeRefs === undefined ? {} : { storeRefs: storeRefs.subarray(range.from, range.to) }),
     ...(histograms === undefined ? {} : { histograms: histograms.slice(from, to) }),
     ...(startTimes === undefined ? {} : { startTimes: startTimes.subarray(from, to) }),
@@ -131,8 +130,8 @@ function pieceOf(
 }
 
 /**
- * Stores a long batch piece by piece. Once one could not be stored wholly because an owner is out of reach the others are not
- * tried: each would wait for that owner again. They count as unavailable.
+ * Stores a long batch piece by piece. After a piece fails because an owner is unreachable, the rest count as
+ * unavailable without an attempt, since each would wait for that owner again.
  */
 export async function ingestPieces(
   { refs }: WriteBatch,
@@ -145,7 +144,7 @@ export async function ingestPieces(
   let verdicts: Uint8Array | undefined;
   let done = 0;
   for (const { from, batch } of pieces) {
-    // What has nothing to wait for would go on in the same turn of the event loop.
+    // Without a pause, pieces that need no I/O would all run in one turn of the event loop.
     if (pace.due) await pace.pause();
     const outcome = await ingest(batch);
     addOutcome(sum, outcome);

@@ -34,7 +34,7 @@ export class ReceivedWrites {
       throw new CodedError(actorErrorCodes.unknownShard, `there is no shard ${shard} in this cluster`);
     }
     if (!view.owns(shard) || !this.#hosted.isMine(shard)) throw notOwnerError(shard, view.self);
-    // Queries that know no more than this node would take series for whole that lie in two shards from now on.
+    // Queries with this node's older placement rules would treat a series that now spans two shards as whole.
     if (placedSince > view.placedSince) {
       throw new CodedError(
         actorErrorCodes.unavailable,
@@ -43,7 +43,7 @@ export class ReceivedWrites {
     }
     const { batch, isRepeated } = this.#received.read(shard, one.batch);
     const { actor } = await this.#hosted.host(shard);
-    // Opening a shard takes a while. What a former owner took in now would be missed by the hand-over.
+    // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!view.owns(shard)) throw notOwnerError(shard, view.self);
     // Ordinary writes count under the ownership that holds now; handed-over data under the one it was written in.
     const underEpoch = bypassOutOfOrder ? epoch : view.sampleEpoch(shard);
@@ -56,8 +56,8 @@ export class ReceivedWrites {
   }
 
   /**
-   * The same for a sender that has a majority of the control group: what an owner without one stores alone does not count for it,
-   * nor what has waited for others until there was none.
+   * The same for a sender that has a quorum. It fails if this owner has no quorum, or loses it while waiting for
+   * replicas.
    */
   async appendForMajority(one: ShardBatch): Promise<AppendOutcome> {
     this.#assertCommitted();

@@ -1,6 +1,6 @@
 /**
- * Remote write requests as they come to a worker: decoded here, their samples taken to the owners of the series, and the
- * sender told what became of them. One decoder per protocol remembers the series of all senders.
+ * Handles remote write requests in a worker: decodes them, routes the samples to their owners and reports the
+ * outcome. One decoder per protocol caches the series of all senders.
  */
 import { errorText, systemRandom } from '../base/index.ts';
 import type { WriteBatch } from '../model/index.ts';
@@ -18,7 +18,7 @@ import type { Router } from './router.ts';
 /** Bytes of a request, uncompressed. */
 const requestBytesMax = 64 * 1024 * 1024;
 
-/** After so many samples refused for lack of room, the decoders forget the series that they have seen. */
+/** After this many samples are refused by a limit, the decoders clear their series caches. */
 const limitedMax = 20_000;
 
 type Decoder = Pick<RemoteWriteDecoder, 'decode' | 'settled'>;
@@ -36,7 +36,7 @@ export class RemoteWrites {
     this.#metrics = metrics;
   }
 
-  /** Never rejects for what the request says. */
+  /** Never rejects because of the request's content. */
   async write({ body, protocol, zeroSamples }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
     const decoder = this.#decoder(protocol, zeroSamples);
     let decoded: DecodedRemoteWrite;
@@ -54,7 +54,7 @@ export class RemoteWrites {
     }
     let answer = remoteWriteOutcome(decoded, outcome);
     const { exemplarsOutOfOrder } = outcome;
-    // Only the second protocol tells its senders of exemplars.
+    // Only protocol 2 reports exemplars to the sender.
     if (protocol === 2 && answer.status === 204 && exemplarsOutOfOrder > 0) {
       answer = {
         ...answer,
@@ -91,7 +91,7 @@ export const nothingWritten: Omit<RemoteWriteOutcome, 'status' | 'message'> = {
   refused: 0,
 };
 
-/** What the sender is told: keep and retry what could not be placed, drop what was refused for good. */
+/** The response to the sender: retry samples that were unavailable, and drop those that were refused permanently. */
 export function remoteWriteOutcome(
   { batch, rejected, firstError, zeroSamplesAt = [] }: DecodedRemoteWrite,
   outcome: IngestOutcome,
@@ -113,7 +113,7 @@ export function remoteWriteOutcome(
   return { status: 400, message, ...counts };
 }
 
-/** How many of a batch's samples are there now, without those that nobody has sent. */
+/** The number of the batch's samples that are stored, excluding synthetic ones. */
 function writtenOf(
   { refs, histograms }: WriteBatch,
   { verdicts, firstError }: IngestOutcome,

@@ -77,7 +77,7 @@ function isRepeated(route: Route | undefined): boolean | undefined {
 
 const shardOf = (instance: string): number => placementShard(Labels.fromRecord({ instance }), shards);
 
-test('samples go to the owner of their shard: own ones to its actor, others by way of the control thread', async () => {
+test('samples go to their shard\'s owner: local ones to its actor, others over the peer channel', async () => {
   const world = new World();
   const instances = ['i0', 'i1', 'i2', 'i3', 'i4', 'i5'];
   const mine = shardOf('i0');
@@ -153,7 +153,7 @@ test('an owner that does not know the series is told of them at once', async () 
   assert.equal((await second).appended, 1);
 });
 
-test('what is promised to be stored has to be at enough nodes, before and after', async () => {
+test('an acknowledged write needs enough in-sync replicas before and after the append', async () => {
   const world = new World();
   const promise = (): Promise<number> =>
     world.router.ingest(batchOf('i'), { isPromised: true }).then(({ unavailable }) => unavailable);
@@ -216,7 +216,7 @@ test('a batch that is malformed is refused for good and not tried again', async 
   assert.match(outcome.firstError ?? '', /inconsistent/);
 });
 
-test('a store that takes nothing more, and a bug, end the attempts at once, and the sender comes again', async () => {
+test('a failed store or a bug ends the attempts at once, and the sender must retry', async () => {
   for (const error of [new CodedError('store_failed', 'disk'), new TypeError('bug')]) {
     const world = new World();
     world.owners(() => 'a');
@@ -273,7 +273,7 @@ test('the verdicts of all parts come back by the positions of the samples', asyn
   assert.deepEqual([...((await done).verdicts ?? [])], expected);
 });
 
-test('a batch that waits in a mailbox after its deadline is held, one that came to its shard is not', async () => {
+test('a batch still in a mailbox after its deadline is held, and one that reached its shard is not', async () => {
   const world = new World();
   world.owners(() => 'a');
   const done = world.router.ingest(batchOf('i'));

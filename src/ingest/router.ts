@@ -1,8 +1,8 @@
 /**
- * Takes samples to the owners of their series: to a shard of this worker directly, to any other over the peer
- * channel. A shard that moves meanwhile is followed until the deadline, so the caller's answer is final: stored, refused
- * for good, or not reachable now. Sending twice is harmless, since a sample is a (series, time, value) in a set; the owner is
- * told of it, or it would take what it has already for out of order.
+ * Routes samples to the owners of their series: directly to a shard of this worker, otherwise over the peer channel.
+ * It follows a moving shard until the deadline, so the outcome is final: stored, refused permanently, or unavailable.
+ * Retries are safe because samples form a set. A retry is flagged, or the owner would count the samples it already
+ * has as out of order.
  */
 import { type Clock, CodedError, errorText, type Random } from '../base/index.ts';
 import { placementShard } from '../cluster/index.ts';
@@ -24,11 +24,11 @@ const attemptDeadlineMs = 5_000;
 /** Pause before the next attempt unless a new table comes first. */
 const retryPauseMs = 200;
 
-/** What the attempts to write a part have come to. */
+/** The result of the attempts to write one part. */
 interface Attempts {
   /** A shard of this worker may still read the batch. */
   isHeld: boolean;
-  /** One that failed may have stored some of it all the same. */
+  /** A failed attempt may still have stored some samples. */
   mayBeStored: boolean;
 }
 
@@ -45,9 +45,9 @@ interface PartResult {
 export interface RouteOptions {
   /** Handed-over data: merged at any age under its own epoch. */
   readonly handOverEpoch?: number;
-  /** Somebody will be told that the samples are safe: as many nodes as are wanted have to have them. */
+  /** The client gets an acknowledgement, so the required number of replicas must have the samples. */
   readonly isPromised?: boolean;
-  /** Nobody waits for the answer: it may come a little later, if that spares work. */
+  /** No client waits for the result, so the write may be delayed to save work. */
   readonly mayWait?: boolean;
 }
 
@@ -63,12 +63,12 @@ export class Router {
   readonly #owners: OwnerWatch;
   /** Shard of a target's labels, as long as the set lives. */
   #shardOf = new WeakMap<Labels, number>();
-  /** For how many shards. */
+  /** The shard count that the cache is valid for. */
   #shards = 0;
 
   #isStopped = false;
 
-  /** `minInSync` nodes have to have what is promised. */
+  /** An acknowledged write must reach `minInSync` replicas. */
   constructor(
     view: ClusterView,
     hosted: HostedShards,
@@ -95,7 +95,7 @@ export class Router {
   shardOf(labels: Labels): number {
     const shards = this.#view.table.shards.length;
     if (shards !== this.#shards) {
-      // The first table may know of another number than this node was started with.
+      // The first table may have another shard count than this node was started with.
       this.#shards = shards;
       this.#shardOf = new WeakMap();
     }
@@ -188,7 +188,7 @@ export class Router {
         return await this.#writeAway(shard, batch, options, attempts);
       } catch (error) {
         if (!isPassing(error)) throw error;
-        // The next attempt says what the series are.
+        // The next attempt includes the series' labels.
         if (!wasUnknown && isUnknownStream(error)) {
           wasUnknown = true;
           continue;
@@ -210,7 +210,7 @@ export class Router {
     attempts: Attempts,
   ): Promise<PartOutcome> {
     const { actor } = await this.#hosted.host(shard);
-    // Opening a shard takes a while. What a former owner took in now would be missed by the hand-over.
+    // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
     const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
     const bypassOutOfOrder = options.handOverEpoch !== undefined;
@@ -230,9 +230,9 @@ export class Router {
   }
 
   /**
-   * Appends to a shard that this node owns, and has it as long: an append may wait for the store, and what a former owner then takes in
-   * goes to nobody else. Where it is promised, rejects with `too_few_copies` unless enough nodes had the shard
-   * before, and have it now: who was late and left meanwhile has not got it.
+   * Appends to a shard and checks that this node still owns it afterwards: an append may wait for the store, and a
+   * former owner replicates to no one. For an acknowledged write, rejects with `too_few_copies` unless enough
+   * replicas are in sync both before and after, since a replica that timed out meanwhile lacks the samples.
    */
   async withCopies<T>(shard: number, isPromised: boolean, append: () => Promise<T>): Promise<T> {
     if (isPromised) this.#view.requireCopies(shard, this.#minInSync);
@@ -278,7 +278,7 @@ const finalCodes: readonly string[] = [
   actorErrorCodes.tooFewCopies,
 ];
 
-/** Everything about who owns the shard and who can be reached may pass; the store's own errors and bugs don't. */
+/** Ownership and reachability errors are transient; store errors and bugs are not. */
 function isPassing(error: unknown): boolean {
   return error instanceof CodedError && !finalCodes.includes(error.code);
 }
@@ -287,7 +287,7 @@ function isUnknownStream(error: unknown): boolean {
   return error instanceof CodedError && error.code === actorErrorCodes.unknownStream;
 }
 
-/** The shard's actor has not taken the batch. After any other error it may come to it yet. */
+/** Whether the shard's actor certainly did not take the batch. After any other error it still may. */
 function isReturned(error: unknown): boolean {
   const codes: readonly string[] = ['mailbox_full', actorErrorCodes.tooFewCopies];
   return error instanceof CodedError && codes.includes(error.code);

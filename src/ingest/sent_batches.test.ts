@@ -10,7 +10,7 @@ const clock = new VirtualClock();
 const labelsOf = (name: string): Labels =>
   Labels.fromRecord({ __name__: name, instance: 'host:9090', job: 'a job with a rather long name' });
 
-/** As senders make them that remember their series. */
+/** Batches from a sender that caches its series. */
 function steady(names: readonly string[]): (timeMs: number) => WriteBatch {
   const series = names.map(labelsOf);
   const storeRefs = new Int32Array(names.length).fill(-1);
@@ -65,7 +65,7 @@ test('a sender that remembers nothing names its series each time', () => {
   }
 });
 
-test('an owner that has not heard of the series says so, and is told', () => {
+test('an owner that does not know a series reference reports it, and gets the labels', () => {
   const sent = new SentBatches(1, clock);
   const next = steady(['a']);
   sent.encode(shard, next(1000));
@@ -78,7 +78,7 @@ test('an owner that has not heard of the series says so, and is told', () => {
   assert.throws(() => owner.read(shard, bytes), isUnknown, 'one of the former stream that comes late');
 });
 
-test("a store's reference is not taken for what a series is called on the way", () => {
+test('a store\'s reference is not confused with the reference on the wire', () => {
   const sent = new SentBatches(1, clock);
   const received = new ReceivedBatches(clock);
   const next = steady(['a', 'b']);

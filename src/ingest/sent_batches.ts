@@ -1,12 +1,8 @@
 /**
- * Batches on their way to a shard's owner in another worker or node. Both ends remember the series of a stream, so that what
- * was named once travels as a number:
- *
- *     3 · sender (u32) · stream (varint) · flags: 1 when it begins, 2 when some of the batch may be stored already · record (tsdb's
- *     log)
- *
- * The first byte is one that no encoded write batch has. Whatever becomes of a batch but its being stored ends the stream: the
- * next one says again what its series are.
+ * Encodes batches for a shard's owner in another worker or node. Both ends remember the series of a stream, so labels
+ * are sent once and a number afterwards:  3 · sender (u32) · stream (varint) · flags: 1 for the first batch, 2 when
+ * some of the batch may be stored already · WAL record  No encoded write batch starts with that first byte. Any
+ * outcome other than success ends the stream, and the next one sends the labels again.
  */
 import { ByteFormatError, ByteReader, ByteWriter, type Clock, CodedError } from '../base/index.ts';
 import { decodeWriteBatch, type WriteBatch } from '../model/index.ts';
@@ -18,7 +14,7 @@ const beginsFlag = 1;
 const repeatedFlag = 2;
 /** After this long a stream begins anew, without the series that have ended. */
 const streamMs = 2 * 3_600_000;
-/** A sender that is quiet for so long has another way by now, or is gone. */
+/** A sender that is silent this long has moved or is gone. */
 const quietMs = 10 * 60_000;
 const sweepMs = 60_000;
 
@@ -36,13 +32,15 @@ export class SentBatches {
   readonly #streams = new Map<number, OutgoingStream>();
   #lastStream = 0;
 
-  /** `sender`: 32 bits that no other has. */
+  /** `sender`: a unique 32-bit ID. */
   constructor(sender: number, clock: Clock) {
     this.#sender = sender;
     this.#clock = clock;
   }
 
-  /** The bytes hold until the next call. Throws StoreError (`bad_batch`) for what no store would take. */
+  /**
+   * The bytes are valid until the next call. Throws StoreError (`bad_batch`) for a batch that no store would accept.
+   */
   encode(
     shard: number,
     batch: WriteBatch,
@@ -70,7 +68,7 @@ export class SentBatches {
     return { bytes: writer.bytes.subarray(0, writer.length), stream: stream.number };
   }
 
-  /** The shard's owner may not have taken a batch of the stream, or is another one. */
+  /** Call this when the owner changed or may have missed a batch of the stream. */
   end(shard: number, stream: number): void {
     if (this.#streams.get(shard)?.number === stream) this.#streams.delete(shard);
   }

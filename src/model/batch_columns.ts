@@ -1,6 +1,6 @@
 /**
- * The sample columns of one batch after the other, in the same memory: a batch borrows them until its owner says that
- * nobody reads it any more. A batch that is not given back keeps its memory, and the next one gets new.
+ * Reuses the memory of sample columns from batch to batch. A batch borrows the columns until its owner releases them.
+ * A batch that is never released keeps its memory, and the next one allocates.
  */
 import { type ColumnMemory, ColumnPool } from './column_pool.ts';
 import type { FloatHistogram } from './histogram/float_histogram.ts';
@@ -26,7 +26,7 @@ export class BatchColumns {
   #count = 0;
   #histograms: (FloatHistogram | null)[] | undefined;
 
-  /** `lentMax`: batches out at a time whose memory will be used again, by all who share the pool. */
+  /** `lentMax`: how many unreleased batches at a time have their memory reused through the pool. */
   constructor(lentMax: number, pool: ColumnPool = new ColumnPool()) {
     this.#lentMax = lentMax;
     this.#pool = pool;
@@ -109,7 +109,7 @@ export class BatchColumns {
     return { ...columns, histograms };
   }
 
-  /** The columns that `finish` gave are read by nobody any more. */
+  /** Releases the columns that `finish` returned. They must not be read afterwards. */
   release({ refs }: Pick<WriteBatch, 'refs'>): void {
     const at = this.#lent.findIndex((lent) => lent.refs === refs);
     const [lent] = at < 0 ? [] : this.#lent.splice(at, 1);

@@ -1,7 +1,7 @@
 /**
- * Which series a batch holds, in which order, and where the store has them. Senders repeat themselves: the next scrape or
- * request mostly has the same series in the same order, and then its batch has the very same arrays, so that everything
- * downstream that is remembered by them (places, references) is still right. Another order or set makes new arrays.
+ * The series of a batch, their order, and their references in the store. The next scrape or request usually has the
+ * same series in the same order. Its batch then has the same arrays, so that downstream caches keyed by them stay
+ * valid. Another order or set creates new arrays.
  */
 import { assert } from '../base/index.ts';
 import type { LabelSets } from './label_sets.ts';
@@ -14,7 +14,7 @@ export interface BatchRoster {
   readonly storeRefs: Int32Array;
 }
 
-/** Who numbers the series. */
+/** Assigns the series IDs. */
 export interface RosterOwner {
   /** The store's reference of a series as far as it is known beyond one roster, otherwise -1. */
   storeRef(id: number): number;
@@ -91,7 +91,7 @@ export class RosterBuilder {
   }
 }
 
-/** Lets the owner know what the store has written into a roster. */
+/** Passes the references that the store has written into a roster to its owner. */
 export function noteStoreRefs({ ids, storeRefs }: BatchRoster, owner: RosterOwner): void {
   for (let i = 0; i < ids.length; i++) {
     const storeRef = storeRefs[i] as number;

@@ -52,10 +52,7 @@ export class ByteTable {
     return this.#arenaUsed;
   }
 
-  /**
-   * No key is expected to be looked for or added soon: lets go of what only that needs, and would make anew. Keys are compared
-   * as before.
-   */
+  /** Frees the memory that only lookups and additions need; they rebuild it on demand. Keys can still be compared. */
   rest(): void {
     if (this.#slots === noSlots) return;
     this.#slots = noSlots;
@@ -97,8 +94,8 @@ export class ByteTable {
   }
 
   /**
-   * The same for those who have a view of the body: eight bytes at a time, which long keys are worth. Who compares many short
-   * keys asks the view for its length once: that is a call.
+   * Like `matchEnd` on a DataView, eight bytes at a time, which pays for long keys. Reading a view's length is a
+   * call, so callers that compare many short keys pass it in.
    */
   matchEndIn(id: number, body: DataView, at: number, bodyLength: number = body.byteLength): number {
     const from = this.#offsets[id] as number;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColumnPool } from './column_pool.ts';
 
-test('columns are used again, and what a rush has left goes when it is not needed', () => {
+test('columns are reused, and the surplus of a burst is freed', () => {
   const pool = new ColumnPool();
   const rush = new Set(Array.from({ length: 50 }, () => pool.take(1000)));
   for (const columns of rush) pool.give(columns);

@@ -1,12 +1,12 @@
 /**
- * Memory for the sample columns of batches that are made one after the other by many: each takes some for as long as its
- * batch is under way, so that a thread needs as much as it has batches at a time, not as it has senders.
+ * A pool of sample columns. Each batch takes some while it is in flight, so a thread needs memory for its concurrent
+ * batches, not for each sender.
  */
 const sampleCountMin = 64;
 /** Of all columns that are kept; longer ones are rare and not worth it. */
 const keptSamplesMax = 1 << 19;
 const keptColumnsMax = 64;
-/** After so many columns have come back, those that nobody needed meanwhile go: a rush leaves more than is used later. */
+/** After this many releases, columns that were not needed meanwhile are freed, because a burst leaves a surplus. */
 const trimEvery = 1024;
 
 export interface ColumnMemory {

@@ -19,7 +19,7 @@ export interface SeriesColumns {
   readonly summedSamples?: number;
 }
 
-/** Instants at each of which a reader looks for the newest sample that is not younger: the others are nothing to it. */
+/** The steps at which a reader looks up the newest sample at or before the step. It needs no other samples. */
 export interface Lookups {
   readonly firstMs: number;
   readonly stepMs: number;

@@ -1,4 +1,4 @@
-/** What a user can get wrong in the vocabulary: a pattern, a duration, a histogram. Each with a stable code. */
+/** Errors for invalid patterns, durations and histograms, each with a stable code. */
 import { CodedError } from '../base/index.ts';
 
 /** A regular expression that RE2 does not accept. */

@@ -1,18 +1,18 @@
 /**
- * Many label sets at some 40 bytes each, where objects take 300: who remembers series mostly needs their numbers and hardly
- * ever their labels, which are then made anew.
+ * Stores label sets in about 40 bytes each, where objects take 300. Series caches mostly need IDs, so labels are
+ * decoded on demand.
  */
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import { ByteTable } from './byte_table.ts';
 import { Labels } from './labels.ts';
 
-/** Label sets by place. An array of them is one, too. */
+/** Label sets by index. An array satisfies this too. */
 export interface LabelSets extends Iterable<Labels> {
   readonly length: number;
   at(place: number): Labels | undefined;
 }
 
-/** Those that some numbers mean to somebody: made when they are asked for, each time. */
+/** The label sets of a list of IDs, decoded on each access. */
 export class NumberedLabelSets implements LabelSets {
   readonly #numbers: Int32Array | Uint32Array;
   readonly #of: (number: number) => Labels;
@@ -79,7 +79,7 @@ export class LabelSetTable {
     return Labels.fromSortedFlat(flat);
   }
 
-  /** Nothing new is expected: lets go of what only `add` needs, and would make anew. */
+  /** Frees the memory that only `add` needs; it is rebuilt on demand. */
   rest(): void {
     this.#numbers = undefined;
     this.#sets.rest();

@@ -7,7 +7,7 @@ export function writeLabels(writer: ByteWriter, labels: Labels): void {
   for (const text of labels.flat) writer.text(text);
 }
 
-/** Throws ByteFormatError also for labels that are out of order, twice there or empty: nobody looks again. */
+/** Also throws ByteFormatError for unsorted, duplicate or empty labels, since they are not checked later. */
 export function readLabels(reader: ByteReader): Labels {
   const flat: string[] = [];
   let previous: string | undefined;

@@ -1,12 +1,12 @@
 /**
- * Memory for the columns of data that is read part by part: once a part is done with, the next is read into the same memory.
- * New memory for each would cost the allocator and the garbage collector more than reading, and none of it would be in the
- * processor's cache. Of short columns, which most series have in the same length, even the views stay.
+ * Memory for the columns of data that is read part by part: each part reuses the memory of the previous one. New
+ * memory for each would cost more in allocation, garbage collection and cache misses than the reading. For short
+ * columns, which mostly have the same length, the views are reused too.
  */
 
 /** In elements: a multiple of what most columns have. */
 const blockLength = 8192;
-/** Blocks of more, 4 MB, stay as they are: to put them together takes their memory twice for a while. */
+/** Blocks above this size (4 MB) are not merged, because merging doubles their memory for a while. */
 const unitedMax: number = 1 << 19;
 /** To make a view takes as long as to read so few samples. */
 const shortMax = 64;
@@ -56,7 +56,7 @@ class Blocks {
     return this.#blocks.reduce((sum, { values }) => sum + values.byteLength, 0);
   }
 
-  /** What did not fit into one block will the next time: large blocks that come and go are for the system to map and clear. */
+  /** Merges the blocks into one for the next part, because mapping and clearing large blocks is expensive. */
   reuse(): void {
     const isSplit = this.#taken > 1;
     this.#taken = 0;
@@ -82,7 +82,7 @@ export class PartMemory {
   /** By length. */
   readonly #pools: Pool[] = Array.from({ length: shortMax + 1 }, () => ({ columns: [], taken: 0 }));
 
-  /** A column that holds anything, until `reuse`. */
+  /** A column with arbitrary content, valid until `reuse`. */
   column(length: number): PartColumn {
     if (length > shortMax) return this.#long.cut(length);
     const pool = this.#pools[length] as Pool;
@@ -93,12 +93,12 @@ export class PartMemory {
     return column;
   }
 
-  /** Of all columns that it has room for. */
+  /** The capacity of all columns. */
   get bytes(): number {
     return this.#long.bytes + this.#short.bytes;
   }
 
-  /** All that was handed out is done with. */
+  /** Invalidates all columns that were handed out. */
   reuse(): void {
     this.#long.reuse();
     for (const pool of this.#pools) pool.taken = 0;

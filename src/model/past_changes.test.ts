@@ -23,7 +23,7 @@ test('a reader learns the oldest time that has changed since it looked', () => {
   assert.ok(Number.isSafeInteger(changedSince(changes, seen)), 'of all times');
 });
 
-test('however many changes there are, nobody is told less than was, and memory is bounded', () => {
+test('with any number of changes, none is missed and memory is bounded', () => {
   const changes = new PastChanges();
   const random = seededRandom(7);
   const noted: number[] = [];

@@ -1,13 +1,13 @@
 /**
- * What has been written, late or deleted, of a past that readers may have remembered: for each moment since when they remember it,
- * the oldest time that has changed. Kept as a list whose times grow with the sequences: a change of something older
- * takes the place of all before it.
+ * Tracks out-of-order writes and deletions in the time range that query caches may hold: for each sequence number,
+ * the oldest time that has changed since. Times in the list grow with the sequence numbers, because a change of older
+ * data replaces all earlier entries.
  */
 import { systemRandom } from '../base/index.ts';
 
-/** Younger than this is the present, which nobody remembers. */
+/** Samples younger than this are never cached. */
 const presentMs = 5 * 60_000;
-/** Times are kept to the minute, so that a stream of late samples is one change after the other of the same minute. */
+/** Times are rounded to the minute, so that a stream of out-of-order samples makes few entries. */
 const resolutionMs = 60_000;
 const changesMax = 1024;
 /** Deletions may name minus infinity. */
@@ -20,7 +20,7 @@ interface PastChange {
 }
 
 export interface PastChangeList {
-  /** Of the store's life in this process: another one may have changed anything. */
+  /** Identifies this opening of the store. After another one, anything may have changed. */
   readonly life: number;
   readonly sequence: number;
   readonly changes: readonly PastChange[];
@@ -39,7 +39,7 @@ export class PastChanges implements PastChangeList {
     return this.#changes;
   }
 
-  /** What is of the present is left out. */
+  /** Ignores changes that are too recent to be cached. */
   note(oldestMs: number, nowMs: number): void {
     if (oldestMs >= nowMs - presentMs) return;
     const fromMs = Math.floor(Math.max(oldestMs, timeMsMin) / resolutionMs) * resolutionMs;
@@ -47,7 +47,7 @@ export class PastChanges implements PastChangeList {
     while (changes.length > 0 && (changes.at(-1)?.fromMs ?? 0) >= fromMs) changes.pop();
     changes.push({ sequence: ++this.#sequence, fromMs });
     if (changes.length <= changesMax) return;
-    // The two oldest as one: for who remembers the time between them more has changed than was.
+    // Merges the two oldest entries. A reader between them then invalidates more than necessary.
     const [first, second] = changes.splice(0, 2);
     if (first && second) changes.unshift({ sequence: second.sequence, fromMs: first.fromMs });
   }

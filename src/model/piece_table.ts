@@ -6,7 +6,7 @@
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import { ByteTable } from './byte_table.ts';
 
-/** Where labels begin; any other rule would be as right, if the key alone says where it is cut. */
+/** Keys are cut where labels begin. Any rule would do that depends on the key alone. */
 const brace = 0x7b;
 const comma = 0x2c;
 /** Shorter pieces are not worth a number. */

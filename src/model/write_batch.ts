@@ -22,9 +22,9 @@ export interface WriteBatch {
   readonly exemplars?: readonly BatchExemplar[];
   readonly metadata?: readonly BatchMetadata[];
   /**
-   * The store's references, one per series, -1 where unknown: read and written by the store that the batch is appended
-   * to in the same thread, never encoded. Others are negative: what a series that is stored elsewhere is called on the way. Whoever keeps `series` keeps this with it, so that the next batch
-   * of the same series needs no lookup.
+   * The store's references, one per series, -1 where unknown. They are read and written by a store in the same
+   * thread, and never encoded. Other negative values identify a series on a stream to another store. Keep this array
+   * with `series`, so that the next batch of the same series needs no lookup.
    */
   readonly storeRefs?: Int32Array;
 }
@@ -75,7 +75,7 @@ export class WriteBatchBuilder {
     this.#exemplars.push({ ref: this.#refOf(series), ...exemplar });
   }
 
-  /** The last that is said of a metric stands. */
+  /** The last metadata of a metric wins. */
   addMetadata(metadata: BatchMetadata): void {
     this.#metadata.set(metadata.metric, metadata);
   }

@@ -107,7 +107,7 @@ export class TorchringNode {
     };
     const source = new ConfigSource(paths, diskFiles, flags.enableFeatures, process.env);
     const config = await source.load();
-    // Before the data directory is marked with it. The default needs no look and loads nothing here.
+    // Checked before the engine is recorded in the data directory. The default engine is always available.
     if (flags.storageEngine !== 'level') {
       const { assertEngineLoads } = await import('../tsdb/index.ts');
       await assertEngineLoads(flags.storageEngine);
@@ -145,7 +145,7 @@ export class TorchringNode {
       );
     }
     const threadsStarted = this.#startThreads(early);
-    // Heard of below, unless a listener fails first.
+    // Awaited below, unless a listener fails first.
     threadsStarted.catch(() => undefined);
     await this.#http.start();
     if (flags.operatorEnable) await this.#startOperator();
@@ -207,7 +207,7 @@ export class TorchringNode {
     return this.#reloader.reload();
   }
 
-  /** Leaves the cluster in order and closes everything; once, however often it is called. */
+  /** Leaves the cluster cleanly and closes everything. Further calls have no effect. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stopInOrder();
     return this.#stopping;

@@ -12,7 +12,7 @@ import {
 import { buildInfo, version } from './version.ts';
 
 const workerDeadlineMs = 2_000;
-/** The event loop's lag is looked at so often. Each look wakes an idle process, and the default is a hundred a second. */
+/** The sampling interval of event loop lag. Each sample wakes an idle process, and the default is 100 a second. */
 const loopProbeMs = 100;
 
 export interface ConfigStatus {

@@ -82,7 +82,7 @@ test('the file is opened anew, so that the old one can be moved away; without a 
   assert.match(await registry.metrics(), /^prometheus_engine_query_log_enabled 0$/m);
 });
 
-test('a file that can not be opened is told', async (context) => {
+test('a file that cannot be opened is reported', async (context) => {
   const { log, path } = await world(context);
   await assert.rejects(log.open(join(path, 'below')), { code: 'query_log' });
 });

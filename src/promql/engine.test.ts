@@ -74,7 +74,7 @@ test('results print as the HTTP API of Prometheus prints them', async () => {
   );
 });
 
-test('a reset just before a window is none of its own', async () => {
+test('a counter reset just before a range does not count in it', async () => {
   // The first step's window holds the sample before the reset, so that it is there when the second looks.
   const range = { startMs: 90_000, endMs: 150_000, stepMs: 60_000, instant: false };
   const lastValue = async (values: number[], query: string): Promise<string | undefined> => {
@@ -101,7 +101,7 @@ test('dates of the first century are of their own years', async () => {
   }
 });
 
-test('selectors ask storage for exactly what their windows reach', async () => {
+test('selectors request exactly the time range that they need', async () => {
   const asked = async (query: string, range: QueryRange): Promise<[number, number]> => {
     const storage = new GivenStorage([]);
     await engine().evaluate(query, { ...range, instant: false }, { storage }, never);
@@ -142,7 +142,7 @@ test('a query that would hold too many samples fails', async () => {
   assert.equal(error.errorType, 'execution');
 });
 
-/** Stands still until told otherwise. */
+/** Advances only when told to. */
 class HandClock implements Clock {
   readonly #timers: { atMs: number; run: () => void }[] = [];
   #now = 0;
@@ -184,7 +184,7 @@ test('the caller can cancel', async () => {
   assert.equal(error.message, 'query was canceled in expression evaluation');
 });
 
-test('a long evaluation lets its cancellation in', async () => {
+test('a long evaluation can be cancelled', async () => {
   const controller = new AbortController();
   let now = 0;
   const hurried: Clock = { ...systemClock, monotonicMs: () => (now += 30) };
@@ -261,7 +261,7 @@ test('the staleness marker of a histogram ends the series', async () => {
   assert.match(await instant('timestamp(h)', 119_000, nativeStorage), /"60"/);
 });
 
-test('a function of windows refuses two series that become one even at different steps, one of values does not', async () => {
+test('a range function refuses two series with equal result labels even at different steps; an instant function does not', async () => {
   const early = series({ __name__: 'early' }, [1, 2, 3]);
   const { timestamps, ...rest } = series({ __name__: 'later' }, [1, 2, 3]);
   const later = { ...rest, timestamps: timestamps.map((at) => at + 900_000) };

@@ -44,7 +44,7 @@ import type {
 export interface EngineFeatures extends ParserOptions {
   /** Names are dropped when the query ends rather than by each function. Default false. */
   readonly delayedNameRemoval?: boolean;
-  /** Start times of samples show resets of counters and are given by start_timestamp(). Default false. */
+  /** Sample start times reveal counter resets and are returned by start_timestamp(). Default false. */
   readonly useStartTimestamps?: boolean;
   /** The label `__type__` of series tells which are counters, rather than their names. Default false. */
   readonly typeAndUnitLabels?: boolean;
@@ -73,7 +73,7 @@ export interface EvaluationOptions {
   readonly text?: string;
   readonly limits?: Partial<EngineLimits>;
   readonly subqueryStepMs?: number;
-  /** Is told of each operator; for a query given as a tree, so that the operators can be named. */
+  /** Records each operator. Requires a query given as a tree, so that operators can be identified. */
   readonly profile?: QueryProfile;
   /** Counts the samples of each step, too. */
   readonly countsSteps?: boolean;
@@ -89,7 +89,7 @@ interface Run {
   readonly context: QueryContext;
   readonly evaluator: TreeEvaluator;
   readonly timings: RunTimings;
-  /** Brings the data that the expression reads, in the place of what was there. */
+  /** Fetches the data that the expression reads, replacing the data fetched before. */
   readonly fetch: (sources: Sources) => Promise<void>;
 }
 
@@ -142,13 +142,13 @@ interface PartialEvaluation {
   readonly samples: SampleStats;
 }
 
-/** What rules and dashboards ask comes again and again; trees never change. */
+/** Rules and dashboards repeat their queries, and trees are immutable. */
 const rememberedTextsMax = 4_096;
 const rememberedLengthMax = 4_096;
 /** Of all texts together. A tree takes about twenty times as many bytes. */
 const rememberedCharactersMax = 1 << 20;
 
-/** Evaluates queries; of these only the trees of the latest texts stay. */
+/** Evaluates queries, and caches only the trees of the most recent ones. */
 export class Engine {
   readonly #trees = new Map<string, Expr>();
   #rememberedCharacters = 0;
@@ -412,7 +412,7 @@ class Guard {
   /** Rejects with the signal's reason when it fires before `work` is done. */
   async race<T>(work: Promise<T>): Promise<T> {
     const { signal } = this.#controller;
-    // It has begun, and nobody else hears of its end.
+    // The work has started, and no other caller handles its rejection.
     if (signal.aborted) work.catch(() => undefined);
     signal.throwIfAborted();
     return new Promise<T>((resolve, reject) => {

@@ -60,7 +60,10 @@ export class MemoryLimitError extends QueryError {
   }
 }
 
-/** A fragment sets a label by which one of its series is placed: the query has to be planned with label functions at the coordinator. */
+/**
+ * A fragment sets a placement label of one of its series, so the query must be planned with label functions at the
+ * coordinator.
+ */
 export class SeriesApartError extends QueryError {
   override readonly name = 'SeriesApartError';
   constructor() {

@@ -13,9 +13,9 @@ const linesMax = 2_000;
 const textMax = 120;
 
 /**
- * One line an operator, as `text`, which the plan is of, has it, operands indented below it. With the profile of a run of
- * the plan also series, samples and ms of each, its own ms without its operands' in parentheses; of what was pushed down also
- * what was read and done for it where the data lies, all places added up.
+ * One line per operator, quoted from `text`, with its operands indented below it. With a profile, also each
+ * operator's series, samples and ms (its own ms in parentheses), and for pushed-down subtrees the work of all workers
+ * added up.
  */
 export function explain(
   { expr, notPushed }: Pick<DistributedPlan, 'expr' | 'notPushed'>,

@@ -67,7 +67,7 @@ export class JsonBytes {
     this.#length = at;
   }
 
-  /** What stands at `[start, end)` since the last `take`, again. */
+  /** Repeats the bytes at `[start, end)` since the last `take`. */
   again(start: number, end: number): void {
     const bytes = this.#room(end - start);
     bytes.copyWithin(this.#length, start, end);

@@ -1,4 +1,4 @@
-// The language without its evaluation: what a thread that answers no query itself needs, in a fifth of the modules.
+// The language without its evaluator, for threads that run no queries. It loads a fifth of the modules.
 export {
   ExecutionError,
   MemoryLimitError,

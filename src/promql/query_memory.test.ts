@@ -52,7 +52,7 @@ test('operands and states are released when their operator is done', async () =>
   await assert.doesNotReject(run(terms.join(' + '), { memoryMax }));
 });
 
-test('a node without room refuses heavy queries, but neither light ones nor those of rules', async () => {
+test('a node near its memory limit refuses heavy queries, but neither light ones nor those of rules', async () => {
   await assert.rejects(run('x', {}, false), NodeMemoryError);
   await assert.doesNotReject(run('sum(x)', {}, false));
   await assert.doesNotReject(run('x', { isEssential: true }, false));

@@ -6,7 +6,7 @@ import { sameLabelsetMessage, type Value, withoutMetadata } from './eval/values.
 import { stepTimes, toColumns } from './eval/windows.ts';
 import type { MatrixSeries, QueryValue, SampleVector, StepSeries } from './types.ts';
 
-/** The vector of an instant query, in the order in which it was computed, made of series that pass by. */
+/** The vector of an instant query, built from streamed series in evaluation order. */
 export class InstantVector {
   readonly #timestampMs: number;
   readonly #labels: Labels[] = [];
@@ -43,7 +43,7 @@ export class InstantVector {
     this.#histograms.push(histogram);
   }
 
-  /** Throws ExecutionError when names that went left two with the same labels. */
+  /** Throws ExecutionError if dropping names left two series with the same labels. */
   value(): SampleVector {
     const labels = this.#labels;
     if (this.#hasDropped) {

@@ -77,7 +77,7 @@ class MetricWriter {
     this.#out = out;
   }
 
-  /** What was written, and for the caller to keep. */
+  /** Returns the written bytes, which the caller may keep. */
   take(): Uint8Array<ArrayBuffer> {
     this.#flat = [];
     return this.#out.take();

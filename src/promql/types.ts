@@ -33,9 +33,9 @@ export interface SelectRequest {
    * in any order.
    */
   readonly memory?: PartMemory;
-  /** Is told the size of the samples while they are read, and throws to end a selection that is too large. */
+  /** Receives the size of the samples as they are read, and throws to end a selection that is too large. */
   readonly charge?: (bytes: number) => void;
-  /** Of a storage that has its series in shards: to be given the reading of each, for who wants to measure it. */
+  /** Wraps the read of each shard, for measurement. Used by sharded storages only. */
   readonly readShard?: (
     shard: number,
     read: () => SeriesColumns[] | Promise<SeriesColumns[]>,
@@ -46,9 +46,9 @@ export interface Storage {
   /** Series sorted by labels, merged to one entry per label set, samples with fromMs <= t <= toMs. */
   select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]>;
   /**
-   * The same in parts, for those who can do without holding all at once, and only want series that pass the matchers. Series
-   * that differ in their name only are in one part. Each part is what it is when it is read. Absent, or none, where there is
-   * only the whole. `spanMs` is the length of the time range that will be read.
+   * Splits the storage into parts that can be read one at a time, for the series that match. Series that differ only
+   * in name are in one part. Each part is consistent as of its own read. Absent or empty if the storage cannot be
+   * split. `spanMs` is the length of the time range to read.
    */
   parts?(matchers: readonly Matcher[], spanMs?: number): readonly Storage[];
 }
@@ -66,7 +66,7 @@ export interface EngineLimits {
   readonly timeoutMs: number;
   /** How far back an instant selector looks for a sample; the left edge is exclusive. */
   readonly lookbackMs: number;
-  /** Bytes of data and results that a query may hold in one place. Default: no bound. */
+  /** Bytes of data and results that a query may hold in one worker. Default: no limit. */
   readonly memoryMax?: number;
   /** Runs even when the node is close to its memory limit, as the queries of rules do. */
   readonly isEssential?: boolean;
@@ -131,7 +131,7 @@ export interface SampleStats {
   readonly peakShared: number;
   /** Series that were read. */
   readonly series: number;
-  /** How long reading and evaluating took, added up over places that did it side by side. */
+  /** Time spent reading and evaluating, summed over workers. */
   readonly workMs: number;
   /** One element a step; absent unless it was asked for. */
   readonly samplesPerStep?: Float64Array;

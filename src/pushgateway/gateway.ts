@@ -1,4 +1,4 @@
-/** The Pushgateway of one node: parses requests, forwards changes to the Raft leader and renders the local copy. */
+/** The Pushgateway of one node: parses requests, forwards changes to the Raft leader and renders the local replica. */
 import { delay, errorText, Gate } from '../base/index.ts';
 import { parseDuration } from '../model/index.ts';
 import { federateContentType, negotiateFederateFormat } from '../remote/settings.ts';

@@ -1,4 +1,4 @@
-/** This node's copy of the groups: reading it, and writing it to storage unless a scrape job does. */
+/** This node's replica of the groups: reading it, and writing it to storage unless a scrape job does. */
 import { type Clock, errorText, type Logger } from '../base/index.ts';
 import type { ClusterNode, KeyedEntry } from '../cluster/index.ts';
 import type { WriteBatch } from '../model/index.ts';
@@ -36,7 +36,7 @@ export class Replica {
     this.#sampler = new Sampler(deps);
   }
 
-  /** After a restart, the copy is an old snapshot that may contain deleted groups. */
+  /** After a restart, the replica is an old snapshot that may contain deleted groups. */
   #isUsable(): boolean {
     const { cluster } = this.#deps;
     this.#hasCaughtUp ||= cluster.readyForService && !cluster.isProvisional;

@@ -1,8 +1,7 @@
 /**
- * How an executor's outcome travels: one byte that says whether it worked, then the payload or the error as JSON. So a
- * query's own error (too many samples, a bad expression) stays apart from a node that can't be reached. An answer that had
- * to do without some of the shards says which, and one to a query that is explained what it read: a JSON text and its length stand before
- * the payload then.
+ * The encoding of an executor's result: one status byte, then the payload or the error as JSON. That keeps a query's
+ * own error (too many samples, a bad expression) distinct from an unreachable node. If shards were left out or the
+ * query is explained, a length-prefixed JSON text with those details precedes the payload.
  */
 import { CodedError, errorText } from '../base/index.ts';
 import { QueryError, type QueryErrorType, SeriesApartError } from '../promql/index.ts';
@@ -21,7 +20,7 @@ export interface Unreadable {
   readonly reason: string;
 }
 
-/** An executor of before has written gaps alone. */
+/** Older executors write only the gaps. */
 interface WireNotes extends Unreadable {
   readonly reads?: readonly ShardRead[];
 }

@@ -1,4 +1,7 @@
-/** The cluster as a PromQL storage: raw series from every holder, joined. What can't be pushed down reads through it. */
+/**
+ * The cluster as a PromQL storage that merges raw series from all nodes. Expressions that cannot be pushed down read
+ * through it.
+ */
 import type { Matcher, SeriesColumns } from '../model/index.ts';
 import {
   Column,
@@ -14,12 +17,12 @@ import { ExecuteKind, encodeSelect } from './payload.ts';
 import type { ShardsAt } from './replicas.ts';
 import type { LiesWhole } from './whole_selections.ts';
 
-/** Of a query, as far as they concern what it reads; no `memoryMax`, or 0: any number of bytes. */
+/** A query's read limits. Without `memoryMax`, or with 0, bytes are unlimited. */
 export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax' | 'isEssential'>;
 
 const textOf = ({ matchers }: SelectRequest): string => `{${matchers.join()}}`;
 
-/** A place with only some samples of a series can neither tell where its histograms were reset, nor sum it up. */
+/** A node with only some samples of a series can neither detect histogram resets nor compute totals. */
 const forJoining = (request: SelectRequest): SelectRequest => ({
   ...request,
   unneeded: (request.unneeded ?? 0) & ~Column.buckets,
@@ -53,14 +56,14 @@ export class HoldersStorage implements Storage {
       }),
     );
     const payloads = answers.flatMap(([, far]) => far);
-    // Each place has kept to it by itself. What comes takes about as many bytes as the columns that are made of it.
+    // Each node enforced the limit only on its own part. A payload is about as large as its decoded columns.
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     if (memoryMax > 0 && bytes > memoryMax) throw new MemoryLimitError(memoryMax);
     request.charge?.(bytes);
     return mergeSeries(answers.flatMap(([own, far]) => [...own, ...far.map(decodeSeries)]));
   }
 
-  /** A few shards each, where all lie whole in this thread. That the table has not moved is seen to for each. */
+  /** Groups of a few shards, if all are whole in this thread. Each group checks that the table has not changed. */
   parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
     return this.#attempt.partsNear(this.#sets, matchers, false, spanMs);
   }
@@ -72,7 +75,7 @@ export class ClusterStorage implements Storage {
   readonly #limits: ReadLimits;
   readonly #liesWhole: LiesWhole;
 
-  /** Parts are given of selections that `liesWhole` says so of; by default of none. */
+  /** Only selections for which `liesWhole` is true are split into parts; by default none. */
   constructor(fanOut: FanOut, limits: ReadLimits, liesWhole: LiesWhole = () => false) {
     this.#fanOut = fanOut;
     this.#limits = limits;

@@ -1,6 +1,6 @@
 /**
- * One answer of those that the workers of a node gave to a request for a partial aggregate: who coordinates a query then has as many
- * to merge as there are nodes, and gets each group once from each.
+ * Combines the partial aggregates of a node's workers, so that the coordinator merges one result per node and gets
+ * each group once from each.
  */
 import { decodePartial, encodePartial, mergePartials, type PartialAggregate } from '../promql/index.ts';
 import { errorAnswer, okAnswer, openAnswer, type Unreadable } from './answer.ts';
@@ -8,7 +8,7 @@ import type { ShardRead } from './shard_reads.ts';
 
 type Pacing = Parameters<typeof mergePartials>[2];
 
-/** Of several failures the first is told. Rejects with what `pacing` throws. */
+/** Reports the first of several failures. Rejects with what `pacing` throws. */
 export async function combineAnswers(
   answers: readonly Uint8Array[],
   pacing: Pacing,

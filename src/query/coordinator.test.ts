@@ -135,7 +135,7 @@ for (const [nodes, workers] of [
       const series = dataset(random);
       const expected = await Promise.all(whole(series));
       const cluster = new MemoryCluster(scatter(series, { nodes, shards: 16, random }), workers);
-      // Whoever asks has some of the shards itself, or none.
+      // The coordinator may or may not host some of the shards.
       if (seed % 2 === 0) cluster.nearNode = 'n0';
       cluster.combines = seed > 2;
       for (const [i, expr] of queries.entries()) {
@@ -188,7 +188,7 @@ test('a thread that has all shards joins series of two, too, and does not read t
   }
 });
 
-test('a query during which series get other places is run again', async () => {
+test('a query is run again if the placement rules change during it', async () => {
   const cluster = new MemoryCluster(threeNodes());
   let asked = 0;
   cluster.onExecute = () => {
@@ -249,7 +249,7 @@ test('a label is set where series lie, unless that may make one of two that lie 
     await assert.rejects(coordinate(cluster, expr), /same labelset/);
 });
 
-test('who wants to know is told what each node did; values that nobody looks at are not sent', async () => {
+test('stats report what each node did, and unused values are not sent', async () => {
   const cluster = twoApart((i) => ({ instance: `${i}` }));
   cluster.nearNode = 'n0';
   const asked = { tellsNodes: true, range: { ...range, stepMs: 10_000 } };
@@ -266,7 +266,7 @@ test('who wants to know is told what each node did; values that nobody looks at 
   assert.equal(whole.bytes - (bare?.bytes ?? 0), 37 * 8);
 });
 
-test('what stands in a query several times is asked for once', async () => {
+test('a subexpression that occurs several times is requested once', async () => {
   const cluster = new MemoryCluster([new Map([['a', dataset(seededRandom(3))]])]);
   const expr = 'sum(temperature) / (sum(temperature) + sum(temperature))';
   const { value } = await coordinate(cluster, expr);
@@ -312,7 +312,7 @@ test('a node that fails mid-query is named in a warning with its shards, and the
   }
 });
 
-test('what is away is named; whether it matters to the present depends on the present owner', async () => {
+test('a node that is down is named, and the present owner decides whether recent data is affected', async () => {
   for (const isSettled of [true, false]) {
     const cluster = new MemoryCluster(threeNodes());
     cluster.away.set('c', { isSettled });
@@ -351,7 +351,7 @@ test('when the table moves under a query it is asked again by the new one, and n
   }
 });
 
-test('what lies in the asking thread is read there, other workers and nodes are asked', async () => {
+test('shards of the coordinating thread are read directly, others by request', async () => {
   const cluster = new MemoryCluster(threeNodes(), 3);
   cluster.nearNode = 'b';
   assert.equal(total(await coordinate(cluster, 'sum(m)', { range: at })), 3);
@@ -398,7 +398,7 @@ test('an instant of series that lie in the asking thread reads a few shards at a
   }
 });
 
-test('what selects one target asks its shard alone, and lacks nothing when others are away', async () => {
+test('a selector for one target reads only its shard, and is complete while other nodes are down', async () => {
   for (const [expr, kind] of [
     ['sum(m{job="",instance="i2"})', 'partial'],
     ['m{job="",instance="i2"} * on () group_left () m{job="",instance="i2"}', 'select'],
@@ -487,7 +487,7 @@ test('an explained query tells what each node did for it', async () => {
   ]);
 });
 
-test('what a query may not hold no node sends', async () => {
+test('nodes do not send more than the query\'s memory limit', async () => {
   const series = dataset(seededRandom(3));
   const shards = series.map((one, i): Holders => new Map([[`n${i % 3}`, [one]]]));
   const cluster = new MemoryCluster(shards);
@@ -560,7 +560,7 @@ test('annotations of the nodes have their positions in the whole query, each onc
   assert.ok(cluster.calls.some((call) => call.includes('partial')));
 });
 
-test('of several failures a query tells of the one that comes first when it is evaluated in one place', async () => {
+test('of several failures, a query reports the one that a single engine would hit first', async () => {
   const random = seededRandom(3);
   const series = dataset(random);
   const smoothed = 'double_exponential_smoothing(temperature{instance="i1"}[5m], 0, 0.5)';

@@ -61,7 +61,7 @@ export interface CoordinatedQuery {
 }
 
 export interface CoordinatedResult extends QueryResult {
-  /** True when data of the present may be missing: what a rule must not draw conclusions from. */
+  /** True when recent data may be missing, so that a rule must not use the result. */
   readonly isUnsettled: boolean;
   readonly explain?: string;
   readonly nodes?: readonly NodeCall[];
@@ -80,12 +80,12 @@ export class Coordinator {
 
   /** Rejects with QueryError (parse, limits, time), what `Replicas.assignment` throws, IncompleteAnswerError, or the signal's reason. */
   async run(query: CoordinatedQuery, signal: AbortSignal): Promise<CoordinatedResult> {
-    // Whether there is anything to ask at all is no matter of the expression: told before the engine wraps it.
+    // Checked first, so that the engine does not wrap it as an error of the expression.
     this.#replicas.assignment();
     const may = { setLabels: true, broadcast: this.#replicas.takesJoins === true };
     for (let changes = 0; ; changes++) {
       const placement = this.#replicas.placement?.() ?? oneShardEach;
-      // What was planned and read while series got other places may have seen some of them twice.
+      // A query that ran while the placement rules changed may have seen some series twice.
       const isRight = (): boolean =>
         changes >= placementChangesMax ||
         signal.aborted ||
@@ -215,7 +215,7 @@ export class Coordinator {
   }
 }
 
-/** A table that moved: the engine takes it for a failure of the expression, but it is one to try again. */
+/** The engine wraps a table change as an evaluation error, but it must be retried. */
 function throwUnwrapped(error: unknown): never {
   throw error instanceof QueryError && error.cause instanceof StaleTableError ? error.cause : error;
 }

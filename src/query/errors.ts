@@ -23,7 +23,7 @@ export class IncompleteAnswerError extends CodedError {
   }
 }
 
-/** A node did not answer some of whose shards others can answer for: the same piece of work is done again without it, at once. */
+/** A node did not respond and other replicas have some of its shards, so the work is retried at once without it. */
 export class ReplicaAwayError extends StaleTableError {
   constructor(version: number) {
     super(version, version);

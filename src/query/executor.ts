@@ -1,4 +1,4 @@
-/** The other side of a query: what a worker does with an Execute payload over the shards that it was asked for. */
+/** The executor's side of a query: runs a payload over the requested shards of a worker. */
 import type { Labels, Matcher, PastChangeList } from '../model/index.ts';
 import {
   bytesOfSeries,
@@ -25,18 +25,18 @@ export interface LocalShards extends Storage, LabelLists {
     fromMs: number,
     toMs: number,
   ): Promise<readonly ExemplarSeries[]>;
-  /** Of all that lies in this thread. */
+  /** Covers all shards of this thread. */
   readonly pastChanges: PastChangeList;
 }
 
 export interface ExecutionContext {
   readonly engine: Engine;
   readonly shards: LocalShards;
-  /** Told how many milliseconds the asker waits. */
+  /** Called with the caller's deadline in milliseconds. */
   readonly startDeadline: (deadlineMs: number) => void;
   /** Throws StaleTableError when the shards have moved since `tableVersion`. */
   readonly checkTable: (tableVersion: number) => void;
-  /** The shards, and notes what is read of each, for who explains a query. Absent: nobody can. */
+  /** The shards, recording what is read from each, for `explain`. Absent if that is not supported. */
   readonly watchedShards?: () => Storage;
 }
 

@@ -41,7 +41,7 @@ export function encodeExemplars(series: readonly ExemplarSeries[]): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(json));
 }
 
-/** Sorted by labels; what two holders of a shard both have counts once. */
+/** Sorted by labels. An exemplar that two nodes return counts once. */
 export async function findExemplars(
   replicas: Replicas,
   request: LookupRequest,

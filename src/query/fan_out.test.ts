@@ -6,7 +6,7 @@ import { FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
 import type { Assignment, NodeSet, Replicas, ShardsAt } from './replicas.ts';
 
-/** Each shard with the nodes that have all of it: the first who is not silent answers, or the first. */
+/** Each shard with its complete replicas. The first one that is not silent responds, or else the first. */
 class Copies implements Replicas {
   readonly #shards: readonly (readonly string[])[];
   readonly #dead: ReadonlySet<string>;
@@ -46,13 +46,13 @@ async function ask(copies: Copies): Promise<{ shards: number[]; warnings: string
   return { shards: payloads.flatMap((payload) => [...payload]).sort(), warnings: gaps.warnings() };
 }
 
-test('what a silent node has is read from the copies, also when the next one is silent, too', async () => {
+test('a silent node\'s shards are read from other replicas, also when the next one is silent too', async () => {
   const copies = new Copies([['a', 'b', 'c'], ['c']], ['a', 'b']);
   assert.deepEqual(await ask(copies), { shards: [0, 1], warnings: [] });
   assert.deepEqual(copies.asked, ['a 0', 'c 1', 'b 0', 'c 1', 'c 0,1']);
 });
 
-test('only what nobody else has is missing, and a silent node is asked once', async () => {
+test('only shards without another replica are missing, and a silent node is asked once', async () => {
   const copies = new Copies([['a', 'b'], ['a'], ['b']], ['a']);
   const { shards, warnings } = await ask(copies);
   assert.deepEqual(shards, [0, 2]);
@@ -65,7 +65,7 @@ test('only what nobody else has is missing, and a silent node is asked once', as
   );
 });
 
-test('a node that hears of no majority says that others may have stored more', async () => {
+test('a node without a quorum warns that others may have stored more', async () => {
   class Frozen extends Copies {
     override assignment(silent?: NodeSet): Assignment {
       return { ...super.assignment(silent), isFrozen: true };
@@ -86,7 +86,7 @@ test('a node that hears of no majority says that others may have stored more', a
   assert.deepEqual(new FanOut(here, new Gaps()).parts([]), []);
 });
 
-test('what a place can not read that was chosen for being near is read by the others', async () => {
+test('shards that a nearby replica cannot read are read from the others', async () => {
   class Near extends Copies {
     override assignment(silent?: NodeSet, selections?: readonly unknown[]): Assignment {
       const { whole, ...rest } = super.assignment(silent);

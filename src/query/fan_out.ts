@@ -24,7 +24,7 @@ export interface FanOutRequest {
   readonly text?: string;
 }
 
-/** One running query's way to the data. */
+/** One running query's access to the data. */
 export class FanOut {
   readonly #replicas: Replicas;
   readonly gaps: Gaps;
@@ -32,7 +32,7 @@ export class FanOut {
   /** Nodes that did not answer this query, with why. They are not asked again. */
   readonly #silent = new Map<string, string>();
 
-  /** `calls` are told what was asked of whom, where somebody wants to know. */
+  /** `calls` records the requests, for `explain` and `stats`. */
   constructor(replicas: Replicas, gaps: Gaps, calls?: NodeCalls) {
     this.#replicas = replicas;
     this.gaps = gaps;
@@ -40,11 +40,11 @@ export class FanOut {
   }
 
   /**
-   * What is needed for series that pass the matchers, a few shards each, where all of it lies in this thread; else none. It is
-   * opened at once, so that no table can move before.
+   * The shards needed for the matchers in groups of a few, if all are in this thread; otherwise none. They are opened
+   * at once, so that the table cannot change first.
    */
   parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
-    // Nobody would know when the last of them is read.
+    // The recorder could not tell when the last part was read.
     if (this.#calls !== undefined) return [];
     const assignment = narrowed(this.#replicas.assignment(), pinnedShards([matchers], this.#replicas));
     if (assignment.missing.length > 0 || assignment.scattered.length > 0 || assignment.isFrozen) return [];
@@ -74,7 +74,7 @@ export class FanOut {
     let mayBeNear = true;
     while (true) {
       signal.throwIfAborted();
-      // By one table both: with it the place of a target's series may be another.
+      // Both must use one table, since the shard of a target's series depends on it.
       const shards = pinnedShards(selections, this.#replicas);
       const chosen = this.#replicas.assignment(this.#silent, mayBeNear ? selections : undefined);
       const assignment = narrowed(chosen, shards);
@@ -90,7 +90,7 @@ export class FanOut {
         this.gaps.join(gaps);
         return done;
       } catch (error) {
-        // One node fewer each time: that ends by itself.
+        // Each retry excludes one more node, so the loop ends.
         if (error instanceof ReplicaAwayError) continue;
         if (!(error instanceof StaleTableError) || moves++ === tableMovesMax) throw error;
         await this.#replicas.newerTable(assignment.tableVersion, signal);
@@ -106,7 +106,7 @@ export class Attempt {
   readonly #gaps: Gaps;
   readonly #silent: Map<string, string>;
   readonly calls: NodeCalls | undefined;
-  /** What is read in this thread, where somebody wants to know. */
+  /** Records this thread's reads, for `explain` and `stats`. */
   readonly #reads: ShardReads | undefined;
 
   constructor(
@@ -133,7 +133,7 @@ export class Attempt {
     for (const at of sets) {
       const here = replicas.shardsOf(at);
       if (here.length === at.shards.length) near.push(at);
-      // The same list for every query as long as no table comes: what was found out of it stays known.
+      // Keeps the list's identity until the table changes, because caches are keyed by it.
       else if (here.length === 0) far.push(at);
       else {
         const own = new Set(here);
@@ -145,8 +145,8 @@ export class Attempt {
   }
 
   /**
-   * What `sets` have, a few shards each, where all lie whole in this thread; else none. That the table has not moved is seen to
-   * for each when it is read, or now where `isOpenedNow`.
+   * The shards of `sets` in groups of a few, if all are whole in this thread; otherwise none. Each group checks the
+   * table when it is read, or now if `isOpenedNow`.
    */
   partsNear(
     sets: readonly ShardsAt[],
@@ -166,7 +166,7 @@ export class Attempt {
     });
   }
 
-  /** Tells whoever wants to know what this thread has read of `sets` itself for `text`, and computed if there are `stats`. */
+  /** Records what this thread read of `sets` for `text`, and what it computed if there are `stats`. */
   tellNear(sets: readonly ShardsAt[], text: string, stats?: SampleStats): void {
     if (this.calls === undefined) return;
     const { near } = this.split(sets);
@@ -175,7 +175,7 @@ export class Attempt {
     if (first !== undefined) this.calls.addNear({ ...first, shards }, text, this.#reads?.list ?? [], stats);
   }
 
-  /** Of what lies in this thread. Throws StaleTableError when any of it has moved. */
+  /** Opens shards of this thread. Throws StaleTableError when any has moved. */
   open({ shards }: ShardsAt): OpenShards | undefined {
     return this.#replicas.near?.open(shards, this.assignment.tableVersion);
   }

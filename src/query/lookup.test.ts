@@ -74,7 +74,7 @@ test('a limit that one node alone exceeds tells so, too', async () => {
   assert.deepEqual([values, isCut], [['x'], true]);
 });
 
-test('exemplars of all nodes come by series, those that two holders have once', async () => {
+test('exemplars of all nodes are grouped by series, without duplicates', async () => {
   const anyOf = [[Matcher.create(MatchType.Equal, '__name__', 'up')]];
   const { series, warnings } = await findExemplars(cluster(), { ...everything, anyOf }, signal);
   assert.deepEqual(
@@ -112,7 +112,7 @@ test('a lookup names the node that did not answer', async () => {
   await assert.rejects(selectSeries(cluster(), request, little, signal), /more than 100 bytes of memory/);
 });
 
-test('joining holders is a union by time that moves bits, whoever comes first', () => {
+test('merging is a bit-exact union by time, in any order of nodes', () => {
   const column = (times: number[], values: number[]): SeriesColumns => ({
     labels: Labels.fromRecord({ a: 'b' }),
     timestamps: Float64Array.from(times),

@@ -65,7 +65,7 @@ export async function findSeries(
   return { ...cut(sorted, request), warnings };
 }
 
-/** Raw series of every holder, joined. Rejects with MemoryLimitError, too. */
+/** Raw series of all nodes, merged. May also reject with MemoryLimitError. */
 export async function selectSeries(
   replicas: Replicas,
   request: SelectRequest,

@@ -1,6 +1,6 @@
 /**
- * Joins series that several holders of a shard sent. A sample is (series, time, value) in a grow-only set, so the join is
- * a union; for the same time the first holder's value stands. Bits are moved, never numbers.
+ * Merges series that several nodes sent for one shard. Samples form a grow-only set, so the merge is a union; for
+ * equal timestamps the first node's value wins. Values are copied as bits.
  */
 import { assert } from '../base/index.ts';
 import type { FloatHistogram, SeriesColumns } from '../model/index.ts';

@@ -30,7 +30,7 @@ export class Gaps {
     return this.#byNode.size === 0 && !this.#isFrozen;
   }
 
-  /** True when something of the present may be missing, not only of the past. */
+  /** True when recent data may be missing, not only older data. */
   get isUnsettled(): boolean {
     return this.#isUnsettled;
   }
@@ -42,7 +42,7 @@ export class Gaps {
     else for (const shard of shards) known.shards.add(shard);
   }
 
-  /** Notes that nobody here can know what others have stored lately. */
+  /** Notes that this node has no quorum, so it cannot know what others stored recently. */
   addFrozen(): void {
     this.#isFrozen = true;
   }

@@ -1,4 +1,4 @@
-/** What each place did for a query, for `explain` and `stats`. */
+/** What each node did for a query, for `explain` and `stats`. */
 import type { Clock } from '../base/index.ts';
 import { compareBytes } from '../model/index.ts';
 import { decodePartial, type SampleStats } from '../promql/index.ts';
@@ -21,9 +21,9 @@ export interface NodeCall {
   readonly samples: number;
   /** Of all its workers together. */
   readonly workMs: number;
-  /** Of its answers; 0 where the asking thread did it. */
+  /** Of its responses; 0 for work in the coordinating thread. */
   readonly bytes: number;
-  /** Until they were here; 0 likewise. */
+  /** Until the responses arrived; 0 for work in the coordinating thread. */
   readonly ms: number;
   /** Those that were read. */
   readonly shards: readonly ShardRead[];
@@ -42,7 +42,7 @@ export class NodeCalls {
     return this.#calls.toSorted((a, b) => compareBytes(a.node, b.node) || compareBytes(a.expr, b.expr));
   }
 
-  /** Starts the time of one request for `text`; tell what was answered. */
+  /** Starts timing one request for `text`. Call the result with the responses. */
   begin(at: ShardsAt, kind: string, text: string): (answers: readonly Uint8Array[]) => void {
     const startMs = this.#clock.monotonicMs();
     return (answers) => {
@@ -58,7 +58,7 @@ export class NodeCalls {
     };
   }
 
-  /** For what the asking thread reads itself for one thing. */
+  /** Records the coordinating thread's own reads for one expression. */
   watchNear(): ShardReads {
     return new ShardReads(this.#clock);
   }

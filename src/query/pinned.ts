@@ -1,6 +1,6 @@
 /**
- * Selectors that name a target: where both job and instance must equal a text, all series that can pass lie in the shard
- * of that target, and no other one need be asked.
+ * Selectors that name a target: with equality matchers on both job and instance, all matching series are in that
+ * target's shard, so no other shard is read.
  */
 import { type Matcher, MatchType } from '../model/index.ts';
 import type { Assignment, Replicas, ShardsAt } from './replicas.ts';

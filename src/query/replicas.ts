@@ -1,6 +1,6 @@
 /**
- * The small interface through which a query reaches data: who holds which shard, and a call that has a node's workers
- * work on some of their shards. The composition room implements it over gRPC and threads; planner tests open no socket.
+ * The interface through which a query reaches data: which node has which shard, and a call that runs a payload on a
+ * node's workers. src/reads implements it over the peer channel; planner tests open no socket.
  */
 
 import type { Matcher, PastChangeList } from '../model/index.ts';
@@ -27,8 +27,8 @@ export interface ShardsAt {
 
 export interface AwayShards extends ShardsAt {
   /**
-   * True when the shards' present owner has had time to gather what is new: then only the past is missing, and what a
-   * rule asks of the present can be answered.
+   * True when the shards' present owner has had time to collect new samples. Only the past is missing then, so rules
+   * can be evaluated.
    */
   readonly isSettled: boolean;
 }
@@ -38,15 +38,15 @@ export interface Assignment {
   /** Shards that lie whole on one node: what is computed there is exact. */
   readonly whole: readonly ShardsAt[];
   /**
-   * Shards whose samples lie on several live nodes (data on the move): only raw series may be joined. Of two samples of a series
-   * for one time that of the place that comes first stands.
+   * Shards whose samples are on several live nodes during a move, so only raw series may be merged. For equal
+   * timestamps the first node wins.
    */
   readonly scattered: readonly ShardsAt[];
-  /** Shards of which a node that holds data is away. */
+  /** Shards for which a node with data is down. */
   readonly missing: readonly AwayShards[];
-  /** No majority is heard of: others may go by a newer table, and store what this one does not tell of. */
+  /** There is no quorum: other nodes may use a newer table and store data that this one does not list. */
   readonly isFrozen?: boolean;
-  /** Made for a small query, to have few nodes asked: others may be able to read what these can't. */
+  /** Chosen to involve few nodes in a small query. Other replicas may be able to read what these cannot. */
   readonly isNear?: boolean;
 }
 
@@ -54,7 +54,7 @@ export interface Assignment {
 export interface OpenShards extends Storage, LabelLists {
   /** What had to be left out of the answers until now. */
   readonly unreadable: Unreadable | undefined;
-  /** Of all that lies in this thread. */
+  /** Covers all shards of this thread. */
   readonly pastChanges: PastChangeList;
 }
 
@@ -76,7 +76,7 @@ export interface NearReplicas {
 export interface SeriesPlacement {
   /** Grows with every change of the rules. */
   readonly since: number;
-  /** By which series of some job are placed beside job and instance. Default none. */
+  /** The labels that place some job's series, besides job and instance. Default none. */
   readonly labels?: readonly string[];
   /** Jobs whose series may lie in several shards, as far as their samples are not newer than `mixedUntilMs`. */
   readonly mixed: readonly { readonly job: string; readonly mixedUntilMs: number }[];
@@ -95,11 +95,11 @@ export interface Replicas {
   /** Where the asking thread has shards. */
   readonly near?: NearReplicas | undefined;
   /**
-   * `silent` are nodes that did not answer the running query: where others will do they are not named. `selections` are what is to
-   * be read, if it may be `isNear`.
+   * `silent` nodes did not respond to the running query, and are left out where other replicas will do. With
+   * `selections`, the result may be `isNear`.
    */
   assignment(silent?: NodeSet, selections?: readonly (readonly Matcher[])[]): Assignment;
-  /** Where the series of a target are, whose instance is not empty. Undefined where that is not one shard; absent: nobody knows. */
+  /** The shard of a target with a non-empty instance. Undefined if its series span several; absent if unknown. */
   shardOfTarget?(job: string, instance: string): number | undefined;
   /** Absent: every series lies in one shard. */
   placement?(): SeriesPlacement;
@@ -114,8 +114,8 @@ export interface Replicas {
     signal: AbortSignal,
   ): Promise<readonly Uint8Array[]>;
   /**
-   * Notes that a node does not answer, so that queries ask others for a while. Whether any that is not `silent` can answer for some of these
-   * shards. Absent where there are no others.
+   * Notes that a node does not respond, so that queries avoid it for a while. Returns whether a node that is not
+   * `silent` has some of these shards. Absent without replicas.
    */
   avoid?(at: ShardsAt, silent: NodeSet): boolean;
   /** Resolves when a table newer than `version` is known here, or after a short while. */

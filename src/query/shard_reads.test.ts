@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { linesOf } from './shard_reads.ts';
 
-test('of many shards those are shown of which most was read, and the others together', () => {
+test('the most-read shards are listed, and the rest are summed', () => {
   const read = (shard: number, samples: number) => ({ shard, series: 1, samples, ms: 0.5 });
   assert.deepEqual(linesOf([]), []);
   assert.deepEqual(linesOf([read(1, 10), read(2, 20)]), [

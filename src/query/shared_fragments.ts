@@ -1,4 +1,4 @@
-/** Computes a part once that stands in a query several times, as in `sum(x) / (sum(x) + sum(y))`. */
+/** Computes a subexpression once if it occurs several times, as in `sum(x) / (sum(x) + sum(y))`. */
 import { decodePartial, encodePartial, type Fragment, type PartialAggregate } from '../promql/index.ts';
 
 /** Inside a subquery the same text has other steps. */
@@ -6,7 +6,7 @@ const keyOf = ({ text, startMs, endMs, stepMs, histogramUse }: Fragment): string
   `${startMs} ${endMs} ${stepMs} ${histogramUse} ${text}`;
 
 export class SharedFragments {
-  /** Of those that stand there more than once: what they gave, as bytes, since finishing it uses it up. */
+  /** The results of repeated fragments, encoded because finishing a result consumes it. */
   readonly #shared = new Map<string, Promise<Uint8Array> | undefined>();
 
   constructor(fragments: readonly Fragment[]) {

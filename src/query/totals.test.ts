@@ -27,7 +27,7 @@ async function sumAt(cluster: MemoryCluster, external?: ExternalSeries): Promise
   return [...value.values];
 }
 
-test('a series is not summed up at one of several places that have its samples', async () => {
+test('totals are not used for a series whose samples are on several nodes', async () => {
   assert.deepEqual(await sumAt(new MemoryCluster([new Map([['a', older]])])), [7]);
 
   const duringHandoff = new MemoryCluster([new Map(Object.entries({ a: older, b: newer }))]);

@@ -1,6 +1,6 @@
 /**
- * Which selections may be computed where their series lie, or shard by shard. That needs every series whole in one shard, which
- * those of a job are not whose placement rules have changed, as far as samples are read that are older than the change.
+ * Decides which selections may be evaluated on their nodes, or shard by shard. Every series must be whole in one
+ * shard, which does not hold for a job's samples from before a change of its placement rules.
  */
 
 import type { Matcher } from '../model/index.ts';
@@ -15,7 +15,7 @@ class SeenError extends Error {}
 /** Whether all series that pass the matchers lie whole in one shard each, as far as the query reads them. */
 export type LiesWhole = (matchers: readonly Matcher[]) => boolean;
 
-/** `options` and `range` are those of the query. Never rejects: what is wrong with a query is for its evaluation to tell. */
+/** `options` and `range` are those of the query. Never rejects: the evaluation reports errors in the query. */
 export async function wholeSelections(
   engine: Engine,
   expr: Expr,

@@ -1,4 +1,4 @@
-/** What this worker does over its shards for queries that others coordinate: other workers of the node, and other nodes. */
+/** Runs parts of queries over this worker's shards, for coordinators in other workers and nodes. */
 import { type Clock, CodedError, errorText, type Logger, Pace } from '../base/index.ts';
 import type { Engine, Storage } from '../promql/index.ts';
 import {
@@ -67,7 +67,7 @@ export class Executions {
     throw new CodedError('too_large', `a result of ${answer.length} bytes is too large for a worker stream`);
   }
 
-  /** What goes wrong is in the answer. */
+  /** Errors are encoded in the result. */
   #run(request: ShardsRequest, deadlineMs: number, abort: AbortController): Promise<Uint8Array<ArrayBuffer>> {
     return isBatch(request.payload)
       ? this.#runBatch(request, deadlineMs, abort).catch(errorAnswer)
@@ -113,7 +113,7 @@ export class Executions {
       },
       shards: own,
       checkTable: (version: number): void => {
-        // Nor whether what is here is all that whoever asks takes it for.
+        // Without a table, this worker cannot tell whether its data is complete.
         if (view.table.version === 0) throw noTableError();
         view.checkFresh(version, shards);
       },
@@ -125,7 +125,7 @@ export class Executions {
     const { placedSince, table } = view;
     try {
       const part = await execute(payload, context, abort.signal);
-      // The shards were not read at one moment: a series that has another place since may have been seen in both.
+      // The shards were not read at one instant, so a series that moved to another shard may have been seen in both.
       if (view.placedSince !== placedSince) throw new StaleTableError(table.version, view.table.version);
       return okAnswer(part, own.unreadable, reads?.list);
     } catch (error) {

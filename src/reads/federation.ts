@@ -9,7 +9,10 @@ import type { FederateOutcome, FederateSpec } from '../shards/index.ts';
 const deadlineMs = 60_000;
 const encoder = new TextEncoder();
 
-/** Never rejects. What a node that is away has is missing, and counted as a warning. Each selector's samples may take `memoryMax` bytes. */
+/**
+ * Never rejects. Data of a node that is down is missing and counted as a warning. Each selector's samples may take
+ * `memoryMax` bytes.
+ */
 export async function federate(
   { selectors, format, externalLabels, nowMs, lookbackMs }: FederateSpec,
   replicasFor: (deadlineMs: number) => Replicas,
@@ -52,7 +55,7 @@ export async function federate(
   }
 }
 
-/** A series that several selectors mean once, all sorted by labels. */
+/** Deduplicates series that match several selectors, and sorts by labels. */
 function distinct(found: readonly (readonly SeriesColumns[])[]): readonly SeriesColumns[] {
   const [only] = found;
   if (found.length === 1 && only !== undefined) return only;

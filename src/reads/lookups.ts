@@ -157,7 +157,7 @@ function joined(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   return whole;
 }
 
-/** Throws IncompleteAnswerError for who wants all or nothing. */
+/** Throws IncompleteAnswerError if partial responses are not allowed. */
 function warningsOf(
   found: { readonly warnings: readonly string[]; readonly isCut?: boolean },
   { partialResponse }: LookupSpec,

@@ -33,7 +33,7 @@ export interface QuerySpec {
   readonly traceparent?: string;
   /** How long it waited for its turn. */
   readonly queueSeconds?: number;
-  /** The shard table may be an old one, by which data is missed: the answer says so. */
+  /** The shard table may be stale, so the result warns that data may be missing. */
   readonly isTableOld?: boolean;
 }
 

@@ -150,7 +150,7 @@ export class Queries {
     };
     const selections = external === undefined ? this.#rememberedSelections(spec) : undefined;
     if (selections === undefined) return evaluate(startMs);
-    // What was read at one place may be known at another a moment later: who remembers must ask the same ones.
+    // Replicas learn of a change at different times, so the cache must ask the same replicas that were read.
     const { isNear = false } = replicas.assignment(undefined, selections);
     return this.#cache.run(
       { key: `${isNear} ${lookbackMs} ${subqueryStepMs} ${expr}`, startMs, endMs, stepMs },
@@ -159,7 +159,7 @@ export class Queries {
     );
   }
 
-  /** What a query reads whose steps may be remembered. */
+  /** The selections of a query whose steps may be cached. */
   #rememberedSelections(spec: QuerySpec): (readonly Matcher[])[] | undefined {
     // Statistics are about what was done for this answer.
     if (spec.instant || spec.isFresh || spec.explains || spec.stats !== undefined || !this.#cache.isOn)

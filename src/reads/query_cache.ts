@@ -1,4 +1,4 @@
-/** This worker's share of the steps of range queries that a node remembers, and what it counts of them. */
+/** This worker's share of the node's range query cache, and its metrics. */
 
 import { type Clock, Counter, Gauge, type Registry } from '../base/index.ts';
 import { RangeCache } from '../query/index.ts';

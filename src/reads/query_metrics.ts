@@ -44,7 +44,7 @@ export class QueryMetrics {
     });
   }
 
-  /** A query that was evaluated. */
+  /** Records an evaluated query. */
   evaluated({ timings, samples }: StatsJson): void {
     this.samples.inc(samples.totalQueryableSamples);
     this.#durations.of('queue_time').observe(timings.execQueueTime);

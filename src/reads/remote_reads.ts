@@ -131,7 +131,7 @@ export class RemoteReads {
   }
 }
 
-/** The other one: it would take too much memory. */
+/** The second code means that the memory limit was exceeded. */
 const badCodes: readonly string[] = ['bad_regex', 'execution'];
 
 function refusalOf(error: unknown): RemoteReadStart {

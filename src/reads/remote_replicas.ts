@@ -52,7 +52,7 @@ class OwnShards implements NearReplicas {
   }
 }
 
-/** What there is to know of the query that asks; absent where no query does. */
+/** Details of the requesting query; absent for other reads. */
 export type AskingQuery = Partial<
   Pick<QuerySpec, 'traceparent' | 'isTableOld' | 'startMs' | 'endMs' | 'stepMs' | 'limits'>
 > & {
@@ -120,7 +120,7 @@ export class RemoteReplicas implements Replicas {
     return this.#isSmall(near, selections) ? near : this.#view.assignment;
   }
 
-  /** By what of it is in this thread: targets are spread evenly over the shards. */
+  /** Estimated from this thread's shards, since targets are spread evenly. */
   #isSmall(near: Assignment, selections: readonly (readonly Matcher[])[] | undefined): boolean {
     if (selections === undefined) return false;
     if (this.#query.isSmall === true) return true;

@@ -1,5 +1,4 @@
-// The remote room's part of prometheus.yml: where samples are sent to (`remote_write`) and read from
-// (`remote_read`).
+// The `remote_write` and `remote_read` sections of prometheus.yml.
 import {
   decode,
   type HttpClientConfig,
@@ -47,7 +46,7 @@ export interface AzureAdConfig {
     | undefined;
   readonly sdk: { readonly tenantId: string } | undefined;
   readonly cloud: string;
-  /** Empty: that of Azure Monitor in the cloud. */
+  /** Empty: the Azure Monitor scope of the cloud. */
   readonly scope: string;
 }
 

@@ -18,7 +18,7 @@ const scratchBytesMax = 4 * 1024 * 1024;
 export interface RemoteWriteOptions {
   /** Bytes of the uncompressed request. */
   readonly sizeMax: number;
-  /** Any number that senders can't guess. */
+  /** A number that senders cannot guess. */
   readonly hashSeed: number;
 }
 
@@ -71,7 +71,7 @@ export class RemoteWriteDecoder {
     return this.#assembly.finish();
   }
 
-  /** The batch is stored, or given up. `isHeld`: somebody may still read its columns. */
+  /** Called once the batch is stored or abandoned. `isHeld`: its columns may still be read. */
   settled(batch: WriteBatch, isHeld: boolean): void {
     this.#assembly.settled(batch, isHeld);
   }
@@ -102,7 +102,7 @@ export class RemoteWriteDecoder {
       if (tag === seriesSample) assembly.readSample(reader, reader.window(end));
       else if (tag === seriesLabel && reader.at <= labelsEnd) this.#readLabel(reader.window(end));
       else if (tag === seriesLabel) {
-        // They are read anew when all else is known.
+        // The labels are read again after the other fields.
         isWhole = false;
         reader.skip(tag, end);
       } else if (tag === seriesHistogram) assembly.readHistogram(reader, reader.window(end));
@@ -113,7 +113,7 @@ export class RemoteWriteDecoder {
     else this.#keepNew(start, isWhole ? labelsEnd : -1, end, firstSample);
   }
 
-  /** Where the fields end that a series begins with, as long as they are labels. */
+  /** The end of the label fields at the start of a series. */
   #labelsEnd(start: number, end: number): number {
     const reader = this.#reader;
     const { bytes } = reader;
@@ -125,7 +125,7 @@ export class RemoteWriteDecoder {
     return reader.at;
   }
 
-  /** `labelsEnd` is negative when labels came behind other fields: such a spelling is not worth remembering. */
+  /** `labelsEnd` is negative when labels follow other fields. Such an encoding is not cached. */
   #keepNew(start: number, labelsEnd: number, end: number, firstSample: number): void {
     const { known } = this.#assembly;
     if (labelsEnd < 0) this.#readLabelsAnew(start, end);
@@ -137,7 +137,7 @@ export class RemoteWriteDecoder {
     else this.#assembly.keepSeries(known.add(this.#reader.bytes, start, labelsEnd, labels), firstSample);
   }
 
-  /** Those before the others may have been passed over as known. */
+  /** The leading labels may have been skipped as a cache hit. */
   #readLabelsAnew(start: number, end: number): void {
     const reader = this.#reader;
     this.#beginLabels(start);

@@ -40,7 +40,7 @@ const metadataHelp = 0x18;
 const metadataUnit = 0x20;
 
 export interface RemoteWrite2Options extends RemoteWriteOptions {
-  /** A sample of value 0 is stored where a series says that it began to count (created-timestamp-zero-ingestion). */
+  /** Stores a sample of value 0 at a series' created timestamp (created-timestamp-zero-ingestion). */
   readonly zeroSamples?: boolean;
 }
 
@@ -57,9 +57,9 @@ export class RemoteWrite2Decoder {
   #refView = new DataView(this.#refs.buffer);
   #refCount = 0;
   #refFault: string | undefined;
-  /** By series: what was last said of its metric, so that it is not passed on again; see `metadataMark`. */
+  /** The last metadata of each series, so that it is not passed on again; see `metadataMark`. */
   #saidOf = new Float64Array(refsCountMin);
-  /** Of the series being read; 0 when it says nothing. */
+  /** The metadata mark of the current series; 0 when it has no metadata. */
   #metadataMark = 0;
 
   constructor(options: RemoteWrite2Options) {
@@ -88,12 +88,12 @@ export class RemoteWrite2Decoder {
     return this.#assembly.finish();
   }
 
-  /** The batch is stored, or given up. `isHeld`: somebody may still read its columns. */
+  /** Called once the batch is stored or abandoned. `isHeld`: its columns may still be read. */
   settled(batch: WriteBatch, isHeld: boolean): void {
     this.#assembly.settled(batch, isHeld);
   }
 
-  /** Series are known by numbers of symbols, so neither is remembered without the other. */
+  /** Series are keyed by symbol numbers, so both caches are cleared together. */
   #forget(): void {
     this.#assembly.forget();
     this.#symbols = new SymbolCache(this.#options.hashSeed);
@@ -139,7 +139,7 @@ export class RemoteWrite2Decoder {
     this.#finishSeries(firstSample);
   }
 
-  /** Looks ahead for the time when the series began to count; 0 when it says none. */
+  /** Looks ahead for the series' created timestamp; 0 when it has none. */
   #createdMs(end: number): number {
     const reader = this.#reader;
     const start = reader.at;
@@ -153,7 +153,7 @@ export class RemoteWrite2Decoder {
     return createdMs;
   }
 
-  /** Before the sample that comes next, if that is later. */
+  /** Adds the zero sample before the next sample, if that one is later. */
   #addZeroSample(createdMs: number, sampleEnd: number): void {
     const reader = this.#reader;
     const start = reader.at;
@@ -281,7 +281,7 @@ export class RemoteWrite2Decoder {
     this.#metadataMark = metadataMark(type, this.#symbols.number(help), this.#symbols.number(unit));
   }
 
-  /** What is said of a metric again and again is passed on once. */
+  /** Repeated metadata is passed on once. */
   #keepMetadata(series: number, mark: number): void {
     if (series >= this.#saidOf.length) {
       const longer = new Float64Array(Math.max(series + 1, this.#saidOf.length * 2));
@@ -302,10 +302,10 @@ export class RemoteWrite2Decoder {
 }
 
 const typesMax = 8;
-/** More than there are numbers of symbols at a time. */
+/** Larger than any symbol number. */
 const numbersMax = 2 ** 22;
 
-/** Type, number of the help, number of the unit in one; 0 when one of them is not there. */
+/** Packs the type and the symbol numbers of help and unit into one number; 0 when one of them is missing. */
 function metadataMark(type: number, help: number, unit: number): number {
   if (help < 0 || unit < 0) return 0;
   return (type < typesMax ? type : 0) + typesMax * (help + numbersMax * (unit + 1));

@@ -14,8 +14,8 @@ export const remoteErrorCodes = {
   message: 'message_malformed',
   /** Larger than this server takes. */
   tooLarge: 'request_too_large',
-  /** A remote read client takes none of the answers that there are. */
+  /** A remote read client accepts none of the supported response types. */
   responseType: 'response_type',
-  /** The answer of a remote read query has more samples than it may have. */
+  /** The result of a remote read query exceeds the sample limit. */
   sampleLimit: 'sample_limit',
 } as const;

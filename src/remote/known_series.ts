@@ -1,6 +1,6 @@
 /**
- * The series that senders have named before, found by the raw bytes of their labels, so that a series that comes again
- * costs one comparison, or else one hash and one comparison, and no text. Several spellings may mean one label set.
+ * A cache of series, keyed by the raw bytes of their labels, so that a repeated series costs one comparison (or one
+ * hash and one comparison) and no string. Several encodings ("spellings") may mean the same label set.
  */
 import {
   ByteTable,
@@ -60,7 +60,7 @@ export class KnownSeries implements RosterOwner {
     this.#request++;
   }
 
-  /** Where the running request's batch holds the series: `next` when it comes for the first time. */
+  /** The series' index in the current request's batch: `next` when it occurs for the first time. */
   placeIn(series: number, next: number): number {
     if (this.#placeRequest[series] === this.#request) return this.#place[series] as number;
     this.#placeRequest[series] = this.#request;
@@ -69,8 +69,8 @@ export class KnownSeries implements RosterOwner {
   }
 
   /**
-   * Guesses the spelling at `at`: where it ends if it is the one that was first seen after the one found last, since
-   * senders keep their order, otherwise -1. `take` says that the guess was right.
+   * Senders keep their series order, so this guesses that the spelling at `at` is the successor of the last one
+   * found. Returns its end, or -1 for a wrong guess. `take` confirms the guess.
    */
   guessEnd(body: DataView, at: number): number {
     return this.#keys.size === 0 ? -1 : this.#keys.matchEndIn(this.#next(), body, at);

@@ -1,2 +1,2 @@
-/** Two thousand lines in each thread that most nodes never run: loaded with the first request. */
+/** The OTLP code is large and most nodes never run it, so it is loaded with the first request. */
 export const loadOtlp = (): Promise<typeof import('./otlp/receive.ts')> => import('./otlp/receive.ts');

@@ -1,4 +1,4 @@
-/** What is counted about remote write requests, by Prometheus' own names where it has them. */
+/** Metrics of the remote write receiver, under Prometheus' names where it has them. */
 import { Counter, type Registry } from '../base/index.ts';
 
 export interface RemoteWriteMetrics {

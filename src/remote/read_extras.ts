@@ -30,7 +30,7 @@ export interface ReadExemplar {
   /** Name, value, name, value...; undefined when one is not UTF-8. */
   readonly pairs: readonly string[] | undefined;
   readonly value: number;
-  /** May be beyond what is exact. */
+  /** May exceed the safe integer range. */
   readonly timestampMs: number;
 }
 

@@ -17,7 +17,7 @@ import { histogramTags, readSpan } from './histogram_fields.ts';
 import { knownFields } from './known_fields.ts';
 import type { ProtoReader } from './proto_reader.ts';
 
-/** Of one side, and of spans and custom bounds; far above what any client library makes. */
+/** Limit of the buckets of one sign, of spans and of custom bounds; far above what any client library produces. */
 const bucketsMax = 65_536;
 const [staleLow, staleHigh] = staleNaNWords;
 const varintType = 0;
@@ -32,7 +32,7 @@ const hints: readonly CounterResetHint[] = [
 ];
 
 export interface ReadHistogram {
-  /** May be beyond what is exact. */
+  /** May exceed the safe integer range. */
   readonly timestampMs: number;
   /** Throws HistogramError. */
   build(): FloatHistogram;

@@ -11,7 +11,7 @@ import { encodeRemoteWrite, encodeWriteRequest } from './testing/encode_write.ts
 import type { DecodedRemoteWrite } from './write_assembly.ts';
 
 const options = { sizeMax: 1 << 20, hashSeed: 1 };
-/** By a decoder that has seen nothing before. */
+/** Decodes with an empty cache. */
 const decodeWriteRequest = (bytes: Uint8Array): DecodedRemoteWrite =>
   new RemoteWriteDecoder(options).decodeRequest(bytes);
 
@@ -353,7 +353,7 @@ test('columns are used again when a batch is settled, and not while it is held',
   assert.deepEqual([...first.values], [0, 1]);
 });
 
-test('a decoder with a memory decodes whatever comes as one without', () => {
+test('a decoder with a warm cache gives the same results as a new one', () => {
   const name = fc.constantFrom('a', 'b', 'c', '', 'ab');
   const pair = fc.tuple(fc.constantFrom('__name__', 'x', 'y', 'x'), name);
   const series = fc.record({ labels: fc.array(pair, { maxLength: 3 }) });

@@ -1,3 +1,3 @@
-// What is configured and negotiated without a body being read: for a thread that reads none.
+// Configuration and content negotiation, for threads that decode no request bodies.
 export * from './config.ts';
 export { type FederateFormat, federateContentType, negotiateFederateFormat } from './federate/format.ts';

@@ -8,7 +8,7 @@ import { RemoteRequestError, remoteErrorCodes } from './errors.ts';
 /** The densest element is a 3-byte copy of 64 bytes; a body that announces more than this ratio lies. */
 const expansionMax = 22;
 const sizeVarintBytesMax = 5;
-/** Of a copy of 64 bytes with an offset of two. */
+/** The tag of a 64-byte copy with a two-byte offset. */
 const longestCopyTag = 0xfe;
 /** From here on one call beats a loop. */
 const longCopyBytes = 128;
@@ -100,7 +100,7 @@ function readSize(input: Uint8Array): { size: number; bytes: number } {
   throw corrupt('its length exceeds 32 bits');
 }
 
-/** What most copies have. */
+/** Most copies have a two-byte offset. */
 function readTwo(input: Uint8Array, at: number): number {
   if (at + 2 > input.length) throw corrupt('it ends within an element');
   return (input[at] as number) | ((input[at + 1] as number) << 8);
@@ -116,7 +116,7 @@ function readUint(input: Uint8Array, at: number, count: number): number {
 
 /** Below this length a loop beats a call. */
 const loopBytesMax = 64;
-/** Moved at a time, as BigInts that never become objects. What the last one moves too much is written over by what follows. */
+/** Bytes moved at a time, as BigInts that are never allocated. Later output overwrites any excess of the last move. */
 const wordBytes = 8;
 
 function moveLiteral(input: DataView, from: number, output: DataView, to: number, length: number): void {

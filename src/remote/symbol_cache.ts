@@ -7,9 +7,9 @@ import { ByteTable } from '../model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from './errors.ts';
 import type { ProtoReader } from './proto_reader.ts';
 
-/** Of one request; each takes four bytes here and at least two on the wire. */
+/** Limit of the symbols in one request; each takes four bytes here and at least two on the wire. */
 const requestSymbolsMax = 2_000_000;
-/** Symbols that are remembered; beyond that it starts afresh. */
+/** Limit of cached symbols; beyond it the cache is cleared. */
 const symbolsMax = 1_000_000;
 const symbolBytesMax = 128 * 1024 * 1024;
 const symbolCountMin = 256;
@@ -18,9 +18,9 @@ const fatalUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export class SymbolCache {
   readonly #keys: ByteTable;
-  /** By number: the text, null when it is not UTF-8, undefined until somebody asks. */
+  /** By symbol number: the text, null when it is not UTF-8, undefined until it is first needed. */
   readonly #texts: (string | null | undefined)[] = [];
-  /** By place in the running request: the number. */
+  /** The symbol number for each index of the current request. */
   #numbers = new Int32Array(symbolCountMin);
   #count = 0;
   /** The symbol found last; senders keep their order. */
@@ -65,7 +65,7 @@ export class SymbolCache {
     return this.#last;
   }
 
-  /** The number of the symbol at a place of the request; -1 when there is none. */
+  /** The number of the symbol at an index of the request; -1 when there is none. */
   number(place: number): number {
     return place < this.#count ? (this.#numbers[place] as number) : -1;
   }

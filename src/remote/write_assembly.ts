@@ -1,7 +1,7 @@
 /**
- * The batch that a remote write request becomes, whichever protocol it speaks: samples go straight into columns, series
- * are those that senders have named before wherever possible, what breaks the rules is counted and the first of it told.
- * The memory of what was named belongs to one spelling, so each protocol's decoder has an assembly of its own.
+ * Assembles the batch of a remote write request of either protocol. Samples go straight into columns, and series come
+ * from a cache where possible. Invalid data is counted, and the first error is reported. The cache depends on the
+ * encoding, so each protocol's decoder has its own assembly.
  */
 
 import {
@@ -30,7 +30,7 @@ import { readRemoteHistogram } from './read_histogram.ts';
 const requestSamplesMax = 4_000_000;
 /** Histograms, exemplars and metadata of one request together: each is an object, and two bytes may be one. */
 const requestObjectsMax = 500_000;
-/** Series, and spellings of series, that are remembered; beyond that it starts afresh. */
+/** Limit of cached series and of their encodings; beyond it the cache is cleared. */
 const seriesMax = 500_000;
 const spellingBytesMax = 128 * 1024 * 1024;
 /** Requests whose series are remembered together. */
@@ -48,11 +48,14 @@ export interface DecodedRemoteWrite {
   /** Samples that were refused here, with `firstError` telling why. */
   readonly rejected: number;
   readonly firstError?: string;
-  /** Positions of samples that stand for the beginning of a counter: nobody has sent them, nobody misses them. */
+  /**
+   * Positions of the zero samples at created timestamps. The sender did not send them, so their rejection is not an
+   * error.
+   */
   readonly zeroSamplesAt?: readonly number[];
 }
 
-/** What senders have sent before, until there is too much of it. */
+/** The cache of series from earlier requests, up to a size limit. */
 class SeriesMemory {
   readonly known: KnownSeries;
   readonly roster: RosterBuilder;
@@ -90,7 +93,7 @@ class SeriesMemory {
 export class WriteAssembly {
   readonly columns: BatchColumns = new BatchColumns(lentBatchesMax);
   readonly #seed: number;
-  /** Whose series the batches have that are out. */
+  /** The origin of the series of each batch that is in use. */
   readonly #origins = new WeakMap<
     WriteBatch,
     { readonly memory: SeriesMemory; readonly roster: BatchRoster }
@@ -99,7 +102,7 @@ export class WriteAssembly {
   #exemplars: BatchExemplar[] = [];
   #metadata: BatchMetadata[] = [];
   #zeroSamplesAt: number[] = [];
-  /** Of the series being read. */
+  /** The exemplars of the current series. */
   #seriesExemplars: Omit<BatchExemplar, 'ref'>[] = [];
   #objects = 0;
   #rejected = 0;
@@ -114,7 +117,7 @@ export class WriteAssembly {
     return this.#memory.known;
   }
 
-  /** There is too much to remember: see `forget`. */
+  /** The cache has reached its limit; see `forget`. */
   get isFull(): boolean {
     return this.#memory.isFull;
   }
@@ -158,7 +161,7 @@ export class WriteAssembly {
     };
   }
 
-  /** The batch is stored, or given up. `isHeld`: somebody may still read its columns. */
+  /** Called once the batch is stored or abandoned. `isHeld`: its columns may still be read. */
   settled(batch: WriteBatch, isHeld: boolean): void {
     const origin = this.#origins.get(batch);
     if (origin !== undefined) noteStoreRefs(origin.roster, origin.memory.known);
@@ -191,7 +194,7 @@ export class WriteAssembly {
     this.#firstError ??= `${fault}: ${labels.toString()}`;
   }
 
-  /** One sample, or what can't be placed anywhere. */
+  /** Refuses one sample, or data that belongs to no series. */
   refuse(reason: string): void {
     this.#rejected++;
     this.#firstError ??= reason;
@@ -220,7 +223,7 @@ export class WriteAssembly {
     else this.columns.setWords(this.#addSample(timestampMs), valueLow, valueHigh);
   }
 
-  /** A sample of value 0 at the time when the series began to count, if `beforeMs` is later. */
+  /** Adds a sample of value 0 at the created timestamp, if `beforeMs` is later. */
   addZeroSample(createdMs: number, beforeMs: number): void {
     if (!Number.isSafeInteger(createdMs) || createdMs >= beforeMs) return;
     const at = this.#addSample(createdMs);
@@ -257,7 +260,7 @@ export class WriteAssembly {
     this.columns.setHistogram(this.#zeroSamplesAt.at(-1) as number, zero);
   }
 
-  /** One that can't be stored is left out: exemplars never fail a request, as with Prometheus. */
+  /** An exemplar that cannot be stored is dropped: as in Prometheus, exemplars never fail a request. */
   addExemplar(exemplar: Omit<BatchExemplar, 'ref'>): void {
     if (Number.isSafeInteger(exemplar.timestampMs)) this.#seriesExemplars.push(exemplar);
   }
@@ -275,7 +278,7 @@ export class WriteAssembly {
 
   #addSample(timestampMs: number): number {
     if (this.columns.count >= requestSamplesMax) throw tooMany(requestSamplesMax, 'samples');
-    // The series is known only behind its samples.
+    // The series is only known after its samples have been read.
     return this.columns.add(0, timestampMs);
   }
 }
@@ -285,8 +288,8 @@ function tooMany(max: number, what: string): RemoteRequestError {
 }
 
 /**
- * A series' labels as the sender names them, sorted as he should have done and Prometheus does for those that have not. Empty
- * values are no labels. `fault` is what was wrong with them before; it stands.
+ * Sorts a series' labels, as Prometheus does for senders that do not. Labels with empty values are dropped. `fault`
+ * is an earlier error, which takes precedence.
  */
 export function sortedLabels(
   pairs: [name: string, value: string][],

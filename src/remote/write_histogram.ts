@@ -3,7 +3,7 @@ import { deltasFromCounts, type FloatHistogram, type Span, staleNaNWords } from 
 import { histogramTags, writeSpans } from './histogram_fields.ts';
 import type { ProtoWriter } from './proto_writer.ts';
 
-/** Whether all counts are such as integers on the wire can be. */
+/** Whether all counts fit the integer fields of the message. */
 export function hasIntegerCounts(histogram: FloatHistogram): boolean {
   const { isInteger, count, zeroCount, positiveBuckets, negativeBuckets } = histogram;
   const isWhole = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;

@@ -5,7 +5,7 @@ import { ClusterView } from '../shards/index.ts';
 import type { ShardStore } from '../tsdb/index.ts';
 import { Absences } from './absences.ts';
 
-/** Node a with shard 0, whose log grows by ten records a second. */
+/** Node a with shard 0, whose WAL grows by ten records a second. */
 class World {
   readonly clock = new VirtualClock();
   readonly view = new ClusterView('a', 1, this.clock);
@@ -43,7 +43,7 @@ class World {
   }
 }
 
-test('a node that left lacks what was logged since half a minute before, or what it never confirmed', () => {
+test('a replica that left lacks the records of the last 30 seconds before, and any it never confirmed', () => {
   const world = new World();
   world.pass(300);
   assert.equal(world.since, undefined);
@@ -62,7 +62,7 @@ test('a node that left lacks what was logged since half a minute before, or what
   assert.equal(unconfirmed.since, 2000);
 });
 
-test('of who left before there is half a minute of memory nothing is known, unless the log began with it', () => {
+test('the position of a replica that left within the first 30 seconds is unknown, unless the WAL was empty', () => {
   const late = new World();
   late.pass(20);
   late.table(['a']);
@@ -73,10 +73,10 @@ test('of who left before there is half a minute of memory nothing is known, unle
   assert.equal(fresh.since, 0);
 });
 
-test('who has lost its disk, or may have deleted its copy, lacks everything', () => {
+test('a replica that lost its disk, or may have deleted its data, lacks everything', () => {
   const world = new World();
   world.pass(300);
-  // It is back before the table has it out.
+  // It is back before the table removes it.
   world.disk = 2;
   world.table(['a', 'b']);
   world.table(['a']);
@@ -90,7 +90,7 @@ test('who has lost its disk, or may have deleted its copy, lacks everything', ()
   assert.equal(released.since, undefined);
 });
 
-test('a node that is not in sync itself knows nothing of others', () => {
+test('a node that is not in sync itself tracks no positions', () => {
   const world = new World();
   world.pass(300);
   world.table(['a']);
@@ -99,7 +99,7 @@ test('a node that is not in sync itself knows nothing of others', () => {
   assert.equal(world.since, undefined);
 });
 
-test('who is in sync by a table from before a split, or for a moment, still lacks what it missed', () => {
+test('a replica listed as in sync by a table from before a partition, or only briefly, still lacks what it missed', () => {
   const world = new World();
   world.pass(300);
   world.unlisted = ['a'];

@@ -1,12 +1,15 @@
 /**
- * What replicas lack that were in sync and are not any more. Whoever is in sync has a log with all that was acknowledged: it notes
- * where that log was shortly before another left, so that as owner it can send what has come since in place of the whole shard. In
- * memory only.
+ * Tracks the WAL position of replicas that left the in-sync set. Every in-sync replica notes where its own WAL was
+ * shortly before another left, so that as owner it can send the records since then instead of the whole shard. Kept
+ * in memory only.
  */
 import type { Clock, Timer } from '../base/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 
-/** What was not acknowledged yet when a node stopped answering may be so much older than the table in which it has left. */
+/**
+ * A record that was unacknowledged when a node stopped responding may be this much older than the table that removed
+ * the node.
+ */
 const marginMs = 30_000;
 const lookMs = 10_000;
 
@@ -16,20 +19,20 @@ interface Moment {
 }
 
 interface Absence {
-  /** The node has all records of this node's log up to here; undefined: nobody knows what it has. */
+  /** The node has all records of this node's WAL up to here; undefined if that is unknown. */
   sequence: number | undefined;
   readonly disk: number;
-  /** Since when the table has it in sync again. */
+  /** Since when the table lists it as in sync again. */
   backSinceMs: number | undefined;
 }
 
 interface Shard {
-  /** Of the log, in the order of time: the first is the newest that is older than the margin, if there is one. */
+  /** WAL positions, oldest first. The first is the newest one older than the margin, if there is one. */
   moments: readonly Moment[];
-  /** Who is in sync, and with which disk they came to be. */
+  /** The in-sync replicas, each with the disk it had when it joined. */
   inSync: ReadonlyMap<string, number>;
   readonly absent: Map<string, Absence>;
-  /** Of these it is not known any more what they have. */
+  /** Replicas whose position must not be trusted. */
   readonly distrusted: Set<string>;
 }
 
@@ -51,33 +54,33 @@ export class Absences {
   }
 
   /**
-   * Follows the table. `storedThrough` says up to which record of its log this node knows, as owner, that another has everything;
-   * undefined when it knows nothing of it.
+   * Applies the current table. `storedThrough` returns the last record that this node, as owner, knows another to
+   * have; undefined if unknown.
    */
   follow(storedThrough: (shard: number, node: string) => number | undefined): void {
     for (const shard of this.#hosted.hosted) this.#follow(shard, (node) => storedThrough(shard, node));
     this.#look();
   }
 
-  /** The record of this node's log up to which the node has everything; undefined when that is not known. */
+  /** The record of this node's WAL up to which the node has everything; undefined if unknown. */
   missedSince(shard: number, node: string): number | undefined {
     const absence = this.#shards.get(shard)?.absent.get(node);
-    // Who comes back with another disk has nothing.
+    // A node that returns with another disk has nothing.
     return absence?.disk === this.#view.diskOf(node) ? absence?.sequence : undefined;
   }
 
-  /** The node has got the records up to that one. */
+  /** The node has stored the records up to `sequence`. */
   caughtUp(shard: number, node: string, sequence: number): void {
     const absence = this.#shards.get(shard)?.absent.get(node);
     if (absence !== undefined) absence.sequence = sequence;
   }
 
-  /** The records since are not to be had, or can't be read there. */
+  /** The missed records are no longer available, or the node cannot read them. */
   forget(shard: number, node: string): void {
     this.#shards.get(shard)?.absent.delete(node);
   }
 
-  /** The node has other samples than it should: when it leaves those in sync, it lacks everything. */
+  /** The node's samples differ: once it leaves the in-sync set, it needs a full copy. */
   distrust(shard: number, node: string): void {
     this.forget(shard, node);
     this.#shards.get(shard)?.distrusted.add(node);
@@ -91,14 +94,15 @@ export class Absences {
   #follow(shard: number, storedThrough: (node: string) => number | undefined): void {
     const entry = this.#view.table.shards[shard];
     if (entry?.inSync.includes(this.#view.self) !== true) {
-      // What this node gets from now on is not in the order in which it was acknowledged.
+      // From now on this node receives records out of their acknowledged order.
       this.#shards.delete(shard);
       return;
     }
     const known = this.#shards.get(shard) ?? this.#begin(shard);
     for (const [node, disk] of known.inSync)
       if (!entry.inSync.includes(node)) this.#left(known, node, disk, storedThrough(node));
-    // A table from before a split has it in sync. When it leaves again it lacks all of the split, not only what came shortly before.
+    // A table from before a partition lists it as in sync. When it leaves again it lacks everything since the
+    // partition began.
     for (const node of this.#view.isUnlisted ? entry.inSync : []) {
       if (known.inSync.has(node) || known.absent.has(node)) continue;
       known.absent.set(node, { sequence: undefined, disk: this.#view.diskOf(node), backSinceMs: undefined });
@@ -108,9 +112,9 @@ export class Absences {
     );
     const listed = new Set([...entry.replicas, ...entry.inSync, ...entry.holders]);
     for (const [node, absence] of known.absent) {
-      // It may delete what it has.
+      // It may delete its data.
       if (!listed.has(node)) known.absent.delete(node);
-      // A table that is right again after a split has those in sync who have missed what was stored meanwhile.
+      // After a partition heals, the table lists replicas as in sync that missed what was stored meanwhile.
       const isBack = entry.inSync.includes(node) && !this.#view.isUnlisted;
       absence.backSinceMs = isBack ? (absence.backSinceMs ?? this.#clock.monotonicMs()) : undefined;
     }
@@ -136,7 +140,7 @@ export class Absences {
     known.absent.set(node, { sequence, disk, backSinceMs: undefined });
   }
 
-  /** Notes where the logs are, now and then. */
+  /** Samples the WAL positions periodically. */
   #look(): void {
     if (this.#timer !== undefined || this.#shards.size === 0) return;
     const nowMs = this.#clock.monotonicMs();

@@ -1,9 +1,8 @@
-/** The receiver's side of windows that come as they are: one at a time for each shard, piece by piece. */
+/** Receives blocks that are sent unchanged: one at a time per shard, piece by piece. */
 import type { Clock } from '../base/index.ts';
 import type { WindowIntake } from '../tsdb/index.ts';
 import type { FrameStatus, ReplicaFrame } from './frames.ts';
 
-/** Where they go. */
 export interface WindowStore {
   hasWindow(head: Uint8Array): Promise<boolean>;
   receiveWindow(head: Uint8Array): Promise<WindowIntake | undefined>;
@@ -12,7 +11,7 @@ export interface WindowStore {
 interface Arriving {
   readonly intake: WindowIntake;
   readonly stream: number;
-  /** When something of it came last. */
+  /** When its last frame arrived. */
   atMs: number;
 }
 
@@ -23,8 +22,8 @@ export class ArrivingWindows {
   readonly #onFailure: (shard: number, error: unknown) => void;
 
   /**
-   * A sender that has sent nothing for `turnMs` has lost its turn to others. `onFailure` is told why a window could not be taken: it
-   * has to begin anew.
+   * A sender that has been silent for `turnMs` loses its turn. `onFailure` reports why a block was not accepted; the
+   * sender then starts over.
    */
   constructor(clock: Clock, turnMs: number, onFailure: (shard: number, error: unknown) => void) {
     this.#clock = clock;
@@ -45,7 +44,7 @@ export class ArrivingWindows {
         this.#arriving.set(shard, { intake, stream, atMs: nowMs });
         return 'ok';
       }
-      // The end may come twice.
+      // The end frame may arrive twice.
       if (arriving === undefined || !isOwn)
         return kind === 'windowEnd' && (await store.hasWindow(bytes)) ? 'hasWindow' : 'noWindow';
       arriving.atMs = nowMs;

@@ -1,6 +1,7 @@
 /**
- * Whether the replicas of a shard have the same: in the background an owner asks those in sync, span after span of time, for a few
- * numbers, once nothing more is expected there. Nothing should ever differ. What does is said, counted, and mended.
+ * Whether the replicas of a shard have the same: in the background an owner asks the in-sync set, span after span of
+ * time, for a few numbers, once nothing more is expected there. Nothing should ever differ. What does is said,
+ * counted, and mended.
  */
 
 import {
@@ -38,7 +39,7 @@ const settleMs = 5 * 60_000;
 /** Of an ownership that begins. */
 const firstLookBackMs = 2 * 60 * 60_000;
 const stepMs = 500;
-/** A late sample, or a deletion, may have reached one of two only. */
+/** An out-of-order sample, or a deletion, may have reached one of two only. */
 const againMs = 30_000;
 const looksMax = 4;
 /** Replicas apply the retention time at different moments. */

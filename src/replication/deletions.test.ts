@@ -10,7 +10,7 @@ import { type Deletion, Deletions } from './deletions.ts';
 
 const deletion: Deletion = { selectors: ['gone'], fromMs: 0, toMs: 9 };
 
-/** A node between a control group and stores that the test plays. */
+/** A node with a fake Raft group and fake stores. */
 class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly entries = new Map<string, KeyedEntry>();
@@ -58,7 +58,7 @@ class World {
   }
 }
 
-test('what was deleted while a node was away it deletes before it is level, once', async (context) => {
+test('a node applies the deletions it missed exactly once, before it counts as caught up', async (context) => {
   const world = new World(context);
   const first = world.start();
   await world.table();

@@ -1,6 +1,6 @@
 /**
- * Deletions of series as one node makes them, each once. Those that somebody was too far away for are remembered by the control
- * group: a node makes up for them before it says what it has, or the deleted would come back with it.
+ * Applies each series deletion once on this node. The Raft group remembers deletions that some node missed. That node
+ * applies them before it reports its data, or the deleted series would come back.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,16 +13,16 @@ export type Deletion = Omit<Extract<StoreAction, { type: 'delete' }>, 'type'>;
 const fileName = 'deletions.json';
 const formatVersion = 1;
 const retryMs = 2_000;
-/** Made here lately, of which the group may yet be told. */
+/** Recent local deletions that the Raft group may still be told about. */
 const untoldMax = 100;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 interface Parts {
   readonly cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'subscribe'>;
-  /** Deletes here. Rejects when not all of it could be done. */
+  /** Deletes locally. Rejects if that failed in part. */
   readonly perform: (deletion: Deletion) => Promise<void>;
-  /** Nothing is behind any more. */
+  /** Called when no missed deletion is left. */
   readonly onLevel: () => void;
   readonly dataPath: string;
   readonly clock: Clock;
@@ -32,7 +32,7 @@ interface Parts {
 export class Deletions {
   readonly #parts: Parts;
   readonly #file: string;
-  /** Keys of those that were made here, the latest last. */
+  /** Keys of the deletions applied here, the latest last. */
   readonly #made: Set<string>;
   readonly #making = new Map<string, Promise<void>>();
   #isBehind = true;
@@ -45,12 +45,12 @@ export class Deletions {
     this.#made = new Set(readKeys(this.#file));
   }
 
-  /** Whether the node, since its start, may have what the group wants deleted: then it has to keep to itself. */
+  /** Whether the node may still have series that were deleted while it was down. It must not share data until then. */
   get isBehind(): boolean {
     return this.#isBehind;
   }
 
-  /** Follows the group; to be called before anybody else does. */
+  /** Subscribes to the Raft group; must be the first subscriber. */
   start(): void {
     this.#unsubscribe = this.#parts.cluster.subscribe({
       onTable: () => this.#check(),
@@ -65,7 +65,7 @@ export class Deletions {
     this.#retry?.cancel();
   }
 
-  /** Deletes here, unless that was done under this key. Rejects as `perform` does. */
+  /** Deletes locally, unless that was already done under this key. Rejects as `perform` does. */
   make(key: string, deletion: Deletion): Promise<void> {
     if (this.#made.has(key)) return Promise.resolve();
     const making = this.#making.get(key) ?? this.#make(key, deletion);
@@ -83,7 +83,7 @@ export class Deletions {
     }
   }
 
-  /** Has the group remember it until then, for those who have not made it. Rejects with ProposalError. */
+  /** Records the deletion in the Raft group until it expires, for nodes that missed it. Rejects with ProposalError. */
   async record(key: string, deletion: Deletion, expiresAtMs: number): Promise<void> {
     const payload = encoder.encode(JSON.stringify({ version: formatVersion, deletion }));
     await this.#parts.cluster.propose({ kind: 'recordDeletion', entry: { key, payload, expiresAtMs } });
@@ -115,7 +115,7 @@ export class Deletions {
     this.#parts.onLevel();
   }
 
-  /** Keys that the group has forgotten are not needed any more. */
+  /** Drops the keys that the Raft group has forgotten. */
   #write(): void {
     const group = this.#parts.cluster.keyed('deletion');
     const untold = [...this.#made].filter((key) => group.get(key) === undefined);
@@ -126,7 +126,7 @@ export class Deletions {
   }
 }
 
-/** None when there is no file, or it is damaged: to delete once more does less harm than to forget it. */
+/** Empty if the file is missing or damaged: repeating a deletion does less harm than forgetting it. */
 function readKeys(file: string): readonly string[] {
   try {
     return (JSON.parse(readFileSync(file, 'utf8')) as { readonly made: readonly string[] }).made;

@@ -1,6 +1,6 @@
 /**
- * What a replica has of a shard in a span of time, in a few numbers that are equal where the samples are: in whatever order they
- * came, and however they lie in memory and on the disk.
+ * A digest of a shard's samples in a time range. It is independent of their arrival order and their layout in memory
+ * and on disk.
  */
 import { ByteReader, ByteWriter, CodedError, type Pace } from '../base/index.ts';
 import type { SeriesColumns } from '../model/index.ts';
@@ -15,7 +15,7 @@ export interface Digest {
 /** A question to another replica. */
 export interface DigestRequest {
   readonly shard: number;
-  /** Of the ownership that the asker goes by. */
+  /** The ownership epoch in the requester's table. */
   readonly epoch: number;
   /** Both included. */
   readonly fromMs: number;
@@ -46,7 +46,7 @@ export async function digestOf(series: readonly SeriesColumns[], pace: Pace): Pr
   return { samples, low, high };
 }
 
-/** A loop of its own, over signed words: in the asynchronous one, or of unsigned ones, each number would be an object. */
+/** A separate loop over signed words: in the asynchronous loop, or with unsigned words, V8 would box each number. */
 function addHashes({ labels, timestamps, values }: SeriesColumns, sums: Uint32Array): void {
   const { low: labelsLow, high: labelsHigh } = labels.hashWords();
   const words = new Int32Array(values.buffer, values.byteOffset, values.length * 2);
@@ -62,7 +62,7 @@ function addHashes({ labels, timestamps, values }: SeriesColumns, sums: Uint32Ar
   sums[1] = (sums[1] as number) + high;
 }
 
-/** As MurmurHash3 takes in words and ends. */
+/** MurmurHash3's mixing and finalization. */
 function mixed(seed: number, a: number, b: number, c: number): number {
   let hash = takenIn(takenIn(takenIn(seed, a), b), c);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
@@ -107,7 +107,7 @@ export function decodeDigestRequest(bytes: Uint8Array): DigestRequest {
   return { shard, epoch, fromMs, toMs };
 }
 
-/** Undefined: the node has no copy that could be compared. */
+/** Undefined: the node has no replica to compare. */
 export function encodeDigest(digest: Digest | undefined): Uint8Array<ArrayBuffer> {
   return encoded(digest === undefined ? [0, 0, 0, 0] : [1, digest.samples, digest.low, digest.high]);
 }

@@ -21,7 +21,7 @@ import { decodeStatuses, encodeFrames, type ReplicaFrame } from './frames.ts';
 const beginMs = 1_700_000_000_000;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** What an owner's log says of these appends. */
+/** The owner's WAL records for these appends. */
 async function recordsOf(...batches: readonly WriteBatch[]): Promise<readonly Uint8Array[]> {
   const { openEngine } = new MemoryDisk();
   const directory = await openStoreDirectory('owner', storeOptions({ openEngine }));
@@ -38,7 +38,7 @@ const [defining = new Uint8Array(), plain = new Uint8Array()] = await recordsOf(
   batchOf([{ __name__: 'a' }, beginMs + 1, 1]),
 );
 
-/** Node b, a replica of shard 0, over an actor that the test plays. */
+/** Node b, a replica of shard 0, with a fake actor. */
 class World {
   readonly clock = new VirtualClock(beginMs);
   readonly view = new ClusterView('b', 1, this.clock);
@@ -57,7 +57,7 @@ class World {
       },
     },
   );
-  /** That are alive. */
+  /** Active series. */
   series = 1;
   readonly #store = {
     stats: () => ({ series: this.series }),
@@ -67,7 +67,7 @@ class World {
       return { put: async () => undefined, end: () => passOn?.({ head } as WindowCopy) };
     },
   } as unknown as ShardStore;
-  /** Windows that others were given. */
+  /** Blocks that were forwarded to other replicas. */
   readonly passed: string[] = [];
   isPassedOn = true;
   #version = 0;
@@ -92,7 +92,7 @@ class World {
     return decodeStatuses(await this.followed.take(encodeFrames(whole))).get(0);
   }
 
-  /** What the shard was told to append: the epochs, with `late` for handed-over data. */
+  /** What the shard was told to append: the epochs, with `late` for handed-off data. */
   appended(outcome: Partial<ReturnType<typeof emptyOutcome>> | Error = {}): string[] {
     return this.actor.takeAll().map((message) => {
       assert.ok(message.type === 'append');
@@ -118,13 +118,13 @@ test('records are appended in their order, and acknowledged when all are stored'
   assert.equal(await taken, 'ok');
 });
 
-test('a stream that is not known, or names what it has not defined, is to begin again', async () => {
+test('an unknown stream, or one that names an undefined series, has to restart', async () => {
   const world = new World();
   world.table({});
   assert.equal(await world.take({ bytes: defining }), 'unknownStream');
   assert.equal(await world.take({ kind: 'begin' }, { bytes: plain }), 'unknownStream');
   assert.equal(await world.take({ kind: 'begin', stream: 2 }, { bytes: defining }), 'unknownStream');
-  // What came before it may fail later: nobody waits for that any more, and the worker lives on.
+  // Earlier appends may fail later, when nothing awaits them. The worker must survive that.
   assert.equal(
     await world.take({ kind: 'begin' }, { bytes: defining }, { stream: 3, bytes: plain }),
     'unknownStream',
@@ -133,7 +133,7 @@ test('a stream that is not known, or names what it has not defined, is to begin 
   await turn();
 });
 
-test('a stream that begins behind records of one that is not known is known from then on', async () => {
+test('a stream that begins after records of an unknown stream is accepted', async () => {
   for (const lost of [{ stream: 7 }, { bytes: plain }]) {
     const world = new World();
     world.table({});
@@ -148,7 +148,7 @@ test('a stream that begins behind records of one that is not known is known from
   }
 });
 
-test('what there was no room for, or could not be written, is not acknowledged', async () => {
+test('samples that hit a limit or failed to be written are not acknowledged', async () => {
   for (const outcome of [{ limited: 1 }, new CodedError('store_failed', 'the disk')]) {
     const world = new World();
     world.table({});
@@ -159,7 +159,7 @@ test('what there was no room for, or could not be written, is not acknowledged',
   }
 });
 
-test('records of an ownership that is over, or of which this node is no replica, are refused', async () => {
+test('records of a past epoch, or of a shard that this node does not replicate, are refused', async () => {
   const world = new World();
   const refused = [{ epoch: 3 }, { owner: 'b' }, { replicas: ['a', 'c'], inSync: ['a'] }];
   for (const entry of refused) {
@@ -168,7 +168,7 @@ test('records of an ownership that is over, or of which this node is no replica,
   }
 });
 
-test('news of a change of owner is waited for, a moment long', async () => {
+test('a replica waits briefly for the table that names a new owner', async () => {
   const world = new World();
   world.table({ owner: 'b', epoch: 1 });
   const early = world.take({ kind: 'begin' });
@@ -181,7 +181,7 @@ test('news of a change of owner is waited for, a moment long', async () => {
   assert.equal(await tooEarly, 'failed');
 });
 
-test('a stream whose series are mostly gone is to begin anew, one whose series are alive is not', async () => {
+test('a stream restarts when most of its series are gone, and not while they are active', async () => {
   const world = new World();
   world.table({});
   const [many = new Uint8Array()] = await recordsOf(
@@ -203,7 +203,7 @@ test('a stream whose series are mostly gone is to begin anew, one whose series a
   }
 });
 
-test('while appends are under way for which nobody waits any more, no others are added', async () => {
+test('no appends are added while timed-out ones are still in progress', async () => {
   const world = new World();
   world.table({});
   const late = world.take({ kind: 'begin' }, { bytes: defining });
@@ -221,7 +221,7 @@ test('while appends are under way for which nobody waits any more, no others are
   assert.equal(await taken, 'ok');
 });
 
-test('thousands of records at once are more than an actor has room for: it gets some at a time', async () => {
+test('thousands of records reach the actor in portions that fit its mailbox', async () => {
   const world = new World();
   world.table({});
   const records = Array.from({ length: 600 }, () => ({ bytes: plain }));
@@ -235,7 +235,7 @@ test('thousands of records at once are more than an actor has room for: it gets 
   assert.equal(await taken, 'ok');
 });
 
-test('the owner takes windows of one holder after the other, and only when all who are awaited have them', async () => {
+test('the owner accepts handed-off blocks from one node at a time, once all awaited replicas have them', async () => {
   const world = new World();
   const take = (kind: ReplicaFrame['kind'], stream: number, name: string): Promise<string | undefined> =>
     world.take({ kind: 'handOver' }, { kind, stream, bytes: Buffer.from(name) });

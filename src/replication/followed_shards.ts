@@ -1,6 +1,6 @@
 /**
- * The follower's side of replication: stores what owners send, in their order, through the shards' own actors. An owner's log
- * names series by numbers; what they mean is remembered for as long as its stream lasts.
+ * The follower's side of replication: stores what owners send, in their order, through the shards' own actors. An
+ * owner's WAL names series by numbers; what they mean is remembered for as long as its stream lasts.
  */
 import { type Clock, CodedError, errorText, type Logger } from '../base/index.ts';
 import { decodeWriteBatch, type WriteBatch } from '../model/index.ts';
@@ -43,7 +43,10 @@ export class FollowedShards {
   readonly #streams = new Map<number, Stream>();
   readonly #windows: ArrivingWindows;
   readonly #handed: HandedWindows;
-  /** Shards with appends, or windows, under way for which nobody waits any more: what is sent again would only make it worse. */
+  /**
+   * Shards with appends, or blocks, under way for which nobody waits any more: what is sent again would only make it
+   * worse.
+   */
   readonly #clogged = new Set<string>();
 
   constructor(view: ClusterView, hosted: Pick<HostedShards, 'host' | 'isMine'>, deps: Deps) {
@@ -78,7 +81,7 @@ export class FollowedShards {
     if (epoch > this.#epochOf(shard)) return 'failed';
     const isHandedOver = areHandedOver(frames);
     if (!isHandedOver && frames.some((frame) => this.#isStale(frame))) return 'stale';
-    // Records need not wait for a window that comes beside them.
+    // Records need not wait for a block that comes beside them.
     const way = `${shard} ${isHandedOver || frames.every(({ kind }) => windowKinds.has(kind))}`;
     if (this.#clogged.has(way)) return 'failed';
     try {
@@ -112,7 +115,7 @@ export class FollowedShards {
             appendDeadlineMs,
           ),
         );
-        // Who was away for long gets thousands of small records at once: more than its actor has room for.
+        // A replica that was down for long receives thousands of small records at once, more than its mailbox holds.
         if (appends.length % appendsAtOnce === 0) await appends.at(-1);
       }
       if (isUnknown) return 'unknownStream';

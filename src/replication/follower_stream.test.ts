@@ -172,7 +172,7 @@ test('a piece of a shard that a busy replica could not store is sent again by it
   assert.ok(await isCopied);
 });
 
-test('sealed windows are sent as they are, those that are there already only by name', async () => {
+test('blocks are sent as they are, those that are there already only by name', async () => {
   const world = new World(false);
   const window = (name: string): WindowCopy => ({
     head: Buffer.from(name),
@@ -199,7 +199,7 @@ test('sealed windows are sent as they are, those that are there already only by 
   assert.deepEqual([copied.samples, copied.wholeShards], [11, 1]);
 });
 
-test('a replica that lost a window on its way gets it from the beginning', async () => {
+test('a replica that lost a block on its way gets it from the beginning', async () => {
   const world = new World(false);
   await world.answer('ok');
   world.exported = () => [

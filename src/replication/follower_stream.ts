@@ -25,7 +25,9 @@ export interface StreamOptions {
   readonly nextStream: () => number;
   /** Whether it had all that was acknowledged when this owner began. */
   readonly isComplete: boolean;
-  /** The record of the owner's log up to which a replica that lacks something has everything, as far as that is known. */
+  /**
+   * The record of the owner's WAL up to which a replica that lacks something has everything, as far as that is known.
+   */
   readonly missedSince: () => number | undefined;
   /** Resolves when that may be sent of what the replica lacks. */
   readonly leave: (samples: number, bytes: number) => Promise<void>;
@@ -56,7 +58,7 @@ const beginning: Body = { kind: 'begin', bytes: new Uint8Array(), dataEpoch: 0 }
 
 export class FollowerStream {
   readonly #options: StreamOptions;
-  /** In the order of the log: who waits for one waits for all before it. */
+  /** In the order of the WAL: who waits for one waits for all before it. */
   #records: SentRecord[] = [];
   #stream: number;
   /** Frames that are not known to be stored. */
@@ -95,7 +97,7 @@ export class FollowerStream {
     return !this.#isComplete;
   }
 
-  /** The record of the log up to which the replica has what it was sent; undefined when it has all. */
+  /** The record of the WAL up to which the replica has what it was sent; undefined when it has all. */
   get storedThrough(): number | undefined {
     const first = this.#records.find(({ isStored }) => !isStored);
     return first === undefined ? undefined : first.sequence - 1;
@@ -137,7 +139,7 @@ export class FollowerStream {
     this.#isBegun = false;
     this.#missed?.hold(logged);
     if (waiter === undefined) return;
-    // Until the table has the replica out, or it is level: that may be sooner.
+    // Until the table has the replica out, or it is caught up: that may be sooner.
     sent.held = logged.bytes;
     this.#records.push(sent);
   }
@@ -228,7 +230,7 @@ export class FollowerStream {
     return this.#deliverPiece({ kind: 'batch', bytes, dataEpoch: batch.epoch });
   }
 
-  /** A copy that ended early goes on where it was: windows that are there are not sent again. */
+  /** A copy that ended early goes on where it was: blocks that are there are not sent again. */
   async #copyWindow(copy: WindowCopy, copied: Copied): Promise<Delivery> {
     const stream = this.#options.nextStream();
     const delivery = await sendWindow(copy, {
@@ -242,7 +244,7 @@ export class FollowerStream {
     return delivery === 'hasWindow' ? 'ok' : delivery;
   }
 
-  /** The replica has something else, or lacks what did not go through the log: it gets everything anew. */
+  /** The replica has something else, or lacks what did not go through the WAL: it gets everything anew. */
   distrust(): void {
     this.#isComplete = false;
     this.#hasLost = true;
@@ -310,7 +312,7 @@ export class FollowerStream {
     if (done > 0) this.#records.splice(0, done);
   }
 
-  /** Who waits for it is released when the replica has left those in sync. */
+  /** Who waits for it is released when the replica has left the in-sync set. */
   #lost({ bytes }: Body, sent: SentRecord | undefined): void {
     this.#isComplete = false;
     this.#hasLost = true;

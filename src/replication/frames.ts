@@ -1,10 +1,10 @@
 /**
- * What the owner of a shard sends to its other replicas, and what they answer: opaque bytes between two workers. Many shards
- * share a message, so that a busy node makes one call where it has a hundred records.
+ * The frames that a shard's owner sends to its replicas, and their responses. Many shards share a message, so a busy
+ * node makes one call for a hundred records.
  */
 import { ByteReader, ByteWriter, CodedError } from '../base/index.ts';
 
-/** In this order in the bytes. */
+/** The index is the wire value. */
 const frameKinds = [
   'begin',
   'definitions',
@@ -18,46 +18,47 @@ const frameKinds = [
 
 type FrameKind = (typeof frameKinds)[number];
 
-/** Frames that a sealed window comes in. */
+/** Frames that a block comes in. */
 export const windowKinds: ReadonlySet<FrameKind> = new Set(['window', 'piece', 'windowEnd']);
 
 export interface ReplicaFrame {
   readonly shard: number;
-  /** Of the ownership that the sender goes by. */
+  /** The ownership epoch in the sender's table. */
   readonly epoch: number;
-  /** Chosen anew by the owner whenever the receiver has to forget what series' numbers meant. */
+  /** The owner picks a new one whenever the receiver has to forget its series IDs. */
   readonly stream: number;
   /**
-   * `begin`: a stream without bytes. `definitions`: what series' numbers mean. `record`: of the owner's log. `batch`: older data, an encoded write batch under
-   * `dataEpoch`, merged at any age. `window`: the head of a sealed window, which comes in pieces; the end has the head again. All have
-   * the same stream, and no other window has. `handOver`: these behind it come from a holder, which knows since the table of version `dataEpoch`
-   * where series are placed, to the shard's owner.
+   * `begin`: starts a stream, no payload. `definitions`: the labels of series IDs. `record`: a record of the owner's
+   * WAL. `batch`: older data, an encoded write batch under `dataEpoch`, merged at any age. `window`: the header of a
+   * block that follows in pieces; the end frame repeats it. All frames of a block share a stream that no other block
+   * uses. `handOver`: the following frames are a handoff to the shard's owner, from a node that has known the series
+   * placement since table version `dataEpoch`.
    */
   readonly kind: FrameKind;
   readonly dataEpoch: number;
   readonly bytes: Uint8Array;
 }
 
-/** In this order in the bytes. */
+/** The index is the wire value. */
 const frameStatuses = ['ok', 'unknownStream', 'stale', 'failed', 'hasWindow', 'noWindow'] as const;
 
 /**
- * `ok`: all frames of the shard are stored. `unknownStream`: begin again, what was stored stays. `stale`: the sender does not own
- * the shard any more, or the receiver is no replica of it. `failed`: not now. `hasWindow`: all is stored, and the window was there
- * before. `noWindow`: all else is stored; the window has to begin anew.
+ * `ok`: all frames of the shard are stored. `unknownStream`: restart the stream; stored data stays. `stale`: the
+ * sender no longer owns the shard, or the receiver is not a replica. `failed`: retry later. `hasWindow`: all is
+ * stored, and the block was already there. `noWindow`: all else is stored; the block has to be sent from the start.
  */
 export type FrameStatus = (typeof frameStatuses)[number];
 
-/** They are about windows alone. */
+/** Statuses that concern only blocks. */
 const windowStatuses: ReadonlySet<FrameStatus> = new Set(['hasWindow', 'noWindow']);
 
 const formatVersion = 1;
 
-/** Where most messages are put together, one after the other; longer ones are not worth keeping the memory. */
+/** Reused for most messages; larger ones get a buffer of their own. */
 const shared = new ByteWriter(1 << 14);
 const sharedBytesMax = 1 << 18;
 
-/** Holds until the next message is encoded. */
+/** The result is valid until the next call. */
 export function encodeFrames(frames: readonly ReplicaFrame[]): Uint8Array<ArrayBuffer> {
   const size = frames.reduce((sum, { bytes }) => sum + bytes.length + 32, 8);
   const writer = size > sharedBytesMax ? new ByteWriter(size) : shared;
@@ -111,14 +112,14 @@ export function decodeStatuses(bytes: Uint8Array): Map<number, FrameStatus> {
   });
 }
 
-/** Whether an answer that encodeStatuses made says of any shard that something was stored. */
+/** Whether a response from encodeStatuses reports stored data for any shard. */
 export function hasStored(statuses: Uint8Array): boolean {
   return [...decodeStatuses(statuses).values()].some(
     (status) => status === 'ok' || windowStatuses.has(status),
   );
 }
 
-/** What a shard's status says of one of its frames. */
+/** The status of one frame, given the status of its shard. */
 export function statusOf({ kind }: ReplicaFrame, status: FrameStatus): FrameStatus {
   return windowStatuses.has(status) && !windowKinds.has(kind) ? 'ok' : status;
 }

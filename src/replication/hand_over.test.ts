@@ -19,7 +19,7 @@ function batch(epoch: number, value: number): ExportedBatch {
   return { epoch, ...builder.finish() };
 }
 
-/** Node a with shard 0, and what it does about it. */
+/** Node a with data of shard 0. */
 class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view = new ClusterView('a', 1, this.scheduler.clock);
@@ -28,7 +28,7 @@ class World {
   readonly written: string[] = [];
   readonly events: string[] = [];
   onWrite: () => void = () => undefined;
-  /** Samples of each batch for which the owner has no room. */
+  /** Samples of each batch that the owner refuses because of a limit. */
   limited = 0;
   readonly handOver = new HandOver(
     this.view,
@@ -77,7 +77,7 @@ class World {
   );
   #version = 0;
 
-  /** A new table, as a worker hears of it. */
+  /** Delivers a new table to the worker. */
   table(
     owner: string,
     epoch: number,
@@ -90,7 +90,7 @@ class World {
     this.handOver.check();
   }
 
-  /** Reports to the control group, answered with `error` or well. */
+  /** Answers pending reports to the Raft group, with `error` if given. */
   async reports(error?: CodedError): Promise<number> {
     await this.scheduler.runFor(0);
     const messages = this.control.takeAll();
@@ -105,7 +105,7 @@ class World {
   }
 }
 
-test('everything is given under its own epoch, reported, and deleted when no query can read it any more', async () => {
+test('all data is handed off under its own epoch, reported, and deleted once no query can read it', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a']);
   assert.equal(await world.reports(), 1);
@@ -122,7 +122,7 @@ test('everything is given under its own epoch, reported, and deleted when no que
   assert.equal(world.scheduler.clock.pending, 0);
 });
 
-test('sealed windows are given as they are, those that the owner has only by name', async () => {
+test('blocks are handed off unchanged, and skipped if the owner has them', async () => {
   const world = new World();
   const window = (name: string): WindowCopy => ({
     head: Buffer.from(name),
@@ -151,7 +151,7 @@ test('sealed windows are given as they are, those that the owner has only by nam
   assert.deepEqual(world.written, ['3@3']);
 });
 
-test('nothing is given to an owner that is away, nor while this node owns the shard', async () => {
+test('nothing is handed off to an owner that is down, or while this node owns the shard', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a'], ['a', 'c']);
   world.table('a', 5, ['a']);
@@ -175,7 +175,7 @@ test('a failed attempt is repeated after a pause, by one timer, and then from th
   assert.equal(await world.reports(), 1);
 });
 
-test('what the owner has no room for is not given', async () => {
+test('samples that the owner refuses because of a limit do not count as handed off', async () => {
   const world = new World();
   world.limited = 1;
   world.table('b', 4, ['b', 'a']);
@@ -185,7 +185,7 @@ test('what the owner has no room for is not given', async () => {
   assert.equal(await world.reports(), 1);
 });
 
-test('a report that the control group did not take is told again, without giving the data again', async () => {
+test('a report that the Raft group refused is repeated without sending the data again', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a']);
   assert.equal(await world.reports(new CodedError('no_leader', 'nobody leads')), 1);
@@ -196,7 +196,7 @@ test('a report that the control group did not take is told again, without giving
   assert.equal(world.written.length, 3);
 });
 
-test('data is kept when the ownership returns before its deletion, and given anew when it leaves again', async () => {
+test('data is kept if the ownership returns before its deletion, and handed off again later', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a']);
   await world.reports();
@@ -212,7 +212,7 @@ test('data is kept when the ownership returns before its deletion, and given ane
   assert.deepEqual(world.written, ['1@1', '2@1', '3@3', '4@5']);
 });
 
-test('who is to have a shard again for a while keeps it for as long as queries may last after that', async () => {
+test('a node that becomes a replica again keeps its data for a full query timeout after it stops being one', async () => {
   const world = new World();
   for (const _ of [1, 2]) {
     world.table('b', 4, ['b', 'a']);
@@ -225,7 +225,7 @@ test('who is to have a shard again for a while keeps it for as long as queries m
   assert.equal(world.events.at(-1), 'deleted');
 });
 
-test('an owner that changes midway is given everything, and only that ownership is reported', async () => {
+test('an owner that changes midway receives everything, and only its epoch is reported', async () => {
   const world = new World();
   let moved = false;
   world.onWrite = () => {
@@ -239,7 +239,7 @@ test('an owner that changes midway is given everything, and only that ownership 
   assert.deepEqual(world.written, ['1@1', '2@1', '1@1', '2@1', '3@3']);
 });
 
-test('Found local data that the shard table does not list is declared, and then given as any other', async () => {
+test('local data that the shard table does not list is declared and then handed off', async () => {
   const world = new World();
   world.table('b', 4, ['b']);
   await world.scheduler.runFor(0);
@@ -261,7 +261,7 @@ test('Found local data that the shard table does not list is declared, and then 
   assert.deepEqual(world.events, ['settled', 'deleted']);
 });
 
-test('by an old table, or one made without a majority, nothing counts as declared', async () => {
+test('nothing counts as declared under an old or provisional table', async () => {
   const world = new World();
   const table = { version: 7, shards: [singleEntry('a', 4)] };
   world.view.update({ self: 'a', table, live: ['a'], isProvisional: true });
@@ -283,7 +283,7 @@ test('by an old table, or one made without a majority, nothing counts as declare
   assert.deepEqual(world.events, ['settled'], 'what was under way is counted, too');
 });
 
-test('what a former owner writes again without a majority is given again, in the same epoch', async () => {
+test('what a former owner writes without a quorum is handed off again, in the same epoch', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a']);
   await world.reports();
@@ -298,7 +298,7 @@ test('what a former owner writes again without a majority is given again, in the
   assert.equal(world.written.length, 3);
 });
 
-test('what is written here without a majority while a report or the giving is under way is given, too', async () => {
+test('writes without a quorum during a report or a handoff are handed off too', async () => {
   for (const isReporting of [true, false]) {
     const world = new World();
     const ownForAWhile = (): void => {
@@ -320,7 +320,7 @@ test('what is written here without a majority while a report or the giving is un
   }
 });
 
-test('what was stored here for an owner without a majority is given, too, whatever was given before', async () => {
+test('records stored for an owner without a quorum are handed off, whatever was sent before', async () => {
   const world = new World();
   const table = (holders: readonly string[], version: number): void => {
     const entry = { ...singleEntry('b', 4, holders), replicas: ['b', 'a'] };
@@ -352,7 +352,7 @@ test('what was stored here for an owner without a majority is given, too, whatev
   assert.equal(world.written.at(-1), '5@3');
 });
 
-test('a replica that has given what it had is reported once', async () => {
+test('a replica that has completed its handoff is reported once', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a']);
   assert.equal(await world.reports(), 1);
@@ -362,7 +362,7 @@ test('a replica that has given what it had is reported once', async () => {
   assert.equal(await world.reports(), 0);
 });
 
-test('after the stop nothing is begun and no timer is left', async () => {
+test('after the stop nothing starts and no timer is left', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a']);
   await world.reports();

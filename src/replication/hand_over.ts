@@ -1,7 +1,7 @@
 /**
- * Gives the data of shards that another node owns now to that node: sealed windows as they are, and the rest as ordinary writes under the
- * epoch they were written in; both merge at any age. When the owner has acknowledged all of a shard, the control group is told to read it there
- * alone; the data here is deleted a while later, after every query that may still be reading it.
+ * Hands off the data of shards that another node owns now: blocks unchanged, and the rest as writes under their
+ * original epoch. Both merge at any age. Once the owner has acknowledged a whole shard, the Raft group is told to
+ * stop reading it here. The local data is deleted later, after every query that may still read it.
  */
 
 import {
@@ -28,13 +28,13 @@ import type { Moves } from './moves.ts';
 import { bringWindow } from './sent_windows.ts';
 
 const samplesPerBatch = 20_000;
-/** Most are small, and each needs several answers. */
+/** Most shards are small, and each takes several round trips. */
 const shardsAtOnce = 4;
-/** What a query may have left when its time is up. */
+/** How long a query may outlive its timeout. */
 const queryMarginMs = 30_000;
 /** Pause after a failed attempt. */
 const retryAfterMs = 2_000;
-/** Each shard is one proposal to the control group. */
+/** Each shard is one Raft proposal. */
 const reportDeadlineMs = 60_000;
 
 interface Deps {
@@ -45,9 +45,9 @@ interface Deps {
   readonly control: ActorRef<ControlMessage>;
   readonly peers: PeerChannel;
   readonly moves: Pick<Moves, 'begin' | 'leave'>;
-  /** How long a query may run, and so read what was handed over. */
+  /** How long a query may run, and so still read handed-off data. */
   readonly queryTimeoutMs: number;
-  /** What remote write has not sent of the shard, for the owner to send. */
+  /** The shard's unsent remote write positions, for the owner to continue from. */
   readonly notesOf?: (store: ShardStore) => readonly BatchMetadata[];
 }
 
@@ -58,18 +58,18 @@ export class HandOver {
   readonly #deps: Deps;
   readonly #samples: Counter;
   #isRunning = false;
-  /** The state changed while a round was under way: look again. */
+  /** The state changed during a round, so another is needed. */
   #isStale = false;
   #isStopped = false;
-  /** At most one waits, however many shards failed. */
+  /** At most one timer, however many shards failed. */
   #retry: Timer | undefined;
   /** Shards whose owner has acknowledged all of it, with the epoch of that ownership. */
   readonly #given = new Map<number, number>();
-  /** Shards that are being given, unless this node has owned them since that began. */
+  /** Shards that are being handed off, unless this node has owned them since. */
   readonly #giving = new Set<number>();
   #isReporting = false;
   #timesShared = 0;
-  /** Shards of which the table has this node as a holder. */
+  /** Shards for which the table lists a pending handoff from this node. */
   readonly #held = new Set<number>();
   /** Deletions that are due later, by shard. */
   readonly #deletions = new Map<number, Timer>();
@@ -91,14 +91,15 @@ export class HandOver {
     });
   }
 
-  /** To be called with every table. Starts a round unless one is under way, which then looks again at its end. */
+  /** To be called with every table. Starts a round, or schedules another after the current one. */
   check(): void {
-    // What is stored meanwhile has not been given, and who owns a shard now may not do so by the table that comes then.
+    // Data stored under a provisional table has not been handed off, and the next committed table may name another
+    // owner.
     if (this.#view.isProvisional) this.#giveAgain();
-    // What is written here from now on has not been given. A round may last longer than this node owns the shard.
+    // New writes have not been handed off. A round may outlast this node's ownership.
     for (const shard of this.#hosted.hosted) {
       const isHolder = this.#isHolder(shard);
-      // Who is asked for what it has once more has something else than was thought.
+      // A new handoff request means that this node has other data than was assumed.
       const isAskedAgain = isHolder && !this.#held.has(shard);
       if (isHolder) this.#held.add(shard);
       else this.#held.delete(shard);
@@ -108,7 +109,7 @@ export class HandOver {
     }
     for (const [shard, timer] of this.#deletions) {
       if (this.#isDisposable(shard)) continue;
-      // Whoever reads it here from now on has its time, too.
+      // Queries that start reading here now get the full delay too.
       timer.cancel();
       this.#deletions.delete(shard);
     }
@@ -121,9 +122,9 @@ export class HandOver {
   }
 
   /**
-   * Resolves when the committed table, of that version or a newer one, knows of all data that is here. Rejects with CodedError
-   * while this worker goes by another, when the table can't be told now, or when nobody owns a shard yet to whom it could be given.
-   * `timesShared`: how often owners without a majority have begun to have something stored here. It may have come after the rest was given.
+   * Resolves when a committed table of at least that version lists all local data. Rejects with CodedError while this
+   * worker uses another table, when the Raft group is unreachable, or when a shard has no owner yet. `timesShared`
+   * counts how often owners without a quorum began to store data here, possibly after the rest was handed off.
    */
   async declareAll(version: number, timesShared: number): Promise<void> {
     if (timesShared !== this.#timesShared) {
@@ -133,10 +134,10 @@ export class HandOver {
     }
     if (this.#isReporting)
       throw new CodedError(actorErrorCodes.unavailable, 'an earlier handoff is still being committed');
-    // By the table that this side had without a majority all is where it should be.
+    // Under a provisional table all data looks correctly placed.
     if (this.#view.isProvisional || this.#view.table.version < version)
       throw new CodedError(actorErrorCodes.unavailable, `shard table version ${version} has not arrived yet`);
-    // What was taken in by an earlier table may not be stored yet.
+    // Writes accepted under an earlier table may not be stored yet.
     await Promise.all(this.#hosted.hosted.map((shard) => this.#hosted.settled(shard)));
     if (!(await this.#declare())) {
       throw new CodedError(actorErrorCodes.unavailable, 'the shard table does not list all local data yet');
@@ -148,7 +149,7 @@ export class HandOver {
     this.#giving.clear();
   }
 
-  /** Begins nothing more. What was not given or not deleted stays here, and is so after the next start. */
+  /** Starts nothing more. Data that was not handed off or deleted stays, and is handled after the next start. */
   stop(): void {
     this.#isStopped = true;
     this.#retry?.cancel();
@@ -168,7 +169,7 @@ export class HandOver {
   }
 
   async #round(): Promise<void> {
-    // Nobody could be told.
+    // There is no Raft leader to report to.
     if (this.#view.isProvisional) return;
     await this.#declare();
     const waiting = this.#shardsToGive().values();
@@ -181,7 +182,7 @@ export class HandOver {
     this.#planDeletions();
   }
 
-  /** What the table says is to be given. */
+  /** The shards that the table wants handed off. */
   #shardsToGive(): number[] {
     return shardsToHandOver(this.#view.table, this.#view.self, this.#liveOwners()).filter(
       (shard) => this.#hosted.isMine(shard) && !this.#isGiven(shard),
@@ -194,8 +195,9 @@ export class HandOver {
   }
 
   /**
-   * Data that the table doesn't know of, written without a majority or left by a crash before its deletion: first queries have
-   * to be sent here, then it is handed over as any other. Whether the table knows of everything now.
+   * Declares data that the table does not list, written without a quorum or left by a crash before its deletion.
+   * Queries have to be sent here first; then it is handed off as usual. Resolves with whether the table lists
+   * everything now.
    */
   async #declare(): Promise<boolean> {
     const { table } = this.#view;
@@ -219,12 +221,12 @@ export class HandOver {
     return this.#view.table.shards[shard]?.epoch ?? 0;
   }
 
-  /** Given in the ownership that holds now, or with others anyway. */
+  /** Handed off in the current epoch, or on the other replicas anyway. */
   #isGiven(shard: number): boolean {
     return this.#given.get(shard) === this.#epochOf(shard) || this.#view.isReleased(shard);
   }
 
-  /** What was stored here without a majority the other replicas may lack, whatever the table says of this one. */
+  /** Other replicas may lack data stored here without a quorum, even if this one is listed as in sync. */
   #isAccountedFor(entry: ShardEntry): boolean {
     const { self, isUnlisted } = this.#view;
     return isUnlisted ? dataNodes(entry).includes(self) : isListed(entry, self);
@@ -234,7 +236,7 @@ export class HandOver {
     return this.#view.table.shards[shard]?.holders.includes(this.#view.self) === true;
   }
 
-  /** Whether the table has queries read the shard here. */
+  /** Whether the table sends queries for the shard here. */
   #isRead(shard: number): boolean {
     const entry = this.#view.table.shards[shard];
     return entry === undefined || isListed(entry, this.#view.self);
@@ -242,7 +244,7 @@ export class HandOver {
 
   async #give(shard: number): Promise<void> {
     const epoch = this.#epochOf(shard);
-    // The table may have moved since the list of shards was made.
+    // The table may have changed since the shards were listed.
     if (this.#view.owns(shard)) return;
     this.#giving.add(shard);
     const owner = this.#view.table.shards[shard]?.owner ?? '';
@@ -254,7 +256,7 @@ export class HandOver {
       for await (const part of store?.copy(samplesPerBatch) ?? []) {
         if ('head' in part) await this.#giveWindow(shard, owner, epoch, part);
         else await this.#giveBatch(shard, owner, part);
-        // Another owner, who has to be given all of it: the change of the table that said so starts a round.
+        // A new owner needs all of it; the table change has started another round.
         if (this.#epochOf(shard) !== epoch) return;
       }
       await this.#giveNotes(shard, owner, notes);
@@ -281,7 +283,7 @@ export class HandOver {
     this.#samples.inc(samples);
   }
 
-  /** Most of the time before a split the owner has just so. */
+  /** The owner usually has identical blocks for the time before a partition. */
   async #giveWindow(shard: number, owner: string, epoch: number, copy: WindowCopy): Promise<void> {
     const { clock, moves } = this.#deps;
     const frame = { shard, epoch, stream: this.#deps.random.below(2 ** 47), dataEpoch: 0 };
@@ -302,7 +304,7 @@ export class HandOver {
     else if (delivery !== 'hasWindow') throw unavailable(`${owner} did not accept a block: ${delivery}`);
   }
 
-  /** Tells the control group, until it has it in its table, that queries need not come here any more. */
+  /** Tells the Raft group, until the table shows it, that queries need not come here any more. */
   async #report(): Promise<void> {
     const shards = [...this.#given.keys()].filter((shard) => this.#isGiven(shard) && this.#isHolder(shard));
     if (shards.length === 0) return;
@@ -318,7 +320,7 @@ export class HandOver {
     if (isTold) this.#deps.log.info({ shards: shards.length }, 'Handoff completed');
   }
 
-  /** Whether the control group took the message; if not, it is tried again later. */
+  /** Whether the Raft group accepted the message; if not, it is retried later. */
   async #tell(what: string, make: (replyTo: ReplyTo<void>) => ControlMessage): Promise<boolean> {
     try {
       await this.#deps.control.ask<void>(make, reportDeadlineMs);
@@ -361,7 +363,7 @@ export class HandOver {
 
   #delete(shard: number): void {
     this.#deletions.delete(shard);
-    // Owned again, or by yet another node, meanwhile: another round decides.
+    // The shard was owned again, or got yet another owner, meanwhile: the next round decides.
     if (!this.#isDisposable(shard)) return;
     assertDeletable(shard, this.#view.table.shards[shard], this.#view.self);
     this.#given.delete(shard);

@@ -1,19 +1,16 @@
-/**
- * The owner's side of sealed windows that holders hand over as they are. A window counts when everybody who is awaited has it, too,
- * as a record would.
- */
+/** The owner's side of a block handoff. Like a record, a block is acknowledged once all awaited replicas have it. */
 import type { Clock } from '../base/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import type { WindowCopy } from '../tsdb/index.ts';
 import { ArrivingWindows } from './arriving_windows.ts';
 import type { FrameStatus, ReplicaFrame } from './frames.ts';
 
-/** Another holder of the shard waits so long for one that is silent. */
+/** How long another node's handoff waits for a silent sender. */
 const turnMs = 10_000;
 
 export type HandedFrames = readonly [ReplicaFrame, ...ReplicaFrame[]];
 
-/** Whether a holder hands these over: what an owner sends to its replicas is something else. */
+/** Whether these frames are a handoff, as opposed to replication from an owner. */
 export function areHandedOver(frames: readonly ReplicaFrame[]): frames is HandedFrames {
   return frames[0]?.kind === 'handOver';
 }
@@ -22,7 +19,7 @@ interface Deps {
   readonly clock: Clock;
   /** See Replication. */
   readonly passOn: (shard: number, copy: WindowCopy, isStored: boolean) => Promise<void>;
-  /** Is told why a window could not be taken. */
+  /** Reports why a block was not accepted. */
   readonly onFailure: (shard: number, error: unknown) => void;
 }
 
@@ -31,7 +28,7 @@ export class HandedWindows {
   readonly #hosted: Pick<HostedShards, 'host'>;
   readonly #deps: Deps;
   readonly #arriving: ArrivingWindows;
-  /** By shard the window that is on its way, when others have it. */
+  /** By shard, the incoming block once other replicas have it. */
   readonly #passed = new Map<number, WindowCopy>();
 
   constructor(view: ClusterView, hosted: Pick<HostedShards, 'host'>, deps: Deps) {
@@ -51,7 +48,7 @@ export class HandedWindows {
   async #take(frame: ReplicaFrame, placedSince: number): Promise<FrameStatus> {
     const { shard } = frame;
     if (!this.#isOwner(frame)) return 'stale';
-    // Queries that know no more than this node would take series for whole that lie in two shards from now on.
+    // Queries with this node's table would treat series as complete that now span two shards.
     if (this.#view.isProvisional || placedSince > this.#view.placedSince) return 'failed';
     const { store } = await this.#hosted.host(shard);
     const passOn = async (copy: WindowCopy): Promise<void> => {
@@ -65,7 +62,7 @@ export class HandedWindows {
     const passed = this.#passed.get(shard);
     this.#passed.delete(shard);
     if (passed !== undefined && status === 'ok') await this.#deps.passOn(shard, passed, true);
-    // What this node took as a former owner, or alone, does not count.
+    // A block accepted as a former owner, or without replicas, does not count.
     if (!this.#isOwner(frame)) return 'stale';
     return this.#view.isProvisional ? 'failed' : status;
   }

@@ -39,7 +39,7 @@ export function assertReplicable(
       violated(shard, 'a write goes to every in-sync replica', entry);
 }
 
-/** Before the local copy of a shard is deleted. */
+/** Before the local replica of a shard is deleted. */
 export function assertDeletable(shard: number, entry: ShardEntry | undefined, self: string): void {
   if (entry === undefined || entry.inSync.length === 0 || [...entry.inSync, ...entry.holders].includes(self))
     violated(shard, 'a copy is deleted only when other nodes have all of it', entry);

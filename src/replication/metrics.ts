@@ -1,10 +1,10 @@
-/** What the owner's side of replication says of itself, asked for when the metrics are shown. */
+/** Metrics of the owner's side of replication, collected on scrape. */
 import { Counter, Gauge, type Registry } from '../base/index.ts';
 
 export interface ReplicationReadings {
-  /** Records of the logs that were given to replicas, since the start. */
+  /** WAL records sent to replicas since the start. */
   readonly records: () => number;
-  /** Shards of which a replica got what it lacked, since the start. */
+  /** Completed catch-ups since the start. */
   readonly copiedShards: () => number;
   readonly waitingBytes: () => number;
   /** Replicas of shards, not nodes. */

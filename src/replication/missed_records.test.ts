@@ -95,7 +95,7 @@ async function countOf(store: ShardStore): Promise<number> {
   return series.reduce((sum, { timestamps }) => sum + timestamps.length, 0);
 }
 
-/** An owner's stream to a replica that had everything up to `since()` and is away. */
+/** An owner's stream to a replica that had everything up to `since()` and is down. */
 function streamTo(replica: Replica, store: ShardStore, since: () => number | undefined): FollowerStream {
   let streams = 0;
   const stream = new FollowerStream({
@@ -113,7 +113,7 @@ function streamTo(replica: Replica, store: ShardStore, since: () => number | und
   return stream;
 }
 
-test('a replica that was away gets the records it missed, in order, and then those that come', async (context) => {
+test('a replica that was down gets the records it missed, in order, and then those that come', async (context) => {
   const [owner, store] = await openStores(context);
   for (let second = 0; second < 100; second++) await scrape(owner, second);
   const replica = new Replica(store);
@@ -149,7 +149,7 @@ test('a replica that was away gets the records it missed, in order, and then tho
   assert.equal(await countOf(owner), 141 * 3);
 });
 
-test('who waits for a replica that is behind is answered when it is level again', async (context) => {
+test('who waits for a replica that is behind is answered when it is caught up again', async (context) => {
   const [owner, store] = await openStores(context);
   await scrape(owner, 0);
   const replica = new Replica(store);
@@ -172,7 +172,7 @@ test('who waits for a replica that is behind is answered when it is level again'
   assert.equal(await countOf(store), 5 * 3);
 });
 
-test('what is gone from the log can not be resumed, and is exported', async (context) => {
+test('what is gone from the WAL can not be resumed, and is exported', async (context) => {
   const [owner, store] = await openStores(context);
   for (let second = 0; second < 100; second++) await scrape(owner, second);
   await owner.sealNow();

@@ -1,6 +1,6 @@
 /**
- * Brings a replica up to the present with the records of the owner's log that it has missed. They are read page by page; what is
- * appended meanwhile is held back, so that it comes behind them: a replica that gets its samples in order has the least work.
+ * Catches a replica up with the WAL records that it missed, page by page. Records appended meanwhile are held back
+ * and sent afterwards, because in-order samples are cheapest for the replica.
  */
 import type { ShardStore } from '../tsdb/index.ts';
 import type { Delivery } from './peer_link.ts';
@@ -10,7 +10,7 @@ const heldBytesMax = 8 << 20;
 
 export interface LoggedRecord {
   readonly bytes: Uint8Array;
-  /** Of the log when it was appended. */
+  /** Of the WAL when it was appended. */
   readonly sequence: number;
 }
 
@@ -54,8 +54,8 @@ export class MissedRecords {
   }
 
   /**
-   * Sends what was logged after `sequence`. Resolves with `ok`, with why the replica did not take it, or with undefined when some
-   * of it is gone from the log.
+   * Sends what was logged after `sequence`. Resolves with `ok`, with why the replica did not take it, or with
+   * undefined when some of it is gone from the WAL.
    */
   async send(sequence: number, copied: Copied): Promise<Delivery | undefined> {
     const { store, deliver, passed, goLive } = this.#options;

@@ -25,7 +25,7 @@ function world(bytesPerSecond: number): {
   };
 }
 
-test('no more is sent in a second than is allowed, and what has fewer copies first', async () => {
+test('the rate limit holds, and the shard with the fewest replicas goes first', async () => {
   const { ask, after } = world(1000);
   void ask('first', 1250, 2);
   void ask('two copies', 1000, 2);

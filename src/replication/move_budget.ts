@@ -1,6 +1,6 @@
 /**
- * How fast this node sends shards to nodes that are to have them: so many bytes a second over all of its workers. Whoever
- * waits for leave gets it in the order of need: the shard with the fewest copies first.
+ * Limits the node's outbound shard transfers, in bytes per second over all workers. The shard with the fewest
+ * replicas is served first.
  */
 import { type Clock, CodedError, Counter, Gauge, type Registry, type Timer } from '../base/index.ts';
 import { actorErrorCodes } from '../shards/index.ts';
@@ -18,16 +18,16 @@ interface Waiting {
   readonly grant: () => void;
 }
 
-/** What was not used for so long is there at once. */
+/** Unused budget accumulates for at most this long. */
 const burstMs = 250;
-/** Each worker waits with a few shards for each node that gets some. */
+/** Each worker waits with a few shards for each receiving node. */
 const waitingMax = 10_000;
 
 export class MoveBudget {
   readonly #options: MoveBudgetOptions;
   readonly #waiting: Waiting[] = [];
   readonly #granted: Counter;
-  /** Until then what was granted takes, at the rate that is allowed. */
+  /** When the bytes granted so far will have been sent at the allowed rate. */
   #paidUntilMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
@@ -49,7 +49,7 @@ export class MoveBudget {
     });
   }
 
-  /** Resolves when so much may be sent of a shard that has so many copies. Rejects when too many wait. */
+  /** Resolves when `bytes` may be sent of a shard with this many replicas. Rejects when too many wait. */
   take(bytes: number, copies: number): Promise<void> {
     if (this.#waiting.length >= waitingMax)
       return Promise.reject(new CodedError(actorErrorCodes.unavailable, 'too many shards wait to be moved'));

@@ -8,7 +8,7 @@ import { Moves } from './moves.ts';
 
 type Asked = Extract<ControlMessage, { type: 'mayMove' }>;
 
-test('what is sent waits for leave, and says how far it is', async () => {
+test('a transfer waits for its budget and reports its progress', async () => {
   const scheduler = new DeterministicScheduler(1);
   const control = new TestInbox<ControlMessage>('/control');
   const view = new ClusterView('a', 2, scheduler.clock);

@@ -1,27 +1,27 @@
 /**
- * The shards that this worker is sending to nodes that are to have them: each piece asks for leave first, which the control
- * thread gives at the rate that is allowed, and is counted, so that everybody can see how far it is.
+ * This worker's outbound shard transfers. Each piece first gets budget from the control thread, and is counted for
+ * the progress report.
  */
 import type { Clock } from '../base/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
 
-/** Longer than any piece should wait: its shard begins anew then. */
+/** Longer than any piece should wait; the transfer restarts then. */
 const leaveDeadlineMs = 600_000;
-/** Of a sample on its way, before anything was sent. */
+/** Estimated wire size of a sample, until some were sent. */
 const sampleBytesGuess = 20;
-/** A pause that is longer begins a new measurement of the pace. */
+/** A longer pause restarts the rate measurement. */
 const pauseMs = 5_000;
 
-/** A shard that another node is to have, as its sender sees it. */
+/** A shard transfer as its sender sees it. */
 export interface MoveReport {
   readonly shard: number;
   readonly from: string;
   readonly to: string;
   readonly bytesDone: number;
-  /** Reckoned from the samples that there are; null where the node gets only what it missed. */
+  /** Estimated from the sample count; null if the node only receives the records it missed. */
   readonly bytesTotal: number | null;
-  /** Until this worker has sent all that it has for that node, at the present pace; null where there is none. */
+  /** Until this worker has sent everything for that node, at the current rate; null without a rate. */
   readonly secondsLeft: number | null;
 }
 
@@ -41,7 +41,7 @@ export class Moves {
   readonly #hosted: Pick<HostedShards, 'isMine' | 'store'>;
   readonly #control: ActorRef<ControlMessage>;
   readonly #clock: Clock;
-  /** By shard and node; what is not listed any more goes with the next report. */
+  /** By shard and node; the next report drops finished entries. */
   readonly #progress = new Map<string, Progress>();
   readonly #paces = new Map<string, Pace>();
   readonly #sum: Progress = { samples: 0, bytes: 0 };
@@ -58,12 +58,12 @@ export class Moves {
     this.#clock = clock;
   }
 
-  /** The shard is sent from its beginning. */
+  /** The transfer starts from the beginning. */
   begin(shard: number, to: string): void {
     this.#progress.set(keyOf(shard, to), { samples: 0, bytes: 0 });
   }
 
-  /** Resolves when a piece of the shard may be sent; its bytes are guessed where they are not known yet. */
+  /** Resolves when a piece of the shard may be sent; its size is estimated if unknown. */
   async leave(
     shard: number,
     to: string,
@@ -97,7 +97,7 @@ export class Moves {
     pace.bytes += bytes;
   }
 
-  /** All that this worker has to send by the present table. */
+  /** All transfers that the current table requires of this worker. */
   report(): MoveReport[] {
     const { self, table } = this.#view;
     const listed = new Set<string>();

@@ -1,13 +1,13 @@
 /**
- * Nodes that a table has just taken a shard from. Until they have heard of that, or a second is over, they may answer queries by the
- * table from before, and so without what the shard's owner stores now: it acknowledges nothing before.
+ * Fences the former replicas of a moved shard. Until they have the new table, or a second has passed, they may serve
+ * queries without the new owner's writes, so the owner acknowledges nothing.
  */
 import type { Clock, Timer } from '../base/index.ts';
 import { tableValidMs } from '../shards/index.ts';
 import type { ReplicaFrame } from './frames.ts';
 import type { Delivery } from './peer_link.ts';
 
-/** Pause before a node is asked again that has not heard of the table. */
+/** Pause before a node without the new table is probed again. */
 const againMs = 20;
 
 interface Parting {
@@ -46,12 +46,12 @@ export class Partings {
     for (const node of nodes) this.#ask(shard, parting, node);
   }
 
-  /** Resolves when nobody can answer without what is stored now; undefined when nobody can anyway. */
+  /** Resolves once no former replica can serve reads under the old table. Undefined if none is pending. */
   of(shard: number): Promise<void> | undefined {
     return this.#open.size === 0 ? undefined : this.#open.get(shard)?.over;
   }
 
-  /** Whether the node is still to be heard of. */
+  /** Whether a probe of the node is pending. */
   has(node: string): boolean {
     return [...this.#open.values()].some(({ nodes }) => nodes.has(node));
   }
@@ -60,7 +60,7 @@ export class Partings {
     for (const { end } of this.#open.values()) end();
   }
 
-  /** Who refuses what an owner sends in this epoch knows the table in which it is no replica. */
+  /** A node that refuses the owner's frames in this epoch has the table in which it is not a replica. */
   #ask(shard: number, parting: Parting, node: string): void {
     const { epoch } = parting;
     const frame = { shard, epoch, stream: 0, kind: 'begin', dataEpoch: 0, bytes: new Uint8Array() } as const;

@@ -1,24 +1,24 @@
 /**
- * How long an owner waits for a replica before it has it taken out of those in sync. One that was late and is back at once is busy, not
- * gone: to take it out again and again would cost it, and everybody, more than waiting for it.
+ * How long an owner waits for a replica before removing it from the in-sync set. A replica that rejoins right after a
+ * timeout is overloaded rather than down, so its timeout doubles.
  */
 
 const firstMs = 2_000;
 const longestMs = 8_000;
-/** So long after it was late last a replica is like any other. */
+/** The timeout resets after this long without another. */
 const rememberedMs = 5 * 60_000;
 
 export class Patience {
   /** By node. */
   readonly #late = new Map<string, { readonly atMs: number; readonly limitMs: number }>();
 
-  /** How long the node is waited for now. */
+  /** The node's current timeout. */
   limitMs(node: string, nowMs: number): number {
     const late = this.#late.get(node);
     return late === undefined || nowMs - late.atMs > rememberedMs ? firstMs : late.limitMs;
   }
 
-  /** The node has taken longer than that. */
+  /** The node has exceeded its timeout. */
   noteLate(node: string, nowMs: number): void {
     const limitMs = Math.min(longestMs, this.limitMs(node, nowMs) * 2);
     this.#late.set(node, { atMs: nowMs, limitMs });

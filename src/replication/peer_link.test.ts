@@ -52,7 +52,7 @@ class World {
   }
 }
 
-test('one call at a time, in order, each with all that has gathered', async () => {
+test('one call at a time, in order, each with all queued frames', async () => {
   const world = new World();
   await world.send(1);
   await world.send(2);
@@ -67,7 +67,7 @@ test('one call at a time, in order, each with all that has gathered', async () =
   assert.deepEqual(world.delivered, ['1 ok', '2 stale', '3 stale']);
 });
 
-test('what nobody waits for goes together after a while, or with the next that somebody waits for', async () => {
+test('frames that no client waits for are batched, or go with the next urgent one', async () => {
   const world = new World();
   await world.send(1, { mayWait: true });
   await world.send(2, { mayWait: true });
@@ -89,7 +89,7 @@ test('what nobody waits for goes together after a while, or with the next that s
   assert.equal(world.clock.pending, 0);
 });
 
-test('a call that failed is made again after a pause, or at once when the node is back', async () => {
+test('a failed call is retried after a pause, or at once when the node is back', async () => {
   const world = new World();
   await world.send(1);
   await world.calls[0]?.fail();
@@ -107,7 +107,7 @@ test('a call that failed is made again after a pause, or at once when the node i
   assert.equal(world.clock.pending, 0);
 });
 
-test('when too much waits all of it is lost, told once, and later frames go on', async () => {
+test('a full queue drops all its frames, reports that once, and later frames go on', async () => {
   const world = new World();
   await world.send(1, { size: 20 << 20 });
   await world.send(2, { size: 20 << 20 });
@@ -118,7 +118,7 @@ test('when too much waits all of it is lost, told once, and later frames go on',
   assert.deepEqual(world.delivered, ['1 lost', '2 lost', '3 ok']);
 });
 
-test('a closed link loses what waits and what comes', async () => {
+test('a closed link drops queued and later frames', async () => {
   const world = new World();
   await world.send(1);
   world.link.close();

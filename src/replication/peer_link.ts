@@ -1,6 +1,6 @@
 /**
- * The way from one worker to one other node's replicas: frames go in order, one call at a time, each with all that has
- * gathered meanwhile. What could not be delivered is kept and sent again, up to a bound; so a node that restarts misses nothing.
+ * The link from one worker to another node's replicas. Frames go in order, one call at a time, each with everything
+ * queued meanwhile. Undelivered frames are retried, up to a limit, so a restarting node misses nothing.
  */
 import { type Clock, errorText, type Timer } from '../base/index.ts';
 import { decodeStatuses, type FrameStatus, type ReplicaFrame, statusOf } from './frames.ts';
@@ -12,20 +12,24 @@ const queueBytesMax = 32 << 20;
 const frameOverheadBytes = 128;
 const retryMs = 200;
 /**
- * How long a frame that nobody waits for does so for others: scrapes that begin at one moment end about so far apart. Much less than
- * the owner waits for its own log, or one that is killed would come back with samples that no other has.
+ * How long a frame that no client waits for is held for batching: scrapes that start together end about this far
+ * apart. Much shorter than the owner's own WAL delay, or a killed owner would return with samples that no replica
+ * has.
  */
 const patienceMs = 50;
 
 export interface LinkDeps {
   readonly clock: Clock;
-  /** Brings frames to the node's workers; resolves with what they answer, encoded. Rejects when some may not have arrived. */
+  /**
+   * Sends frames to the node's workers and resolves with their encoded response. Rejects if some may not have
+   * arrived.
+   */
   readonly call: (frames: readonly ReplicaFrame[]) => Promise<readonly Uint8Array[]>;
-  /** A call failed, for this reason; it is made again. */
+  /** A call failed for this reason and will be retried. */
   readonly onFailure: (reason: string) => void;
 }
 
-/** `lost`: too much was waiting, or the link was closed; it will not be sent. */
+/** `lost`: the queue overflowed or the link was closed; the frame will not be sent. */
 export type Delivery = FrameStatus | 'lost';
 
 interface Waiting {
@@ -42,7 +46,7 @@ export class PeerLink {
   #isReachable = true;
   #wake: (() => void) | undefined;
   #timer: Timer | undefined;
-  /** Whether somebody waits for any of what is queued. */
+  /** Whether a client waits for any queued frame. */
   #isUrgent = false;
   #hurry: (() => void) | undefined;
 
@@ -60,7 +64,7 @@ export class PeerLink {
     return this.#queueBytes;
   }
 
-  /** Tells `done`, once, what became of it. With `mayWait` the frame goes with the next one without, or a little later. */
+  /** Calls `done` once with the outcome. With `mayWait` the frame is held for batching. */
   send(frame: ReplicaFrame, done: (delivery: Delivery) => void, mayWait = false): void {
     if (this.#isClosed) {
       done('lost');
@@ -75,11 +79,11 @@ export class PeerLink {
     if (this.#queueBytes > queueBytesMax) this.#loseAll();
     if (this.#isRunning || this.#queue.length === 0) return;
     this.#isRunning = true;
-    // What else this turn of the event loop brings goes in the same message.
+    // Other frames of this event loop turn go in the same message.
     queueMicrotask(() => void this.#run());
   }
 
-  /** The node seems to be there again: what waits is tried at once. */
+  /** The node seems to be back: retries at once. */
   retryNow(): void {
     this.#wake?.();
   }
@@ -112,7 +116,7 @@ export class PeerLink {
     this.#isRunning = false;
   }
 
-  /** Or until the patience of what is queued is over. */
+  /** Or until the batching delay is over. */
   #untilUrgent(): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
@@ -148,7 +152,7 @@ export class PeerLink {
       this.#deps.onFailure(errorText(error));
       return false;
     }
-    // It may have been emptied meanwhile: those were told that they are lost.
+    // The queue may have been dropped meanwhile, and its frames reported as lost.
     if (this.#queue[0] !== batch[0]) return true;
     this.#queue = this.#queue.slice(batch.length);
     for (const { frame, done } of batch) {

@@ -14,7 +14,7 @@ import { Replication } from './replication.ts';
 type Replicate = (record: Uint8Array) => Promise<void> | undefined;
 type Change = Extract<ControlMessage, { type: 'changeInSync' }>;
 
-/** Node a, which owns shard 0 with b as its other replica, between a control group and a peer that the test plays. */
+/** Node a, which owns shard 0 with b as its other replica, between a Raft group and a peer that the test plays. */
 class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view = new ClusterView('a', 1, this.scheduler.clock);
@@ -101,7 +101,7 @@ class World {
     }
   }
 
-  /** What the control group was asked for since, as `+b` and `-b`. */
+  /** What the Raft group was asked for since, as `+b` and `-b`. */
   asked(): string[] {
     return this.changes.splice(0).map(({ nodeId, isInSync, replyTo }) => {
       replyTo.ok(undefined);
@@ -135,7 +135,7 @@ test('an append waits for the replica in sync, and for nobody else', async () =>
   assert.deepEqual(world.settled, ['one', 'two', 'three']);
 });
 
-test('who does not answer is asked to leave, and awaited until it may answer no query by an older table', async () => {
+test('who does not result is asked to leave, and awaited until it may answer no query by an older table', async () => {
   const world = newOwner();
   world.table({});
   world.peer = undefined;
@@ -172,7 +172,7 @@ test('who is behind gets everything, is awaited, and then asked to join', async 
   assert.deepEqual(world.settled, ['one']);
 });
 
-test('a joining that came to nothing is asked for again, and not before a holder has handed over', async () => {
+test('a joining that came to nothing is asked for again, and not before a holder has handed off', async () => {
   const world = newOwner();
   world.table({ inSync: ['a'], holders: ['b'] });
   await world.pass(10_000);
@@ -242,7 +242,7 @@ test('what waited for others is made once more when the cluster has no quorum', 
   assert.deepEqual(world.settled, ['no one', 'one']);
 });
 
-test('a node that is away, or does not answer, is not asked to join, whatever it had', async () => {
+test('a node that is down, or does not answer, is not asked to join, whatever it had', async () => {
   const world = newOwner();
   world.table({});
   await world.pass(100);

@@ -1,7 +1,7 @@
 /**
- * The owner's side of replication: of every shard that this worker owns each record of the log goes to the other replicas, and
- * an append is acknowledged when those in sync have it. One that does not answer is first taken out of the committed table. One that lacks
- * something gets it, and is put in again when it is level.
+ * The owner's side of replication: of every shard that this worker owns each record of the WAL goes to the other
+ * replicas, and an append is acknowledged when the in-sync set have it. One that does not result is first taken out
+ * of the committed table. One that lacks something gets it, and is put in again when it is caught up.
  */
 
 import {
@@ -56,12 +56,13 @@ interface OwnedShard {
   /** With which disk each of them has what it was sent. */
   readonly disks: Map<string, number>;
   /**
-   * Replicas that are to join those in sync. Everything waits for them until they have joined, or are known to have left again.
+   * Replicas that are to join the in-sync set. Everything waits for them until they have joined, or are known to have
+   * left again.
    */
   readonly joining: Map<string, Joining>;
   /**
-   * Replicas that are asked to leave those in sync, with the time until which they may answer queries by a table from before. Until
-   * then everything waits for them, too.
+   * Replicas that are asked to leave the in-sync set, with the time until which they may answer queries by a table
+   * from before. Until then everything waits for them, too.
    */
   readonly leaving: Map<string, number>;
 }
@@ -265,8 +266,8 @@ export class Replication {
   }
 
   /**
-   * Nobody waits for a replica any more. Without a majority that says nothing of the others, who may have stored what is waited for in
-   * an ownership that is over by now: they are asked again, when the append is made once more.
+   * Nobody waits for a replica any more. Without a quorum that says nothing of the others, who may have stored what
+   * is waited for in an ownership that is over by now: they are asked again, when the append is made once more.
    */
   #end(shard: number, stream: FollowerStream, isOwner: boolean): void {
     if (isOwner && !this.#view.isProvisional) stream.release();
@@ -307,8 +308,9 @@ export class Replication {
   }
 
   /**
-   * Brings a window that a holder hands over to all replicas that are awaited: to be called before it is one of this store's, and rejects
-   * when one of them does not take it now; and once more when it `isStored`, for those who were not awaited before. Others get it with everything else.
+   * Brings a block that a holder hands over to all replicas that are awaited: to be called before it is one of this
+   * store's, and rejects when one of them does not take it now; and once more when it `isStored`, for those who were
+   * not awaited before. Others get it with everything else.
    */
   async passOn(shard: number, copy: WindowCopy, isStored: boolean): Promise<void> {
     await this.#partings.of(shard);
@@ -350,7 +352,7 @@ export class Replication {
     this.#records += followers.size;
     for (const [node, stream] of followers) {
       const isAwaited = inSync.includes(node) || joining.has(node) || leaving.has(node);
-      // One that is to join is level only when nothing is on its way to it.
+      // One that is to join is caught up only when nothing is on its way to it.
       const stored = stream.record(record, isAwaited, mayWait && inSync.includes(node));
       if (stored !== undefined) awaited.push(stored);
     }
@@ -381,7 +383,7 @@ export class Replication {
     return found;
   }
 
-  /** Looks now and then who is late and who is level, as long as there are replicas. */
+  /** Looks now and then who is late and who is caught up, as long as there are replicas. */
   #watch(): void {
     if (this.#timer !== undefined || this.#isStopped || this.#links.size === 0) return;
     this.#timer = this.#deps.clock.after(watchMs, () => {
@@ -438,7 +440,7 @@ export class Replication {
     return joining === undefined || this.#deps.clock.monotonicMs() - joining.askedMs > joinAgainMs;
   }
 
-  /** What a holder has is handed over first. */
+  /** What a holder has is handed off first. */
   #isHolder(shard: number, node: string): boolean {
     return this.#view.table.shards[shard]?.holders.includes(node) === true;
   }
@@ -523,7 +525,10 @@ export class Replication {
     for (const end of ends) if (end.status === 'rejected') throw end.reason;
   }
 
-  /** What the replica missed, if that is known and still in the log, else everything. Resolves with whether it took it. */
+  /**
+   * What the replica missed, if that is known and still in the WAL, else everything. Resolves with whether it took
+   * it.
+   */
   async #copy(node: string, { shard, stream }: Followed, copied: Copied): Promise<boolean> {
     this.#deps.moves.begin(shard, node);
     const since = this.#absences.missedSince(shard, node);

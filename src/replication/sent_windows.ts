@@ -1,25 +1,26 @@
 /**
- * How a sealed window goes to another node as it is: its head, which that one may know, then piece by piece, and the head again.
+ * Sends a block unchanged to another node: its header, which the receiver may recognize, then the pieces, then the
+ * header again.
  */
 import { type Clock, delay } from '../base/index.ts';
 import type { WindowCopy } from '../tsdb/index.ts';
 import { decodeStatuses, type ReplicaFrame } from './frames.ts';
 import type { Delivery } from './peer_link.ts';
 
-/** Pause before something is sent again that the receiver could not take now; doubled each time. */
+/** Pause before a retry; doubled each time. */
 const againMs = 200;
 const attemptsMax = 8;
 
 export interface WindowWay {
-  /** Resolves with what became of a frame. */
+  /** Resolves with the outcome of a frame. */
   readonly deliver: (kind: 'window' | 'piece' | 'windowEnd', bytes: Uint8Array) => Promise<Delivery>;
   /** Resolves when so many bytes may be sent. */
   readonly leave: (bytes: number) => Promise<void>;
 }
 
 /**
- * Resolves with `ok`, with `hasWindow` when it was there before, else with what became of the first frame that was not taken.
- * Rejects when the window can't be read.
+ * Resolves with `ok`, with `hasWindow` if the receiver already had it, else with the outcome of the first refused
+ * frame. Rejects when the block can't be read.
  */
 export async function sendWindow(
   { head, pieces }: WindowCopy,
@@ -36,7 +37,7 @@ export async function sendWindow(
   return ended === 'hasWindow' ? 'ok' : ended;
 }
 
-/** What a busy receiver could not store in time it is sent again, and not all that came before, until that `isOver`. */
+/** Retries a frame that a busy receiver could not store in time, until `isOver`. */
 export async function sendPatiently(
   send: () => Promise<Delivery>,
   clock: Clock,
@@ -52,14 +53,14 @@ export async function sendPatiently(
 }
 
 interface CallOptions extends Pick<WindowWay, 'leave'> {
-  /** Brings frames to a node's workers; resolves with what they answer, encoded. */
+  /** Sends frames to a node's workers and resolves with their encoded response. */
   readonly call: (frames: readonly ReplicaFrame[]) => Promise<readonly Uint8Array[]>;
   readonly clock: Clock;
-  /** The node need not have the window any more. */
+  /** The node no longer needs the block. */
   readonly isOver: () => boolean;
 }
 
-/** As `sendWindow`, by calls of its own: what else goes to the node need not wait for it. */
+/** As `sendWindow`, but with calls of its own, so that other frames for the node need not wait. */
 export function bringWindow(
   copy: WindowCopy,
   frame: Pick<ReplicaFrame, 'shard' | 'epoch' | 'stream' | 'dataEpoch'>,

@@ -1,4 +1,4 @@
-/** host:port texts, IPv6 in brackets, and what a name stands for now. */
+/** Parses and resolves host:port addresses, with IPv6 in brackets. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
@@ -35,7 +35,7 @@ export async function resolveAddresses(text: string): Promise<string[]> {
   }
 }
 
-/** host:port at which others reach a listener that was given `port`: as its operator says, or as is to be guessed. */
+/** The host:port that peers dial for a listener on `port`: configured, or else guessed. */
 export function advertisedAddress(
   { listenAddress, advertiseAddress }: { listenAddress: string; advertiseAddress?: string | undefined },
   port: number,

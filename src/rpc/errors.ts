@@ -7,7 +7,7 @@ export class TransportError extends CodedError {
 }
 
 export const transportErrorCodes = {
-  /** The peer could not be reached, or the connection broke: whether it acted is unknown. */
+  /** The peer was unreachable or the connection broke, so it is unknown whether the request was executed. */
   unavailable: 'CLUSTER_PEER_UNAVAILABLE',
   deadline: 'CLUSTER_DEADLINE_EXCEEDED',
   cancelled: 'CLUSTER_CALL_CANCELLED',
@@ -28,7 +28,7 @@ export function isConnectionRefused(error: unknown): boolean {
   return /ECONNREFUSED|connection refused/.test(errorText(error));
 }
 
-/** What is on disk or on the wire can't be what this version wrote. */
+/** Stored or received bytes are not in a format of this version. */
 export class ClusterFormatError extends CodedError {
   override readonly name = 'ClusterFormatError';
   constructor(message: string, options?: { cause?: unknown }) {

@@ -1,7 +1,7 @@
 /**
- * Who belongs together: every call between nodes names its cluster and proves that it knows the shared
- * secret. The proof is HMAC-SHA-256 of the name under the secret and is compared in constant time; it is a
- * bearer token, so a network that others can read needs TLS besides.
+ * Cluster authentication: every call between nodes names its cluster and proves knowledge of the shared secret. The
+ * proof is HMAC-SHA-256 of the name under the secret, compared in constant time. It is a bearer token, so a network
+ * that others can read also needs TLS.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
@@ -28,7 +28,7 @@ export function secretProof(identity: ClusterIdentity): string {
     .digest('base64url');
 }
 
-/** What every call from this node says of it, by header. */
+/** The headers that identify this node in every call. */
 export function identityHeaders(
   identity: ClusterIdentity,
   clusterId: string,
@@ -42,7 +42,7 @@ export function identityHeaders(
   };
 }
 
-/** Why a call is refused, in words that hold on both sides; undefined when it may enter. */
+/** Why a call is refused, worded for both sides' logs. Undefined if it is admitted. */
 export function refusalOf(
   identity: ClusterIdentity,
   proof: string,

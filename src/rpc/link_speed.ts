@@ -1,16 +1,16 @@
 /**
- * Of which nodes answers are worth compressing. zstd leaves a fifth of raw series, and takes as long as to send them at some 70 MB/s
- * (ARCHITECTURE.md): so it goes by how fast a node's large answers have come.
+ * Decides whether a node's responses are worth compressing, by how fast its large responses arrived. zstd shrinks raw
+ * series to a fifth, and takes as long as sending them at about 70 MB/s.
  */
 import type { Clock } from '../base/index.ts';
 
 const slowBytesPerMs = 70_000;
-/** Less says little: it may all have waited in buffers. */
+/** A smaller response may have waited entirely in buffers. */
 const measuredBytesMin = 1 << 20;
 /** A busy moment at either end is no slow link. */
 const slowTimesMin = 2;
 
-/** The way from one other node. */
+/** The link from one other node. */
 export class LinkSpeed {
   readonly #clock: Clock;
   #bytes = 0;
@@ -26,7 +26,7 @@ export class LinkSpeed {
     return this.#slowTimes >= slowTimesMin;
   }
 
-  /** An answer has begun to come; tell how many bytes have followed when it is all here. */
+  /** Call this when a response starts, and call the result with the bytes that followed. */
   measure(): (bytes: number) => void {
     const startMs = this.#clock.monotonicMs();
     return (bytes) => this.#note(bytes, this.#clock.monotonicMs() - startMs);

@@ -8,7 +8,7 @@ import { TlsFileWatch } from './tls_files.ts';
 
 const certificates = join(import.meta.dirname, '../web/testing/tls');
 
-test('renewed certificates are told once they are whole; what can not be used changes nothing', async (context) => {
+test('renewed certificates are applied once they are complete, and unusable ones are ignored', async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torchring-tls-'));
   context.after(() => rmSync(folder, { recursive: true }));
   const put = (from: string, to: string): void => copyFileSync(join(certificates, from), join(folder, to));
@@ -31,7 +31,7 @@ test('renewed certificates are told once they are whole; what can not be used ch
       return { cancel: () => (look = undefined) };
     },
   };
-  /** One look, until the next one is planned. */
+  /** Waits for one check, until the next is scheduled. */
   const looked = (): Promise<void> =>
     new Promise((resolve) => {
       scheduled.push(resolve);

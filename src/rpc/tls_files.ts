@@ -1,6 +1,6 @@
 /**
- * The TLS files of a node, looked at again and again, since certificates are renewed while nodes run. New connections go by
- * what is there now; what can't be used changes nothing.
+ * Polls a node's TLS files, since certificates are renewed while nodes run. New connections use the current files;
+ * unusable files are ignored.
  */
 import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
@@ -74,7 +74,7 @@ export class TlsFileWatch implements experimental.CertificateProvider {
     });
   }
 
-  /** Never rejects: a renewal may be half done, and the next look comes. */
+  /** Never rejects: a renewal may be half done, and the next poll tries again. */
   async #look(): Promise<void> {
     const { log } = this.#deps;
     try {
@@ -101,7 +101,7 @@ export class TlsFileWatch implements experimental.CertificateProvider {
     return { certificate: this.#pems.cert, privateKey: this.#pems.key };
   }
 
-  // Who is added is told afterwards, when it is ready to hear.
+  // A new listener is called asynchronously, once it is ready.
 
   addCaCertificateListener(listener: CaListener): void {
     this.#caListeners.add(listener);

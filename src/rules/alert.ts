@@ -1,4 +1,4 @@
-/** One instance of an alerting rule: a label set that its expression returned, and what became of it. */
+/** One alert of an alerting rule: a label set that the expression returned, and its state. */
 import type { Labels } from '../model/index.ts';
 
 export type AlertState = 'inactive' | 'pending' | 'firing';
@@ -15,20 +15,20 @@ export interface Alert {
   /** Set once resolved: undefined means still active. */
   resolvedAtMs: number | undefined;
   lastSentAtMs: number | undefined;
-  /** Up to when the receiver may take it for firing without hearing again. */
+  /** The end time that was last sent to the receiver. */
   validUntilMs: number | undefined;
   keepFiringSinceMs: number | undefined;
   /** It fired before a gap in evaluation. Until then, or until it is seen again, it is neither resolved nor sent. */
   unconfirmedUntilMs?: number | undefined;
 }
 
-/** A resolved alert is kept, and offered again, for 15 minutes: receivers may have been away. */
+/** A resolved alert is kept and resent for 15 minutes, since receivers may have been down. */
 export const resolvedRetentionMs: number = 15 * 60_000;
 
 export const isUnconfirmed = (alert: Alert, timeMs: number): boolean =>
   alert.unconfirmedUntilMs !== undefined && timeMs < alert.unconfirmedUntilMs;
 
-/** Pending alerts are nobody's business yet; a resolution is sent at once, everything else every `resendDelayMs`. */
+/** Pending alerts are not sent. A resolution is sent at once, everything else every `resendDelayMs`. */
 export function needsSending(alert: Alert, timeMs: number, resendDelayMs: number): boolean {
   if (alert.state === 'pending' || isUnconfirmed(alert, timeMs)) return false;
   const lastSentAtMs = alert.lastSentAtMs ?? Number.NEGATIVE_INFINITY;

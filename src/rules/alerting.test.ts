@@ -211,7 +211,7 @@ test('with partial_data: evaluate an incomplete answer counts', async () => {
   assert.equal(group.alertingRules[0]?.state, 'inactive');
 });
 
-test('alerts that nobody took are offered again at the next evaluation', async () => {
+test('alerts that could not be sent are retried at the next evaluation', async () => {
   const world = new RuleWorld();
   const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })], { intervalMs: 15_000 }));
   world.answers.set('up == 0', down);

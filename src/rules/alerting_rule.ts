@@ -44,7 +44,7 @@ export interface EvaluationContext {
   readonly query: QueryFunc;
   readonly partialData: PartialDataPolicy;
   readonly signal: AbortSignal;
-  /** Told of each label and annotation that was expanded. */
+  /** Called for each label and annotation that was expanded. */
   readonly noteExpansion?: (isGood: boolean) => void;
 }
 
@@ -250,7 +250,7 @@ export class AlertingRule {
     };
   }
 
-  /** One step of one alert's life; whether it is pending or firing afterwards. */
+  /** Advances one alert by one evaluation. Returns whether it is pending or firing afterwards. */
   #advance(key: string, alert: Alert, found: boolean, timeMs: number): boolean {
     const { forMs } = this.config;
     if (found) alert.keepFiringSinceMs = undefined;

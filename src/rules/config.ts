@@ -1,5 +1,4 @@
-// The rules room's configuration: the groups of a rule file. Expressions and templates are other rooms'
-// languages; whether a text is one of theirs is asked of functions given from outside.
+// Parses the groups of a rule file. The caller supplies the checks for expressions and templates.
 
 import { type Decoder, decode, decodeYaml, type Report } from '../config/index.ts';
 import { isValidLabelName, isValidMetricName } from '../model/index.ts';
@@ -34,7 +33,7 @@ export interface RuleGroupConfig {
   readonly rules: readonly RuleConfig[];
 }
 
-/** What a rule file needs to know of other languages. Each function says what is wrong, or nothing. */
+/** Validators for expressions and templates. Each returns an error message, or undefined. */
 export interface RuleFileChecks {
   readonly validateExpr: (text: string) => string | undefined;
   readonly validateTemplate: (text: string) => string | undefined;

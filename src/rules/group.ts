@@ -84,7 +84,7 @@ export class RuleGroup {
   readonly #deps: RuleGroupDeps;
   /** Series that each rule wrote the last time, by key. */
   readonly #seriesBefore: Map<string, Labels>[];
-  /** Of rules that are gone: to be marked stale at the next evaluation. */
+  /** Series of removed rules, to be marked stale at the next evaluation. */
   #orphans: Labels[] = [];
   #lastSlotMs: number | undefined;
   #evaluations = 0;
@@ -125,7 +125,7 @@ export class RuleGroup {
     const { metrics } = this.#deps;
     metrics?.rules.set({ rule_group: this.key }, this.rules.length);
     metrics?.interval.set({ rule_group: this.key }, this.schedule.intervalMs / 1000);
-    // What begins at one has not increased: nobody would be told of the first failure.
+    // Starts the counter at 0, or `increase()` would miss the first failure.
     metrics?.evaluationFailures.inc({ rule_group: this.key }, 0);
   }
 
@@ -277,7 +277,7 @@ export class RuleGroup {
     const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal);
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
     rule.status.lastEvaluationMs = clock.nowMs();
-    // Said when it begins and when it ends; in between health and metrics tell.
+    // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
     const wasFailing = rule.status.health === 'err';
     metrics?.evaluations.inc({ rule_group: this.key });
     let written = 0;
@@ -398,7 +398,7 @@ export class RuleGroup {
     );
   }
 
-  /** Alerts that nobody took count as unsent, so the next evaluation offers them again. */
+  /** Alerts that could not be sent count as unsent, so the next evaluation retries them. */
   async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number): Promise<void> {
     const { shared, clock } = this.#deps;
     if (due.length === 0 || shared?.isSuspended) return;
@@ -458,7 +458,7 @@ export class RuleGroup {
     await Promise.all([this.#markOrphans(timeMs), this.#deps.shared?.clear()]);
   }
 
-  /** Everything that another node, or the same group after a reload, needs to go on. Plain data. */
+  /** The state that another node, or the same group after a reload, needs to continue. Plain data. */
   stateSnapshot(): GroupSnapshot {
     return writeSnapshot({
       rules: this.rules,
@@ -470,8 +470,8 @@ export class RuleGroup {
   }
 
   /**
-   * Takes over a snapshot's state: rules are matched by name and labels; what belonged to rules that are gone
-   * is marked stale at the next evaluation. Throws SnapshotFormatError.
+   * Restores a snapshot. Rules are matched by name and labels, and the series of removed rules are marked stale at
+   * the next evaluation. Throws SnapshotFormatError.
    */
   restoreSnapshot(snapshot: GroupSnapshot): void {
     const state = readSnapshot(snapshot, this.rules);

@@ -84,7 +84,7 @@ export function createRuleMetrics(registry: Registry): RuleMetrics {
   };
 }
 
-/** Takes a group's series off the page when it leaves this node. */
+/** Removes a group's metrics when it leaves this node. */
 export function forgetGroup(metrics: RuleMetrics, group: string): void {
   const { evaluationDuration, groupDuration, expansions, expansionFailures, ...ofGroups } = metrics;
   for (const metric of Object.values(ofGroups)) metric.remove(group);

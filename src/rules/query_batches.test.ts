@@ -55,7 +55,7 @@ test('rules share a request from their second evaluation on, and still see what 
   assert.equal(await next(), '[a none?] write [r] write [ALERTS] write [any b] write write large write');
 });
 
-test("what a batch leaves unanswered runs alone, as do templates' queries", async () => {
+test('queries that a batch did not evaluate run alone, as do templates\' queries', async () => {
   const rules = [
     { alert: 'A', expr: 'a', annotations: { text: '{{ query "a" | len }}' } },
     { alert: 'B', expr: 'b' },

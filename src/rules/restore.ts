@@ -47,7 +47,7 @@ function restoredActiveAtMs(
   const lastMs = series.timestamps[last] as number;
   const downAtMs = Math.floor(lastMs / 1000) * 1000;
   const activeAtMs = (series.values[last] as number) * 1000;
-  // Anyone may write samples of that name; a time that is none would break whatever shows it.
+  // Anyone may write samples of that name, and an invalid time would break the API views.
   if (!(activeAtMs >= 0 && activeAtMs <= lastMs)) return undefined;
   const remainingMs = forMs - (downAtMs - activeAtMs);
   // It was firing already, and fires again at the next evaluation that still finds it.

@@ -24,7 +24,7 @@ export interface QueryAnswer {
 /** An instant query at `timeMs`; a scalar result is a vector of one element without labels. */
 export type QueryFunc = (expr: string, timeMs: number, signal: AbortSignal) => Promise<QueryAnswer>;
 
-/** The same, told whose query it is. */
+/** The same, with the group that runs the query. */
 export type GroupQueryFunc = (
   expr: string,
   timeMs: number,
@@ -53,7 +53,7 @@ export interface PostedAlert {
   readonly generatorURL: string;
 }
 
-/** Hands alerts to whoever notifies; rejects when nobody took them, and they are offered again. */
+/** Sends alerts to the notifier. Rejects if they were not accepted; they are then retried. */
 export type AlertSink = (alerts: readonly PostedAlert[]) => Promise<void>;
 
 /** Raw samples, stale markers included: an instant query can't tell when a series' last sample was written. */

@@ -27,9 +27,9 @@ export interface ActorRef<M> {
   /** Never throws, never waits. `transfer` counts only when the actor lives in another thread. */
   tell(message: M, transfer?: readonly Transferable[]): TellOutcome;
   /**
-   * For senders that must not lose: resolves `queued` once the message is in the mailbox, after waiting for room in
-   * the order of calls, or `stopped`. Rejects with `mailbox_full` only when even the waiting line (as long as the
-   * mailbox) is full, or when a remote end can't be reached.
+   * For senders that must not lose messages: resolves `queued` once the message is in the mailbox, after waiting for
+   * space in call order, or `stopped`. Rejects with `mailbox_full` only when the wait queue (as long as the mailbox)
+   * is also full, or when a remote end is unreachable.
    */
   tellWhenRoom(message: M, transfer?: readonly Transferable[]): Promise<'queued' | 'stopped'>;
   /** See the function `ask`. */

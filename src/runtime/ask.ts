@@ -87,7 +87,10 @@ export class AskList {
     slot.listNext = undefined;
   }
 
-  /** Fails what was received and not answered, or everything; mostly there is nothing, and an error with its stack is dear. */
+  /**
+   * Fails the received and unanswered asks, or all of them. The error is created lazily: usually there are none, and
+   * stack traces are expensive.
+   */
   failAll(makeError: () => CodedError, only: 'received' | 'all'): void {
     if (this.#first === undefined) return;
     const error = makeError();

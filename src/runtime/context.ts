@@ -62,8 +62,8 @@ const alwaysLive = (): boolean => true;
 export class CellContext<M> implements ActorContext<M> {
   readonly #host: ContextHost<M>;
   /**
-   * Keys stay when their timers have ended: a map whose entries come and go makes a new table every few times, and those before
-   * it would keep what they held as long as the garbage collector has not looked at all of the heap.
+   * Keys stay after their timers end. A map with churning entries rehashes often, and the old tables retain their
+   * values until a full garbage collection.
    */
   readonly #timers: Timers<M> = new Map();
   readonly #watches: Map<unknown, () => void> = new Map();
@@ -149,7 +149,7 @@ export class CellContext<M> implements ActorContext<M> {
     );
   }
 
-  /** Ends the incarnation's claims on the world. */
+  /** Cancels the incarnation's timers, watches and pipes, and aborts its signal. */
   close(): void {
     this.#closed = true;
     for (const key of [...this.#timers.keys()]) this.cancelTimer(key);

@@ -1,8 +1,7 @@
 /**
- * Who runs next. Actors with something to do stand in a queue; the queue is drained in a microtask, so that a message
- * told from an I/O callback is handled in the same turn of the event loop. After a slice (a few milliseconds or some
- * thousand turns) the rest goes on in `setImmediate`, so that neither a flood of messages nor a chain of asks awaiting
- * each other can keep sockets and timers waiting.
+ * The scheduler. Ready actors wait in a queue that is drained in a microtask, so a message sent from an I/O callback
+ * is handled in the same turn of the event loop. After a slice of a few milliseconds or some thousand turns, the rest
+ * continues in `setImmediate`, so that neither a flood of messages nor a chain of asks starves sockets and timers.
  */
 import type { Clock } from '../base/index.ts';
 

@@ -80,19 +80,19 @@ export class Mailbox<M> {
     return message;
   }
 
-  /** Whether the waiting line, as long as the mailbox, has a place. */
+  /** Whether the wait queue, which is as long as the mailbox, has space. */
   get mayWait(): boolean {
     return this.#waiters === undefined || this.#waiters.length < this.max;
   }
 
-  /** Puts a message into the waiting line; resolves when it has been admitted or refused. */
+  /** Puts a message into the wait queue; resolves when it is admitted or refused. */
   wait(message: M): Promise<'queued' | 'stopped'> {
     this.#waiters ??= [];
     const waiters = this.#waiters;
     return new Promise((resolve) => waiters.push({ message, resolve }));
   }
 
-  /** Sends the waiting line home; the number of those who waited. */
+  /** Refuses all waiting senders and returns their number. */
   refuseWaiters(): number {
     const waiters = this.#waiters ?? [];
     this.#waiters = undefined;

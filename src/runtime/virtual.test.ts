@@ -174,7 +174,7 @@ test('a dead previous place does not keep an actor from starting', async () => {
   assert.equal(await cluster.scheduler.runUntilSettled(where(cluster.node('b'), 'x', 1)), 'b');
 });
 
-test('who let go of a key does not take it back with news older than the move', async () => {
+test('a node that released a key does not reclaim it with a placement older than the move', async () => {
   const cluster = new Cluster(1, ['a', 'b'], view(1, { x: 'a' }), ['x']);
   await cluster.scheduler.runFor(100);
   void cluster.learn('b', view(3, { x: 'b' }, { x: 'a' }));

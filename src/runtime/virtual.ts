@@ -350,7 +350,7 @@ export class VirtualActors<M> {
     else if (target.at === 'nowhere') this.#link().refuse(request, unplacedError(path));
     else if (target.at === 'there') {
       const version = this.#version();
-      // Who sent it knows better than this node yet: it waits for the news instead of going in a circle.
+      // The sender has a newer placement, so the request waits for it here instead of being forwarded in a circle.
       if (request.version > version && this.#hold(this.#unplaced, () => this.#receive(request))) return;
       if (request.hops >= hopsMax) this.#link().refuse(request, unplacedError(path));
       else this.#link().forward(target.nodeId, request, version);
@@ -425,7 +425,7 @@ class VirtualRef<M> implements ActorRef<M> {
     });
   }
 
-  /** A virtual actor always exists, so this never runs; who uses one need not watch it. */
+  /** A virtual actor always exists, so this never runs and callers need not watch it. */
   onStopped(_run: () => void): () => void {
     return () => {};
   }

@@ -1,7 +1,6 @@
 /**
- * The batches of one target, one after the other. A scrape that exposes what the last one did gets the same series array
- * with the store's references beside it, and the columns of a batch that is stored serve the next one: the steady state
- * makes nothing anew.
+ * Builds the batches of one target. A scrape with the same series as the last one gets the same series array and
+ * store references, and reuses the columns of a stored batch, so the steady state allocates nothing.
  */
 import {
   BatchColumns,
@@ -20,7 +19,7 @@ import type { SeriesCache } from './series_cache.ts';
 
 /** Report series are numbered from here downwards, the series of the cache from 0 upwards. */
 const firstReportId = -1;
-/** A target's next scrape begins when the batch of the last one is stored: more are out only in trouble. */
+/** A target's next scrape normally begins after its last batch is stored. */
 const lentBatchesMax = 1;
 
 export class ScrapeBatches {
@@ -77,7 +76,7 @@ export class ScrapeBatches {
     this.#columns.begin();
   }
 
-  /** Whether what was finished last has the series of the batch before it, with a sample each. */
+  /** Whether the last finished batch has the same series as the one before, with one sample each. */
   get isRepeated(): boolean {
     return this.#isRepeated;
   }
@@ -130,7 +129,7 @@ export class ScrapeBatches {
     return exemplars.length === 0 ? batch : { ...batch, exemplars };
   }
 
-  /** Nobody reads that batch's columns any more. */
+  /** The batch's columns must not be read afterwards. */
   release(batch: WriteBatch): void {
     this.#columns.release(batch);
   }

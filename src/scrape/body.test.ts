@@ -41,7 +41,7 @@ test('bodies come out as they were sent, whatever was expected of their size', a
   }
 });
 
-test('what targets send together is bounded, and has room again when they are parsed', async () => {
+test('the total size of received bodies is bounded, and parsing frees the budget', async () => {
   const room = new BodyRoom(3 * megabyte);
   const half = Buffer.alloc(2 * megabyte);
   const first = await read(half, room);
@@ -52,7 +52,7 @@ test('what targets send together is bounded, and has room again when they are pa
   assert.equal(room.received.bytes, 0);
 });
 
-test('large bodies are unpacked one after the other, until whoever waits is called off', async () => {
+test('large bodies are decompressed one at a time, and a waiting one can be cancelled', async () => {
   const room = new BodyRoom();
   const large = gzipSync(Buffer.alloc(5 * megabyte));
   const first = await read(large, room, { encoding: 'gzip' });

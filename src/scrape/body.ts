@@ -1,6 +1,6 @@
 /**
- * What a target answers, received and unpacked. The bodies of all targets of a thread share one `BodyRoom`: however many of
- * them send much, or little that unpacks to much, what they hold together is bounded.
+ * Receives and decompresses a target's response. All targets of a thread share one `BodyRoom`, which bounds the total
+ * size of their bodies, compressed or not.
  */
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
@@ -21,18 +21,18 @@ const chunkBytes = 64 * 1024;
 /** How much larger than the last one a body may be and still be unpacked into memory of its own size. */
 const likelyGrowth = 1.25;
 
-/** Shared by all who scrape in a thread. */
+/** Shared by all scrapes of a thread. */
 export class BodyRoom {
-  /** Of what is received, compressed or not, until it is parsed or unpacked. */
+  /** Limits received bytes, compressed or not, until they are parsed or decompressed. */
   readonly received: ByteBudget;
-  /** Large bodies are unpacked and parsed one after the other; who waits is bounded by the number of targets. */
+  /** Large bodies are decompressed and parsed one at a time. The queue is bounded by the number of targets. */
   readonly unpacking: Gate = new Gate({
     max: 1,
     waitingMax: Number.POSITIVE_INFINITY,
     whenFull: () => new ScrapeError('body_room', 'too many scrapes are queued'),
   });
 
-  /** For the many that are small and plain. */
+  /** For small, plain gzip bodies, which most are. */
   readonly gunzip: Gunzip = new Gunzip();
 
   constructor(receivedBytesMax: number = bodyBytesMax) {
@@ -45,8 +45,8 @@ const nothing = new Uint8Array(0);
 export interface Body {
   readonly bytes: Uint8Array;
   /**
-   * Gives the body's memory back, and its place in the room; nobody may read it afterwards. Left to the garbage collector,
-   * bodies would make it look through the whole heap again and again.
+   * Frees the body's memory and budget; it must not be read afterwards. Left to the garbage collector, bodies would
+   * cause repeated full collections.
    */
   readonly release: () => void;
 }
@@ -88,12 +88,12 @@ export async function unpackBody(
 }
 
 /**
- * As large as the target said, or growing by doubling: of memory that is not written to yet the operating system gives none,
- * while copying a large body from one place to the next would hold the thread.
+ * Sized by Content-Length, or growing by doubling. The operating system allocates only pages that are written,
+ * whereas copying a large body would block the thread.
  */
 export class ReceivedBody {
   readonly #budget: ByteBudget;
-  /** Which the body, uncompressed, has to stay below. */
+  /** The limit on the uncompressed size. */
   readonly limit: number;
   #memory: Uint8Array = nothing;
   /** False while that is the first chunk itself. */
@@ -119,7 +119,7 @@ export class ReceivedBody {
     this.#announced = bytes < this.limit ? bytes : 0;
   }
 
-  /** Throws ScrapeError `body_size_limit`, or `body_room` when other targets fill the room. */
+  /** Throws ScrapeError `body_size_limit`, or `body_room` when other targets have used up the shared budget. */
   readonly take: TakeChunk = (chunk) => {
     if (this.length + chunk.length >= this.limit) throw bodySizeError();
     if (!this.#budget.take(chunk.length)) {
@@ -233,7 +233,7 @@ async function unpackInThreads({
   return decompressor.inThreads(bytes, { maxOutputLength: limit, chunkSize: limit + 1 });
 }
 
-/** Frees the memory of a buffer that is nobody else's. What lies in Node's pool, which is known by its size, stays. */
+/** Frees a buffer that is not shared. Buffers from Node's pool, recognized by their size, are left alone. */
 function detach({ buffer }: Uint8Array): void {
   const { byteLength } = buffer;
   if (buffer instanceof ArrayBuffer && byteLength > 0 && byteLength !== Buffer.poolSize) buffer.transfer(0);

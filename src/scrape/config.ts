@@ -1,4 +1,4 @@
-// The scrape room's part of prometheus.yml: `global` and the entries of `scrape_configs`.
+// The scrape module's part of prometheus.yml: `global` and the entries of `scrape_configs`.
 export type { RelabelAction, RelabelConfig } from '../config/index.ts';
 export { globalConfig, type PendingScrapeConfig, scrapeConfig } from './config_decoders.ts';
 export type {

@@ -1,5 +1,5 @@
-// Decoders of `global` and of `scrape_configs` entries, and the step that lets entries inherit from `global`.
-// Which discovery sections exist is another room's business: their decoder comes as an argument.
+// Decoders of `global` and of `scrape_configs` entries, and the step in which entries inherit from `global`. The
+// decoder of the discovery sections belongs to another module and is passed in.
 
 import {
   type Decoder,
@@ -307,7 +307,7 @@ export function scrapeConfig<Discovery>(
 
 const placementLabelsMax = 16;
 
-/** What of `placement_labels` can't be, in words that name job and label. */
+/** The problems of `placement_labels`, as messages that name job and label. */
 function* placementProblems({
   jobName,
   placementLabels,

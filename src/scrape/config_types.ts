@@ -14,8 +14,8 @@ export type NameValidationScheme = 'utf8' | 'legacy';
 export type NameEscapingScheme = 'allow-utf-8' | 'underscores' | 'dots' | 'values';
 
 /**
- * One scrape job. `Discovery` is the union of discovery sections, which another room defines.
- * A limit of 0 means no limit; an empty path means none.
+ * One scrape job. `Discovery` is the union of discovery sections, which another module defines. A limit of 0 means no
+ * limit; an empty path means none.
  */
 export interface ScrapeConfig<Discovery = unknown> {
   readonly jobName: string;

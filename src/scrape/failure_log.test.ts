@@ -8,7 +8,7 @@ import { ScrapeError } from './errors.ts';
 import { FailureLog } from './failure_log.ts';
 import { clientOf, loopOver, scrapeConfig } from './testing/fixtures.ts';
 
-test('answers that did not come are logged with job and target, bad expositions are not', async (context) => {
+test('failed requests are logged with job and target, bad expositions are not', async (context) => {
   const directory = await mkdtemp(join(tmpdir(), 'torchring-failures-'));
   context.after(() => rm(directory, { recursive: true }));
   const path = join(directory, 'failures.json');

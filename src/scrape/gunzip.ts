@@ -1,6 +1,6 @@
 /**
- * Unpacks bodies one after the other with one inflater and into one piece of memory. What Node's `gunzipSync` makes anew for
- * each, the inflater with its window and a place for the result, costs more than the unpacking.
+ * Decompresses bodies one at a time with one inflater and one buffer. Node's `gunzipSync` allocates both for each
+ * call, which costs more than the decompression.
  */
 import { constants, crc32, createInflateRaw, type InflateRaw } from 'node:zlib';
 
@@ -11,7 +11,10 @@ const headStart = 0x08_8b_1f;
 /** Memory for a larger result is not kept. */
 const keptBytesMax = 1024 * 1024;
 
-/** What Node's streams unpack with, by which npm unpacks packages as well; there is no public way that waits for no other thread. */
+/**
+ * The native handle behind Node's zlib streams, which npm uses too. There is no public synchronous way to reuse an
+ * inflater.
+ */
 interface Inflater {
   onerror: () => void;
   writeSync(
@@ -28,7 +31,7 @@ interface Inflater {
 
 interface InflaterStream extends InflateRaw {
   readonly _handle?: Inflater;
-  /** Bytes without use after a write: of the room for the result, and of what was given. */
+  /** After a write: the unused bytes of the output and of the input. */
   readonly _writeState?: Uint32Array;
 }
 
@@ -38,8 +41,8 @@ export class Gunzip {
   #memory: Uint8Array | undefined;
 
   /**
-   * What the body unpacks to, to be given back. Undefined where that is more than `bytesMax`, or the body is anything but one whole
-   * and simple member of a gzip file: whoever knows all of the format has to look at it.
+   * Returns the decompressed body, which must be given back. Undefined if it exceeds `bytesMax` or is not one
+   * complete, plain gzip member; the caller then uses the general decoder.
    */
   unpack(body: Uint8Array, bytesMax: number): Uint8Array | undefined {
     const dataBytes = body.length - headBytes - tailBytes;
@@ -66,7 +69,7 @@ export class Gunzip {
     return undefined;
   }
 
-  /** Nobody reads that result any more. */
+  /** The result must not be read afterwards. */
   giveBack({ buffer }: Uint8Array): void {
     if (this.#memory === undefined && buffer.byteLength <= keptBytesMax)
       this.#memory = new Uint8Array(buffer);

@@ -103,7 +103,7 @@ test('a server that is too slow, in its headers or its body, meets the deadline'
   }
 });
 
-test('a request that was called off beforehand is not made', async (context) => {
+test('a request that was cancelled beforehand is not made', async (context) => {
   const address = await serve(context, () => assert.fail('a request came'));
   const client = await createHttpClient(httpDefaults, systemClock, new BodyRoom());
   context.after(() => client.close());

@@ -57,7 +57,7 @@ export async function createHttpClient(
   } catch (cause) {
     throw new ScrapeError('request', errorText(cause), { cause });
   }
-  /** By the signals of those who ask again and again, one thing after the other. */
+  /** By the signals of callers that make one request after the other. */
   const deadlines = new WeakMap<AbortSignal, Deadline>();
   return {
     get: async (get) => {
@@ -80,19 +80,19 @@ export async function createHttpClient(
 
 const stays = (): void => undefined;
 
-/** Ends an exchange that takes too long, or that the asker's own signal ends; serves the next one when it ended none. */
+/** Aborts a request at its timeout or by the caller's signal. Can be reused if it has not fired. */
 class Deadline {
   readonly #asker: AbortSignal | undefined;
   readonly #controller = new AbortController();
   readonly signal: AbortSignal = this.#controller.signal;
   #timer: Timer | undefined;
   #isLate = false;
-  /** The answer has begun: what fails now is not told as a failure of the request, as Prometheus has it. */
+  /** The response has begun. As in Prometheus, later failures are not reported as failures of the request. */
   isAnswered = false;
 
   constructor(asker: AbortSignal | undefined) {
     this.#asker = asker;
-    // With one that stays, the platform need not begin a list of listeners for each exchange.
+    // A permanent listener saves creating a listener list for each request.
     this.signal.addEventListener('abort', stays);
     if (asker?.aborted === true) this.#controller.abort();
     else asker?.addEventListener('abort', this.#onGivenUp, { once: true });
@@ -121,7 +121,7 @@ class Deadline {
     return this.#timer === undefined && !this.signal.aborted;
   }
 
-  /** What an exchange failed with, as Prometheus says it. */
+  /** The error of a request, in Prometheus' words. */
   explained(cause: unknown, url: string): ScrapeError {
     const where = this.isAnswered ? '' : `Get ${quoteGo(url)}: `;
     if (this.#isLate) return new ScrapeError('timeout', `${where}context deadline exceeded`, { cause });

@@ -315,7 +315,7 @@ test('a target whose series change all the time does not grow the cache', async 
   });
 });
 
-test('a large exposition lets others in, and may be called off between its pieces', async () => {
+test('a large exposition yields to the event loop, and can be cancelled between its pieces', async () => {
   const small = 'a 1\nb 1\n';
   const large = `${small}${'c{x="y"} 1 5\n'.repeat(300_000)}`;
   const pauses: (() => void)[] = [];

@@ -1,7 +1,6 @@
 /**
- * One target's scraping, without timers: whoever drives it says when. A scrape is atomic: either all of the
- * exposition is in the batch, or nothing but staleness markers for what the last good scrape held; the report
- * series are in it either way.
+ * Scrapes one target; the caller decides when. A scrape is atomic: its batch has either the whole exposition, or only
+ * staleness markers for the series of the last good scrape. It has the report series either way.
  */
 import {
   assert,
@@ -43,7 +42,7 @@ export interface ScrapeLoopDeps {
   readonly metrics: ScrapeMetrics;
   /** For the User-Agent: `Torchring/<version>`. */
   readonly version: string;
-  /** Of the tables keyed by what targets send; without it one from the operating system. */
+  /** Seeds the hash tables that are keyed by exposed text. Random if absent. */
   readonly hashSeed?: number;
   /** Strings shared with other loops of this thread; without it the loop has its own. */
   readonly texts?: TextCache;
@@ -51,7 +50,7 @@ export interface ScrapeLoopDeps {
   readonly columns?: ColumnPool;
   /** What a predecessor over the same target was tracking (another node, or an older configuration). */
   readonly inherited?: Iterable<Labels>;
-  /** Told of each answer that did not come, or not as it should. */
+  /** Called for each failed request. */
   readonly logFailure?: (target: string, message: string) => void;
   /** Whether that predecessor has written report series, which end with the target as well. */
   readonly hasReported?: boolean;
@@ -66,7 +65,7 @@ const readers: Readonly<Record<ExpositionFormat, Reader>> = {
   openmetrics: OpenMetricsReader,
   protobuf: ProtobufReader,
 };
-/** What is read of an exposition before the clock is looked at: some thousand new series, which take ten milliseconds or two. */
+/** Bytes parsed between two checks of the clock: a few thousand new series, which take 10 to 20 ms. */
 const bytesAtOnce = 1 << 16;
 
 /** One bit for each. */
@@ -217,8 +216,8 @@ export class ScrapeLoop {
   }
 
   /**
-   * Nobody reads this batch any more: its columns serve a later scrape. A batch that somebody may still hold (an append
-   * that was not answered in time) is not given back; it stays as it is.
+   * Releases a batch, whose columns a later scrape reuses. Do not release a batch that may still be read, such as
+   * after an append timed out.
    */
   release(batch: WriteBatch): void {
     this.#batches.release(batch);
@@ -262,7 +261,7 @@ export class ScrapeLoop {
       // An empty answer counts as good but says nothing about its format.
       if (body.length > 0) await this.#parse(body, contentType, collector, signal);
     } catch (error) {
-      // Whoever called it off may have ended the loop already.
+      // The caller that cancelled the scrape may have ended the loop already.
       if (signal?.aborted === true) throw error;
       if (!(error instanceof CodedError)) throw error;
       return this.#failed(collector, timestampMs, startedAtMs, body.length, error);
@@ -291,7 +290,7 @@ export class ScrapeLoop {
     collector: ScrapeCollector,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    // Most answers say what the one before said.
+    // Most responses have the same content type as the previous one.
     if (this.#format?.contentType !== contentType) {
       const format = expositionFormat(contentType, this.#deps.config.fallbackScrapeProtocol);
       this.#format = { contentType, format };
@@ -315,7 +314,7 @@ export class ScrapeLoop {
     }
   }
 
-  /** A large exposition holds up nobody else in this thread. */
+  /** Yields, so that a large exposition does not block the thread. */
   async #readOn(reader: ExpositionReader, signal: AbortSignal | undefined): Promise<void> {
     const pace = new Pace(this.#deps.clock, signal ?? new AbortController().signal, true);
     do {

@@ -1,7 +1,6 @@
 /**
- * What a target says about its metric families (HELP, TYPE, UNIT). Every scrape repeats all of it and almost nobody asks:
- * the lines are kept as they were exposed, in their order, so that a repeated one costs a comparison, and texts are
- * decoded only when somebody wants them.
+ * A target's metadata (HELP, TYPE, UNIT). Every scrape repeats it and it is rarely queried, so the lines are kept as
+ * exposed and in order: a repeated line costs a comparison, and texts are decoded on demand.
  */
 import { ByteTable } from '../model/index.ts';
 import { lineFeed, unescapeHelp, unescapeValue } from './exposition/ascii.ts';
@@ -19,21 +18,21 @@ export interface MetricMetadata {
 const familiesMax = 100_000;
 /** A family is forgotten when so many scrapes in a row didn't mention it. */
 const scrapesRemembered = 10;
-/** So many lines per family are kept beside those of other times, and so many besides, before they are sorted out. */
+/** Outdated lines are removed when there are more than this many per family, plus a fixed allowance. */
 const linesPerFamilyMax = 6;
 const linesBesides = 100;
 
-/** What a family has in its column: the line that told each kind last, or none, and the scrape that mentioned it last. */
+/** The fields of a family: its latest line of each kind, if any, and the last scrape that mentioned it. */
 const Family = { help: 0, type: 1, unit: 2, lastScrape: 3, size: 4 } as const;
-/** The same of a line. */
+/** The fields of a line. */
 const Line = {
   /** The family's number. */
   family: 0,
   /** Where its text begins. */
   textAt: 1,
-  /** Place in `Family` of what it tells. */
+  /** The line's kind, as an index of `Family`. */
   kind: 2,
-  /** The number of the type that it tells; 0: none. */
+  /** The number of the type that it declares; 0 for none. */
   type: 3,
   /** In which formats it was found to be well written, one bit each. */
   dialects: 4,
@@ -196,7 +195,7 @@ export class MetadataStore {
     return oldest;
   }
 
-  /** Keeps the families that were mentioned since, and of the lines those that told them something last. */
+  /** Keeps the families that were mentioned since `oldest`, and their latest lines. */
   #forget(oldest: number): void {
     const [names, families, texts, lines] = [this.#names, this.#families, this.#texts, this.#lines];
     this.#names = new ByteTable(this.#seed);

@@ -1,4 +1,4 @@
-/** What scraping counts about itself; names and texts of those that Prometheus has too are its own. */
+/** The metrics of scraping. Those that Prometheus also has use its names and help texts. */
 import { Counter, Gauge, Histogram, RecentSummary, type Registry, Summary } from '../base/index.ts';
 
 /** What the targets of a job say of their metric families. */

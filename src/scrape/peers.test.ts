@@ -93,7 +93,7 @@ test('prometheus keeps and refuses the same expositions, in the same words', {
   // On a busy machine, Prometheus' first scrapes time out.
   const isPending = ({ health, lastError }: ScrapedTarget): boolean =>
     health === 'unknown' || lastError.endsWith('context deadline exceeded');
-  // Discovery hands over its first targets after five seconds; there is nothing to be told when it has.
+  // Prometheus' discovery delivers its first targets after five seconds, without any signal.
   while (targets.length < expositionCases.length || targets.some(isPending)) {
     await delay(systemClock, 200, context.signal);
     targets = ((await ask('targets')) as { activeTargets: ScrapedTarget[] }).activeTargets;

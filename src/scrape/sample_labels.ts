@@ -1,6 +1,6 @@
 /**
- * From the labels of a scraped series to those that are stored: target labels join, collisions are resolved by
- * honor_labels, metric relabeling has its say, limits are checked.
+ * Turns the labels of a scraped series into the stored ones: adds target labels, resolves collisions by honor_labels,
+ * applies metric relabeling and checks limits.
  */
 import { isValidLabelName, isValidMetricName, type Labels, LabelsBuilder, quoteGo } from '../model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';

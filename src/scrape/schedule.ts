@@ -7,9 +7,8 @@
 export const timestampToleranceMsDefault = 2;
 
 /**
- * Offsets are multiples of this, or of a tenth of a short interval: scrapes that come together share a turn of the event
- * loop, a write to the log, and what is warm in the processor's caches. Twice as long a beat would save little more, and let
- * scrapes wait for each other.
+ * Offsets are multiples of this, or of a tenth of a short interval. Scrapes that coincide share a turn of the event
+ * loop, a WAL write and warm CPU caches. A longer step would save little more, and make scrapes wait for each other.
  */
 const beatMs = 100;
 const beatsMin = 10;

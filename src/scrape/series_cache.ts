@@ -266,7 +266,7 @@ export class SeriesCache {
     }
   }
 
-  /** Whether there is so much that targets don't expose any more that `compact` is due. */
+  /** Whether the cache holds enough series that are no longer exposed for `compact` to be due. */
   get isOvergrown(): boolean {
     return this.#keys.size > this.#lastGoodEntries * growthFactorMax + growthCountMax;
   }

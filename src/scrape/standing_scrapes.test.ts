@@ -53,7 +53,7 @@ const exposed = ({ batch, exposedSamples }: ScrapeResult): string[] =>
   batchLines(batch).slice(0, exposedSamples);
 const seriesOf = (line: string): string => line.replace(/ \S+ @\d+$/, '');
 
-test('what repeats itself is read as by a loop that has seen nothing, and what ends has its marker', async () => {
+test('a repeated exposition gives the same samples as a fresh parse, and ended series get a marker', async () => {
   const config = scrapeConfig({ metricRelabelConfigs: [dropMetric('dropped')] });
   let body = '';
   const client = {

@@ -1,6 +1,6 @@
 /**
- * Decides when a target is read by what its last exposition said: after two scrapes that said the same. Each time that this
- * turns out wrong, twice as many have to agree before it is tried again, since then the exposition is read twice.
+ * Decides when to parse a target by comparison with its last exposition: after two scrapes with the same series. A
+ * wrong guess parses the exposition twice, so each one doubles the number of scrapes that must agree.
  */
 import type { ScrapeCollector } from './collector.ts';
 import {
@@ -25,7 +25,7 @@ export class StandingScrapes {
     this.#series = series;
   }
 
-  /** Takes the whole exposition as the last one with other values; false when it is none, and nothing was taken. */
+  /** Reads the exposition as the last one with new values. Returns false, with nothing collected, if it differs. */
   take(body: Uint8Array, collector: ScrapeCollector): boolean {
     const exposition = this.#exposition;
     if (exposition === undefined) return false;
@@ -47,7 +47,7 @@ export class StandingScrapes {
     if (this.#agreeing < this.#agreeingWanted || body.length > standingBytesMax) return;
     this.#series.begin();
     this.#exposition = StandingExposition.of(body, this.#lines, this.#series);
-    // What can't be kept now will hardly be so the next time.
+    // An exposition that cannot be cached now probably cannot be next time either.
     this.#agreeing = 0;
     if (this.#exposition === undefined) {
       this.#agreeingWanted = agreeingMax;

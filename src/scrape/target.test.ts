@@ -83,7 +83,7 @@ test('a dropped target keeps its discovered labels', () => {
   assert.equal(found.discoveredLabels.get('job'), 'test');
 });
 
-test('what is no target says why, as Prometheus does', () => {
+test('an invalid target has the same error as in Prometheus', () => {
   assert.equal(reason({ a: 'b' }), 'no address');
   assert.equal(reason({ __address__: 'http://x' }), '"http://x" is not a valid hostname');
   assert.match(

@@ -31,7 +31,7 @@ test('what a dead node held is settled once its living successor has owned it lo
   assert.equal(view.assignment.missing[0]?.isSettled, true);
 });
 
-test('a successor that is away itself settles nothing; a change elsewhere leaves the time running', () => {
+test('a successor that is down settles nothing, and unrelated changes do not restart the timer', () => {
   const { clock, view, set } = world();
   const moved = entry('b', 2, ['b', 'dead']);
   set(tableOf(2, moved, entry('b', 1)), ['a']);
@@ -41,7 +41,7 @@ test('a successor that is away itself settles nothing; a change elsewhere leaves
   assert.equal(view.assignment.missing[0]?.isSettled, true);
 });
 
-test('a request is stale when one of its shards has changed hands since, or when nobody remembers', () => {
+test('a request is stale when one of its shards has changed owner since, or its table is no longer remembered', () => {
   const { view, set } = world();
   set(tableOf(5, entry('a', 1), entry('b', 1)));
   set(tableOf(6, entry('a', 1), entry('a', 2)));
@@ -52,7 +52,7 @@ test('a request is stale when one of its shards has changed hands since, or when
   view.checkFresh(99, [0, 1]);
 });
 
-test('who had a copy in sync and has none any more answers no request from before, unless it is a holder', () => {
+test('a former in-sync replica refuses older requests, unless it has a pending handoff', () => {
   const { view, set } = world();
   const copied = { ...entry('b', 1), replicas: ['b', 'a'], inSync: ['b', 'a'] };
   set(tableOf(5, copied, entry('b', 1)));
@@ -89,7 +89,7 @@ test('only so many past tables are remembered', () => {
   assert.throws(() => view.checkFresh(100, [0]), StaleTableError);
 });
 
-test('a table older than the known one is no news, but who is there with it is', () => {
+test('an older table is ignored, but the membership that comes with it is not', () => {
   const { view, set } = world();
   set(tableOf(6, entry('a', 2), entry('b', 1)));
   set(tableOf(5, entry('b', 1), entry('b', 1)), ['a']);
@@ -98,7 +98,7 @@ test('a table older than the known one is no news, but who is there with it is',
   assert.equal(view.isLive('b'), false);
 });
 
-test('what this node had in sync others have, unless that was by a table made without a majority', () => {
+test('a former in-sync replica\'s shard is released, unless the table was made without a quorum', () => {
   const { view } = world();
   const both = { ...entry('b', 1), replicas: ['b', 'a'], inSync: ['b', 'a'] };
   const live = ['a', 'b', 'c'];
@@ -111,7 +111,7 @@ test('what this node had in sync others have, unless that was by a table made wi
   assert.equal(view.isReleased(0), false);
 });
 
-test('who waits for news is woken by the next update, by time, or by the signal, and leaves no timer', async () => {
+test('a waiter is woken by the next update, the delay or the signal, and leaves no timer', async () => {
   const { clock, view, set } = world();
   const byUpdate = view.changed(1_000);
   set(tableOf(1, entry('a', 1), entry('b', 1)));
@@ -150,7 +150,7 @@ test('a node that does not answer is left out for a while where others have ever
   assert.deepEqual(readers(), ['b 0,1']);
 });
 
-test('a slow node is read from only where nobody else will do, and a small query is read here as far as it can be', () => {
+test('a slow node is read only without another replica, and a small query is read locally where possible', () => {
   const clock = new VirtualClock();
   const view = new ClusterView('a', 4, clock);
   const shard = (...inSync: string[]): ShardEntry => ({

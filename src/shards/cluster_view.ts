@@ -1,6 +1,6 @@
 /**
- * A worker's copy of who owns what: read by the router, the executor and the scrapers, and something to wait on when the
- * copy turns out to be old.
+ * A worker's view of the shard table and the members. The router, the executor and the scrapers read it, and wait on
+ * it when it is stale.
  */
 import { type Clock, CodedError, type Timer } from '../base/index.ts';
 import { type Capability, emptyTable, type ShardTable, sampleEpoch } from '../cluster/index.ts';
@@ -19,16 +19,16 @@ export class ClusterView {
   readonly #clock: Clock;
   readonly #past = new Map<number, ShardTable>();
   readonly #waiting = new Set<() => void>();
-  /** Nodes that did not answer a moment ago, or late again and again. */
+  /** Nodes that just failed to respond, or are repeatedly slow. */
   readonly #avoided = new Map<string, Timer>();
   readonly #paces = new NodePaces();
   #state: ClusterState;
   #assignment: Assignment;
-  /** The same for small queries, when one has asked for it. */
+  /** The assignment for small queries, computed on first use. */
   #near: Assignment | undefined;
   /** When the present ownership of each shard was first heard of, on the monotonic clock. */
   #ownedSinceMs: number[] = [];
-  /** Shards of which this node had a copy in sync, and is to have none any more: others have all of it. */
+  /** Shards for which this node was an in-sync replica and no longer is one. Other nodes have all their data. */
   readonly #released = new Set<number>();
   /** Until it is told, nothing is settled. */
   #settleMs = Number.POSITIVE_INFINITY;
@@ -75,21 +75,24 @@ export class ClusterView {
     return this.#near;
   }
 
-  /** Whether a living node but `nodeId` that is not `silent` has all of some of these shards. */
+  /** Whether a live node other than `nodeId`, and not `silent`, is a complete replica of any of these shards. */
   hasCopies(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
     const { live, table } = this.#state;
     const canAnswer = (node: string): boolean => node !== nodeId && live.includes(node) && !silent.has(node);
     return shards.some((shard) => table.shards[shard]?.inSync.some(canAnswer) === true);
   }
 
-  /** Reads elsewhere for a while what others have in sync. Whether any that is not `silent` has some of these shards. */
+  /**
+   * For a while, reads this node's shards from other in-sync replicas. Returns whether one that is not `silent` has
+   * any of them.
+   */
   avoid(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
     if (!this.hasCopies(nodeId, shards, silent)) return false;
     this.#leaveAlone(nodeId, avoidMs);
     return true;
   }
 
-  /** Notes how long a node took for next to nothing: a slow one is read from only where nobody else will do. */
+  /** Records a node's latency for a trivial request. A slow node is read only if no other replica will do. */
   notePace(nodeId: string, tookMs: number): void {
     const pauseMs = this.#paces.note(nodeId, tookMs, this.#clock.monotonicMs());
     if (pauseMs > 0) this.#leaveAlone(nodeId, pauseMs);
@@ -148,17 +151,17 @@ export class ClusterView {
     return this.#state.live.some((nodeId) => nodeId !== this.self);
   }
 
-  /** Where the workers of a node take lines. */
+  /** The ports on which a node's workers listen. */
   doorsOf(nodeId: string): Doors | undefined {
     return this.#state.doors?.get(nodeId);
   }
 
-  /** Whether a majority of the control group is heard of, and what it has agreed on is gone by. */
+  /** Whether this node has a quorum and uses the committed table. */
   get hasMajority(): boolean {
     return this.#state.isFrozen !== true && !this.isProvisional;
   }
 
-  /** Another number when the node has lost what it had, by the table that this one goes by. */
+  /** Changes when the node has lost its data, according to the current table. */
   diskOf(nodeId: string): number {
     return this.#state.disks?.get(nodeId) ?? 0;
   }
@@ -168,17 +171,17 @@ export class ClusterView {
     return this.#state.unlisted?.includes(this.self) === true;
   }
 
-  /** Whether the table is this side's own, made without a majority. */
+  /** Whether the table was made locally, without a quorum. */
   get isProvisional(): boolean {
     return this.#state.isProvisional === true;
   }
 
-  /** Whether all that is here of a shard is with others, and nobody asks for it here. */
+  /** Whether other nodes have all of this node's data of the shard, and no query reads it here. */
   isReleased(shard: number): boolean {
     return this.#released.has(shard) && !this.isUnlisted;
   }
 
-  /** `before` says nothing of what others have when it was this side's own table. */
+  /** A provisional `before` table says nothing about what other nodes have. */
   #noteReleased(before: ClusterState, after: ShardTable): void {
     const { self, table, isProvisional } = before;
     for (const [shard, entry] of after.shards.entries()) {
@@ -188,7 +191,7 @@ export class ClusterView {
     }
   }
 
-  /** Throws CodedError `too_few_copies` where fewer nodes than that have all that was acknowledged of the shard. */
+  /** Throws CodedError `too_few_copies` if the shard has fewer in-sync replicas than `copies`. */
   requireCopies(shard: number, copies: number): void {
     const { inSync = [] } = this.table.shards[shard] ?? {};
     if (inSync.length >= copies) return;
@@ -200,13 +203,13 @@ export class ClusterView {
     return this.table.shards[shard]?.owner === this.self;
   }
 
-  /** Under which the shard's owner stores samples now; 0 of a shard that there is not. */
+  /** The epoch under which the owner stores samples now; 0 for an unknown shard. */
   sampleEpoch(shard: number): number {
     const entry = this.table.shards[shard];
     return entry === undefined ? 0 : sampleEpoch(entry);
   }
 
-  /** Takes what is news; a table older than the known one is not. */
+  /** Applies an update, ignoring a table older than the known one. */
   update(news: ClusterState): void {
     const isOld = news.table.version < this.#state.table.version;
     const { table, disks, isProvisional = false } = isOld ? this.#state : news;
@@ -226,8 +229,8 @@ export class ClusterView {
   }
 
   /**
-   * Throws StaleTableError when any of `shards` changed hands after `version`, or this node has no copy in sync any more as it had
-   * then, or series are placed by other rules since. An asker who knows more is believed.
+   * Throws StaleTableError if, since `version`, any of `shards` changed owner, this node stopped being an in-sync
+   * replica, or the placement rules changed. A caller with a newer table is trusted.
    */
   checkFresh(version: number, shards: readonly number[]): void {
     if (version >= this.table.version) return;
@@ -244,13 +247,16 @@ export class ClusterView {
     }
   }
 
-  /** Whether what is here belongs to what there is of the shard. */
+  /** Whether this node's data counts as part of the shard. */
   #hasPart(shard: number): boolean {
     const { inSync = [], holders = [] } = this.table.shards[shard] ?? {};
     return this.isUnlisted || inSync.includes(this.self) || holders.includes(this.self);
   }
 
-  /** Tables that follow closely are told as one, so the asked version may be unknown: what has not moved since the one before it has not moved since. */
+  /**
+   * Tables in quick succession are reported as one, so the requested version may be unknown. A shard that has not
+   * moved since an earlier version has not moved since that one.
+   */
   #newestUpTo(version: number): ShardTable | undefined {
     let newest: ShardTable | undefined;
     for (const table of this.#past.values()) if (table.version <= version) newest = table;

@@ -5,7 +5,7 @@ export const actorErrorCodes = {
   notOwner: 'not_owner',
   /** No node owns the shard that could be reached before the deadline: the client should try again. */
   unavailable: 'shard_unavailable',
-  /** Fewer nodes have the shard than a promise needs: the client should try again later. */
+  /** Too few replicas are in sync to acknowledge a write: the client should retry later. */
   tooFewCopies: 'too_few_copies',
   /** More queries run or wait than the limit allows. */
   tooManyQueries: 'too_many_queries',

@@ -1,4 +1,4 @@
-/** Of what the stores of a worker have in memory, asked for when the metrics are shown. */
+/** Metrics of a worker's heads, collected on each scrape. */
 import { Gauge, type Registry } from '../base/index.ts';
 import type { StoreDirectory } from '../tsdb/index.ts';
 

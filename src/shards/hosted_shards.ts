@@ -1,6 +1,6 @@
 /**
- * The shards that one worker has: their stores, opened at start with every log replayed, and one actor each. Reads go
- * to the stores directly, over any set of shards at once; writes go through the actors.
+ * The shards of one worker: their stores, opened at start with the WAL replayed, and one actor each. Reads go
+ * directly to the stores, over any set of shards; writes go through the actors.
  */
 
 import { join } from 'node:path';
@@ -234,7 +234,7 @@ export class HostedShards {
     }
   }
 
-  /** Seals, compacts and deletes what is due, one shard after the other. */
+  /** Flushes the head, compacts and applies retention as due, one shard at a time. */
   async maintain(): Promise<void> {
     for (const directory of this.#directories.values()) await directory.maintain();
   }
@@ -294,7 +294,7 @@ export class HostedShards {
   view(shards: readonly number[]): ShardsView {
     const stores: ShardStore[] = [];
     const unopened = new Map<number, string>();
-    // For each small query once over all shards: as plain as can be.
+    // This runs over all shards for each small query, so it is kept minimal.
     for (const shard of shards) {
       const hosted = this.#shards.get(shard);
       if (hosted !== undefined) stores.push(hosted.store);

@@ -1,12 +1,12 @@
 /**
- * Where virtual actors belong: with the owner of the shard that their key hashes to. So the committed table says where each
- * runs, and a new place asks the old one to let go first.
+ * Places each virtual actor on the owner of the shard that its key hashes to. The committed table thus decides where
+ * it runs, and a new node first asks the old one to release it.
  */
 import { emptyTable, type ShardEntry, type ShardTable } from '../cluster/index.ts';
 import { xxHash64 } from '../model/index.ts';
 import type { VirtualOptions } from '../runtime/index.ts';
 
-/** How long a new place waits for the old one to let go. */
+/** How long the new node waits for the old one to release the actor. */
 const handOffDeadlineMs = 2_000;
 
 export class KeyPlacement {
@@ -33,8 +33,8 @@ export class KeyPlacement {
         return owner === '' ? undefined : owner;
       },
       handOff: {
-        // Not the owner in the table before: this node may have missed tables, or have started just now. Who owned the
-        // shard and does not know yet that it no longer does still has data of it.
+        // The previous table's owner is not enough: this node may have missed tables or just started. A former owner
+        // that has not seen the change still has data of the shard.
         previous: (key) => {
           const { replicas = [], holders = [] } = entryOf(this.#table, this.#placedBy(key)) ?? {};
           return [...replicas, ...holders];

@@ -3,13 +3,13 @@ import type { Capability, ShardTable } from '../cluster/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 
-/** Where the workers of a node take lines of others: for each of its stores the port of the worker that has it. */
+/** The listeners of a node's workers: for each store, the port of the worker that has it. */
 export interface Doors {
   readonly host: string;
   readonly ports: readonly number[];
 }
 
-/** Who owns what and who is there, as the control thread knows it. */
+/** The shard table and the members, as the control thread knows them. */
 export interface ClusterState {
   readonly self: string;
   /** Empty until the node has joined a cluster. */
@@ -20,19 +20,19 @@ export interface ClusterState {
   readonly full?: readonly string[];
   /** Members, dead ones included, that may have data of any shard without the table saying so. */
   readonly unlisted?: readonly string[];
-  /** By member: a number that is another one when it has lost its disk, no later than the table says so. */
+  /** By member: a number that changes when it loses its disk, no later than the table does. */
   readonly disks?: ReadonlyMap<string, number>;
   /** Of other nodes, as far as they have any. */
   readonly doors?: ReadonlyMap<string, Doors>;
   /** The capabilities that every member is known to have. */
   readonly capabilities?: readonly Capability[];
-  /** No majority of the control group is heard of. */
+  /** There is no quorum. */
   readonly isFrozen?: boolean;
-  /** The table is this side's own, made without a majority. */
+  /** The table was made locally, without a quorum. */
   readonly isProvisional?: boolean;
 }
 
-/** What an operator has done to all data of a worker. */
+/** An operator's action on all data of a worker. */
 export type StoreAction =
   | {
       readonly type: 'delete';
@@ -93,7 +93,7 @@ export type ControlMessage =
       readonly nodeId?: string;
       readonly replyTo: ReplyTo<void>;
     }
-  /** A replica of these shards is level with their owner, in these epochs, or late. */
+  /** A replica of these shards has caught up with their owner in these epochs, or has timed out. */
   | {
       readonly type: 'changeInSync';
       readonly nodeId: string;
@@ -104,21 +104,24 @@ export type ControlMessage =
       readonly version: number;
       readonly replyTo: ReplyTo<void>;
     }
-  /** Answered when so many bytes of a shard that has so many copies may be sent to a node that is to have it. */
+  /**
+   * Resolves when the rate limit allows sending this many bytes of a shard, which has `copies` replicas, to a new
+   * replica.
+   */
   | {
       readonly type: 'mayMove';
       readonly bytes: number;
       readonly copies: number;
       readonly replyTo: ReplyTo<void>;
     }
-  /** The worker that has these stores takes lines of other nodes' workers there. */
+  /** The worker with these stores listens on this port. */
   | {
       readonly type: 'doorOpened';
       readonly stores: readonly number[];
       readonly port: number;
       readonly replyTo: ReplyTo<void>;
     }
-  /** All data of these shards is with those who own them in these epochs, one for each shard. */
+  /** The owners in these epochs, one per shard, have all data of these shards. */
   | {
       readonly type: 'handedOver';
       readonly shards: readonly number[];

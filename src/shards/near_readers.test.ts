@@ -11,7 +11,7 @@ const entry = (...inSync: string[]): ShardEntry => ({
   holders: [],
 });
 
-test('a node reads what it has in sync, and the rest on as few others as will do', () => {
+test('a node reads its in-sync replicas locally, and the rest from as few nodes as possible', () => {
   const shards = [entry('b', 'a'), entry('a'), entry('b', 'c'), entry('c', 'd'), entry('d', 'c'), entry('b')];
   const all = (): boolean => true;
   assert.deepEqual(nearReaders(shards, 'a', all), ['a', 'a', 'c', 'c', 'c', 'b']);

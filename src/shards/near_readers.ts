@@ -1,17 +1,17 @@
 /**
- * Who reads which shard of a small query. To ask another node costs more than to read a few series: what the asking node has in sync
- * it reads itself, and the rest is read on as few others as will do.
+ * Chooses the replica for each shard of a small query. A request to another node costs more than reading a few
+ * series, so the coordinator reads its own in-sync replicas, and the rest from as few nodes as possible.
  */
 import type { ShardEntry } from '../cluster/index.ts';
 
-/** The node for each shard; undefined where nobody who can be asked has it in sync. */
+/** The node for each shard; undefined if no usable node is in sync. */
 export function nearReaders(
   shards: readonly ShardEntry[],
   self: string,
   canBeAsked: (node: string) => boolean,
 ): readonly (string | undefined)[] {
   const readers = new Array<string | undefined>(shards.length).fill(undefined);
-  /** Of the nodes what else they could read. */
+  /** The remaining shards that each node could read. */
   const open = new Map<string, Set<number>>();
   for (const [shard, { inSync }] of shards.entries()) {
     if (inSync.includes(self)) readers[shard] = self;
@@ -32,7 +32,7 @@ export function nearReaders(
 
 type Reader = readonly [node: string, shards: ReadonlySet<number>];
 
-/** Of equal ones the next by name behind the asking node: so each is asked by others. */
+/** Ties go to the next name after the coordinator's, which spreads the load. */
 function isBetter([a, ofA]: Reader, [b, ofB]: Reader, self: string): boolean {
   if (ofA.size !== ofB.size) return ofA.size > ofB.size;
   return a > self === b > self ? a < b : a > self;

@@ -4,7 +4,7 @@ import { NodePaces } from './node_paces.ts';
 
 const times = (count: number, run: () => number): number[] => Array.from({ length: count }, run);
 
-test('a node that takes much longer than another is left alone, longer each time, until it is quick again', () => {
+test('a much slower node is avoided, for longer each time, until it is fast again', () => {
   const paces = new NodePaces();
   times(20, () => paces.note('quick', 2, 0));
   assert.deepEqual(
@@ -21,7 +21,7 @@ test('a node that takes much longer than another is left alone, longer each time
   assert.equal(paces.note('slow', 300, 50_000), 10_000);
 });
 
-test('where all are slow nobody is left alone', () => {
+test('no node is avoided if all are slow', () => {
   const paces = new NodePaces();
   const notes = times(50, () => paces.note('a', 180, 0) + paces.note('b', 220, 0));
 

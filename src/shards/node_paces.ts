@@ -1,14 +1,14 @@
 /**
- * Which nodes answer much later than others, by calls that have next to nothing to do there. A node is judged by a mean over several calls.
- * Who is found slow is left alone for a while, and then has one call to show that it is not any more, or it is left alone for twice as long:
- * so hardly any query waits for it, and who reads what changes rarely.
+ * Finds nodes that respond much slower than others, by the mean latency of trivial requests. A slow node is avoided
+ * for a while and then gets one request; if that is slow too, it is avoided twice as long. Few queries wait for it,
+ * and the choice of replicas rarely changes.
  */
 
-/** Of the newest call in the mean. */
+/** The weight of the newest request in the mean. */
 const newestShare = 0.25;
-/** Before a node is judged against which nothing is known. */
+/** The requests needed before a node without a history is judged. */
 const callsMin = 8;
-/** Slow is who takes so much more than the quickest of the others, and so many times as long. */
+/** A node is slow if it exceeds the fastest other node by both this margin and this factor. */
 const slowerMs = 100;
 const slowerTimes = 3;
 const pauseMsMin = 10_000;
@@ -16,7 +16,7 @@ const pauseMsMax = 600_000;
 
 interface Pace {
   meanMs: number;
-  /** Since it was left alone last. */
+  /** Requests since it was last avoided. */
   calls: number;
   pausedUntilMs: number;
   nextPauseMs: number;
@@ -25,13 +25,13 @@ interface Pace {
 export class NodePaces {
   readonly #paces = new Map<string, Pace>();
 
-  /** Notes how long a node took. For how many milliseconds it is to be left alone from now on; mostly 0. */
+  /** Records a latency. Returns how many milliseconds to avoid the node, usually 0. */
   note(nodeId: string, tookMs: number, nowMs: number): number {
     const pace = this.#paces.get(nodeId) ?? {
       ...{ meanMs: tookMs, calls: 0, pausedUntilMs: nowMs, nextPauseMs: pauseMsMin },
     };
     this.#paces.set(nodeId, pace);
-    // For what nobody else has it is asked all the same.
+    // It is still asked for shards without another replica.
     if (nowMs < pace.pausedUntilMs) return 0;
     pace.meanMs = pace.calls === 0 ? tookMs : pace.meanMs + (tookMs - pace.meanMs) * newestShare;
     pace.calls++;
@@ -49,7 +49,7 @@ export class NodePaces {
   }
 
   #isSlow(nodeId: string, meanMs: number): boolean {
-    // As nearly all are: the others need not be looked at.
+    // The common case, which needs no comparison with other nodes.
     if (meanMs <= slowerMs) return false;
     const others = [...this.#paces].flatMap(([other, pace]) => (other === nodeId ? [] : pace.meanMs));
     const quickestMs = others.length === 0 ? 0 : Math.min(...others);

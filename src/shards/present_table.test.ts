@@ -5,7 +5,7 @@ import { PresentTable } from './present_table.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** A control group whose answers the test gives. */
+/** A Raft group whose responses the test controls. */
 class World {
   readonly clock = new VirtualClock();
   readonly group = {
@@ -15,7 +15,7 @@ class World {
   readonly #waiting: ((isPresent: boolean) => void)[] = [];
   readonly #table = new PresentTable(this.group, this.clock);
   #begun = 0;
-  /** What the last one was told of the table. */
+  /** Whether the last query was told that the table is current. */
   isPresent: boolean | undefined;
 
   /** How many of the queries so far have begun. */
@@ -31,7 +31,7 @@ class World {
     });
   }
 
-  /** How many were asked; each gets this answer. */
+  /** Resolves all pending checks with this result, and returns their number. */
   async answer(isPresent: boolean): Promise<number> {
     await turn();
     const waiting = this.#waiting.splice(0);
@@ -41,7 +41,7 @@ class World {
   }
 }
 
-test('queries wait for one question at first, and then for none as long as it is asked in time', async () => {
+test('the first queries wait for one check, and later ones do not wait while it is refreshed in time', async () => {
   const world = new World();
   for (let i = 0; i < 3; i++) world.query();
   assert.equal(await world.begun(), 0);
@@ -58,7 +58,7 @@ test('queries wait for one question at first, and then for none as long as it is
   assert.deepEqual([await world.begun(), await world.answer(true)], [8, 0]);
 });
 
-test('after a pause, or cut off, none begins before the group has answered anew, or is known to be frozen', async () => {
+test('after a pause or a partition, queries wait for a new check or for the quorum to be known lost', async () => {
   for (const isFrozen of [false, true]) {
     const world = new World();
     world.query();
@@ -73,7 +73,7 @@ test('after a pause, or cut off, none begins before the group has answered anew,
   }
 });
 
-test('an answer to a question from long before does not count, and nobody waits for ever', async () => {
+test('the result of an old check does not count, and no query waits forever', async () => {
   const world = new World();
   world.query();
   await turn();
@@ -87,7 +87,7 @@ test('an answer to a question from long before does not count, and nobody waits 
   assert.equal(world.isPresent, false, 'its answer has to say so');
 });
 
-test('where the answer is no at once it is not asked for without a pause', async () => {
+test('a check that fails at once is not repeated without a pause', async () => {
   const clock = new VirtualClock();
   let asked = 0;
   const catchUp = (): Promise<boolean> => {

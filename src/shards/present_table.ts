@@ -1,18 +1,18 @@
 /**
- * Sees to it that queries begin by the present shard table. Just cut off from the others, or awake after a pause, a node goes by an
- * old one without knowing it, and would answer from its own copies, which others do not wait for any more.
+ * Makes queries start with a current shard table. Just after a partition or a pause, a node has a stale table without
+ * knowing it, and would read its own replicas, which the owners no longer wait for.
  */
 import { type Clock, delay } from '../base/index.ts';
 import { tableValidMs } from './table_view.ts';
 
 export interface AgreedTable {
-  /** Whether this node has, within the deadline, all that had been agreed on when it was asked. */
+  /** Whether this node has applied, within the deadline, everything that was committed before the call. */
   catchUp(deadlineMs: number): Promise<boolean>;
-  /** Whether it is known that nothing can be agreed on. */
+  /** Whether the quorum is known to be lost. */
   readonly isFrozen: boolean;
 }
 
-/** With queries under way it is asked so early that none has to wait. */
+/** While queries run, the check is refreshed early enough that none has to wait. */
 const refreshMs = 400;
 /** Longer than it takes to elect a leader, or to know that there is none. */
 const waitMsMax = 6_000;
@@ -22,7 +22,7 @@ const askAgainMs = 20;
 export class PresentTable {
   readonly #table: AgreedTable;
   readonly #clock: Clock;
-  /** Of a moment at which the table was the present one. */
+  /** The last time at which the table was known to be current. */
   #knownMs = Number.NEGATIVE_INFINITY;
   #asking: Promise<void> | undefined;
 
@@ -32,8 +32,9 @@ export class PresentTable {
   }
 
   /**
-   * Resolves when a query may begin: mostly at once, and after `withinMs` at the latest. False: the table may be an old one, which
-   * the answer has to say. So it is without a majority, too: that may be over before the query is answered, and the table be older still.
+   * Resolves when a query may start: usually at once, and after `withinMs` at the latest. False means that the table
+   * may be stale, and the result must say so. It is also false without a quorum, which may return before the query
+   * ends.
    */
   async ready(withinMs: number): Promise<boolean> {
     const startMs = this.#clock.monotonicMs();
@@ -51,7 +52,7 @@ export class PresentTable {
     const endMs = this.#clock.monotonicMs() + waitMsMax;
     await asked;
     while (this.#knownMs < sinceMs && !this.#table.isFrozen && this.#clock.monotonicMs() < endMs) {
-      // The answer may be no at once, again and again.
+      // The check may fail at once, repeatedly.
       await delay(this.#clock, askAgainMs);
       await this.#ask();
     }

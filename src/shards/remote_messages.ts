@@ -77,6 +77,6 @@ export type RemoteMessage =
       readonly replyTo: ReplyTo<RemoteReadStart>;
     }
   | { readonly type: 'remoteReadNext'; readonly id: number; readonly replyTo: ReplyTo<RemoteReadPart> }
-  /** Nobody wants the rest. */
+  /** The client does not want the rest. */
   | { readonly type: 'remoteReadEnd'; readonly id: number }
   | { readonly type: 'federate'; readonly spec: FederateSpec; readonly replyTo: ReplyTo<FederateOutcome> };

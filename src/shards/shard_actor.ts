@@ -1,7 +1,7 @@
 /**
- * One hosted shard replica. Appends are judged one after the other and acknowledged when the log has them, several at a
- * time, so that one group commit serves many. Mailbox: 1024 batches, then senders see `mailbox_full` and try again.
- * A failure of the store stops taking writes through supervision; what was acknowledged is on disk.
+ * One hosted shard replica. Appends are validated in order and acknowledged once they are in the WAL, several at a
+ * time, so that one group commit serves many. The mailbox holds 1024 batches; then senders get `mailbox_full` and
+ * retry. When the store fails, supervision stops further writes; acknowledged samples are on disk.
  */
 import type { Clock } from '../base/index.ts';
 import type { WriteBatch } from '../model/index.ts';
@@ -15,7 +15,7 @@ export type ShardMessage =
       readonly batch: WriteBatch;
       readonly epoch: number;
       readonly bypassOutOfOrder: boolean;
-      /** What the shard's owner has accepted. */
+      /** The shard's owner has already accepted the batch. */
       readonly isReplica?: boolean;
       /** See AppendOptions. */
       readonly mayWait?: boolean;

@@ -1,6 +1,6 @@
 /**
- * Which shards a query reads at a time. To count the series of each shard takes a small query a tenth of its time, and they
- * hardly change from one time that it is asked to the next.
+ * Decides which shards a query reads together. Counting each shard's series takes a tenth of a small query's time and
+ * the counts rarely change, so the groups are cached.
  */
 import type { Clock } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
@@ -31,7 +31,7 @@ const rememberedMs = 60_000;
 
 export class ShardGroups {
   readonly #clock: Clock;
-  /** By the matchers' text, what was found last at the end. */
+  /** By the matchers' text, most recent last. */
   readonly #remembered = new Map<string, Remembered>();
 
   constructor(clock: Clock) {

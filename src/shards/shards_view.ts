@@ -12,7 +12,7 @@ import {
 import { findLabels, type LabelQuery, type ShardStore, type TimeRange } from '../tsdb/index.ts';
 import type { ShardGroups } from './shard_groups.ts';
 
-/** Codes of a disk's errors: that shard has to be left out of an answer, the others have not. */
+/** Disk errors: the affected shard is left out of the result, and the others are still read. */
 const unreadableCodes: readonly string[] = [
   'window_damaged',
   'window_unreadable',
@@ -157,13 +157,13 @@ export class ShardsView implements LocalShards {
     return inOrder(found);
   }
 
-  /** Asked in one go, so that all answer from the same moment; in no order. */
+  /** Reads all stores in one turn, so that they reflect the same instant. Unordered. */
   async #all<T>(read: (store: ShardStore) => T[] | Promise<T[]>): Promise<T[]> {
     const found: T[] = [];
     const waiting: Promise<T[]>[] = [];
     for (const store of this.#stores) {
       const part = this.#read(store, read);
-      // Mostly nothing is to be waited for, and of most shards nothing comes.
+      // Most reads are synchronous, and most shards return nothing.
       if (!Array.isArray(part)) {
         // A later store may throw before this one is awaited.
         part.catch(() => undefined);
@@ -184,7 +184,7 @@ export class ShardsView implements LocalShards {
     }
   }
 
-  /** Throws what is no trouble of the disk. */
+  /** Rethrows anything but a disk error. */
   #leaveOut(store: Pick<ShardStore, 'shard'>, error: unknown): never[] {
     if (!(error instanceof CodedError) || !unreadableCodes.includes(error.code)) throw error;
     this.#unread.set(store.shard, errorText(error));

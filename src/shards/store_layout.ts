@@ -1,6 +1,6 @@
 /**
- * Which store holds a shard and which worker has it open. Stores are chosen at a data directory's birth and never
- * change; workers may be fewer on another day.
+ * Which store holds a shard, and which worker opens it. The number of stores is fixed when the data directory is
+ * created; the number of workers may be lower later.
  */
 export interface StoreLayout {
   readonly shards: number;

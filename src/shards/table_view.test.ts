@@ -18,7 +18,7 @@ const table: ShardTable = {
 };
 const live = new Set(['a', 'b']);
 
-test('a shard is read whole where one living node holds it, raw where several do, the owner first, and what is away is missing', () => {
+test('a shard on one live node is read whole, on several as raw series with the owner first, and a down node is missing', () => {
   const { tableVersion, whole, scattered, missing } = assignmentOf(table, {
     live,
     isSettled: (shard) => shard === 2,
@@ -40,19 +40,19 @@ test('a shard is read whole where one living node holds it, raw where several do
   ]);
 });
 
-test('no shard is read at one place whole and at another raw', () => {
+test('no shard is read whole on one node and raw on another', () => {
   const { whole, scattered } = assignmentOf(table, { live, isSettled: () => true });
   const raw = new Set(scattered.flatMap(({ shards }) => shards));
   assert.ok(whole.every(({ shards }) => shards.every((shard) => !raw.has(shard))));
 });
 
-test('what another living node owns is to be handed over, by whoever holds it', () => {
+test('a node hands off the shards that another live node owns', () => {
   assert.deepEqual(shardsToHandOver(table, 'a', live), [1]);
   assert.deepEqual(shardsToHandOver(table, 'b', live), [3]);
   assert.deepEqual(shardsToHandOver(table, 'b', new Set(['b'])), []);
 });
 
-test('a shard has moved when its epoch has changed, not when its holders have', () => {
+test('a shard has moved when its epoch changes, not when its pending handoffs do', () => {
   const after = {
     version: 8,
     shards: [entry('a', ['b']), entry('a', ['b'], 2), ...table.shards.slice(2)],

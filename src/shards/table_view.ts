@@ -1,12 +1,12 @@
 /**
- * What one node makes of the shard table and the list of members: where each shard is written, where it is read, what
- * is missing, and what this node has to hand over. Pure; recomputed whenever either changes.
+ * Derives from the shard table and the members where each shard is written and read, what is missing, and what this
+ * node must hand off. Pure; recomputed when either changes.
  */
 import { readersOf, type ShardEntry, type ShardTable } from '../cluster/index.ts';
 import type { Assignment, AwayShards, ShardsAt } from '../query/index.ts';
 import { nearReaders } from './near_readers.ts';
 
-/** A query may go by a table that was the present one so long ago. */
+/** A query may use a table that was confirmed current this long ago. */
 export const tableValidMs = 1_000;
 
 /** Groups shards by node, in the order of the first shard. */
@@ -26,19 +26,19 @@ class ShardsByNode {
 
 export interface ReadableMembers {
   readonly live: ReadonlySet<string>;
-  /** Living ones that are not asked where another will do. */
+  /** Live nodes that are not read if another replica will do. */
   readonly avoided?: { has(node: string): boolean };
   /** Whether the shard's owner has had the time to scrape every target and evaluate every rule. */
   readonly isSettled: (shard: number) => boolean;
-  /** Count as holders of every shard. */
+  /** Nodes that may have data of every shard. */
   readonly unlisted?: readonly string[] | undefined;
   /** For a small query of this node; absent: the owners read, so that all share the work. */
   readonly near?: string;
 }
 
 /**
- * Reads: a shard with one holder is answered there; with several, by all that live; holders that are away are missing. Of several the
- * owner, or who stands for it, comes first: what others have for the same time may be about to lose.
+ * Assigns reads. A shard on one node is evaluated there; a shard on several is read from all live ones, and those
+ * that are down are missing. The owner or its substitute comes first, since its value wins for equal timestamps.
  */
 export function assignmentOf(table: ShardTable, members: ReadableMembers): Assignment {
   const { live, avoided, isSettled, unlisted = [], near } = members;
@@ -85,7 +85,7 @@ export function isListed({ owner, replicas, inSync, holders }: ShardEntry, node:
   return owner === node || [replicas, inSync, holders].some((nodes) => nodes.includes(node));
 }
 
-/** Without a majority a shard may have another owner in the same epoch. */
+/** Without a quorum, a shard may have another owner in the same epoch. */
 export function isSameOwnership(a: ShardEntry | undefined, b: ShardEntry | undefined): boolean {
   return a?.epoch === b?.epoch && a?.owner === b?.owner;
 }

@@ -90,7 +90,7 @@ test('a long range is summed from its blocks, which are read only the first time
   assert.deepEqual(world.seen, { summed: 2, chargedBytes: 2 * steps * 8, heldBytes: 0 });
 });
 
-test('totals give the same results as samples, whatever is written late or deleted', async (context) => {
+test('totals give the same results as samples, whatever is written out of order or deleted', async (context) => {
   const odd: Value[] = [0.1, -0, 2 ** 52 + 1, -(2 ** 52), 2 ** 60, Number.NaN, Infinity, 'histogram'];
   let summed = 0;
   for (let seed = 1; seed <= 30; seed++) {

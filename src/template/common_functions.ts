@@ -16,7 +16,7 @@ export function textToText(transform: (text: string, context: CallContext) => st
 export const commonFunctions: Readonly<Record<string, TemplateFunction>> = {
   toUpper: textToText((text) => text.toUpperCase()),
   toLower: textToText((text) => text.toLowerCase()),
-  // Output is text, never HTML that a browser gets from us: nothing to mark.
+  // The output is plain text, so there is nothing to mark as safe.
   safeHtml: textToText((text) => text),
   match: templateFunction(2, 2, (args, context) =>
     regexMatch(stringArg(args, 0), stringArg(args, 1), context),

@@ -1,7 +1,6 @@
 /**
- * Walks a template's tree and writes its output. Asynchronous because `query` is. A template is anybody's
- * text, so everything it can do is counted: nodes and function calls are charged against `workMax`, the output
- * and every intermediate text are bounded, nesting of templates too.
+ * Walks a template's tree and writes its output. Asynchronous because `query` is. Templates are untrusted, so nodes
+ * and function calls count against `workMax`, and the output, intermediate strings and nesting are limited.
  */
 import { setImmediate } from 'node:timers/promises';
 import { errorText } from '../base/index.ts';

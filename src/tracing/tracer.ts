@@ -1,18 +1,18 @@
-/** What a query's way through the cluster is written down with. A span's place in its trace is a text, as W3C Trace Context has it. */
+/** Tracing of a query across the cluster. A span's position in its trace is a W3C Trace Context string. */
 
 export type SpanAttributes = Readonly<Record<string, string | number>>;
 
 export interface Span {
-  /** For what belongs to it, here or at another node. */
+  /** The parent for child spans, on this node or another. */
   readonly traceparent: string;
   /** With what went wrong, if anything. */
   end(error?: unknown): void;
 }
 
 export interface Tracer {
-  /** Something that a client asked for, whose `traceparent` may be there. Undefined when this one is not traced. */
+  /** Starts the span of a client's request, under its `traceparent` if any. Undefined if it is not sampled. */
   beginRequest(name: string, traceparent: string | undefined, attributes: SpanAttributes): Span | undefined;
-  /** A part of it: traced when that is. */
+  /** Starts a child span, if the parent is traced. */
   beginPart(
     name: string,
     kind: 'client' | 'server',

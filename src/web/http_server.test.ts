@@ -17,7 +17,7 @@ test('a listen address is host:port, the host may be empty or in brackets', () =
   assert.throws(() => hostAndPort('9090'), /"9090" is not host:port/);
 });
 
-test('an address that is taken is refused by name', async () => {
+test('an address in use is named in the error', async () => {
   const log = createLogger({ level: 'error', format: 'logfmt' });
   const options = {
     settings: new WebSettings('', log),

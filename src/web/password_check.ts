@@ -1,6 +1,6 @@
 /**
- * Passwords against bcrypt hashes, in a thread of its own since one check takes a core for a tenth of a second. Outcomes
- * are kept, so that a client that comes again costs nothing; one that guesses is checked one guess after the other.
+ * Checks passwords against bcrypt hashes in a separate thread, because one check takes 100 ms of CPU. Results are
+ * cached, so a returning client costs nothing, and guesses are checked one at a time.
  */
 import { createHash } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
@@ -18,7 +18,7 @@ interface Checked {
   readonly isRight: boolean;
 }
 
-/** Of a password that nobody has: who is unknown must not be told apart by the time that it takes. */
+/** A dummy hash, so that timing does not reveal whether a user exists. */
 const nobodysHash = '$2y$10$QOauhQNbBCuQDKes6eFzPeMqBSjb7Mr5DUmpZ/VcEd00UAV/LDeSi';
 
 export class PasswordCheck {
@@ -31,7 +31,7 @@ export class PasswordCheck {
   /** `hash`: undefined for a user that is unknown. Rejects with CodedError `unavailable` when too many checks wait. */
   async isRight(user: string, hash: string | undefined, password: string): Promise<boolean> {
     const text = JSON.stringify([user, hash ?? nobodysHash, password]);
-    // What is kept in memory tells no password.
+    // The cache holds no password.
     const key = createHash('sha256').update(text).digest('base64');
     const known = this.#outcomes.get(key);
     if (known !== undefined) return known && hash !== undefined;

@@ -1,4 +1,6 @@
-/** Clients that speak plain HTTP to a port with TLS are told so, in the words of Go's server, in place of being hung up on. */
+/**
+ * A client that sends plain HTTP to a TLS port gets the error message of Go's server instead of a closed connection.
+ */
 import type { Server, Socket } from 'node:net';
 
 /** How a request begins, as far as Go looks at it. */
@@ -6,8 +8,8 @@ const requestStarts: readonly string[] = ['GET /', 'HEAD ', 'POST ', 'PUT /', 'O
 const answer = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n';
 
 /**
- * Has a look at the first bytes of each connection before the server's listeners get it. To be called when they are all there.
- * Who says nothing for `silentMsMax` is hung up on.
+ * Inspects the first bytes of each connection before the server's listeners get it. Call after all listeners are
+ * added. A client that sends nothing for `silentMsMax` is disconnected.
  */
 export function answerPlainClients(server: Server, silentMsMax: number): void {
   const accept = server.listeners('connection');

@@ -74,7 +74,7 @@ const tls = (more = ''): string =>
   `tls_server_config: {cert_file: server.pem, key_file: server.key${more}}\n`;
 const asUser = (user: string, password: string): RequestOptions => ({ auth: `${user}:${password}` });
 
-test('who gives no right password is refused, on every path', async (context) => {
+test('a request without a valid password is refused on every path', async (context) => {
   const { port } = await serve(context, `basic_auth_users: {ann: "${hashOf('secret')}"}\n`);
   const refused = await ask(port);
   assert.deepEqual([refused.status, refused.body], [401, 'Unauthorized\n']);
@@ -114,7 +114,7 @@ test('TLS speaks HTTP/2 and 1.1, with the certificate that is there at the conne
   assert.equal((await ask(port, { ...trusted, servername: 'server-2.test' })).body, 'fine');
 });
 
-test('who speaks plain HTTP to a port with TLS is told so, and who says nothing is hung up on', async (context) => {
+test('plain HTTP on a TLS port gets an explanation, and a silent client is disconnected', async (context) => {
   const { port } = await serve(context, tls(), { readTimeoutMs: 300 });
   assert.deepEqual(await ask(port).then(({ status, body }) => [status, body]), [
     400,

@@ -116,7 +116,7 @@ export function webServer(settings: WebSettings, limits: ServerLimits, handle: R
   return server;
 }
 
-/** HTTP/1.1 for those who can't do better. */
+/** HTTP/1.1 is the fallback. */
 function http2Server(options: object, handle: RequestListener): Server {
   const server: Http2SecureServer = process.getBuiltinModule('node:http2').createSecureServer(
     {
@@ -142,7 +142,7 @@ function http2Server(options: object, handle: RequestListener): Server {
   return server as unknown as Server;
 }
 
-/** Before a handshake begins, the newest certificates are put in; after it, the client's is looked at. */
+/** Loads the current certificates before each handshake, and checks the client's certificate after it. */
 function keepTlsCurrent(server: Server, settings: WebSettings): void {
   const tlsServer = server as unknown as Http2SecureServer;
   let inForce: WebTls | undefined;
@@ -161,7 +161,7 @@ function keepTlsCurrent(server: Server, settings: WebSettings): void {
     try {
       renew();
     } catch {
-      // It has been logged. Nobody is let in under settings that nobody wrote.
+      // The error is already logged. No client is admitted while the settings are invalid.
       socket.destroy();
     }
   });
@@ -170,7 +170,7 @@ function keepTlsCurrent(server: Server, settings: WebSettings): void {
   });
 }
 
-/** Why a client is not let in, or undefined. */
+/** The reason to refuse the client, or undefined. */
 function clientProblem(socket: TLSSocket, { clientAuth, allowedSans }: WebTls): string | undefined {
   const certificate = socket.getPeerCertificate();
   const isGiven = certificate.raw !== undefined;
@@ -185,7 +185,7 @@ function clientProblem(socket: TLSSocket, { clientAuth, allowedSans }: WebTls): 
   return names.some((name) => allowedSans.includes(name)) ? undefined : 'its names are not allowed';
 }
 
-/** Headers for every answer, and a door before every route. To be called before any route is added. */
+/** Adds the response headers and authentication to every route. Call before any route is added. */
 export function guard(app: FastifyInstance, settings: WebSettings): void {
   app.addHook('onRequest', async (request, reply) => {
     const refusal = await checkAccess(settings, request.headers.authorization, (name, value) =>

@@ -91,7 +91,7 @@ interface ReceivedAlert {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** What one Alertmanager of its own has of a server's alerts. */
+/** The alerts that an external Alertmanager has received from a server. */
 async function received(port: number): Promise<string | undefined> {
   const answer = await fetch(`http://127.0.0.1:${port}/am/api/v2/alerts`);
   const alerts = (await answer.json()) as ReceivedAlert[];

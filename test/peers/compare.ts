@@ -1,6 +1,6 @@
 /**
- * Answers of two Prometheus APIs to the same request, brought into a form in which they can be compared: sorted by
- * labels where the order is open, numbers equal within a tolerance.
+ * Normalizes the responses of two Prometheus APIs for comparison: sorted by labels where the order is undefined, with
+ * numbers equal within a tolerance.
  */
 import { type Engine, type EvaluationRange, QueryError, type Storage } from '../../src/promql/index.ts';
 import { resultToJson } from '../../src/promql/testing/result_to_json.ts';
@@ -62,7 +62,7 @@ export async function api(
   return (await response.json()) as ApiAnswer;
 }
 
-/** What the API would say of one engine over all data. */
+/** The API response of a single engine over all data. */
 export async function engineAnswer(
   engine: Engine,
   storage: Storage,

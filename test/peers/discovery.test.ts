@@ -14,7 +14,7 @@ import { type Program, startCluster, startReal, testDirectory } from './programs
 import { assertSamePages, targetsPage } from './targets.ts';
 
 const testTimeoutMs = 240_000;
-/** Prometheus hands on what it discovers every five seconds. */
+/** Prometheus applies discovered targets every five seconds. */
 const settleMs = 25_000;
 
 /** Waits for `marker`, since two servers which both have not seen a change yet are equal too. */
@@ -27,7 +27,7 @@ async function sameTargets(peer: Program, node: Program, marker: string): Promis
     const [own, real] = [await targetsPage(node.url), await targetsPage(peer.url)];
     return JSON.stringify(own) === JSON.stringify(real) ? true : undefined;
   });
-  // What differs is said below.
+  // The assertion below reports the difference.
   await equal.catch(() => undefined);
   assertSamePages(await targetsPage(node.url), await targetsPage(peer.url));
 }
@@ -99,7 +99,8 @@ scrape_configs:
   await sameTargets(peer, node, 'h3:3');
   assert.deepEqual(await discoveredTargets(node), await discoveredTargets(peer));
 
-  // A file replaced, one gone, one mended, one spoilt, one new; the server fails and keeps its last answer.
+  // One file is replaced, one deleted, one fixed, one broken and one added. The server fails, so its last targets
+  // stay.
   answer = { ...answer, status: 503 };
   put('a.json', '[{"targets": ["f1:1"]}]');
   put('b.yml', 'nonsense: [');
@@ -119,7 +120,7 @@ scrape_configs:
 
 const resolverAddress = '127.0.77.53';
 
-/** Only who may give a program a file system view of its own can give it another /etc/resolv.conf. */
+/** Replacing /etc/resolv.conf for a program needs the right to create a mount namespace. */
 function withResolver(context: TestContext): readonly string[] | undefined {
   const file = join(testDirectory(context), 'resolv.conf');
   writeFileSync(

@@ -49,7 +49,7 @@ headers.push('x-content-type-options');
 /** Fields whose values are each server's own. */
 const ownFields: ReadonlySet<string> = new Set([
   ...['lastScrape', 'lastScrapeDuration', 'lastEvaluation', 'evaluationTime', 'globalUrl', 'node'],
-  // The words of another network library.
+  // The wording depends on the network library.
   'lastError',
 ]);
 
@@ -73,12 +73,12 @@ function shown({ path, method = 'GET' }: RawRequest, answer: RawAnswer): unknown
       body = { ...(body as object), data: data.map((one) => JSON.stringify(one)).sort() };
     }
   }
-  // Go tells no content type of a body that it does not have.
+  // Go sends no content type for an empty body.
   if (method === 'HEAD') return { status: answer.status };
   return { status: answer.status, headers: Object.fromEntries(kept), body };
 }
 
-/** What differs, and why it may. */
+/** Known differences, with their reasons. */
 const excuses: readonly (readonly [request: RegExp, why: string])[] = [
   [/admin\/tsdb\/snapshot$/, 'a snapshot has a name of its own'],
   [/query=a%20offset$/, 'the words are those of a later release'],

@@ -17,7 +17,7 @@ export { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 const torchring = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const startDeadlineMs = 60_000;
 
-/** What starts things here ends them: a test, or a script that calls what it is given when it is done. */
+/** Registers cleanup: a test context, or a script that runs the callbacks when it is done. */
 export type Cleanup = Pick<TestContext, 'after'>;
 
 /** A directory that is gone when the test is. */

@@ -23,11 +23,11 @@ const randomQueryCount = 1_000;
 const randomSeed = Number(process.env['TORCHRING_PEERS_SEED'] ?? '20260');
 const testTimeoutMs = 240_000;
 
-/** What differs on purpose: ours answers as Prometheus does since the release of the binary that we compare with. */
+/** Deliberate differences: Torchring follows a later Prometheus release than the binary that we compare with. */
 const newerThanPeer: readonly RegExp[] = [
   // Refusals list the series of a match group in storage order, which is undefined; ours is by labels.
   /found duplicate series for the match group/,
-  // Said of range queries since 3.6.
+  // An annotation of range queries since 3.6.
   /sort is ineffective for range queries/,
 ];
 
@@ -128,8 +128,8 @@ scrape_configs:
 });
 
 /**
- * Of random queries values and whether they are refused are compared, not the words: some annotations and positions
- * of 3.5 are worded otherwise in later releases, whose words ours has.
+ * Random queries are compared by their values and by whether they fail, not by the wording: Torchring has the
+ * annotations and positions of releases after 3.5.
  */
 function withoutNotes({ status, errorType, data }: ApiAnswer): ApiAnswer {
   return { status, ...(errorType === undefined ? {} : { errorType }), data };

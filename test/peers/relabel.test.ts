@@ -35,7 +35,7 @@ test(`${jobCount} random relabel configurations, seed ${seed}`, {
   const peer = await startReal(context, 'prometheus', port, flags);
   const [node] = await startCluster(context, 1, config);
   assert.ok(node);
-  // The real one hands its targets on a little later; that it has them all shows in their number staying.
+  // Prometheus applies its targets a little later. It has them all once their number stops changing.
   let before = -1;
   await until('all targets of the real one', 60_000, async () => {
     const { active, dropped } = await targetsPage(peer.url);
@@ -63,7 +63,7 @@ test(`${jobCount} random relabel configurations, seed ${seed}`, {
 
 const torchring = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 
-/** What our check says, and whether it finds the file good. */
+/** The output of our check, and whether it accepts the file. */
 function ownVerdict(file: string): { isGood: boolean; said: string } {
   try {
     const said = execFileSync(process.execPath, [torchring, 'check', 'config', '--compat=3.5', file], {
@@ -101,7 +101,7 @@ const badRules: readonly object[] = [
   { unknown: 1 },
 ];
 
-test('what is wrong with a rule is said in the same words', {
+test('an invalid rule gets the same error message', {
   skip: skipWithoutPeers,
   timeout: testTimeoutMs,
 }, async (context) => {

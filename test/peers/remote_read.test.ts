@@ -147,7 +147,7 @@ async function readSamples(url: string, queries: Query[]): Promise<string[]> {
 
 const gaugeHint = 3;
 
-/** Whether a counter was reset is found out anew by whoever reads; the real one has looked already. */
+/** The reader detects counter resets again; Prometheus has already done so. */
 function jsonOf(message: object): string {
   return JSON.stringify(message, (key, value: unknown) => {
     // The real one leaves the bounds out here, though not in chunks.

@@ -1,6 +1,6 @@
 /**
- * A real Prometheus sends floats, exemplars and native histograms to one node of a cluster. That node and then another
- * one are killed and come back; in the end each node has every float sample that the sender has, and no other.
+ * A real Prometheus sends floats, exemplars and native histograms to one node of a cluster. That node and then
+ * another one are killed and restarted. In the end each node has exactly the float samples that the sender has.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -74,7 +74,7 @@ scrape_configs:
   assert.ok(expected.size > 500, `only ${expected.size} series`);
   for (const node of nodes) {
     let found: string | undefined;
-    // Shards that moved are handed over while they are already asked for.
+    // Moved shards are already queried during their handoff.
     await until(`all samples at ${node.id}`, 30_000, async () => {
       found = missing(await samplesOf(node.url, endSeconds, rangeSeconds), expected);
       return found === undefined ? true : undefined;

@@ -14,9 +14,9 @@ import { api, type LabelRecord, labelText } from './compare.ts';
 import { startCluster, startReal, testDirectory } from './programs.ts';
 
 const testTimeoutMs = 240_000;
-/** What a scrape sees of itself: differs by who scrapes, and may stand still at both. */
+/** Metrics that a scrape itself affects. They differ between scrapers, and may be constant at both. */
 const seenByScrapes = /active_appenders|goroutines|open_fds|go_threads|go_sched_/;
-/** Values that stood still for this long are compared. */
+/** Values that were constant for this long are compared. */
 const stillSeconds = 12;
 
 /** What a hand-written exporter may expose: escapes, special values, own labels, own timestamps, all types. */

@@ -1,6 +1,6 @@
 /**
- * A real Prometheus and a node of ours on the same misbehaving targets: at each scrape the same series with the same values
- * are there, the same are gone, and both say the same of what went wrong.
+ * Prometheus and a node scrape the same misbehaving targets. At each scrape both have the same series, values and
+ * staleness, and report the same errors.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -20,8 +20,8 @@ const scrapesCompared = 13;
 const scrapesAfter = 7;
 const pollMs = 250;
 /**
- * What a bad exposition held before its fault: Prometheus leaves these series without a marker in that scrape, ours end. So
- * of such scrapes only what they say about themselves is compared.
+ * For series that a bad exposition had before its error, Prometheus writes no staleness marker in that scrape, and
+ * Torchring does. So only the report series of such scrapes are compared.
  */
 const seenBeforeFault: ReadonlySet<string> = new Set(['garbage', 'binary', 'limited', 'buckets', 'broken']);
 const feature = '--enable-feature=native-histograms,exemplar-storage';
@@ -113,7 +113,7 @@ test('at every scrape of a misbehaving target the same is there as with a real P
         assert.deepEqual(await stateAt(ours.url, job, ourTimes?.[i] ?? 0), expected, `scrape ${i + 1}`);
       }
       const said = (url: string): string[] => [...(errors.get(url)?.get(job) ?? [])].sort();
-      // An error stands for a second: one of the two may have been missed.
+      // An error is visible for a second, so the test may have missed one of the two.
       if (said(ours.url).length > 0 && said(real.url).length > 0) {
         assert.deepEqual(said(ours.url), said(real.url));
       }

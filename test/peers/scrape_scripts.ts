@@ -1,6 +1,6 @@
 /**
- * Targets that misbehave by a script: what one does depends on how often the scraper at hand has asked, so that a real
- * Prometheus and a node of ours, which ask at times of their own, see the same.
+ * Targets that misbehave by a script. Each step depends on the number of requests from that scraper, so Prometheus
+ * and a node see the same sequence although they scrape at different times.
  */
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
@@ -56,7 +56,7 @@ export const scripts: Readonly<Record<string, Script>> = {
     setTimeout(() => response.end(), isEvery(count, 4) ? slowMs : 0);
   },
   closing: (count, response) => {
-    // On a connection that was used before, Go asks once more.
+    // Go retries a request that fails on a reused connection.
     response.setHeader('connection', 'close');
     if (isEvery(count, 3)) response.socket?.end();
     else say(response, `a ${count}\n`);

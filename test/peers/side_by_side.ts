@@ -18,11 +18,14 @@ import { blackboxConfig, momentary, sideConfig, sideScripts } from './side_by_si
 const feature = '--enable-feature=native-histograms,exemplar-storage';
 /** Samples may be some seconds older than their scrape, or newer: the end is compared when it has settled. */
 const settleSeconds = 7;
-/** Of each kind of difference, shown. */
+/** Differences shown of each kind. */
 const shownMax = 5;
-/** Of these the scrape is compared but for what it left of the targets' series: Prometheus leaves some without a marker. */
+/**
+ * For these jobs the targets' series are not compared after a failed scrape, because Prometheus leaves some without a
+ * staleness marker.
+ */
 const seenBeforeFault: ReadonlySet<string> = new Set(['garbage', 'binary', 'limited', 'buckets', 'broken']);
-/** Kept of a job. */
+/** Differences kept per job. */
 const differencesMax = 20;
 /** Samples may be older than the first scrape. */
 const beforeMs = 70_000;
@@ -228,7 +231,7 @@ export async function sideBySide(context: Cleanup, options: SideOptions): Promis
   return { ...outcome, series: Number(series?.value?.[1]) };
 }
 
-/** Ours starts after theirs: it may have made so many scrapes less. */
+/** The node starts after Prometheus, so it may have this many fewer scrapes. */
 const startsApartScrapes = ({ intervalSeconds }: SideOptions): number =>
   Math.ceil(startSecondsMax / intervalSeconds) + 1;
 

@@ -40,9 +40,9 @@ const longScripts: Readonly<Record<string, Script>> = {
   flapping: (count, response) => say(response, flapping(count)),
   clock: (_, response) => say(response, `clock_seconds ${Date.now() / 1000}\n`),
   resets: (count, response) => say(response, `resets_total ${count % 7}\n`),
-  /** Away for a while, as when it is deployed. */
+  /** Down for a while, as during a deployment. */
   restarting: (count, response) => {
-    // On a connection that was used before, Go asks once more.
+    // Go retries a request that fails on a reused connection.
     response.setHeader('connection', 'close');
     if (count % 12 > 8) response.socket?.destroy();
     else say(response, `a{generation="${Math.floor(count / 12)}"} ${count}\n`);
@@ -55,7 +55,7 @@ const longScripts: Readonly<Record<string, Script>> = {
 };
 
 export const sideScripts: Readonly<Record<string, Script>> = { ...scripts, ...longScripts };
-/** Their values are of the moment. */
+/** Their values depend on the time of the scrape. */
 export const momentary: ReadonlySet<string> = new Set(['clock']);
 /** So slow at times that the scrape is given up. */
 const slowJobs: ReadonlySet<string> = new Set(['slow', 'stalling']);

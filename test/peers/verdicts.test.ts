@@ -69,7 +69,7 @@ for (const windowMinutes of [0, 30]) {
     assert.ok(ours);
     const random = seededRandom(seed);
     const nowMs = Date.now();
-    // Time goes on from four hours ago to now, so that windows are sealed on the way.
+    // Time advances from four hours ago to now, so that the head is flushed to blocks on the way.
     const startMs = nowMs - 240 * minuteMs;
     for (let i = 0; i < requests; i++) {
       const presentMs = startMs + ((nowMs - startMs) * i) / requests;
@@ -78,7 +78,7 @@ for (const windowMinutes of [0, 30]) {
       const timeMs = Math.round((presentMs + fromMs + random.below(toMs - fromMs)) / 15_000) * 15_000;
       const builder = new WriteBatchBuilder();
       const name = `verdict_${random.below(4)}`;
-      // Of two values for one time that both take late Prometheus serves the one or the other; ours is always the first.
+      // Of two out-of-order values for one timestamp, Prometheus serves either; Torchring always serves the first.
       const value = windowMinutes > 0 ? (timeMs / 15_000) % 7 : random.below(2);
       builder.add(Labels.fromRecord({ __name__: name, job: 'verdicts' }), timeMs, value);
       const body = encodeRemoteWrite(builder.finish());
@@ -132,7 +132,7 @@ test('exemplars that are refused do not count as written, as with Prometheus', {
   const symbols = ['', '__name__', 'a', 'b', 'job', 'verdicts', 'trace', 'x', 'y', 'z'.repeat(130)];
   for (let i = 0; i < 200; i++) {
     const timestamp = BigInt(nowMs + i * 10 - (random.below(8) === 0 ? 50 : 0));
-    // In order within a request: Prometheus says of such exemplars that they are written, and drops them later on.
+    // In order within a request: Prometheus reports out-of-order exemplars there as written, and drops them later.
     const firstMs = timestamp - BigInt(random.below(40));
     const exemplars = Array.from({ length: random.below(4) }, (_, at) => ({
       labelsRefs: [6, 7 + random.below(3)],

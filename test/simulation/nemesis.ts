@@ -10,8 +10,8 @@ import type { SimDisk } from './sim_disk.ts';
 import type { SimNode } from './sim_node.ts';
 
 /**
- * A lost voter is replaced within this. A change of the voters holds before it is committed, so a disk that is lost while one is
- * under way may be the one that was needed, although a majority of the voters before had theirs.
+ * A lost voter is replaced within this. A change of voters takes effect before it is committed, so losing a disk
+ * during one may lose the quorum, even if most of the previous voters still have theirs.
  */
 const replaceMs = 15_000;
 
@@ -147,7 +147,7 @@ export class Nemesis {
     this.#startLater(node);
   }
 
-  /** Once all others know the group, and while one of them could be elected without that disk. */
+  /** Only once all other nodes know the group, and while one of them could be elected without this disk. */
   #canLoseDisk(node: SimNode): boolean {
     const others = this.#cluster.nodes.filter((other) => other !== node);
     if (others.some(({ disk }) => disk.birth?.group === undefined)) return false;
@@ -162,8 +162,8 @@ export class Nemesis {
   }
 
   /**
-   * While a voter is away and the leader goes on without it, or with another one, all that are left may be needed: one more disk is
-   * more than any such group survives. A change counts from when the leader has it in its log, on disk or not.
+   * While the leader removes or replaces a voter that is down, all remaining voters may be needed, and no such group
+   * survives another lost disk. A change counts from when it is in the leader's log, persisted or not.
    */
   #canLoseUnderWay(node: SimNode, others: readonly SimNode[]): boolean {
     return this.#cluster.nodes.every(({ group }) => {
@@ -175,7 +175,7 @@ export class Nemesis {
     });
   }
 
-  /** Of two nodes the one that is left goes on with who the other is then, if it has everything. */
+  /** The survivor of two voters continues with the other's new Raft ID, if it has the whole log. */
   #canInherit(disk: SimDisk | undefined, node: SimNode): boolean {
     const { nodes, options } = this.#cluster;
     return nodes.length === 2 && options.wipedKeepsId && disk?.isUpToDateWith(node.disk) === true;
@@ -186,7 +186,7 @@ export class Nemesis {
     if (from.group?.transfer(to.id) === true) this.#cluster.note(`${from.id} hands over to ${to.id}`);
   }
 
-  /** Wants to go, and may change its mind or die before it has given up its vote. */
+  /** The node resigns, and may change its mind or die before its vote is removed. */
   #resign(leader: SimNode, node: SimNode): void {
     const command = encodeCommand({ kind: 'resign', nodeId: node.id });
     if (leader.propose(command) !== undefined) this.#cluster.note(`${node.id} wants to go without its vote`);

@@ -24,7 +24,7 @@ export type FaultKind = (typeof faultKinds)[number];
 export interface SimulationOptions {
   readonly seed: number;
   readonly nodes: number;
-  /** Nodes that form the control group at its birth; more than half of all, as the rule demands. */
+  /** Nodes that bootstrap the Raft group; more than half of all, as required. */
   readonly expect: number;
   readonly shards: number;
   /** Length of the phase with faults, virtual milliseconds. */
@@ -57,7 +57,7 @@ export interface SimulationOptions {
   readonly entriesPerMessageMax: number;
   /** Applied entries that a log keeps before it is compacted. */
   readonly logEntriesMax: number;
-  /** Whoever is away longer than this is replaced, as a voter and as a replica. */
+  /** A node that is down for longer is replaced, as a voter and as a replica. */
   readonly replaceAfterMs: number;
   /** Clocks of nodes differ by up to this much, by another amount after each start. */
   readonly clockSkewMs: number;
@@ -98,7 +98,7 @@ export function drawOptions(seed: number, safetyMs?: number): SimulationOptions 
     crashAfterElectionProbability: rarely(0.5, () => random.next() * 0.8),
     splitAtBirth: chance(0.3),
     wipedKeepsId: chance(0.5),
-    // Where little is written, whoever was cut off for a while can still be elected.
+    // With few writes, a node that was cut off for a while can still be elected.
     proposeEveryMs: chance(0.3) ? 20_000 : between(20, 400),
     entriesPerMessageMax: shortLog ? between(1, 4) : 512,
     logEntriesMax: shortLog ? between(10, 100) : 4_096,

@@ -1,7 +1,7 @@
 /**
- * Placement rules come and go while nodes hear of them late, write, and ask. Whoever aggregates where the data lies must never
- * see a series twice. Time, messages and stores are a model; the group's state, the nodes' views of it and the
- * placing of series are the real ones.
+ * Placement rules change while nodes learn of them late, write and query. A pushed-down aggregation must never see a
+ * series twice. Time, messages and stores are a model; the replicated state, the nodes' views of it and series
+ * placement are the real code.
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
@@ -24,7 +24,7 @@ const minuteMs = 60_000;
 /** A store takes samples so far ahead of its clock. */
 const aheadMsMax = 10 * minuteMs;
 const keptMs = 60 * minuteMs;
-/** Of windows, which are dropped whole. */
+/** The length of a block; blocks are dropped whole. */
 const windowMs = 24 * 60 * minuteMs;
 
 const configurations: readonly (readonly PlacementRule[])[] = [

@@ -23,7 +23,7 @@ import { addressOf, SimNode } from './sim_node.ts';
 export interface SimulationMode {
   /** Disks forget terms and votes: a run that must fail. */
   readonly forgetful?: boolean;
-  /** The trace has every message of Raft and of the birth, too. */
+  /** Adds every Raft and bootstrap message to the trace. */
   readonly messages?: boolean;
 }
 

@@ -149,8 +149,8 @@ export class SimNode {
   }
 
   /**
-   * As if the disk had been replaced. Only while down. Samples are on another one: `Replicas` knows them by the node's id, and who keeps
-   * that has them still.
+   * Replaces the Raft disk; only while the node is down. Samples are on another disk: `Replicas` tracks them by node
+   * ID, so a node that keeps its ID keeps them.
    */
   wipe(): void {
     this.#disk = new SimDisk(this.#forgetful);

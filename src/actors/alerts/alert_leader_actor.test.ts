@@ -40,16 +40,16 @@ const everything: AlertsViewQuery = {
   receiver: '',
 };
 
-/** The committed entries, and leaders that come and go over them. */
+/** The committed entries, shared by successive leaders. */
 class World {
   readonly world = testWorld();
   readonly scheduler = this.world.scheduler;
   readonly committed = new Map<string, KeyedEntry>();
   readonly sent: NotifyRequest[] = [];
   readonly registry = new Registry();
-  /** What happens to the next proposals; the last one stays. */
+  /** The outcomes of the next proposals; the last one repeats. */
   hasMajority = true;
-  /** Set: notifications wait for it. */
+  /** When set, notifications wait for it. */
   receiver: Promise<NotifyFailure | undefined> | undefined;
   leader: ActorRef<AlertLeaderMessage> | undefined;
   #leaders = 0;
@@ -149,7 +149,7 @@ test('the next leader does not send again what was sent, and pages a second inci
   assert.equal(world.sent.length, 2);
 });
 
-test('a leader that is lost between intent and outcome is completed under the same key', async () => {
+test('a notification whose leader is lost between intent and outcome is completed under the same key', async () => {
   const world = new World();
   world.elect();
   world.receiver = new Promise(() => undefined);
@@ -168,7 +168,7 @@ test('a leader that is lost between intent and outcome is completed under the sa
   assert.equal(world.sent.length, 2);
 });
 
-test('without a majority it notifies all the same or holds back, as it was told', async () => {
+test('without a quorum it notifies or holds notifications, as configured', async () => {
   for (const [onQuorumLoss, expected] of [
     ['notify', 1],
     ['hold', 0],
@@ -184,7 +184,7 @@ test('without a majority it notifies all the same or holds back, as it was told'
   }
 });
 
-test('an outcome that could not be committed is committed when there is a majority again', async () => {
+test('an outcome that could not be committed is committed when the quorum returns', async () => {
   const world = new World();
   world.hasMajority = false;
   world.elect();
@@ -219,7 +219,7 @@ test('a deposed leader stops at once: its notification is aborted and no timer i
   assert.deepEqual(world.world.system.paths, []);
 });
 
-test('the good alerts of a post count, the bad ones are told and counted', async () => {
+test('the valid alerts of a post are accepted, the invalid ones are reported and counted', async () => {
   const world = new World();
   const metrics = createAlertmanagerMetrics(world.registry);
   world.elect({ metrics });
@@ -230,7 +230,7 @@ test('the good alerts of a post count, the bad ones are told and counted', async
   assert.equal((await metrics.invalid.get()).values[0]?.value, 1);
 });
 
-test('a question that makes no sense is refused and costs the dispatcher nothing', async () => {
+test('an invalid query is refused and does not restart the dispatcher', async () => {
   const world = new World();
   world.elect();
   await world.fire('a');

@@ -1,8 +1,8 @@
 /**
- * The alert dispatcher, alive on the leader only, or without a majority on who stands in for it: made from the committed
- * notification log when this node begins to lead, gone when it ceases to. Carries out the dispatcher's effects in order: an intent is committed before its
- * notification is sent, the outcome after it. Mailbox: 1024 posts of alerts; a full one refuses, and rule groups offer
- * their alerts again. A failure rebuilds the dispatcher from the replicated state.
+ * The alert dispatcher. It runs on the leader, or without a quorum on the stand-in. It is built from the committed
+ * notification log when this node becomes leader, and stops when leadership ends. It carries out the dispatcher's
+ * effects in order: an intent is committed before its notification is sent, the outcome afterwards. Mailbox: 1024
+ * posts of alerts; when it is full, rule groups retry. A failure rebuilds the dispatcher from the replicated state.
  */
 
 import { type AlertsViewKind, type AlertsViewQuery, viewOf } from '../../alerting/index.ts';
@@ -33,9 +33,9 @@ export type AlertLeaderMessage =
   | {
       readonly type: 'alerts';
       readonly alerts: unknown;
-      /** Of the rule group that sends them. */
+      /** The fence of the rule group that sends the alerts. */
       readonly fence?: ShardFence | undefined;
-      /** From a former stand-in: what this leader has heard itself is newer. */
+      /** Sent by a former stand-in. Alerts that this leader received directly are newer. */
       readonly isHandoff?: boolean;
       readonly replyTo: ReplyTo<void>;
     }
@@ -44,13 +44,13 @@ export type AlertLeaderMessage =
   | { readonly type: 'retrying'; readonly key: string; readonly message: string }
   | { readonly type: 'config'; readonly config: AlertmanagerConfig }
   | { readonly type: 'silences' }
-  /** What somebody delivered without a majority. */
+  /** The outcome of a notification that was sent without a quorum. */
   | { readonly type: 'told'; readonly outcome: Outcome; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'tick' }
   | { readonly type: 'committed'; readonly record: NotificationRecord }
   | { readonly type: 'commitFailed'; readonly record: NotificationRecord; readonly error: unknown }
   | { readonly type: 'notified'; readonly key: string; readonly failure: NotifyFailure | undefined }
-  /** What the API shows of alerts, or of their groups. */
+  /** The API's view of alerts or alert groups. */
   | {
       readonly type: 'view';
       readonly what: AlertsViewKind;
@@ -58,7 +58,7 @@ export type AlertLeaderMessage =
       readonly replyTo: ReplyTo<unknown>;
     };
 
-/** What another node may send to the leader. */
+/** The messages that another node may send to the leader. */
 export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessages<AlertLeaderMessage>([
   'alerts',
   'told',
@@ -75,7 +75,7 @@ export interface AlertLeaderDeps extends Pick<DispatcherOptions, 'perAlertnameLi
   /** The log as committed by now; the actor applies further records to it. */
   readonly restoreLog: () => NotificationLog;
   readonly silences: () => readonly Silence[];
-  /** Commits a record to the control group. Rejects without a majority. */
+  /** Commits a record to the Raft group. Rejects without a quorum. */
   readonly commit: (record: NotificationRecord, log: NotificationLog) => Promise<void>;
   /** Sends until it is done or the request's deadline has passed. */
   readonly notify: (
@@ -196,7 +196,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   }
 
   #view({ what, query, replyTo }: Extract<AlertLeaderMessage, { type: 'view' }>, nowMs: number): void {
-    // A question that makes no sense must not cost the dispatcher its life.
+    // An invalid query must not crash the dispatcher.
     try {
       replyTo.ok(viewOf(this.#dispatcher, what, query, nowMs));
     } catch (error) {

@@ -69,7 +69,7 @@ class World {
     return service;
   }
 
-  /** There is no majority any more, and this node stands in for the leader. */
+  /** The quorum is lost, and this node stands in for the leader. */
   split(standIn: string): void {
     this.leader = undefined;
     this.standIn = standIn;
@@ -80,7 +80,7 @@ class World {
     }
   }
 
-  /** As the cluster tells it: everybody hears who leads, the leader then that it does. */
+  /** In the cluster's order: all nodes learn the new leader, then the leader is told to start. */
   elect(id: string): void {
     this.leader = id;
     this.standIn = undefined;
@@ -110,7 +110,7 @@ test('alerts reach the leader from every node', async () => {
   for (const service of services) assert.equal(await world.shown(service), 1);
 });
 
-test('a node without alertmanager.yml posts to a leader that has one, and tells nobody where none has', async () => {
+test('a node without alertmanager.yml posts to a leader that has one, and notifies nobody if no node has one', async () => {
   const world = new World();
   const [a, b] = [world.node('a'), world.node('b', false)];
   world.elect('a');
@@ -144,7 +144,7 @@ test('a node with alertmanager.yml reports a leader without one, and asks for th
   assert.deepEqual(a.silentLeader.problems(), []);
 });
 
-test('alerts that are posted during an election reach the one who wins it', async () => {
+test('alerts that are posted during an election reach the new leader', async () => {
   const world = new World();
   const [a, b] = [world.node('a'), world.node('b')];
   world.leader = 'b';
@@ -155,7 +155,7 @@ test('alerts that are posted during an election reach the one who wins it', asyn
   await world.scheduler.runUntilSettled(Promise.all([fromA, fromB]));
 });
 
-test('without a majority who stands in takes the alerts of its side, unless they are to be held', async () => {
+test('without a quorum the stand-in takes the alerts of its partition, unless they are to be held', async () => {
   const world = new World();
   const [a, b] = [world.node('a'), world.node('b')];
   const holding = world.node('c', true, 'hold');
@@ -170,7 +170,7 @@ test('without a majority who stands in takes the alerts of its side, unless they
   assert.equal(await world.shown(b), 1, 'the stand-in hands its alerts to the leader');
 });
 
-test('the next leader hears what was sent without a majority, and does not send it again', async (context) => {
+test('the next leader learns what was sent without a quorum, and does not send it again', async (context) => {
   let pages = 0;
   const receiver = createServer((request, response) => {
     pages++;
@@ -209,7 +209,7 @@ test('without a leader a post ends with an error before its deadline, and leaves
   assert.equal(world.scheduler.clock.pending, 0);
 });
 
-test('the rule groups send everything again when another leads, and once more when the dispatcher is ready', async () => {
+test('rule groups resend all alerts when the leader changes, and again when the dispatcher is ready', async () => {
   const world = new World();
   world.node('a');
   world.node('b');
@@ -232,7 +232,7 @@ test('a node that leads again while its last dispatcher is stopping starts one a
   await world.post(service);
 });
 
-test('a bad alert is not offered again and again', async () => {
+test('an invalid alert is not retried', async () => {
   const world = new World();
   const service = world.node('a');
   world.elect('a');

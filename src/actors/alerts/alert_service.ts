@@ -1,8 +1,8 @@
 /**
- * Alerts on their way to whoever leads: rule groups and clients post here at any node, the leader's dispatcher takes
- * them. Starts the dispatcher when this node begins to lead and ends it when it ceases to, and has the rule groups send
- * everything again whenever the leader changes. Without a majority somebody on this side stands in for the leader, unless
- * notifications are to be held then.
+ * Forwards alerts to the leader: rule groups and clients post to any node, and the leader's dispatcher receives them.
+ * Starts and stops the dispatcher with this node's leadership, and makes the rule groups resend all alerts when the
+ * leader changes. Without a quorum, a node of this partition stands in for the leader, unless notifications are
+ * configured to be held.
  */
 
 import {
@@ -68,12 +68,12 @@ export interface AlertServiceDeps {
     | 'transferLeadership'
   >;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
-  /** In place of the configured integrations. */
+  /** Replaces the configured integrations. */
   readonly notify?: Notifiers['notify'] | undefined;
   readonly perAlertnameLimit?: number;
-  /** Of the notification log and history. */
+  /** Retention of the notification log and history. */
   readonly retentionMs?: number;
-  /** Whether notifications are sent, maybe twice, or held while there is no majority to take note of them. */
+  /** Whether notifications are sent, possibly twice, or held while there is no quorum to record them. */
   readonly onQuorumLoss: 'notify' | 'hold';
   readonly silences: () => readonly Silence[];
   readonly clock: Clock;
@@ -134,7 +134,7 @@ export class AlertService {
     });
   }
 
-  /** Who is to send notifications, as far as this node sees; undefined: nobody. */
+  /** The node that sends notifications, as far as this node knows. Undefined if there is none. */
   get notifier(): string | undefined {
     const { cluster, quorum, onQuorumLoss } = this.#deps;
     return (
@@ -218,7 +218,7 @@ export class AlertService {
 
   #start(role: NotifierTerm['role']): ActorRef<AlertLeaderMessage> | undefined {
     const { system, cluster, metrics, clock, log, perAlertnameLimit, retentionMs } = this.#deps;
-    // The last one is still stopping: its end reconciles again.
+    // The previous dispatcher is still stopping, and reconciles again when it has stopped.
     if (system.find(`/${leaderName}`) !== undefined) return undefined;
     const term = new NotifierTerm(role, {
       cluster,
@@ -268,12 +268,15 @@ export class AlertService {
       const lacksDispatcher = error instanceof CodedError && error.code === runtimeErrorCodes.notFound;
       if (isConfigured && lacksDispatcher && leader !== undefined && leader === this.notifier)
         throw this.silentLeader.found(leader);
-      // The leader dispatches nothing either: nobody is to be told.
+      // The leader has no Alertmanager configuration either, so there is nothing to notify.
       if (isConfigured || !isLeaderless(error)) throw error;
     }
   }
 
-  /** `waits`: for a leader that is being elected, or gets ready. Who has something to say now would come again only much later. */
+  /**
+   * `waits`: wait for a leader that is being elected or is starting. The sender would otherwise retry only much
+   * later.
+   */
   async #tellNotifier(message: (replyTo: ReplyTo<void>) => AlertLeaderMessage, waits = true): Promise<void> {
     const { clock } = this.#deps;
     const endMs = clock.monotonicMs() + postDeadlineMs;
@@ -289,7 +292,7 @@ export class AlertService {
     }
   }
 
-  /** What the leader's dispatcher shows; without a leader, the alerts as last replicated. */
+  /** The view of the leader's dispatcher. Without a leader, the alerts as last replicated. */
   async view(what: AlertsViewKind, query: AlertsViewQuery): Promise<unknown> {
     const { cluster } = this.#deps;
     this.#configured();

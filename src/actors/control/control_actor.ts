@@ -1,7 +1,7 @@
 /**
- * What the workers ask of the control thread: to take a batch to a shard's owner, to have a node execute a payload, to
- * tell the control group that data was handed over. It looks at no payload. Mailbox: 8192 messages, since every worker
- * sends here; when it is full, the router's retry and the query's error tell.
+ * Handles the workers' requests to the control thread: forwarding a batch to a shard's owner, executing a payload on
+ * a node, and reporting handoffs to the Raft group. It does not read payloads. Mailbox: 8192 messages, since every
+ * worker sends here; when it is full, the router retries and queries fail.
  */
 import { CodedError } from '../../base/index.ts';
 import type { ShardTable } from '../../cluster/index.ts';
@@ -22,20 +22,22 @@ export interface Peers {
   table(): ShardTable;
   write(nodeId: string, write: ShardWrite, deadlineMs: number): Promise<AppendOutcome>;
   execute(nodeId: string, execution: ShardExecution): Promise<Uint8Array[]>;
-  /** Brings frames of shards that this node owns to who has copies of them. */
+  /** Sends frames of shards that this node owns to their replicas. */
   copy(
     nodeId: string,
     shards: readonly number[],
     frames: Uint8Array,
     deadlineMs: number,
   ): Promise<readonly Uint8Array[]>;
-  /** Tells the control group that a node, or this one, has data of shards that the table doesn't know of. Rejects when it was not taken. */
+  /** Reports to the Raft group that a node has shard data that the table does not list. Rejects unless committed. */
   foundData(shards: readonly number[], nodeId?: string): Promise<void>;
-  /** Has the control group put a replica among those in sync, or take it out. Rejects when it was not taken. */
+  /** Asks the Raft group to add a replica to the in-sync set, or to remove it. Rejects unless committed. */
   changeInSync(change: SyncChange): Promise<void>;
-  /** Tells the other nodes where the worker that has these stores takes lines. */
+  /** Announces the port on which the worker with these stores accepts worker streams. */
   doorOpened(stores: readonly number[], port: number): Promise<void>;
-  /** Tells the control group that this node's data of the shards is with their owners. Rejects when it was not taken. */
+  /**
+   * Reports to the Raft group that this node's data of the shards has reached their owners. Rejects unless committed.
+   */
   handedOver(shards: readonly number[], epochs: readonly number[]): Promise<void>;
 }
 
@@ -46,7 +48,7 @@ class ControlBehavior implements Behavior<ControlMessage> {
   readonly #peers: Peers;
   readonly #tracer: Tracer;
   readonly #moves: Pick<MoveBudget, 'take'>;
-  /** Those that are under way. */
+  /** Requests in flight. */
   readonly #fetches = new Map<string, AbortController>();
 
   constructor(workers: LocalWorkers, peers: Peers, tracer: Tracer, moves: Pick<MoveBudget, 'take'>) {
@@ -99,7 +101,7 @@ class ControlBehavior implements Behavior<ControlMessage> {
       : this.#peers.write(owner, write, deadlineMs);
   }
 
-  /** Undefined where nobody traces the query, or no query asks. */
+  /** Undefined if the request is not part of a traced query. */
   #beginSpan({
     nodeId,
     kind,
@@ -136,7 +138,7 @@ class ControlBehavior implements Behavior<ControlMessage> {
   }
 }
 
-/** To copy less takes no longer than to move it. */
+/** Smaller buffers are copied as fast as they are transferred. */
 const movedBytesMin = 64 << 10;
 
 const largeBuffers = (answers: readonly Uint8Array[]): ArrayBuffer[] =>

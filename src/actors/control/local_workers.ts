@@ -9,13 +9,13 @@ import type { WorkerMessage } from '../worker/messages.ts';
 
 export interface ShardWrite {
   readonly shard: number;
-  /** Under which handed-over data was stored; 0 for any other. */
+  /** The epoch under which handed-off data was stored; 0 for other writes. */
   readonly epoch: number;
   readonly bypassOutOfOrder: boolean;
   readonly batch: Uint8Array;
-  /** The version of the table that brought the placement rules by which the shard was chosen, 0: none. */
+  /** The table version that introduced the placement rules used to choose the shard; 0 if there are none. */
   readonly placedSince: number;
-  /** Somebody will be told that the samples are safe. */
+  /** The write will be acknowledged to a client as durable. */
   readonly isPromised: boolean;
 }
 
@@ -24,22 +24,22 @@ export interface ShardExecution {
   readonly shards: readonly number[];
   readonly payload: Uint8Array;
   readonly deadlineMs: number;
-  /** Aborted when nobody waits for the answers any more. */
+  /** Aborted when the caller no longer waits for the results. */
   readonly signal: AbortSignal;
-  /** Others can do it, should the node hang. Default false. */
+  /** Another replica can serve the request if this node hangs. Default false. */
   readonly isReplaceable?: boolean;
   /** The span that it belongs to; absent: it is not traced. */
   readonly traceparent?: string;
 }
 
-/** The shard's owner asks again. */
+/** The shard's owner retries after this. */
 const copyDeadlineMs = 5_000;
 const compareDeadlineMs = 20_000;
 /** Requests for partial aggregates; those of one request can be merged. */
 const partialKind = 'partial';
-/** Of smaller ones the way to another thread would take longer than who asks needs to merge them. */
+/** Smaller results are merged by the caller faster than they can be sent to another thread. */
 const combinedBytesMin = 64 << 10;
-/** What a worker may take beyond the deadline it was given. */
+/** Time that a worker may take beyond its deadline. */
 const marginMs = 250;
 
 export class LocalWorkers {
@@ -57,7 +57,7 @@ export class LocalWorkers {
     return this.#layout;
   }
 
-  /** A worker has started (again), or is away. */
+  /** A worker has started or restarted, or is down. */
   set(index: number, ref: ActorRef<WorkerMessage> | undefined): void {
     this.#refs[index] = ref;
   }
@@ -100,7 +100,7 @@ export class LocalWorkers {
     return this.#refs[hashMod(xxHash64Words([text]), this.#refs.length)] ?? this.next();
   }
 
-  /** Rejects with `not_owner`, `shard_unavailable`, or what the store says. */
+  /** Rejects with `not_owner`, `shard_unavailable`, or the store's error. */
   async append(write: ShardWrite, deadlineMs: number): Promise<AppendOutcome> {
     const { shard, epoch, bypassOutOfOrder, batch, placedSince, isPromised } = write;
     return this.get(workerOfShard(shard, this.#layout)).ask<AppendOutcome>(
@@ -118,7 +118,7 @@ export class LocalWorkers {
     );
   }
 
-  /** Takes frames of these shards' owners; one answer per worker that has any of the shards. */
+  /** Applies frames from the shards' owners. Returns one response per worker that has any of the shards. */
   copy(shards: readonly number[], frames: Uint8Array): Promise<Uint8Array[]> {
     const ask = (worker: ActorRef<WorkerMessage>): Promise<Uint8Array> =>
       worker.ask((replyTo) => ({ type: 'replicate', payload: frames, replyTo }), copyDeadlineMs);
@@ -130,7 +130,7 @@ export class LocalWorkers {
     return Array.from(indexes, (index) => this.get(index));
   }
 
-  /** The same for another node: large parts of one aggregation are put together before they travel. */
+  /** Executes for another node. Large partial results of one aggregation are merged before they are sent. */
   async executeForPeer(execution: ShardExecution): Promise<Uint8Array[]> {
     const answers = await this.execute(execution);
     const bytes = answers.reduce((sum, { length }) => sum + length, 0);
@@ -143,7 +143,7 @@ export class LocalWorkers {
     return [await combined];
   }
 
-  /** One answer per worker that has any of the shards. Rejects as a whole when one of them doesn't answer. */
+  /** Returns one result per worker that has any of the shards. Rejects if any of them does not respond. */
   execute({ kind, shards, payload, deadlineMs, signal }: ShardExecution): Promise<Uint8Array[]> {
     if (kind === compareKind) {
       const ask = (worker: ActorRef<WorkerMessage>): Promise<Uint8Array> =>

@@ -23,7 +23,7 @@ class DiscoveryBehavior implements Behavior<DiscoveryMessage> {
 
   started(context: ActorContext<DiscoveryMessage>): void {
     const publish = (groups: readonly TargetGroup[]): void => {
-      // Published faster than handled: the newest counts, and this one is handled before the next is asked for.
+      // If updates arrive faster than they are handled, only the newest counts.
       context.self.tell({ type: 'published', groups });
     };
     this.#deps.discovery

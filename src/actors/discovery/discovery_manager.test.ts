@@ -16,7 +16,7 @@ const section = (...addresses: string[]): { mechanism: string } => {
   return config;
 };
 
-/** A section that never tells, in virtual time. */
+/** A section that never publishes, in virtual time. */
 const pending = (): { mechanism: string } => {
   const config = { mechanism: 'dns', names: ['x.invalid.'], type: 'A', port: 1, refreshIntervalMs: 60_000 };
   return config;
@@ -56,7 +56,7 @@ class World {
   }
 }
 
-test('each section runs as an actor, and workers are told all targets of the job', async () => {
+test('each section runs as an actor, and workers receive the targets of the job', async () => {
   const world = new World();
   world.manager.configure([job('j', section('a'), section('b', 'c'))]);
   assert.equal((await world.told()).at(-1), 'j: a b c');
@@ -83,7 +83,7 @@ test('a job that has no sections any more has no targets any more', async () => 
   assert.deepEqual(await world.told(), ['j: ']);
 });
 
-test('a job that is gone is not told again, and a late worker hears of the others', async () => {
+test('a removed job is not published again, and a worker that starts later receives the other jobs', async () => {
   const world = new World();
   world.manager.configure([job('j', section('a')), job('k', section('x'))]);
   await world.told();
@@ -105,7 +105,7 @@ test('equal sections of two jobs are run once', async () => {
   assert.equal(world.world.system.paths.length, 1);
 });
 
-test('the targets of a replaced section stay until what replaced it tells, but not for ever', async () => {
+test('the targets of a replaced section stay until its replacement publishes, but not for ever', async () => {
   const world = new World();
   world.manager.configure([job('j', section('a'), section('b'))]);
   await world.told();

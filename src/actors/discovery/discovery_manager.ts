@@ -15,34 +15,34 @@ import { WorkerFeed } from './worker_feed.ts';
 
 type JobConfig = Pick<ScrapeConfig<{ readonly mechanism: string }>, 'jobName' | 'serviceDiscoveryConfigs'>;
 
-/** How long the targets of a replaced section stay when what replaced it doesn't tell of any. */
+/** How long the targets of a replaced section stay if its replacement publishes nothing. */
 const leftoverMsMax = 10_000;
 
-/** Who else is told of targets than the workers. */
+/** A receiver of targets other than the workers. */
 export interface DiscoveryListener {
   /** What Prometheus calls this discovery in its metrics. */
   readonly name: 'scrape' | 'notify';
   readonly onGroups: (job: string, groups: readonly GroupMessage[]) => void;
 }
 
-/** Undefined: nobody serves the section's mechanism. */
+/** Returns undefined if the section's mechanism is not supported. */
 export type CreateDiscovery = typeof createDiscovery;
 
 const workersOnly: DiscoveryListener = { name: 'scrape', onGroups: () => undefined };
 
-/** One section of the configuration, at work. */
+/** A running discovery section. */
 interface Provider {
   readonly actor: ActorRef<DiscoveryMessage>;
-  /** Undefined until it has told for the first time. */
+  /** Undefined until the first result. */
   groups: readonly GroupMessage[] | undefined;
-  /** What they were made from. */
+  /** The groups as the mechanism published them. */
   found: readonly TargetGroup[] | undefined;
 }
 
 interface RunningJob {
   /** By the text of their sections. */
   readonly providers: ReadonlyMap<string, Provider>;
-  /** What sections found that were replaced in a reload, until those in their place have found something. */
+  /** The targets of sections that a reload replaced. They stay until the replacements have published. */
   leftover: readonly GroupMessage[];
   timer: Timer | undefined;
 }
@@ -118,7 +118,7 @@ export class DiscoveryManager {
     if (known === undefined || !sameGroups(groupsOf(known), groupsOf(job))) this.#publish(jobName, job);
   }
 
-  /** Undefined: nobody serves this mechanism. */
+  /** Returns undefined if the mechanism is not supported. */
   #start(section: { readonly mechanism: string }, text: string): Provider | undefined {
     const discovery = this.#create(section, this.#deps);
     if (discovery === undefined) return undefined;
@@ -137,7 +137,7 @@ export class DiscoveryManager {
     const provider = this.#providers.get(text);
     if (provider === undefined) return;
     this.#deps.metrics.manager.receivedUpdates.inc({ name: this.#listener.name });
-    // Most refreshes find what was there before; nobody needs to hear of it again.
+    // Most refreshes return the previous result, which needs no update.
     if (provider.found === found) return;
     provider.found = found;
     const groups = groupMessages(found, provider.groups);
@@ -198,7 +198,7 @@ export class DiscoveryManager {
   }
 }
 
-/** Whether every section has told of its targets. */
+/** Whether every section has published its targets. */
 const isKnown = (providers: RunningJob['providers']): boolean =>
   [...providers.values()].every(({ groups }) => groups !== undefined);
 

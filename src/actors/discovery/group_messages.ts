@@ -1,4 +1,4 @@
-/** Target groups as they cross threads and nodes, and whether there is news in them. */
+/** Target groups in the form that is sent between threads and nodes. */
 import type { TargetGroup } from '../../discovery/index.ts';
 import { fromFlat } from '../../model/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';

@@ -24,7 +24,7 @@ const tableOf = (version: number, owner: string): ShardTable => ({
 interface Node {
   readonly id: string;
   readonly shared: SharedDiscoveries;
-  /** What the node knows of targets, as often as it was told. */
+  /** Each target list that the node received. */
   readonly told: string[];
   readonly stop: () => void;
 }
@@ -32,7 +32,7 @@ interface Node {
 class World {
   readonly scheduler = new DeterministicScheduler(3);
   readonly network = new MemoryNetwork(this.scheduler);
-  /** By the node that asks the server: how it tells what it found. */
+  /** The publish function of each node that queries the server. */
   readonly asking = new Map<string, Publish>();
 
   node(id: string): Node {
@@ -73,7 +73,7 @@ class World {
   }
 }
 
-test('one node asks, all hear of it, and only of what is new', async () => {
+test('one node queries the server, and all nodes receive only the changes', async () => {
   const world = new World();
   const nodes = ['a', 'b', 'c'].map((id) => world.node(id));
   for (const { shared } of nodes) shared.setTable(tableOf(1, 'b'));
@@ -91,7 +91,7 @@ test('one node asks, all hear of it, and only of what is new', async () => {
   assert.equal(world.asking.size, 0, 'nobody follows it any more');
 });
 
-test('on a move the last targets stay until the new place has found some', async () => {
+test('on a move the last targets stay until the new node has discovered some', async () => {
   const world = new World();
   const [a, b] = [world.node('a'), world.node('b')];
   for (const { shared } of [a, b]) shared.setTable(tableOf(1, 'a'));
@@ -107,7 +107,7 @@ test('on a move the last targets stay until the new place has found some', async
   assert.deepEqual([a.told.at(-1), b.told.at(-1)], ['z:1', 'z:1']);
 });
 
-test('a node that nobody answers asks for itself, until it is answered', async () => {
+test('a node that gets no response runs discovery itself until it gets one', async () => {
   const world = new World();
   const b = world.node('b');
   b.shared.setTable(tableOf(1, 'a'));

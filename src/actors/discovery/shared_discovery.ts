@@ -1,7 +1,7 @@
 /**
- * Discovery by servers, asked once for the whole cluster: the section's actor runs where the table places its key, and what
- * every node runs in place of the mechanism follows that actor. The last known targets stay while nobody answers; a node
- * that hears nothing for long asks the servers itself until it is answered again.
+ * Runs discovery against a server once for the whole cluster. The section's actor runs on the node that owns its key,
+ * and every node follows that actor. The last known targets stay while it does not respond. A node that gets no
+ * response for a long time queries the server itself until it gets one again.
  */
 import { createHash } from 'node:crypto';
 import { delay, errorText, type Timer } from '../../base/index.ts';
@@ -30,7 +30,7 @@ import {
 
 const followDeadlineMs = holdMs + 5_000;
 const retryMs = 1_000;
-/** Without an answer for so long a node asks for itself: longer than a failover takes. */
+/** After this long without a response, a node runs discovery itself. Longer than a failover takes. */
 const aloneAfterMs = 30_000;
 
 const noTransfer: Cursor = { version: '', offset: 0 };
@@ -46,7 +46,7 @@ export class SharedDiscoveries {
   /** A key with an affinity is placed by that prefix alone. */
   readonly #placement = new KeyPlacement((key) => key.replace(/-.*/, ''));
   readonly #machine = new MachineTargets();
-  /** Those that are followed here, and by how many, by their keys. */
+  /** The sections that this node follows, with their number of followers, by key. */
   readonly #sections = new Map<string, { readonly section: Section; followers: number }>();
   #lives = 0;
 
@@ -92,7 +92,7 @@ export class SharedDiscoveries {
     return { start: (publish, signal) => this.#follow(section, own, publish, signal) };
   };
 
-  /** Sections may hold secrets: a key tells nothing of them. */
+  /** Sections may contain secrets, so the key is a hash. */
   #keyOf(section: Section): string {
     const scope = discoveryScope(section);
     const prefix = scope.kind === 'cluster' && scope.affinity ? `${digest(scope.affinity).slice(0, 8)}-` : '';
@@ -152,7 +152,7 @@ export class SharedDiscoveries {
   }
 }
 
-/** The mechanism on this node itself, for as long as nobody answers. */
+/** Runs the mechanism on this node while the shared actor does not respond. */
 class StandIn {
   readonly #discovery: Discovery;
   readonly #publish: Publish;

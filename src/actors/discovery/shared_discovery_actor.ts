@@ -1,8 +1,8 @@
 /**
- * A discovery section on the one node that asks for the whole cluster. All nodes that have the section follow it: each says
- * which version of the targets it knows, and is answered when there is another. Mailbox: the default bound, one message
- * for each node and time. Nobody is answered while the mechanism has found nothing yet, so that a new place takes nobody's
- * targets away.
+ * Runs a discovery section on one node for the whole cluster. Each node that has the section sends the version of the
+ * targets that it knows, and gets a response when there is a newer one. Mailbox: the default bound, one message per
+ * node at a time. There is no response before the mechanism's first result, so that a move of the actor does not drop
+ * targets.
  */
 import { CodedError } from '../../base/index.ts';
 import type { Discovery, TargetGroup } from '../../discovery/index.ts';
@@ -12,7 +12,7 @@ import type { GroupMessage, GroupsDelta } from '../worker/messages.ts';
 import { deltaPage } from './group_delta.ts';
 import { groupMessages, sameGroups } from './group_messages.ts';
 
-/** How long a follower waits at most for news. */
+/** The longest time that a follower waits for an update. */
 export const holdMs = 20_000;
 /** Without followers the actor ends after this. */
 const idleMs = 3 * holdMs;
@@ -20,7 +20,7 @@ const idleMs = 3 * holdMs;
 const versionsKept = 8;
 
 export interface FollowAnswer {
-  /** Of the targets; empty when there is nothing new. */
+  /** The version of the targets; empty if nothing has changed. */
   readonly version: string;
   readonly groups: readonly GroupMessage[];
   /** Replaces `groups` for a follower that sent a cursor. */
@@ -46,7 +46,7 @@ export type SharedDiscoveryMessage =
   | { readonly type: 'published'; readonly groups: readonly TargetGroup[] }
   | { readonly type: 'failed'; readonly error: unknown }
   | Follow
-  /** Answers all who have waited long enough. */
+  /** Responds to all followers that have waited for `holdMs`. */
   | { readonly type: 'release' }
   | { readonly type: 'idle' };
 
@@ -59,7 +59,7 @@ const noNews: FollowAnswer = { version: '', groups: [] };
 class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   /** Undefined: this node is not configured for it, or not yet. */
   readonly #discovery: Discovery | undefined;
-  /** Told apart from that of any other place or life. */
+  /** Unique to this start of the actor, across all nodes. */
   readonly #life: string;
   readonly #versions = new Map<string, readonly GroupMessage[]>();
   #count = 0;
@@ -99,7 +99,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
 
   #publish(found: readonly TargetGroup[]): void {
     const groups = groupMessages(found, this.#current?.groups);
-    // Most refreshes find what was there before.
+    // Most refreshes return the previous result.
     if (this.#current !== undefined && sameGroups(this.#current.groups, groups)) return;
     this.#current = { version: `${this.#life}/${++this.#count}`, groups };
     this.#versions.set(this.#current.version, groups);
@@ -146,7 +146,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   }
 }
 
-/** `makeDiscovery` is called at every start of the actor; `makeLife` gives a text that it never gave before, anywhere. */
+/** `makeDiscovery` is called at every start of the actor. `makeLife` returns an ID that is unique in the cluster. */
 export function sharedDiscoveryProps(
   makeDiscovery: () => Discovery | undefined,
   makeLife: () => string,

@@ -1,6 +1,6 @@
 /**
- * One running query: lives as long as it runs, holds its cancellation, and answers once. A worker runs so many at a time;
- * further ones wait in the worker's line, a bounded one.
+ * One running query. It holds the query's cancellation and responds once. A worker runs a limited number at a time;
+ * further ones wait in a bounded queue.
  */
 import { CodedError } from '../../base/index.ts';
 import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../runtime/index.ts';
@@ -8,7 +8,7 @@ import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../runtime/
 export interface QueryDeps<R> {
   readonly run: (signal: AbortSignal) => Promise<R>;
   readonly replyTo: ReplyTo<R>;
-  /** Buffers of a result that move to the asker: a big answer is not copied then. */
+  /** The buffers of a result that are transferred to the caller, so that a large result is not copied. */
   readonly buffersOf?: (result: R) => readonly ArrayBuffer[];
 }
 
@@ -41,7 +41,7 @@ class QueryBehavior<R> implements Behavior<QueryMessage> {
   }
 
   stopped(): void {
-    // Nearly always: an error with its stack would cost a small query a tenth of its time.
+    // The usual case. Creating an error with its stack would cost a small query a tenth of its time.
     if (this.#isOver) return;
     this.#abort.abort(new CodedError('canceled', 'the node is stopping'));
   }

@@ -55,7 +55,7 @@ class World {
   }
 }
 
-test('so many queries run at a time, the others in the order in which they came', async () => {
+test('a limited number of queries run at a time, and the others start in order of arrival', async () => {
   const world = new World(2);
   const done = [1, 2, 3, 4].map((i) => world.service.query({ ...spec, expr: `q${i}` }, never, {}));
   const [first, second, ...more] = await world.queries();
@@ -74,7 +74,7 @@ test('so many queries run at a time, the others in the order in which they came'
   );
 });
 
-test('every place in the line is given back, however a query ends', async () => {
+test('every slot in the queue is released, however a query ends', async () => {
   const world = new World(1);
   for (let i = 0; i < 5; i++) {
     const done = world.service.query(spec, never, {});
@@ -88,7 +88,7 @@ test('every place in the line is given back, however a query ends', async () => 
   assert.equal(world.service.running, 0);
 });
 
-test('the line has an end', async () => {
+test('the queue is bounded', async () => {
   const world = new World(1);
   const abort = new AbortController();
   const waiting = Promise.allSettled(
@@ -102,7 +102,7 @@ test('the line has an end', async () => {
   assert.equal(world.service.running, 0);
 });
 
-test('a client that goes away is told to the worker, and gives up its place in the line', async () => {
+test('a client that disconnects cancels its query in the worker, or leaves the queue', async () => {
   const world = new World(1);
   const [running, waiting] = [new AbortController(), new AbortController()];
   const first = world.service.query(spec, running.signal, {});
@@ -128,7 +128,7 @@ test('a client that has gone already starts nothing', async () => {
   void first;
 });
 
-test('the time in the line counts: a query times out there, or has less left to run', async () => {
+test('time in the queue counts towards the timeout', async () => {
   const world = new World(1);
   const first = world.service.query({ ...spec, limits: { ...spec.limits, timeoutMs: 60_000 } }, never, {});
   const late = world.service.query(spec, never, {});
@@ -145,7 +145,7 @@ test('the time in the line counts: a query times out there, or has less left to 
   assert.equal(world.clock.pending, 0);
 });
 
-test('a query whose worker gave no answer in time is cancelled there', async () => {
+test('a query whose worker does not respond in time is cancelled there', async () => {
   const world = new World(1);
   const done = world.service.query(spec, never, {});
   const [query] = await world.queries();
@@ -154,7 +154,7 @@ test('a query whose worker gave no answer in time is cancelled there', async () 
   assert.deepEqual(await world.messages(), [{ type: 'cancel', id: query?.id }]);
 });
 
-test('what a query looked at is counted and told when it is over, with how long it waited', async () => {
+test('a finished query is counted and reported with its statistics and queue time', async () => {
   const world = new World(1);
   const origin = { httpRequest: { clientIP: '127.0.0.1', method: 'GET', path: '/api/v1/query' } };
   const first = world.service.query(spec, never, origin);

@@ -1,6 +1,6 @@
 /**
- * Queries as the HTTP APIs and the rules start them: at most so many at a time, the rest in a bounded line, each on the
- * next worker in turn, cancelled there when the client goes away.
+ * Runs the queries of the HTTP APIs and of rules: a limited number at a time, the rest in a bounded queue, on the
+ * workers in turn. A query is cancelled when its client disconnects.
  */
 import { type Clock, CodedError, errorText, Gate } from '../../base/index.ts';
 import type { QueryStats } from '../../promql/index.ts';
@@ -22,13 +22,13 @@ import type { LocalWorkers } from '../control/local_workers.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 import { QueryActivity } from './query_activity.ts';
 
-/** What the coordinating worker may take beyond the query's own time-out. */
+/** Time that the coordinating worker may take beyond the query's timeout. */
 const marginMs = 1_000;
 const lookupTimeoutMs = 60_000;
 /** Queries that wait for their turn, per running one allowed. */
 const waitingPerRunningMax = 50;
 
-/** Who asked, in the words of the query log: `httpRequest` or `ruleGroup` with its fields. */
+/** The query's origin as the query log names it: `httpRequest` or `ruleGroup` with its fields. */
 export type QueryOrigin = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /** A query that is over. */
@@ -45,10 +45,11 @@ export interface QueryServiceDeps {
   readonly clock: Clock;
   readonly metrics: QueryMetrics;
   /**
-   * Resolves when a query may begin, within so many milliseconds, with whether it sees all shards where they are; absent: at once.
+   * Resolves, within the given time, when a query may begin, with whether the shard table is current. If absent,
+   * queries begin at once.
    */
   readonly ready?: (withinMs: number) => Promise<boolean>;
-  /** Told of each query that is over. Must not throw. */
+  /** Called for each finished query. Must not throw. */
   readonly onDone?: (record: QueryRecord) => void;
   readonly tracer?: Tracer;
 }
@@ -97,7 +98,7 @@ export class QueryService {
   }
 
   query(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<AnswerMessage> {
-    // The one who may remember some of its steps.
+    // The worker that may have some of the query's steps cached.
     const worker = spec.instant ? undefined : () => this.#workers.nextFor(spec.expr);
     return this.#recorded(spec, origin, (turn, traced) => {
       const ask: Ask<AnswerMessage> = (id, left) => (replyTo) => ({
@@ -181,12 +182,12 @@ export class QueryService {
     }));
   }
 
-  /** For who reads in another way: whether what begins now sees all shards where they are. */
+  /** For other kinds of reads: whether a read that begins now has a current shard table. */
   isTablePresent(): Promise<boolean> {
     return this.#ready(lookupTimeoutMs);
   }
 
-  /** Counts a query, traces it, and tells of it when it is over. */
+  /** Counts and traces a query, and reports it when it has finished. */
   async #recorded<R extends { readonly stats?: QueryStats }>(
     { traceparent: asked, ...plain }: QuerySpec,
     origin: QueryOrigin,
@@ -240,7 +241,7 @@ export class QueryService {
     }
   }
 
-  /** The time in the line counts. */
+  /** Time in the queue counts towards the timeout. */
   async #run<R>(
     gate: Gate,
     timeoutMs: number,
@@ -270,7 +271,7 @@ export class QueryService {
       try {
         return await worker.ask<R>(make(id, { leftMs, queueSeconds, isTableOld }), leftMs + marginMs);
       } catch (error) {
-        // Nobody will take its answer.
+        // The result is no longer needed.
         if (error instanceof CodedError && error.code === runtimeErrorCodes.deadline) cancel();
         throw error;
       } finally {
@@ -284,7 +285,7 @@ export class QueryService {
 
 type Ask<R> = (id: number, left: Left) => MakeAsk<WorkerMessage, R>;
 
-/** Told how long a query waited for its turn. */
+/** Receives the time that a query spent in the queue. */
 interface Turn {
   queueSeconds: number;
 }

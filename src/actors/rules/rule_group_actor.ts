@@ -1,7 +1,7 @@
 /**
- * One rule group on the node that its key is placed on: drives the group from slot to slot, never two evaluations at a
- * time. Mailbox: the default bound, for the few messages of reloads, new leaders and views.
- * After a failure the group starts anew and loads its alerts from the replicated state.
+ * One rule group on the node that owns its key. It evaluates the group once per slot, never twice at a time. Mailbox:
+ * the default bound, for the few messages of reloads, new leaders and views. After a failure the group restarts and
+ * loads its alerts from the replicated state.
  */
 
 import { ClockSteps } from '../../base/index.ts';
@@ -12,7 +12,7 @@ export type RuleGroupMessage =
   | { readonly type: 'slot'; readonly slotMs: number }
   | { readonly type: 'evaluated' }
   | { readonly type: 'failed'; readonly error: unknown }
-  /** Another node leads the alerting: it has to hear of every active alert. */
+  /** The alerting leader has changed, and needs all active alerts. */
   | { readonly type: 'resend' }
   /** The configuration has changed: go on as the new group, with the state of the old. */
   | { readonly type: 'reconfigure' }
@@ -66,7 +66,7 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
         this.#mustResend = this.#isEvaluating;
         return this.#isEvaluating ? undefined : this.#group.resendAlerts(context.clock.nowMs());
       case 'reconfigure':
-        // The evaluation under way still changes the state that the new group is to go on with.
+        // The evaluation in progress still changes the state that the new group inherits.
         if (this.#isEvaluating) this.#isOutdated = true;
         else {
           this.#reconfigure();

@@ -47,7 +47,7 @@ class World {
   /** Evaluations that run at this moment, on all nodes together. */
   running = 0;
   runningMax = 0;
-  /** What a query waits for. */
+  /** Queries wait for this promise. */
   gate: Promise<void> = Promise.resolve();
 
   node(id: string, registry = new Registry()): Node {
@@ -111,7 +111,7 @@ test('a group that moves is never evaluated twice, and writes no staleness marke
     manager.setTable(tableOf(1, 'a'));
   }
   await world.run(intervalMs * 2);
-  // The new place hears of the move long before the old one does.
+  // The new owner learns of the move long before the old one does.
   b.manager.setTable(tableOf(2, 'b', 'a'));
   await world.run(intervalMs);
   a.manager.setTable(tableOf(2, 'b', 'a'));
@@ -140,7 +140,7 @@ test('a reload that leaves a group alone does not disturb it; a changed one goes
   assert.ok(written.every((line) => !line.endsWith('stale')));
 });
 
-test('a reload in the middle of an evaluation loses nothing of what it brings about', async () => {
+test('a reload in the middle of an evaluation loses none of its results', async () => {
   const world = new World();
   const { manager, written, evaluated } = world.node('a');
   manager.configure([recording('r')], options);
@@ -155,7 +155,7 @@ test('a reload in the middle of an evaluation loses nothing of what it brings ab
   await world.run(10);
   open();
   await world.run(intervalMs);
-  // What the old rule wrote while the reload came is ended by the new group.
+  // The new group marks stale the series that the old rule wrote during the reload.
   assert.deepEqual(written, ['r=1', 'other=1', 'r=stale']);
 });
 

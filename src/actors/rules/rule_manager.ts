@@ -1,6 +1,7 @@
 /**
- * The rule groups as virtual actors: one per configured group in the whole cluster, on the owner of the shard that its
- * key hashes to. So the committed table says that a group runs once, and a new place asks the old one to let go first.
+ * The rule groups as virtual actors: one per configured group in the whole cluster, on the owner of the shard that
+ * its key hashes to. The committed table thus ensures that a group runs once, and a new owner first asks the old one
+ * to stop it.
  */
 import { isReplicated, ReplicatedRuleState, type RuleStateDeps } from '../../alerting/index.ts';
 import { errorText, type Logger } from '../../base/index.ts';

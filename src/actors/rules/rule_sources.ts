@@ -1,4 +1,4 @@
-/** What rule groups read from and write to: the cluster's query service, and the owners of the series that they make. */
+/** Connects rule groups to the cluster's query service, and to the owners of the series that they write. */
 
 import { CodedError, type Logger } from '../../base/index.ts';
 import type { IngestOutcome } from '../../ingest/index.ts';
@@ -77,7 +77,10 @@ export class RuleSources {
     };
   }
 
-  /** Rejects when some of the samples could not be placed; refused ones are the rule's own mistake and only told. */
+  /**
+   * Rejects if some samples could not be delivered. Samples that the store refuses are the rule's mistake, and are
+   * only reported.
+   */
   async append(batch: WriteBatch): Promise<void> {
     const bytes = encodeWriteBatch(batch);
     const { unavailable, unavailableReason, firstError } = await this.#workers

@@ -20,7 +20,7 @@ interface StoredScrape {
   readonly durationMs: number;
 }
 
-/** For the former owner's scrape to arrive, beyond twice the time that the target took before. */
+/** Time for the former owner's scrape to arrive, beyond twice the target's last scrape duration. */
 const arrivalMs = 1_000;
 /** All targets of a crashed node are overdue at once; their scrapes are spread over this time at most. */
 const spreadMs = 500;

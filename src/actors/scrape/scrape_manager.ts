@@ -1,7 +1,7 @@
 /**
- * Keeps one TargetActor running for every discovered target whose shard this node owns and this worker holds, and none
- * else. Reconciles whenever the configuration, the discovered targets or the shard table change; what stays the same is
- * not touched, so a reload or a move of other shards drops no scrape.
+ * Keeps one TargetActor running for every discovered target whose shard this node owns and this worker holds.
+ * Reconciles when the configuration, the discovered targets or the shard table change. Unchanged targets are not
+ * touched, so a reload or a move of other shards drops no scrape.
  */
 
 import { type Clock, errorText, type Logger, type Random, type Registry } from '../../base/index.ts';
@@ -49,9 +49,9 @@ interface Deps {
   readonly log: Logger;
   readonly registry: Registry;
   readonly version: string;
-  /** One text per cluster: two clusters that scrape the same targets don't do it together. */
+  /** Seeds the scrape offsets, so that two clusters do not scrape a target at the same time. */
   readonly clusterName: string;
-  /** In place of real connections. */
+  /** Replaces real connections. */
   readonly createClient?: typeof createHttpClient;
 }
 

@@ -11,7 +11,7 @@ export interface ScrapeSink {
   readonly router: Pick<Router, 'ingest'>;
   readonly clock: Clock;
   readonly intervalMs: number;
-  /** Under which this node stored samples when it began to scrape the target. */
+  /** The epoch under which this node stored samples when it began to scrape the target. */
   readonly epoch: number;
   /** Whether another node has taken the target over. */
   readonly hasMoved: () => boolean;

@@ -123,7 +123,7 @@ test('an actor that fails scrapes again at its usual time', async () => {
   assert.equal(scheduler.clock.pending, 0);
 });
 
-test('a batch is given back when it is stored, and not while an append may still read it', async () => {
+test('a batch is released when it is stored, and not while an append may still read it', async () => {
   const batchOf = (name: string): WriteBatch => {
     const builder = new WriteBatchBuilder();
     builder.add(Labels.fromRecord({ __name__: name }), 1, 1);
@@ -173,7 +173,7 @@ test('a huge target is not scraped again before its last scrape is stored, or wa
   assert.equal(scrapes, 3);
 });
 
-test('what was refused is counted of what the target exposed alone, without zeros that were added', () => {
+test('only refused samples that the target exposed are counted, not added zeros', () => {
   const { outOfOrder, conflict, tooOld, tooFarInFuture, duplicate } = SampleVerdict;
   const verdicts = Uint8Array.of(
     outOfOrder,

@@ -57,7 +57,10 @@ interface TargetLife {
   hasMoved: boolean;
 }
 
-/** With so many samples that wait to be stored no more are fetched: only targets that store slower than they tell get here. */
+/**
+ * Scraping pauses while this many samples wait to be stored. Only targets that are scraped faster than they are
+ * stored get here.
+ */
 const unstoredSamplesMax = 1 << 18;
 
 class TargetBehavior implements Behavior<TargetMessage> {
@@ -213,7 +216,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
   }
 }
 
-/** What was refused of that which the target exposed: markers, report series and added zeros give way silently. */
+/** Counts the refused samples that the target exposed. Refused markers, report series and added zeros are ignored. */
 export function refusedSamples(
   { exposedSamples, zeros }: Pick<ScrapeResult, 'exposedSamples' | 'zeros'>,
   { verdicts, exemplarsOutOfOrder }: Pick<IngestOutcome, 'verdicts' | 'exemplarsOutOfOrder'>,

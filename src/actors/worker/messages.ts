@@ -1,6 +1,6 @@
 /**
- * What the control thread and the shard workers say to each other. Everything here survives a structured clone; bulk
- * travels as bytes whose buffers are transferred.
+ * The messages between the control thread and the shard workers. All survive a structured clone; bulk data is sent as
+ * bytes whose buffers are transferred.
  */
 
 import type { IngestOutcome } from '../../ingest/index.ts';
@@ -63,11 +63,13 @@ export type ReportKind =
   | 'startScrub'
   | 'moves';
 
-/** What of a report is wanted; every kind looks at the fields that mean something to it. */
+/** Filters a report. Each kind of report uses the fields that apply to it. */
 export interface ReportFilter {
   /** Of metadata: this metric family only. */
   readonly metric?: string;
-  /** Metrics of metadata, entries of target metadata, entries of each list of cardinality, at most. */
+  /**
+   * The maximum number of metrics in metadata, of entries in target metadata, or of entries in each cardinality list.
+   */
   readonly limit?: number;
   readonly limitPerMetric?: number;
   /** A selector that the labels of targets must pass. */
@@ -76,23 +78,23 @@ export interface ReportFilter {
 
 export type WorkerMessage =
   | { readonly type: 'cluster'; readonly state: ClusterState }
-  /** Answered when the committed table, of that version or a newer one, knows of all data that is here. */
+  /** Responds when the committed table, of that version or a newer one, lists all data that this worker has. */
   | {
       readonly type: 'declare';
       readonly version: number;
-      /** How often others without a majority have begun to have something stored here. */
+      /** How often other nodes have begun to store data here without a quorum. */
       readonly timesShared: number;
       readonly replyTo: ReplyTo<void>;
     }
   /** Frames of shards' owners, for this worker's replicas; the answer is a status for each shard. */
   | { readonly type: 'replicate'; readonly payload: Uint8Array; readonly replyTo: ReplyTo<Uint8Array> }
-  /** A request of bulk transfer for one of this worker's shards. */
+  /** A bulk transfer request for one of this worker's shards. */
   | {
       readonly type: 'transfer';
       readonly payload: Uint8Array;
       readonly replyTo: ReplyTo<Uint8Array<ArrayBuffer>>;
     }
-  /** The owner's question of what this worker's replica has; the answer is a digest. */
+  /** The owner's anti-entropy request to this worker's replica; the response is a digest. */
   | { readonly type: 'compare'; readonly payload: Uint8Array; readonly replyTo: ReplyTo<Uint8Array> }
   | {
       readonly type: 'append';
@@ -102,7 +104,7 @@ export type WorkerMessage =
       readonly batch: Uint8Array;
       /** See ShardWrite. */
       readonly placedSince: number;
-      /** Somebody will be told that the samples are safe. */
+      /** The write will be acknowledged to a client as durable. */
       readonly isPromised: boolean;
       readonly replyTo: ReplyTo<AppendOutcome>;
     }
@@ -117,7 +119,7 @@ export type WorkerMessage =
       readonly deadlineMs: number;
       readonly replyTo: ReplyTo<Uint8Array>;
     }
-  /** Makes one answer of those of several workers to one request for a partial aggregate. */
+  /** Merges several workers' results for one partial aggregate. */
   | {
       readonly type: 'combine';
       readonly answers: readonly Uint8Array[];

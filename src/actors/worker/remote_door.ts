@@ -1,4 +1,4 @@
-/** Where a worker takes what other programs send and ask for. */
+/** A worker's handler for remote write, OTLP and remote read requests. */
 
 import { type Clock, errorText, type Logger, type Registry } from '../../base/index.ts';
 import type { Router } from '../../ingest/index.ts';
@@ -18,7 +18,7 @@ import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../shard
 interface Deps {
   readonly router: Pick<Router, 'ingest'>;
   readonly replicasFor: (deadlineMs: number) => Replicas;
-  /** Bytes that the samples of an answer may take; 0: any number. */
+  /** The maximum size of a response's samples in bytes; 0 means no limit. */
   readonly memoryMax: number;
   readonly registry: Registry;
   readonly clock: Clock;
@@ -66,8 +66,8 @@ export class RemoteDoor {
   }
 
   /**
-   * What can't be translated is logged and the rest is stored, as Prometheus does, whose senders would repeat a request
-   * for ever otherwise.
+   * Data that cannot be translated is logged and the rest is stored, as in Prometheus. Senders would otherwise retry
+   * for ever.
    */
   async #otlp({ body, rules }: OtlpRequest): Promise<RemoteWriteOutcome> {
     let translated: TranslatedOtlp;
@@ -94,7 +94,7 @@ export class RemoteDoor {
 const bodyOf = (answer: object): Uint8Array | undefined =>
   'body' in answer && answer.body instanceof Uint8Array ? answer.body : undefined;
 
-/** Answers with the promise's outcome, whose bytes move to the asker. */
+/** Replies with the promise's outcome, and transfers its bytes to the caller. */
 function settleBytes<T>(
   promise: Promise<T>,
   replyTo: ReplyTo<T>,

@@ -1,4 +1,4 @@
-/** What a worker tells of its targets and its data, for the pages that show the whole cluster: JSON lists. */
+/** A worker's reports on its targets and data, as JSON lists, for the pages that show the whole cluster. */
 import { Problems, type Registry } from '../../base/index.ts';
 import { type Matcher, matchesAll } from '../../model/index.ts';
 import { parseSelector } from '../../promql/index.ts';
@@ -57,7 +57,7 @@ interface Entry {
   readonly unit: string;
 }
 
-/** Of targets and of what was written: each different entry once, of the first metrics by name. */
+/** Metadata from targets and from writes: each distinct entry once, for the first metrics by name. */
 function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
   const byMetric = new Map<string, Map<string, Entry>>();
   const add = (entry: Entry): void => {
@@ -80,13 +80,13 @@ function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
   return metrics.flatMap((metric) => [...(byMetric.get(metric)?.values() ?? [])]);
 }
 
-/** An asker for one metric knows its name, so that it isn't repeated. */
+/** A request for one metric does not get its name repeated. */
 function targetMetadata({ scrapes }: Sources, { metric, limit, matchTarget }: ReportFilter): object[] {
   const matchers: readonly Matcher[] =
     matchTarget === undefined ? [] : parseSelector(matchTarget, { emptyAllowed: true });
   const entries: object[] = [];
   for (const { target, families } of scrapes.metadata()) {
-    // A target's families are told all or not at all, as Prometheus does.
+    // As in Prometheus, a target's families are listed completely or not at all.
     if (entries.length >= Math.min(limit ?? targetEntriesMax, targetEntriesMax)) break;
     if (!matchesAll(matchers, target)) continue;
     const labels = target.toRecord();
@@ -98,7 +98,7 @@ function targetMetadata({ scrapes }: Sources, { metric, limit, matchTarget }: Re
   return entries;
 }
 
-/** One item: the worker's. Only owners count their shards, or every copy would count. */
+/** One item for the worker. Only owners count their shards, or every replica would be counted. */
 async function cardinality({ hosted, view }: Sources, topMax: number): Promise<object[]> {
   const owns = (shard: number): boolean => view.owns(shard);
   const stats = hosted.hosted.filter(owns).flatMap((shard) => hosted.store(shard)?.stats() ?? []);

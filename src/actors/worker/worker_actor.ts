@@ -1,7 +1,7 @@
 /**
- * The door of a shard worker: every message of the control thread comes here and is handed to what it concerns. Nothing
- * long is awaited, so a heavy query holds up neither appends nor scrapes any longer than its slices run. Mailbox: 4096
- * messages; when it is full, senders are told so and try again or answer 503.
+ * The entry point of a shard worker: it dispatches every message from the control thread. Nothing long is awaited, so
+ * a heavy query delays appends and scrapes by one time slice at most. Mailbox: 4096 messages; when it is full,
+ * senders retry or respond with 503.
  */
 import { CodedError, errorText, type Logger, type NodeClock, Pace, type Registry } from '../../base/index.ts';
 import type { IngestOutcome, ReceivedWrites, Router } from '../../ingest/index.ts';

@@ -234,7 +234,7 @@ test('webhook: oauth2 fetches a token first, and without one nothing is sent', a
   const tokenUrl = `http://127.0.0.1:${(tokens.address() as AddressInfo).port}/`;
   const oauth2 = { ...plainOAuth2, clientId: 'c', clientSecret: 's', tokenUrl };
   const httpConfig = { ...plainHttp, oauth2 };
-  // It is tried again to the end, as after any other failure on the way.
+  // It is retried until the deadline, like any other transport failure.
   const failure = await notifiers({ httpConfig }).notify(request(), never);
   assert.equal(failure?.reason, 'contextDeadlineExceeded');
   assert.equal(received.length, 0);

@@ -1,6 +1,6 @@
 /**
- * Carries out the dispatcher's `notify` effects: finds the integration, tries with growing pauses until the
- * deadline, counts. Never rejects; how it ended goes back to the dispatcher.
+ * Executes the dispatcher's `notify` effects: finds the integration, retries with backoff until the deadline, and
+ * updates metrics. Never rejects; the outcome goes back to the dispatcher.
  */
 import { type Clock, delay, errorText, type Logger, type Random } from '../../base/index.ts';
 import type { AlertmanagerConfig } from '../config.ts';
@@ -16,7 +16,7 @@ import { NotificationTemplates } from './templates.ts';
 const backoffFirstMs = 500;
 const backoffFactor = 1.5;
 const backoffMaxMs = 60_000;
-/** Each pause is spread by this share to both sides. */
+/** Jitter: each pause varies by this fraction in either direction. */
 const backoffSpread = 0.5;
 
 export interface NotifiersDeps {
@@ -111,14 +111,14 @@ export class Notifiers {
         await send();
         return undefined;
       } catch (error) {
-        // Cut off by the deadline: what the receiver answered before says more.
+        // The deadline cut this attempt short, so the previous response is the more useful error.
         const problem = toNotifyError(error);
         last = signal.aborted ? (last ?? problem) : problem;
         if (!last.retry || signal.aborted) return { reason: last.reason, message: last.message };
         failed(attempt, last);
       }
       const spread = 1 - backoffSpread + 2 * backoffSpread * random.next();
-      // Cut short by the deadline or by leaving; the loop's head sees it.
+      // The deadline or a shutdown may end the pause early; the loop condition handles both.
       await delay(clock, pauseMs * spread, AbortSignal.any([signal, this.#closed.signal])).catch(
         () => undefined,
       );

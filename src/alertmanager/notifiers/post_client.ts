@@ -1,4 +1,4 @@
-/** POST to a receiver as its HTTP section asks; of the answer the status and what it begins with. */
+/** Sends requests with a receiver's HTTP settings, and returns the status and the start of the response body. */
 
 import type { HttpClientConfig } from '../../config/index.ts';
 import {
@@ -9,7 +9,7 @@ import {
   send,
 } from '../../http/index.ts';
 
-/** Of an answer that is read into an error message. */
+/** How much of a response body goes into an error message. */
 const answerBytesMax = 1024;
 const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
 
@@ -21,7 +21,7 @@ export interface PostAnswer {
 }
 
 export interface PostClient {
-  /** Rejects when no answer came. */
+  /** Rejects when there is no response. */
   post(
     url: string,
     body: string,
@@ -61,7 +61,7 @@ export function createPostClient(config: HttpClientConfig): PostClient {
     post: (url, body, headers, signal) =>
       request({ method: 'POST', url, body, headers, signal }, answerBytesMax),
     async close() {
-      // One that could not be opened has nothing to close.
+      // A pool that failed to open has nothing to close.
       await (await opened?.catch(() => undefined))?.destroy();
     },
   };

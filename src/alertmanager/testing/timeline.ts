@@ -32,11 +32,11 @@ export class Timeline {
   readonly logged: string[] = [];
   crash: CrashPoint = 'none';
   quorum = true;
-  /** Hears what could not be committed. */
+  /** Called with each record that could not be committed. */
   onRefused: (record: NotificationRecord) => void = () => undefined;
-  /** What receivers answer. */
+  /** The receivers' response. */
   answer: (request: NotifyRequest) => NotifyFailure | undefined = () => undefined;
-  /** Notifications in the hands of a slow receiver. */
+  /** Notifications that a slow receiver has not responded to yet. */
   readonly held: NotifyRequest[] = [];
   slow = false;
   #config: AlertmanagerConfig;
@@ -117,7 +117,7 @@ export class Timeline {
     return this.deliveries.slice(before).map((delivery) => delivery.text);
   }
 
-  /** A slow receiver answers. */
+  /** A slow receiver responds. */
   release(failure?: NotifyFailure): void {
     for (const request of this.held.splice(0)) this.#deliver(request, failure);
   }

@@ -20,7 +20,7 @@ const trueWords: ReadonlySet<string> = new Set([
   'yes',
 ]);
 
-/** Whether alerts of that kind are wanted: yes unless told otherwise. */
+/** Whether the response includes alerts of that kind; true by default. */
 function isWanted(params: Params, name: string): boolean {
   const text = params.text(name);
   return text === undefined || trueWords.has(text.toLowerCase());
@@ -76,7 +76,7 @@ function silenceId(request: FastifyRequest): string {
   return id;
 }
 
-/** The real one leaves the body empty where the silence is named in the path. */
+/** Alertmanager responds with an empty body when the silence ID is in the path. */
 async function unlessNotFound(reply: FastifyReply, act: () => Promise<FastifyReply>): Promise<FastifyReply> {
   try {
     return await act();
@@ -87,8 +87,8 @@ async function unlessNotFound(reply: FastifyReply, act: () => Promise<FastifyRep
 }
 
 /**
- * Alertmanager's API v2, without the envelope of Prometheus' answers: 400 with the reason as a JSON string for a body
- * or filter that cannot be read, 404 without a body for a silence that there is not.
+ * Alertmanager's API v2, which has no Prometheus envelope: 400 with the reason as a JSON string for an invalid body
+ * or filter, and 404 without a body for an unknown silence.
  */
 export function registerApiRoutes(app: FastifyInstance, backend: AlertmanagerBackend): void {
   app.get('/status', async (_request, reply) => sendValue(reply, await backend.status()));

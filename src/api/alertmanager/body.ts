@@ -1,4 +1,4 @@
-/** Bodies posted to the API: JSON, and of the form that its schema asks for; what the values mean is the backend's. */
+/** Checks that posted bodies are JSON and match the API's schema. The backend validates the values. */
 import type { FastifyRequest } from 'fastify';
 import { errorText } from '../../base/index.ts';
 import { goJson } from '../go_json.ts';
@@ -6,7 +6,7 @@ import { SchemaError } from './respond.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The parsed body. Throws SchemaError; `name` is the body's in messages. */
+/** Parses the body. Throws SchemaError, whose message calls the body `name`. */
 function jsonBody(request: FastifyRequest, name: string): unknown {
   const bytes = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
   if (bytes.length === 0) throw missing(name);
@@ -64,7 +64,7 @@ export function alertsBody(request: FastifyRequest): readonly unknown[] {
   return alerts;
 }
 
-/** In the order in which the real one looks at them. */
+/** In the order in which Alertmanager validates them. */
 const silenceFields = ['comment', 'createdBy', 'endsAt', 'matchers', 'startsAt'];
 const matcherFields = ['isRegex', 'name', 'value'];
 

@@ -94,7 +94,7 @@ const comparedHeaders = [
   'x-content-type-options',
 ];
 
-/** Go tells no content type of a body that it does not have. */
+/** Go sends no Content-Type without a body. */
 function comparable(method: string, { status, headers, body }: RawAnswer): unknown {
   const names =
     method === 'HEAD' ? comparedHeaders.filter((name) => name !== 'content-type') : comparedHeaders;
@@ -110,7 +110,7 @@ function sorted(list: string | undefined): string | undefined {
 
 const config = 'route: {receiver: r}\nreceivers: [{name: r}]\n';
 
-test('ours answers as a real Alertmanager does', { skip: skipWithoutPeers }, async (context) => {
+test('responses match those of a real Alertmanager', { skip: skipWithoutPeers }, async (context) => {
   const peer = await startPeer('alertmanager', {
     ready: /msg="Listening on"/,
     config,

@@ -55,12 +55,12 @@ for (const [method, url, expected] of gets) {
   });
 }
 
-test('the first version of the API is told to be gone', async () => {
+test('API v1 responds that it was removed', async () => {
   const answer = await ask(await alertmanagerServer(), 'POST', '/api/v1/alerts');
   assert.match(answer, /^410 \{"status":"deprecated","error":"The Alertmanager v1 API was deprecated/);
 });
 
-test('status is the backend own value, without HTML escapes, not to be cached', async () => {
+test('status is the backend\'s value, without HTML escapes, and is not cached', async () => {
   const { app } = await alertmanagerServer();
   const { body, headers } = await app.inject({ url: '/api/v2/status' });
   assert.match(body, /"config":\{"original":"<route>"\}/);
@@ -120,7 +120,7 @@ test('a silence is created, read, listed and expired', async () => {
   assert.equal(await ask(server, 'GET', `/api/v2/silence/${silenceId}`), '404 ');
 });
 
-test('an edit of a silence that is not there is 404 with the reason', async () => {
+test('editing an unknown silence returns 404 with the reason', async () => {
   const body = JSON.stringify({ ...silence, id: silenceId });
   assert.equal(await post(await alertmanagerServer(), '/api/v2/silences', body), '404 "silence not found"\n');
 });
@@ -216,7 +216,7 @@ for (const [code, status] of failures) {
   });
 }
 
-test('a bad configuration is told to who asked for the reload', async () => {
+test('a reload request returns the configuration error', async () => {
   const reload = (): Promise<never> => Promise.reject(new Error('line 3'));
   const server = await alertmanagerServer({ reload });
   assert.equal(await ask(server, 'POST', '/-/reload'), '500 failed to reload config: line 3\n');

@@ -60,7 +60,7 @@ function pathOf(app: FastifyInstance, request: FastifyRequest): string {
 
 const isApiPath = (path: string): boolean => path.startsWith('/api/v2/');
 
-/** As go-openapi under /api/v2, else as text. */
+/** Errors under /api/v2 have go-openapi's format; others are plain text. */
 function refusal(app: FastifyInstance): Refusal {
   return (request, reply, allowed) => {
     if (!isApiPath(pathOf(app, request))) return plainRefusal(request, reply, allowed);

@@ -1,6 +1,6 @@
 /**
- * Answers as the real Alertmanager's, which come in two kinds: what its OpenAPI layer refuses is an object with a code,
- * what its handlers refuse is a JSON string.
+ * Error responses as Alertmanager sends them: its OpenAPI layer returns an object with a code, and its handlers
+ * return a JSON string.
  */
 import type { FastifyReply } from 'fastify';
 import { CodedError, errorText } from '../../base/index.ts';
@@ -13,7 +13,7 @@ import { sendJson } from '../respond.ts';
 export class SchemaError extends CodedError {
   override readonly name = 'SchemaError';
   readonly status: number;
-  /** That of go-openapi: the status, or 601 wrong type, 602 missing, 612 too few. */
+  /** go-openapi's code: the HTTP status, or 601 wrong type, 602 missing, 612 too few. */
   readonly schemaCode: number;
 
   constructor(status: number, schemaCode: number, message: string) {
@@ -23,7 +23,7 @@ export class SchemaError extends CodedError {
   }
 }
 
-/** Codes of other rooms that mean that the client should send something else. */
+/** Error codes of other modules that mean a bad request. */
 const badRequestCodes: ReadonlySet<string> = new Set([
   'bad_alert',
   'bad_alerts',

@@ -1,4 +1,4 @@
-/** /api/v1/admin/tsdb/...: deletes series, gives the space of deletions back, takes snapshots; over all nodes. */
+/** /api/v1/admin/tsdb/...: deletes series, cleans tombstones and takes snapshots, on all nodes. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { errorText } from '../../base/index.ts';
 import type { PrometheusBackend } from '../backend.ts';
@@ -14,7 +14,7 @@ export interface AdminOptions {
 
 type Act = (params: Params, reply: FastifyReply) => Promise<FastifyReply>;
 
-/** Answers 204, or 500 with Prometheus' words where they are not enabled. */
+/** Responds with 204, or with 500 and Prometheus' message if the admin API is disabled. */
 export function registerAdminRoutes(
   app: FastifyInstance,
   backend: PrometheusBackend,
@@ -49,7 +49,7 @@ export function registerAdminRoutes(
     return reply.code(204).send();
   });
   route('snapshot', async (params, reply) => {
-    // What is in memory is in the log as well, which is copied either way.
+    // The head is also in the WAL, which is copied either way.
     params.flag('skip_head', 'unable to parse boolean');
     return sendData(reply, { name: await backend.admin.snapshot() });
   });

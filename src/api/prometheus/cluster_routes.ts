@@ -1,4 +1,4 @@
-/** /api/v1/cluster: what one node knows of the cluster, and what an operator can ask of it, at any node. */
+/** /api/v1/cluster: one node's view of the cluster, and operator actions, which any node accepts. */
 import type { FastifyInstance } from 'fastify';
 import { clusterActions, type PrometheusBackend } from '../backend.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
@@ -6,7 +6,7 @@ import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
 import { sendData } from '../respond.ts';
 
-/** Changes answer 204 once the control group has agreed, 400 when it refused. */
+/** Changes return 204 once the Raft group has committed them, and 400 if it refused. */
 export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
   app.addHook('onRequest', async (request) => {
     if (request.routeOptions.url?.startsWith(`${app.prefix}/cluster/`) === true) assertSameOrigin(request);

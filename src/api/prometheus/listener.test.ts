@@ -16,7 +16,7 @@ before(async () => {
 });
 after(() => server.app.close());
 
-test('a query ends when its client goes away, and only then', { timeout: 5000 }, async () => {
+test('a query ends when its client disconnects, and only then', { timeout: 5000 }, async () => {
   const { promise: aborted, resolve } = Promise.withResolvers<unknown>();
   const { promise: asked, resolve: nowAsked } = Promise.withResolvers<AbortSignal>();
   const usual = server.script.answer;

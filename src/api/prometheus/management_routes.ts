@@ -64,7 +64,7 @@ export function registerManagementRoutes(
     }
   });
   lifecycle('/-/quit', async (reply) => {
-    // Once the answer is out, since quitting closes this connection too.
+    // After the response is sent, because quitting closes this connection too.
     reply.raw.once('finish', () => backend.quit());
     return sendText(reply, 'Requesting termination... Goodbye!');
   });

@@ -4,7 +4,7 @@ import type { Notification, PrometheusBackend } from '../backend.ts';
 import { goJson } from '../go_json.ts';
 import { sendData } from '../respond.ts';
 
-/** Bytes that a listener may leave unread before it is let go. */
+/** A listener with more unread bytes than this is disconnected. */
 const unreadBytesMax = 64 * 1024;
 
 /** The live ones end with the connection, or with 204 at once when there are too many listeners. */

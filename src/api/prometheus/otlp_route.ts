@@ -1,4 +1,4 @@
-/** The OTLP receiver for metrics. The body goes to a worker as it came; only its headers are looked at here. */
+/** The OTLP metrics receiver. The body goes to a worker unchanged; only the headers are checked here. */
 import type { FastifyInstance } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
 import { limitBodies } from '../body_budget.ts';
@@ -7,9 +7,9 @@ import type { RemoteBackend } from '../remote_backend.ts';
 import { clientSignal } from '../respond.ts';
 import { sendWriteAnswer } from './remote_write_route.ts';
 
-/** Bytes of a request, as it comes. */
+/** Maximum size of a request as received. */
 const bodyBytesMax = 32 * 1024 * 1024;
-/** Of all requests at a time. */
+/** Total over all concurrent requests. */
 const bodiesBytesMax = 128 * 1024 * 1024;
 const protobufType = 'application/x-protobuf';
 const jsonType = 'application/json';

@@ -169,7 +169,7 @@ const comparedHeaders = [
   'x-content-type-options',
 ];
 
-/** Go tells no content type of a body that it does not have; ours is that of GET. */
+/** Go sends no Content-Type without a body; ours sends that of GET. */
 function comparable(method: string, { status, headers, body }: RawAnswer): unknown {
   const names =
     method === 'HEAD' ? comparedHeaders.filter((name) => name !== 'content-type') : comparedHeaders;
@@ -177,7 +177,7 @@ function comparable(method: string, { status, headers, body }: RawAnswer): unkno
   return { status, body, headers: Object.fromEntries(kept) };
 }
 
-test('ours answers as a real Prometheus does', { skip: skipWithoutPeers }, async (context) => {
+test('responses match those of a real Prometheus', { skip: skipWithoutPeers }, async (context) => {
   const peer = await startPeer('prometheus', {
     ready: /Starting rule manager/,
     config: 'global: {}\n',

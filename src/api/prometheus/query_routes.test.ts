@@ -103,7 +103,7 @@ test('query takes times as seconds and as RFC 3339, in the backend milliseconds'
   }
 });
 
-test('query passes timeout, limit, lookback, partial_response, stats and explain on, and who asks', async () => {
+test('query passes on timeout, limit, lookback, partial_response, stats, explain and the client', async () => {
   const server = await prometheusServer();
   await get(server, '/api/v1/query?query=a&timeout=5m&limit=%2B7&lookback_delta=1.5&partial_response=false');
   const request = { clientIP: '127.0.0.1', method: 'GET', path: '/api/v1/query' };
@@ -129,7 +129,7 @@ test('11,000 points are allowed, and fractions of a step more', async () => {
   assert.deepEqual(server.calls.at(-1)?.args[1], { startMs: 0, endMs: 11_000_900, stepMs: 1000 });
 });
 
-test('what cannot be parsed is told with the name of its parameter where Prometheus tells it', async () => {
+test('a parse error names its parameter where Prometheus does', async () => {
   const server = await prometheusServer();
   const message = "1:2: parse error: unexpected right parenthesis ')'";
   const query = error('bad_data', `invalid parameter "query": ${message}`);

@@ -11,7 +11,7 @@ import { maxTimeMs, minTimeMs } from './times.ts';
 /** Points per series that a range query may have. */
 const pointsMax = 11_000;
 
-/** The checks stand in Prometheus' order, which decides whose message a request with several mistakes gets. */
+/** The checks are in Prometheus' order, which decides the message for a request with several mistakes. */
 function queryOptions(params: Params, limit: number | undefined, request: FastifyRequest): QueryOptions {
   const timeoutMs = params.durationMs('timeout');
   if (timeoutMs !== undefined && timeoutMs <= 0)
@@ -37,7 +37,7 @@ function queryOptions(params: Params, limit: number | undefined, request: Fastif
   };
 }
 
-/** In the words that Thanos takes, which are Go's: a slip must not pass for leave to answer in part. */
+/** Accepts the same values as Thanos (Go's booleans), so that a typo cannot allow a partial result. */
 function partialResponseOf(params: Params): Pick<QueryOptions, 'partialResponse'> {
   const text = params.text('partial_response') ?? '';
   if (text === '') return {};
@@ -46,7 +46,7 @@ function partialResponseOf(params: Params): Pick<QueryOptions, 'partialResponse'
   throw badParam('partial_response', `expected true or false, got ${quoteGo(text)}`);
 }
 
-/** Undefined means the server's own: when absent, and when it is not positive. */
+/** Undefined selects the server's default: when the parameter is absent or not positive. */
 function lookbackOf(params: Params): number | undefined {
   const text = params.text('lookback_delta');
   if (text === undefined) return undefined;

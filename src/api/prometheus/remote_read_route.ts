@@ -1,4 +1,4 @@
-/** Remote read: the request goes to a worker as it came; a streamed answer is sent as fast as the client takes it. */
+/** Remote read. The request goes to a worker unchanged; a streamed response is sent with backpressure. */
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
@@ -9,7 +9,7 @@ import { clientSignal } from '../respond.ts';
 
 /** Bytes of a request, compressed. */
 const bodyBytesMax = 32 * 1024 * 1024;
-/** Of all requests at a time. */
+/** Total over all concurrent requests. */
 const bodiesBytesMax = 64 * 1024 * 1024;
 const chunksType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse';
 

@@ -12,7 +12,7 @@ async function serverWith(changes: Partial<RemoteBackend>): Promise<Server> {
   return prometheusServer({ remote: { ...remote, ...changes } });
 }
 
-test('OTLP bodies reach the backend as they came, with what the headers say of them', async () => {
+test('OTLP bodies reach the backend unchanged, with their content type and encoding', async () => {
   const { app, calls } = await prometheusServer();
   const url = '/api/v1/otlp/v1/metrics';
   const ask = async (headers: Record<string, string>): Promise<string> => {
@@ -49,7 +49,7 @@ test('OTLP bodies reach the backend as they came, with what the headers say of t
   );
 });
 
-test('a remote read is answered in one piece, in frames, or with what is wrong', async () => {
+test('a remote read returns samples, streamed frames or an error', async () => {
   const url = '/api/v1/read';
   const whole = await prometheusServer();
   const first = await whole.app.inject({ method: 'POST', url, payload: Buffer.from('q') });
@@ -73,7 +73,7 @@ test('a remote read is answered in one piece, in frames, or with what is wrong',
   assert.equal(`${third.statusCode} ${third.body}`, '400 snappy: corrupt input\n');
 });
 
-test('an answer is made as fast as the client takes it, and no more of it when the client is gone', async (context) => {
+test('a streamed response follows the client\'s pace, and stops when it disconnects', async (context) => {
   let made = 0;
   let isEnded = false;
   async function* endless(): AsyncGenerator<Uint8Array> {
@@ -93,7 +93,7 @@ test('an answer is made as fast as the client takes it, and no more of it when t
   const socket = connect(port, '127.0.0.1');
   socket.write('POST /api/v1/read HTTP/1.1\r\nhost: x\r\ncontent-length: 1\r\n\r\nq');
   await once(socket, 'readable');
-  // Nobody reads on: what the sockets hold is made, and then nothing more.
+  // The client stops reading, so output stops once the socket buffers are full.
   let before = -1;
   while (before !== made) {
     before = made;

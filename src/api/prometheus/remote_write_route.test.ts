@@ -65,7 +65,7 @@ test('a message that is not among those accepted is refused', async () => {
 
 const nothing = { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0 };
 
-test('senders are told to come again after 503, and why after 400', async () => {
+test('503 tells senders to retry, and 400 gives the reason', async () => {
   const { remote } = (await prometheusServer()).backend;
   const later = await prometheusServer({
     remote: { ...remote, write: async () => ({ status: 503, message: 'shard moves', ...nothing }) },

@@ -1,4 +1,4 @@
-/** The remote write receiver. The body goes to a worker as it came; only its headers are looked at here. */
+/** The remote write receiver. The body goes to a worker unchanged; only the headers are checked here. */
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
 import { limitBodies, retryAfterSeconds } from '../body_budget.ts';
@@ -8,7 +8,7 @@ import { clientSignal } from '../respond.ts';
 
 /** Bytes of a request, compressed. */
 const bodyBytesMax = 32 * 1024 * 1024;
-/** Of all requests at a time. */
+/** Total over all concurrent requests. */
 const bodiesBytesMax = 256 * 1024 * 1024;
 
 /** The messages of --web.remote-write-receiver.accepted-protobuf-messages, by their protocol. */
@@ -20,7 +20,7 @@ const supported = Object.keys(messages).join(', ');
 
 type Judged = { readonly protocol: WriteProtocol } | { readonly refusal: string };
 
-/** What the headers say. Senders of old give no content type. */
+/** Chooses the protocol from the headers. Old senders send no Content-Type. */
 function judge(contentType: string, encoding: string, accepted: readonly string[]): Judged {
   const [type = '', ...parameters] = contentType.split(';').map((part) => part.trim());
   if (type !== 'application/x-protobuf' && type !== '') {
@@ -63,8 +63,8 @@ export interface RemoteWriteOptions {
 }
 
 /**
- * POST /write: 404 where the receiver is not enabled, 415 for another message or compression than those accepted, else
- * the status that the backend gives. What was taken is told in headers in any case.
+ * POST /write: 404 if the receiver is disabled, 415 for an unsupported message or compression, else the backend's
+ * status. The headers always report what was written.
  */
 export async function registerRemoteWriteRoute(
   app: FastifyInstance,
@@ -106,7 +106,7 @@ function noteWritten(reply: FastifyReply, written: Omit<WriteAnswer, 'status' | 
   });
 }
 
-/** `okStatus`: what the protocol answers when all is stored. */
+/** `okStatus` is the protocol's status when everything is stored. */
 export function sendWriteAnswer(
   reply: FastifyReply,
   { status, message }: WriteAnswer,

@@ -1,4 +1,4 @@
-/** Routes beside queries: what they ask of the backend, what they answer, what they refuse. */
+/** Routes other than queries: their backend calls, responses and errors. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HTTPMethods } from 'fastify';
@@ -162,13 +162,13 @@ test('a node that is not ready says so, to GET and to HEAD', async () => {
   }
 });
 
-test('a bad configuration is told to who asked for the reload', async () => {
+test('a reload request returns the configuration error', async () => {
   const { app } = await prometheusServer({ reload: () => Promise.reject(new Error('line 3: no')) });
   const { statusCode, body } = await app.inject({ method: 'POST', url: '/-/reload' });
   assert.equal(`${statusCode} ${body}`, '500 failed to reload config: line 3: no\n');
 });
 
-test('without the lifecycle API nothing is reloaded and nobody quits', async () => {
+test('reload and quit are refused without the lifecycle API', async () => {
   const reload = (): Promise<void> => Promise.reject(new Error('called'));
   const { app, calls } = await prometheusServer({ reload }, { isLifecycleEnabled: false });
   for (const url of ['/-/reload', '/-/quit']) {
@@ -221,7 +221,7 @@ test('two servers count into one registry', async () => {
   assert.match(text, /prometheus_http_requests_total\{handler="\/-\/ready",code="200"\} 2\n/);
 });
 
-test('changes of the cluster are passed on, refusals and missing ids told', async () => {
+test('cluster changes are passed on, and refusals and missing IDs are reported', async () => {
   const { app, calls } = await prometheusServer();
   const post = async (url: string): Promise<string> => {
     const { statusCode, body } = await app.inject({ method: 'POST', url: `/api/v1/cluster/${url}` });

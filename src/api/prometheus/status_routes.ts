@@ -1,4 +1,4 @@
-/** Targets, metadata, rules, alerts and status: what a Prometheus tells of itself, here of the whole cluster where that makes sense. */
+/** Targets, metadata, rules, alerts and status, for the whole cluster where that makes sense. */
 import type { FastifyInstance } from 'fastify';
 import { errorText } from '../../base/index.ts';
 import { compareBytes, quoteGo } from '../../model/index.ts';
@@ -14,7 +14,7 @@ import { badParam, blaming, Params } from '../params.ts';
 import { clientSignal, sendAnswer, sendData } from '../respond.ts';
 
 const targetStates: ReadonlySet<string> = new Set(['active', 'dropped', 'any']);
-/** What Prometheus answers to a state that it does not know. */
+/** Prometheus' response to an unknown state. */
 const noTargets = { activeTargets: [], droppedTargets: [], droppedTargetCounts: null };
 
 /** Undefined when the state is none that a target could have. */
@@ -112,7 +112,7 @@ function rulesFilter(params: Params): RulesFilter {
   };
 }
 
-/** What the server has and does: targets, rules, alerts, metadata and its configuration; GET alone. */
+/** GET routes for targets, rules, alerts, metadata and the configuration. */
 export function registerStatusRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
   app.get('/targets', async (request, reply) => {
     const filter = targetsFilter(Params.of(request));

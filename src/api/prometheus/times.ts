@@ -1,3 +1,3 @@
-/** The ends of time where a request names none: the first and last that a date can be. */
+/** The default time range of a request: the earliest and latest times that a Date can hold. */
 export const minTimeMs = -8_640_000_000_000_000;
 export const maxTimeMs = 8_640_000_000_000_000;

@@ -7,7 +7,7 @@ import { ApiError } from '../errors.ts';
 import type { AdminOptions } from './admin_routes.ts';
 
 const bodyBytesMax = 50 << 20;
-/** Of all requests at a time. */
+/** Total over all concurrent requests. */
 const bodiesBytesMax = 128 << 20;
 
 export interface TransferOptions {

@@ -6,7 +6,7 @@ import type { Answer, PrometheusBackend } from '../backend.ts';
 import { type PrometheusApiOptions, prometheusApi } from '../prometheus/plugin.ts';
 import { httpServerOptions } from '../server_options.ts';
 
-/** Stands for the query engine's error, which this room knows by its shape only. */
+/** Stands for the query engine's error, which this module knows only by its shape. */
 export class FakeQueryError extends CodedError {
   readonly errorType: string;
   constructor(errorType: string, message: string) {

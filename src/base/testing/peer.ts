@@ -36,7 +36,7 @@ export interface Peer {
   readonly port: number;
   /** Its web listener, host:port. */
   readonly address: string;
-  /** False when it ended before it was ready; `lastWords` say why. */
+  /** False if it exited before it was ready; `lastWords` says why. */
   readonly isUp: boolean;
   readonly lastWords: string;
   stop(): Promise<void>;

@@ -39,7 +39,7 @@ export function register(program: Command, cli: Cli, run: typeof start = start):
 async function start(given: GivenFlags, workers: EarlyWorkers): Promise<number> {
   const flags = resolveNodeFlags(given, process.env, isReadable);
   workers.start(workerCount(flags.workers, flags.clusterRole));
-  // It computes little, and is to be small.
+  // A witness computes little, so it is tuned for size.
   if (flags.clusterRole === 'witness') setFlagsFromString('--optimize-for-size');
   const { runNode } = await import('../node_command.ts');
   return await runNode(flags, workers);

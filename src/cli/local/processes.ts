@@ -35,7 +35,7 @@ export function exitOf(child: ChildProcess): Promise<string> {
   });
 }
 
-/** What a node said last about why it ended, from its log. */
+/** The reason for a node's exit, from the end of its log. */
 export function lastWords({ node }: RunningNode): string {
   const prefix = 'torchring: ';
   const line = readFileSync(node.logFile, 'utf8').trimEnd().split('\n').at(-1) ?? '';

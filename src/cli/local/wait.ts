@@ -1,4 +1,4 @@
-/** Asks a local cluster how far it has come, over the same HTTP API that users have. */
+/** Polls a local cluster's progress over the public HTTP API. */
 import type { ClusterView } from '../../api/index.ts';
 import { errorText } from '../../base/index.ts';
 import type { LocalNode } from './layout.ts';
@@ -31,7 +31,7 @@ async function respondsOk(node: LocalNode, path: string): Promise<boolean> {
     const url = `http://127.0.0.1:${node.httpPort}${path}`;
     return (await fetch(url, { signal: AbortSignal.timeout(requestTimeoutMs) })).ok;
   } catch {
-    // Not listening yet: that is what we are here to find out.
+    // The node is not listening yet.
     return false;
   }
 }
@@ -62,7 +62,7 @@ interface TargetsAnswer {
   readonly data?: { readonly activeTargets?: readonly { readonly health: string }[] };
 }
 
-/** One look at the cluster through its nodes; nodes that don't answer count as not ready. */
+/** Polls every node once; nodes that do not respond count as not ready. */
 export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readiness> {
   const readiness = await Promise.all(nodes.map(isReady));
   const first = nodes.find((_, index) => readiness[index]);

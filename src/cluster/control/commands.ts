@@ -1,6 +1,6 @@
 /**
- * What the control group agrees on, as log entries: a version byte, a kind, the fields. A reader that meets
- * a kind or version it does not know must stop rather than diverge.
+ * The Raft group's commands, encoded as a version byte, a kind and the fields. A reader that meets an unknown kind or
+ * version must stop rather than diverge.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { ClusterFormatError } from '../../rpc/index.ts';
@@ -51,21 +51,22 @@ export interface ShardFence {
 export type ControlCommand =
   /** Applies all updates atomically, or none if the fence's shard has another epoch. Release 0.1.0 cannot read it. */
   | { readonly kind: 'updateEntries'; readonly updates: readonly EntryUpdate[]; readonly fence?: ShardFence }
-  /** Taken only when it follows the current version. The members are those that it was made for. */
+  /** Applied only if it follows the current version. `members` are those that the table was computed for. */
   | { readonly kind: 'setTable'; readonly table: ShardTable; readonly members: readonly MemberFacts[] }
-  /** The node handed all it had of the shard to whoever owns it in this epoch; void in any other. */
+  /** The node has completed its handoff to the shard's owner in this epoch. No effect in any other epoch. */
   | {
       readonly kind: 'holderDone';
       readonly shard: number;
       readonly epoch: number;
       readonly nodeId: string;
     }
-  /** The node has data of these shards that the table doesn't know of: written without a majority, or left by a crash. */
+  /** The node has data of these shards that the table does not list: written without a quorum, or left by a crash. */
   | { readonly kind: 'holderFound'; readonly shards: readonly number[]; readonly nodeId: string }
   /**
-   * The node, a replica of these shards, joins or leaves those in sync. Void for a shard with another epoch than is named
-   * (one per shard), and of its owner. Whoever has a node join says: by the table of this `version` it has all that was
-   * acknowledged, and nothing is acknowledged without it until a table's `lastLeave` is newer. So a late command is void.
+   * The node, a replica of these shards, joins or leaves their in-sync sets. No effect for a shard whose epoch
+   * differs (one is given per shard), or on its owner. A join asserts that the node has every write acknowledged
+   * under table `version`, and that no write is acknowledged without it until a table's `lastLeave` is newer. So a
+   * delayed command has no effect.
    */
   | {
       readonly kind: 'changeInSync';
@@ -75,26 +76,29 @@ export type ControlCommand =
       readonly shards: readonly number[];
       readonly epochs: readonly number[];
     }
-  /** The node has lost its disk, and with it all that the table of this version says it has; void by any other table. */
+  /**
+   * The node has lost its disk, and all the data that the table of this version lists for it. No effect under any
+   * other table.
+   */
   | { readonly kind: 'diskLost'; readonly nodeId: string; readonly version: number }
-  /** The node may lack the last of what it had stored. Harmless however late it comes. */
+  /** The node may have lost its latest writes. Harmless however late it is applied. */
   | { readonly kind: 'powerLost'; readonly nodeId: string }
-  /** Void when it is refused; `refusalOf` says why. */
+  /** No effect when it is refused; `refusalOf` gives the reason. */
   | { readonly kind: 'setMember'; readonly nodeId: string; readonly status: SettableStatus }
   | { readonly kind: 'recordNotification'; readonly entry: KeyedEntry }
   | { readonly kind: 'setSilence'; readonly entry: KeyedEntry }
-  /** Series are to be deleted everywhere, also where that is not heard of yet. */
+  /** Records a series deletion, so that nodes that missed it apply it too. */
   | { readonly kind: 'recordDeletion'; readonly entry: KeyedEntry }
-  /** Asks whoever led when it was proposed to hand over to this voter. */
+  /** Asks the leader of the proposal's term to transfer leadership to this voter. */
   | { readonly kind: 'transfer'; readonly nodeId: string }
-  /** The node is about to stop, and the others could decide nothing if it took its vote along. */
+  /** The node is about to stop, and the others would lose the quorum if it remained a voter. */
   | { readonly kind: 'resign'; readonly nodeId: string }
-  /** Void of somebody who is no member. */
+  /** No effect unless the node is a member. */
   | { readonly kind: 'reportPlacement'; readonly report: PlacementReport }
   /** Removes what expired before this time; the leader proposes it, so that all drop the same. */
   | { readonly kind: 'expire'; readonly nowMs: number };
 
-/** Version 1 knew owner and holders of a shard, and ids of members; it is read, not written. */
+/** Version 1 had only a shard's owner and pending handoffs, and the members' IDs. It is read, not written. */
 const commandVersion = 2;
 const kinds = [
   'setTable',
@@ -277,7 +281,7 @@ export function writeTable(writer: ByteWriter, table: ShardTable): void {
   }
 }
 
-/** Throws for numbers of nodes that there are not, more than shardsMax shards or more replicas than nodes. */
+/** Throws for an unknown node number, more than shardsMax shards, or more replicas than nodes. */
 export function readTable(reader: ByteReader): ShardTable {
   return readShards(reader, (node, nodes) => {
     const [owner, epoch] = [node(), reader.varint()];
@@ -319,7 +323,7 @@ function readShards(
   return { version, shards: Array.from({ length: count }, () => readEntry(node, nodes)) };
 }
 
-/** Key, payload with its length, and the end of its life in milliseconds since 1970. */
+/** Key, payload with its length, and expiry time in milliseconds since 1970. */
 export function writeKeyed(writer: ByteWriter, { key, payload, expiresAtMs }: KeyedEntry): void {
   writer.text(key);
   writer.block(payload);

@@ -113,7 +113,7 @@ test('what version 1 wrote is read as tables of one replica', () => {
   );
 });
 
-test('bytes that are no command are refused by a coded error, never worse', () => {
+test('malformed commands are refused with a coded error', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
@@ -125,7 +125,7 @@ test('bytes that are no command are refused by a coded error, never worse', () =
   );
 });
 
-test('a replica restored from a snapshot goes on as one that applied everything', () => {
+test('a replica restored from a snapshot behaves like one that applied every command', () => {
   fc.assert(
     fc.property(
       fc.array(commands, { maxLength: 20 }),
@@ -153,7 +153,7 @@ test('a table is taken only when it follows the current version and has as many 
   assert.deepEqual(set({ ...emptyTable(5), version: 2 }), []);
 });
 
-test('a holder that is done is dropped, the owner never', () => {
+test('a completed handoff removes the former owner from the entry, never the owner', () => {
   const state = new ControlState();
   const first = computeTable(emptyTable(1), present('a'), 1);
   state.apply({ kind: 'setTable', table: first, members: ids('a') });
@@ -168,7 +168,7 @@ test('a holder that is done is dropped, the owner never', () => {
   assert.equal(state.table?.version, 3);
 });
 
-test('a node that has data after all is a holder, unless it is one already', () => {
+test('a node with unlisted data gets a pending handoff, unless it has one already', () => {
   const state = new ControlState();
   const found = { kind: 'holderFound', shards: [0, 1], nodeId: 'b' } as const;
   assert.deepEqual(state.apply(found), []);
@@ -179,7 +179,7 @@ test('a node that has data after all is a holder, unless it is one already', () 
   assert.deepEqual(state.apply(found), []);
 });
 
-test('a replica that stored what others lack is a holder, and not in sync until it has caught up', () => {
+test('a replica with samples that the others lack gets a pending handoff, and is out of sync until it has caught up', () => {
   const state = new ControlState();
   const table = computeTable(emptyTable(1), present('a', 'b'), 2);
   state.apply({ kind: 'setTable', table, members: ids('a', 'b') });
@@ -203,7 +203,7 @@ test('a replica that stored what others lack is a holder, and not in sync until 
   assert.deepEqual(state.table?.shards[0]?.inSync, [owner, other]);
 });
 
-test('expired entries go when the leader says what time it is', () => {
+test('expired entries are removed when the leader commits the time', () => {
   const state = new ControlState();
   const entry = { key: 'group', payload: new Uint8Array([1]), expiresAtMs: 10 };
   assert.deepEqual(state.apply({ kind: 'recordNotification', entry }), ['notification']);
@@ -252,7 +252,7 @@ test('a draining member is drained when the table names it nowhere, and not befo
   assert.equal(group.statuses, 'a active, b active');
 });
 
-test('the last active node is not drained, and nobody is forgotten who owns shards', () => {
+test('the last active node cannot be drained, and a node that owns shards cannot be forgotten', () => {
   const group = new Members('a', 'b');
   group.set('a', 'draining');
   assert.deepEqual(group.set('b', 'draining'), []);
@@ -264,7 +264,7 @@ test('the last active node is not drained, and nobody is forgotten who owns shar
   assert.match(refusalOf(group.state, 'x', 'forgotten') ?? '', /no member x/);
 });
 
-test('a forgotten member stays so when it is heard of again, and its data is not waited for', () => {
+test('a forgotten member stays forgotten when it returns, and nobody waits for its data', () => {
   const group = new Members('a');
   const { table } = group.state;
   assert.ok(table !== undefined);

@@ -46,7 +46,7 @@ const leaveVersion = 4;
 const deletionVersion = 5;
 /** With a list of the later spaces after that; written only where one of them has entries. */
 const snapshotVersion = 6;
-/** Of every version. */
+/** Present in every snapshot version. */
 const firstSpaces = ['notification', 'silence'] as const;
 const laterSpaces = entrySpaces.slice(entrySpaces.indexOf('deletion') + 1);
 
@@ -55,9 +55,9 @@ export type ControlChange = 'table' | 'members' | EntrySpace;
 export class ControlState {
   /** Undefined until the first one is committed. */
   table: ShardTable | undefined;
-  /** Everybody for whom there has ever been a table, by id. */
+  /** Every node that a table was ever computed for, sorted by ID. */
   members: readonly ControlMember[] = [];
-  /** What the members say about placement. */
+  /** The placement rules that the members have reported. */
   readonly placement: PlacementAgreement = new PlacementAgreement();
   readonly #spaces = Object.fromEntries(
     entrySpaces.map((space) => [space, new BoundedSpace(space)]),
@@ -71,7 +71,7 @@ export class ControlState {
     return this.#spaces[space].values();
   }
 
-  /** What the command changed. */
+  /** Returns what the command changed. */
   apply(command: ControlCommand): readonly ControlChange[] {
     const { members } = this;
     const changes = new Set(this.#apply(command));
@@ -82,7 +82,7 @@ export class ControlState {
     return [...changes];
   }
 
-  /** Rules that follow from what was just applied come with a table of their own. */
+  /** A change of the placement rules in force gets a new table version. */
   #agreeOnPlacement(): boolean {
     const { table } = this;
     if (table === undefined || this.placement.isEmpty) return false;
@@ -166,11 +166,11 @@ export class ControlState {
     shards: found,
     nodeId,
   }: Extract<ControlCommand, { kind: 'holderFound' }>): readonly ControlChange[] {
-    // Nobody waits for it, so it would be taken out of the table again.
+    // Nobody waits for a forgotten node, so the next table would remove it again.
     if (this.members.some(({ id, status }) => id === nodeId && status === 'forgotten')) return [];
     return this.#changeShards((entry, shard, version) => {
       if (!found.includes(shard) || entry.owner === '' || dataNodes(entry).includes(nodeId)) return entry;
-      // It was on another side than the owner, and lacks what was stored there.
+      // It was partitioned from the owner, and lacks what the owner stored.
       const inSync = entry.inSync.filter((id) => id !== nodeId);
       return withLastLeave(entry, { ...entry, inSync, holders: [...entry.holders, nodeId] }, version);
     });
@@ -184,7 +184,7 @@ export class ControlState {
     });
   }
 
-  /** `change` gives the entry of a shard for the table of the next version; there is none where all stay the same. */
+  /** `change` returns a shard's entry for the next table version. If no entry changes, the version stays. */
   #changeShards(
     change: (entry: ShardEntry, shard: number, version: number) => ShardEntry,
   ): readonly ControlChange[] {
@@ -284,7 +284,7 @@ export class ControlState {
     return this.placement.isEmpty && this.table?.placement === undefined ? plainVersion : placementVersion;
   }
 
-  /** Becomes what the snapshot says. Throws ClusterFormatError, and then is to be thrown away. */
+  /** Replaces the state with the snapshot. Throws ClusterFormatError, after which the state must be discarded. */
   restore(bytes: Uint8Array): void {
     try {
       const reader = new ByteReader(bytes);

@@ -10,7 +10,7 @@ const peer = (raftId: string, groupId: string): GroupPeer => {
   return { id, raftId, groupId, expect: 1, zone: '', role: 'node', advertiseAddress: id, startedAtMs: 1 };
 };
 
-test('members that were there before a node belonged to the group get its log when it leads', () => {
+test('a new leader replicates its log to members that it knew before it joined the Raft group', () => {
   const settings = { nodeId: 'b', expect: 1, hasSeeds: true, shards: 4, raft: defaultRaftOptions };
   const node = new GroupNode(settings, { birth: undefined, raft: emptyRaft }, seededRandom(1));
   const peers = [peer('a#1', 'g'), peer(node.selfId, '')];
@@ -18,7 +18,7 @@ test('members that were there before a node belonged to the group get its log wh
   const tick = (): GroupEffect[] => {
     nowMs += tickMs;
     node.step({ kind: 'tick', nowMs });
-    // News of the members come at any time, also before what the tick wants has been done.
+    // Membership changes arrive at any time, also before the tick's effects have been carried out.
     node.step({ kind: 'peers', peers });
     return node.takeEffects();
   };

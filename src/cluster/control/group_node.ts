@@ -1,7 +1,7 @@
 /**
- * One node's part in the control group: its birth, then Raft, the replicated state, and, while it leads, the
- * table's upkeep. A pure state machine: events are stepped at any time; effects are taken, carried out in
- * order, persists awaited, before the next are taken. The shell and the simulator drive the same class.
+ * One node's part in the Raft group: bootstrap, Raft, the replicated state and, on the leader, maintenance of the
+ * shard table. A pure state machine: events may be stepped at any time, but one batch of effects must be carried out
+ * in order, with persists awaited, before the next is taken. Production and the simulator drive the same class.
  */
 import { assert, type Random } from '../../base/index.ts';
 import type { NodeRole } from '../gossip/types.ts';
@@ -28,17 +28,17 @@ export interface GroupSettings {
   /** How long a lost replica is waited for before another takes its place. */
   readonly replaceAfterMs?: number | undefined;
   readonly raft: RaftOptions;
-  /** Reads a command of the log; several nodes in one process can share what one has read. */
+  /** Decodes a command. Simulated nodes in one process use it to share decoded commands. */
   readonly decode?: typeof decodeCommand;
 }
 
-/** A rolling restart is over before it: no data moves. */
+/** Longer than a rolling restart takes, so that it moves no data. */
 const defaultReplaceAfterMs = 5 * 60_000;
 
 /** A living member as gossip shows it. */
 export interface GroupPeer {
   readonly id: string;
-  /** As whom the group knows it and its disk. */
+  /** Identifies the node together with its disk. */
   readonly raftId: string;
   readonly groupId: string;
   readonly expect: number;
@@ -63,7 +63,7 @@ export type GroupEffect =
   | RaftEffect
   | { readonly kind: 'persistBirth'; readonly record: BirthRecord }
   | { readonly kind: 'sendBirth'; readonly message: BirthMessage }
-  /** Who votes now, by node id. */
+  /** The current voters, by node ID. */
   | { readonly kind: 'voters'; readonly voters: readonly string[] }
   | Extract<BirthEffect, { kind: 'born' | 'conflict' }>;
 
@@ -81,7 +81,7 @@ const resignTicks = 50;
 /** Two gossip reconnect rounds, in which a third node finds a restarted pair that does not know of it. */
 const thirdNodeWaitTicks = 130;
 
-/** Records of the first version did not name the disk: who voted then is known by its node's id. */
+/** Version 1 records had no Raft ID; a voter of that time is identified by its node ID. */
 function raftIdOf(nodeId: string, birth: BirthRecord | undefined): string | undefined {
   if (birth === undefined || birth.selfId !== '') return birth?.selfId;
   return birth.group?.voters.includes(nodeId) ? nodeId : undefined;
@@ -89,7 +89,7 @@ function raftIdOf(nodeId: string, birth: BirthRecord | undefined): string | unde
 
 export class GroupNode {
   readonly state: ControlState = new ControlState();
-  /** As whom the group knows this node and its disk. */
+  /** This node's Raft ID, which identifies it together with its disk. */
   readonly selfId: string;
   readonly #settings: GroupSettings;
   readonly #stored: StoredRaft;
@@ -108,10 +108,10 @@ export class GroupNode {
   #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
   #hasToldOfDisk = false;
-  /** Of nodes that told of a new disk or lost power, where in the log; a restored state says nothing of what came before it. */
+  /** The log index at which each node last reported a lost disk or power. A snapshot does not carry these. */
   readonly #disks = new Map<string, number>();
   #disksKnownFrom = 0;
-  /** Who asked to go without its vote: until which tick that holds, and for which of its lives. */
+  /** Nodes that asked to give up their vote: until which tick, and for which process start. */
   readonly #resigning = new Map<string, { untilTick: number; startedAtMs: number | undefined }>();
 
   constructor(
@@ -136,16 +136,16 @@ export class GroupNode {
   get groupId(): string | undefined {
     return this.#birth.group?.groupId;
   }
-  /** The group and who votes in it now, as far as this node knows, by node id. */
+  /** The group and its current voters by node ID, as far as this node knows. */
   get group(): Group | undefined {
     const { groupId } = this;
     return groupId === undefined ? undefined : { groupId, voters: (this.#raft?.voters ?? []).map(nodeOf) };
   }
-  /** Whether the group has heard that this node's disk is new, or the disk is as old as the group. */
+  /** Whether this node's new disk has been reported to the group, or is as old as the group. */
   get hasToldOfDisk(): boolean {
     return this.#hasToldOfDisk || (this.#birth.group?.voters.length ?? 0) > 0;
   }
-  /** A number that is another one from the table on that no longer relies on what the node had on its last disk. */
+  /** A number that changes with the first table that no longer relies on the node's previous disk. */
   diskOf(nodeId: string): number {
     return Math.max(this.#disksKnownFrom, this.#disks.get(nodeId) ?? 0);
   }
@@ -170,7 +170,7 @@ export class GroupNode {
     return this.#raft;
   }
 
-  /** Whether there has been no leader, and so no majority, for longer than elections take: nothing can be agreed on. */
+  /** Whether there has been no leader for longer than an election takes, which means that there is no quorum. */
   get isFrozen(): boolean {
     return this.#leaderlessTicks >= frozenTicks;
   }
@@ -185,12 +185,12 @@ export class GroupNode {
     return this.leadsFully && nowMs < (this.#raft?.leaseEndMs ?? 0);
   }
 
-  /** What a read has to wait for that must see all that was committed before it; undefined when this node does not lead. */
+  /** What a linearizable read has to wait for; undefined unless this node leads. */
   get readPoint(): ReadPoint | undefined {
     return this.leadsFully ? this.#raft?.readPoint : undefined;
   }
 
-  /** Whether this node surely led when the read point was taken; undefined while that is open. */
+  /** Whether this node was still the leader when the read point was taken; undefined until that is known. */
   confirms({ term, afterMs }: ReadPoint): boolean | undefined {
     if (!this.leadsFully || term !== this.term) return false;
     return (this.#raft?.heardMs ?? 0) > afterMs ? true : undefined;
@@ -209,15 +209,15 @@ export class GroupNode {
   }
 
   /**
-   * The newest table in this node's log, agreed on or not: all that there is to go by as long as the node, since its start, has
-   * heard of no leader. Undefined without one. Its version is lower than that of any table that will be told later.
+   * The newest table in this node's log, committed or not, for use until the node finds a leader after its start.
+   * Undefined without one. Its version is lower than that of any table that is published later.
    */
   loggedTable(): ShardTable | undefined {
     const table = this.#raft === undefined ? undefined : this.#loggedState(this.#raft).table;
     return table === undefined ? undefined : { ...table, version: 1 };
   }
 
-  /** What the state will be if all of the log is agreed on. */
+  /** The state that results if the whole log is committed. */
   #loggedState({ log }: RaftCore): ControlState {
     const state = new ControlState();
     if (log.snapshot !== undefined) state.restore(log.snapshot.state);
@@ -235,7 +235,7 @@ export class GroupNode {
         this.#setPeers(event.peers);
         break;
       case 'raft':
-        // What was meant for who had this id and another disk is not for this one.
+        // Messages for this node's previous Raft ID are dropped.
         if (event.groupId === this.groupId && event.message.to === this.selfId) {
           this.#raft?.step({ kind: 'message', message: event.message });
         }
@@ -251,7 +251,7 @@ export class GroupNode {
     return this.leadsFully ? this.#raft?.propose(command) : undefined;
   }
 
-  /** What is to be done now, in order. Take again only when all of it is done. */
+  /** The pending effects, in order. Call again only after all of them have been carried out. */
   takeEffects(): GroupEffect[] {
     const effects: GroupEffect[] = [];
     for (const effect of this.#birthEffects) {
@@ -281,7 +281,7 @@ export class GroupNode {
       this.state.restore(snapshot.state);
       this.#applied = { index: snapshot.lastIndex, term: snapshot.lastTerm };
       this.#disksKnownFrom = snapshot.lastIndex;
-      // What is to be deleted first: the table has others read here.
+      // Deletions come first, because the table makes other nodes read from this one.
       for (const change of ['deletion', 'table', 'members', ...entrySpaces] as const) changes.add(change);
       return changes;
     }
@@ -308,7 +308,7 @@ export class GroupNode {
       this.#noteDisk(decoded.nodeId, index);
     if (decoded.kind === 'powerLost') this.#disks.set(decoded.nodeId, index);
     for (const change of this.state.apply(decoded)) changes.add(change);
-    // Of an older term it was meant for another leader.
+    // A transfer from an older term was meant for another leader.
     if (decoded.kind === 'transfer' && term === this.term) this.transfer(decoded.nodeId);
     if (decoded.kind === 'resign' && this.#isNews(index)) {
       const startedAtMs = this.#startOf(decoded.nodeId);
@@ -327,14 +327,15 @@ export class GroupNode {
 
   #noteDisk(nodeId: string, index: number): void {
     this.#disks.set(nodeId, index);
-    // A disk that this node lost before may be in the log that the new one is given: only what comes later is said of this one.
+    // The log may contain the report of an earlier disk of this node. Only entries after catching up refer to the
+    // current disk.
     if (nodeId === this.#settings.nodeId && this.#isNews(index)) this.#hasToldOfDisk = true;
   }
 
   #startRaft(group: Group): void {
     const settings = { selfId: this.selfId, voters: group.voters, options: this.#settings.raft };
     this.#raft = new RaftCore(settings, this.#stored, this.#random);
-    // Whoever was there before it has not been told to it.
+    // The new Raft core has not been told the learners yet.
     this.#learners = '';
     this.#updatePeers();
   }
@@ -355,7 +356,7 @@ export class GroupNode {
     if (command !== undefined) this.propose(encodeCommand(command));
   }
 
-  /** Of two nodes the other may be back without its disk, as somebody who never votes for the one that it was. */
+  /** Of two voters, the other may return with an empty disk and a new Raft ID, so that its old ID never votes again. */
   #findHeir(raft: RaftCore): void {
     const { voters } = raft.log.config;
     const [other, ...more] = voters.filter((id) => id !== this.selfId);
@@ -364,7 +365,7 @@ export class GroupNode {
     const { nodeId } = this.#settings;
     const isThird = ({ id }: { id: string }): boolean => id !== nodeOf(other) && id !== nodeId;
     const votes = voters.includes(this.selfId);
-    // Who had the only vote may have let a third in of whom this log says nothing: gossip is given time to show it.
+    // The sole voter may have admitted a third node that this log does not show, so gossip gets time to reveal it.
     if (!votes && (this.#leaderlessTicks < thirdNodeWaitTicks || alive.some(isThird))) {
       raft.inherit(other, undefined);
       return;
@@ -372,13 +373,13 @@ export class GroupNode {
     const heir = alive.find(({ id, raftId }) => id === nodeOf(other) && raftId !== other);
     if (heir === undefined || raft.voters.includes(heir.raftId)) return;
     const members = this.#loggedState(raft).members.filter(({ status }) => status !== 'forgotten');
-    // A third may have voted since, and agreed with the other on what is not here.
+    // A third node may have become a voter and committed entries that are not in this log.
     if (members.some(isThird)) return;
     if (votes || members.some(({ id }) => id === nodeId)) raft.inherit(other, heir.raftId);
   }
 
   #keepVoters(raft: RaftCore): void {
-    // Whoever votes is named in the log of all who voted before: see `#findHeir`.
+    // Every voter is a member in the log of all earlier voters: see `#findHeir`.
     const members = new Set(this.state.members.map(({ id }) => id));
     const alive = this.#aliveInGroup().filter(
       ({ id, raftId }) => members.has(id) || raft.voters.includes(raftId),
@@ -386,11 +387,11 @@ export class GroupNode {
     const leaving = new Set(
       this.state.members.filter(({ status }) => status !== 'active').map(({ id }) => id),
     );
-    // Of three or more the others decide without the one that goes, and it finds its vote when it is back.
+    // With three or more voters the others keep a quorum, so a stopping node keeps its vote.
     if (raft.voters.length <= 2) for (const id of this.#resigning.keys()) leaving.add(id);
     const staying = alive.filter(({ id }) => !leaving.has(id));
     const hasCaughtUp = (raftId: string): boolean => raft.hasCaughtUp(raftId);
-    // A witness leads only when nobody else can, and who is to go away lets others lead first.
+    // A witness leads only when no other node can, and a departing node transfers leadership first.
     if (!staying.some(({ id, role }) => id === this.#settings.nodeId && role === 'node')) {
       const heir = staying.find(({ raftId, role }) => role === 'node' && raft.voters.includes(raftId));
       if (heir !== undefined && hasCaughtUp(heir.raftId) && raft.transfer(heir.raftId)) return;

@@ -1,4 +1,4 @@
-/** Lists in the control log and its snapshots. */
+/** Lists in the Raft log and its snapshots. */
 import type { ByteReader, ByteWriter } from '../../base/index.ts';
 
 const listMax = 10_000;

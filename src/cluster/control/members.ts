@@ -1,4 +1,4 @@
-/** What the control group has agreed on about its members. Whether one is alive is gossip's to say. */
+/** The committed member list. Liveness comes from gossip instead. */
 import type { ByteReader, ByteWriter } from '../../base/index.ts';
 import { type NodeRole, nodeRoles } from '../gossip/types.ts';
 import type { ShardTable } from '../ring/shard_table.ts';
@@ -47,7 +47,7 @@ export function refusalOf(
   return undefined;
 }
 
-/** Whoever is on the way out is drained when the table names it nowhere. The same array when that changes nothing. */
+/** Marks a draining member as drained once the table no longer names it. Returns the same array if nothing changes. */
 export function withDrained(
   members: readonly ControlMember[],
   table: ShardTable | undefined,
@@ -65,10 +65,10 @@ export function withDrained(
   return members.map((member) => ({ ...member, status: statusOf(member) }));
 }
 
-/** A newcomer beyond takes the place of a forgotten member; without one it gets no shards. */
+/** Beyond this, a new member replaces a forgotten one; if there is none, it gets no shards. */
 const membersMax = 5_000;
 
-/** `known` with what is news in `facts`, by id; newcomers are active. The same array when there is no news. */
+/** Merges `facts` into `known`, sorted by ID; new members are active. Returns the same array if nothing changes. */
 export function withFacts(
   known: readonly ControlMember[],
   facts: readonly MemberFacts[],

@@ -8,7 +8,7 @@ import { factsOfId, type SettableStatus } from './members.ts';
 
 const marginMs = 12 * 60_000;
 const keptMs = 1_000_000;
-/** Until the last window with such samples is dropped. */
+/** Until the last block with such samples is dropped. */
 const goneMs = keptMs + 26 * 3_600_000;
 const byPath: readonly PlacementRule[] = [{ job: 'big', labels: ['path'] }];
 
@@ -31,7 +31,7 @@ class Group {
     return this.state.table?.placement?.jobs;
   }
 
-  /** Says that the node has these rules, and goes by what is in force. */
+  /** Reports that the node has configured these rules, and uses those in force. */
   report(nodeId: string, rules: readonly PlacementRule[], since = this.since): readonly string[] {
     const report = { nodeId, rules, since, atMs: ++this.#nowMs, keptMs };
     return this.state.apply({ kind: 'reportPlacement', report });
@@ -60,7 +60,7 @@ test('rules are in force when more than half of the members have them, and one w
   assert.deepEqual(group.jobs, [{ job: 'big', labels: ['path'], mixedUntilMs: unsettledMs }]);
 });
 
-test('samples lie apart until every member that may store some goes by the new rules', () => {
+test('samples count as mixed until every member that may store any uses the new rules', () => {
   const group = new Group('a', 'b', 'c');
   for (const id of ['a', 'b']) group.report(id, byPath);
   for (const id of ['a', 'b']) assert.deepEqual(group.report(id, byPath), []);

@@ -1,10 +1,9 @@
 /**
- * How the members agree on placement rules. Each says what its configuration has, and which rules it goes by; what more than
- * half of them have configured is in force, so that a node with an old configuration changes nothing, whoever leads. Pure:
- * every replica of the control group comes to the same rules.
- *
- * From a change on, the series of the jobs concerned may lie in several shards: queries over such samples join series first.
- * When all members go by the new rules, no sample that is newer than that can lie elsewhere.
+ * How the members agree on placement rules. Each reports its configured rules and the rules it uses. Rules that more
+ * than half have configured are in force, so a node with an old configuration changes nothing, even as the leader.
+ * Pure: every node computes the same rules. After a change, a series of the affected jobs may be in several shards,
+ * so queries over those samples merge series first. Once all members use the new rules, newer samples are in one
+ * shard again.
  */
 import type { ByteReader, ByteWriter } from '../../base/index.ts';
 import { compareBytes } from '../../model/index.ts';
@@ -15,9 +14,9 @@ import type { ControlMember } from './members.ts';
 /** What one member says. */
 export interface PlacementReport {
   readonly nodeId: string;
-  /** Of its configuration, in the order of their jobs. */
+  /** The configured rules, sorted by job. */
   readonly rules: readonly PlacementRule[];
-  /** Since which version of the table the rules are in force that it goes by; 0 before there were any. */
+  /** The table version that introduced the rules that the member uses; 0 before there were any. */
   readonly since: number;
   /** When it said so, in milliseconds since 1970 by its own clock. */
   readonly atMs: number;
@@ -25,17 +24,19 @@ export interface PlacementReport {
   readonly keptMs: number;
 }
 
-/** A store takes samples up to ten minutes ahead of its clock; the rest is for clocks and for what was on its way. */
+/**
+ * A store accepts samples up to ten minutes ahead of its clock; the rest allows for clock skew and writes in flight.
+ */
 const marginMs = 12 * 60_000;
-/** Stores drop windows whole: the longest has a day of samples, and two hours of grace. */
+/** Stores drop whole blocks: the longest has a day of samples, plus two hours of grace. */
 const dropMarginMs = 26 * 3_600_000;
-/** A change that would make more is not made: the history of so many is to be forgotten first. */
+/** A change that would exceed this waits until older history has expired. */
 const jobsMax = 5_000;
 
 export class PlacementAgreement {
   readonly #reports = new Map<string, PlacementReport>();
 
-  /** Nobody has ever said anything. */
+  /** Whether no member has ever reported. */
   get isEmpty(): boolean {
     return this.#reports.size === 0;
   }
@@ -78,7 +79,7 @@ export class PlacementAgreement {
     return { since: version, jobs };
   }
 
-  /** What more than half of those who may have shards have configured; undefined when there is no such thing. */
+  /** The rules that more than half of the shard-owning members have configured, if any. */
   #wanted(members: readonly ControlMember[]): readonly PlacementRule[] | undefined {
     const voters = members.filter(({ role, status }) => role === 'node' && status === 'active');
     const votes = new Map<string, number>();
@@ -96,7 +97,7 @@ export class PlacementAgreement {
     if (!placement.jobs.some(({ mixedUntilMs }) => mixedUntilMs === unsettledMs)) return placement;
     let newestMs = 0;
     for (const { id, role, status } of members) {
-      // Nobody waits for the forgotten, and who is drained has nothing to place.
+      // Forgotten members are not waited for, and drained ones place no series.
       if (role !== 'node' || status === 'forgotten' || status === 'drained') continue;
       const report = this.#reports.get(id);
       if (report === undefined || report.since < placement.since) return placement;
@@ -108,7 +109,7 @@ export class PlacementAgreement {
     return { ...placement, jobs };
   }
 
-  /** Without the history of samples that nobody keeps any more. `placement` itself when there is none. */
+  /** Drops the history of samples that are past retention. Returns `placement` itself if there is none. */
   withoutPast(placement: Placement | undefined, nowMs: number): Placement | undefined {
     const keptMs = Math.max(0, ...[...this.#reports.values()].map((report) => report.keptMs));
     const isPast = ({ mixedUntilMs }: JobPlacement): boolean =>
@@ -135,7 +136,7 @@ export class PlacementAgreement {
     });
   }
 
-  /** What `write` wrote: becomes its reports and gives its placement. Throws as readList does. */
+  /** Reads what `write` wrote: restores the reports and returns the placement. Throws as readList does. */
   read(reader: ByteReader): Placement | undefined {
     this.#reports.clear();
     for (const report of readList(reader, readReport)) this.#reports.set(report.nodeId, report);

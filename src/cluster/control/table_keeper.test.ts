@@ -33,7 +33,7 @@ class World {
     return undefined;
   }
 
-  /** Who is named in the table. */
+  /** The nodes that the table names. */
   get hosts(): string {
     const all = this.table?.shards.flatMap(({ replicas }) => replicas);
     return [...new Set(all)].sort().join(' ');
@@ -63,7 +63,7 @@ test('later tables wait until the members have been still for a moment', () => {
   assert.equal(world.next(), undefined, 'one table is enough');
 });
 
-test('a replica that is away is replaced after the grace period, which a new leader begins anew', () => {
+test('a replica that is down is replaced after the grace period, which a new leader restarts', () => {
   const world = new World(2);
   world.keeper.setAlive(facts(...voters));
   world.next();
@@ -77,7 +77,7 @@ test('a replica that is away is replaced after the grace period, which a new lea
   assert.equal(world.hosts, 'a b');
 });
 
-test('former replicas go when all new ones have joined those in sync', () => {
+test('former replicas are removed once all new ones are in sync', () => {
   const keeper = new TableKeeper({ shards: 8, copies: 2, replaceTicks });
   const state = new ControlState();
   const settle = (): void => {

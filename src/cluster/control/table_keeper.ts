@@ -1,6 +1,6 @@
 /**
- * When the leader commits a new shard table: once the set of living members has been still for a moment, and
- * for the first table once all voters are there or enough time has passed. Counts ticks.
+ * Decides when the leader commits a new shard table: once the live members have been stable for a moment, and for the
+ * first table once all voters are up or enough time has passed. Counts ticks.
  */
 import { emptyTable, type ShardTable } from '../ring/shard_table.ts';
 import { computeTable, type RingMember, type Standing } from '../ring/table.ts';
@@ -19,7 +19,7 @@ export interface KeeperOptions {
   readonly shards: number;
   /** Replicas of each shard, where there are as many members. */
   readonly copies: number;
-  /** A member that is away for longer is replaced. What it owned is taken over at once. */
+  /** A member that is down for longer is replaced. Ownership of its shards moves at once. */
   readonly replaceTicks: number;
 }
 
@@ -32,18 +32,18 @@ export class TableKeeper {
   #leadingTicks = 0;
   #proposedVersion = 0;
   #proposedTicks = 0;
-  /** Since when each member is away, in ticks of this leadership: a new leader gives everybody the whole time again. */
+  /** Since which tick each member has been down. A new leader restarts the grace period. */
   readonly #awaySince = new Map<string, number>();
-  /** What the last computation, which led to no change, was made of. */
+  /** The inputs of the last computation that changed nothing. */
   #settled = '';
-  /** The same, where nobody is away, so that time changes nothing either. */
+  /** The same while no member is down, so that time changes nothing either. */
   #quiet: { readonly table: unknown; readonly members: unknown; readonly alive: unknown } | undefined;
 
   constructor(options: KeeperOptions) {
     this.#options = options;
   }
 
-  /** Who is there, by id. */
+  /** The live members, sorted by ID. */
   setAlive(alive: readonly LiveMember[]): void {
     const isSame =
       alive.length === this.#alive.length &&
@@ -62,7 +62,7 @@ export class TableKeeper {
     this.#stillTicks = 0;
   }
 
-  /** Leadership changed hands: what was proposed before counts no more. */
+  /** The leader has changed, so earlier proposals no longer count. */
   reset(): void {
     this.#settled = '';
     this.#quiet = undefined;
@@ -93,14 +93,14 @@ export class TableKeeper {
       previous.version,
       ...members.flatMap(({ id, zone, standing, isStopping }) => [id, zone, standing, isStopping]),
     ].join(' ');
-    // A ring costs too much to be made anew at every tick of a quiet cluster.
+    // Computing a ring is too expensive to repeat at every tick of a quiet cluster.
     if (inputs === this.#settled && known === state.members) {
       if (this.#awaySince.size === 0)
         this.#quiet = { table: state.table, members: state.members, alive: this.#alive };
       return undefined;
     }
     let table = computeTable(previous, members, this.#options.copies);
-    // Of a witness no table tells, and yet the group has to know it.
+    // A witness is in no table, but must still be in the member list.
     if (table === previous && known !== state.members) table = { ...previous, version: previous.version + 1 };
     if (table === previous) {
       this.#settled = inputs;
@@ -112,7 +112,7 @@ export class TableKeeper {
   }
 
   #isTime(isFirst: boolean, voters: readonly string[]): boolean {
-    // Of the first table everybody waits for nothing but the voters: nothing has to move if more nodes come after it.
+    // The first table waits only for the voters: no data has to move yet if more nodes follow.
     const isBirth = isFirst && voters.every((voter) => this.#alive.some(({ id }) => id === voter));
     if (isBirth) return true;
     return this.#stillTicks >= graceTicks && (!isFirst || this.#leadingTicks >= firstTableTicks);
@@ -129,7 +129,7 @@ export class TableKeeper {
         isStopping: stopping.has(member.id),
       }));
     if (ring.some(({ standing }) => standing === 'present')) return ring;
-    // With nobody to give their shards to, those who leave have to keep them.
+    // Draining members keep their shards if no other node can take them.
     return ring.map((member) =>
       member.standing === 'leaving' ? { ...member, standing: 'present' } : member,
     );

@@ -58,7 +58,7 @@ test('voters are spread over zones', () => {
   assert.deepEqual(steps(new VoterKeeper(graceTicks), 'a b c', 'a@1 b@1 c@2 d@3'), ['a b c d', 'a c d']);
 });
 
-test('a voter that is away is replaced after the grace period, if there is somebody else', () => {
+test('a voter that is down is replaced after the grace period, if there is another member', () => {
   const keeper = new VoterKeeper(graceTicks);
   assert.deepEqual(steps(keeper, 'a b c', 'a b d'), [], 'it may come back');
   keeper.observe(graceTicks, ['a', 'b', 'c'], [member('a'), member('b')]);
@@ -66,7 +66,7 @@ test('a voter that is away is replaced after the grace period, if there is someb
   assert.deepEqual(steps(keeper, 'a b c', 'a b d'), ['a b', 'a b d']);
 });
 
-test('a group that grows while a voter is away goes on without that one, and never depends on a newcomer', () => {
+test('a group that grows while a voter is down drops that voter, and never depends on a new one', () => {
   const keeper = new VoterKeeper(graceTicks);
   assert.deepEqual(
     steps(keeper, 'a b c', 'a b d e'),
@@ -82,13 +82,13 @@ test('a group that grows while a voter is away goes on without that one, and nev
   );
 });
 
-test('a voter whose place somebody else has taken is replaced at once', () => {
+test('a voter whose address another node has taken is replaced at once', () => {
   const keeper = new VoterKeeper(graceTicks);
   assert.deepEqual(steps(keeper, 'a b c', 'a b c'), []);
   assert.deepEqual(steps(keeper, 'a b c', 'a b d=c'), ['a b', 'a b d']);
 });
 
-test('who is gone for good does not keep one that leaves from giving up its vote', () => {
+test('a permanently lost voter does not keep a leaving one from giving up its vote', () => {
   const keeper = new VoterKeeper(graceTicks);
   keeper.observe(graceTicks, ['a', 'b', 'c'], names('a b d').map(member));
   keeper.observe(graceTicks, ['a', 'b', 'c'], names('a b d').map(member));
@@ -107,7 +107,7 @@ test('a voter that lost its disk is replaced at once, by itself if need be', () 
   assert.deepEqual(steps(new VoterKeeper(graceTicks), 'a b#1 c', 'a b#2 c', 'b#1'), ['a c', 'a c b#2']);
 });
 
-test('of two voters the one that lost its disk votes again before it is forgotten who it was', () => {
+test('of two voters, the one that lost its disk votes under its new ID before the old ID is removed', () => {
   assert.deepEqual(steps(new VoterKeeper(graceTicks), 'a b#1', 'a b#2', 'b#1'), ['a b#1 b#2', 'a b#2']);
 });
 

@@ -1,8 +1,8 @@
 /**
- * Whom the leader lets vote: up to five of the members, an odd number, spread over zones, one change at a time. A voter that
- * is away keeps its vote for a grace period, and after it until somebody else can have it. No change makes the group
- * depend on more nodes than it did: who is gone goes before its replacement comes, and who is away before the group grows.
- * Counts ticks.
+ * Chooses the voters: up to five members, an odd number, spread over zones, one change at a time. A voter that is
+ * down keeps its vote for a grace period, and after that until another member can take it. No change makes the quorum
+ * depend on more nodes than before: a lost voter is removed before its replacement is added, and one that is down
+ * before the group grows. Counts ticks.
  */
 import type { NodeRole } from '../gossip/types.ts';
 import { quorumOf } from '../raft/progress.ts';
@@ -13,7 +13,7 @@ export interface VoterCandidate {
   readonly raftId: string;
   readonly zone: string;
   readonly role: NodeRole;
-  /** Where somebody else is now, nobody comes back to. */
+  /** A voter whose address another node has taken will not return. */
   readonly advertiseAddress: string;
 }
 
@@ -29,14 +29,14 @@ export interface VoterSituation {
   readonly voters: readonly string[];
   /** Living members of the group, this node included. */
   readonly alive: readonly VoterCandidate[];
-  /** Voters that will not come back as who they are: forgotten, or alive with another disk. */
+  /** Voters that will not return under this Raft ID: forgotten, or running with another disk. */
   readonly isLost: (raftId: string) => boolean;
   readonly hasCaughtUp: (raftId: string) => boolean;
 }
 
 export class VoterKeeper {
   readonly #graceTicks: number;
-  /** When a voter went away, and what was known of it. */
+  /** The tick at which each voter went down. */
   readonly #away = new Map<string, number>();
   readonly #seen = new Map<string, VoterCandidate>();
   #ticks = 0;
@@ -45,7 +45,7 @@ export class VoterKeeper {
     this.#graceTicks = graceTicks;
   }
 
-  /** Notes who is there; every node does, so that a new leader knows since when a voter has been away. */
+  /** Records which voters are up. Every node does, so that a new leader knows how long a voter has been down. */
   observe(ticks: number, voters: readonly string[], alive: readonly VoterCandidate[]): void {
     this.#ticks += ticks;
     for (const candidate of alive) this.#seen.set(candidate.raftId, candidate);
@@ -58,11 +58,11 @@ export class VoterKeeper {
   /** The voters after the next change, or undefined when all is as it should be, or has to wait. */
   next(situation: VoterSituation): readonly string[] | undefined {
     const voters = this.#change(situation);
-    // A change that those who are there could not commit would only stand in the way of the next leader.
+    // A change that the live voters could not commit would only block the next election.
     return voters !== undefined && this.#spare(voters) >= 0 ? voters : undefined;
   }
 
-  /** How many of these voters could be lost now, besides those that are away, and the others still decide. */
+  /** How many more of these voters could fail, besides those that are down, without losing the quorum. */
   #spare(voters: readonly string[]): number {
     return voters.filter((id) => !this.#away.has(id)).length - quorumOf(voters.length);
   }
@@ -76,12 +76,12 @@ export class VoterKeeper {
     const wanted = this.#wanted(situation);
     const surplus = voters.filter((id) => !wanted.includes(id));
     const missing = wanted.filter((id) => !voters.includes(id));
-    // Together or not at all: an even number is to be passed through quickly.
+    // Add both or neither, so that an even number of voters does not last.
     if (!missing.every(hasCaughtUp)) return undefined;
     const [joiner] = missing;
     const grown = joiner === undefined ? undefined : [...voters, joiner];
-    // Who is gone goes first: the same nodes decide as before, and need not wait for the new one. But of two the one that is left
-    // would have all that is agreed on alone.
+    // Remove a lost voter first, so that the quorum does not wait for the new one. Not with two voters, where the
+    // remaining one would hold the only copy of the log.
     const isAway = (id: string): boolean => this.#away.has(id);
     const gone =
       surplus.find(isAway) ??
@@ -94,8 +94,8 @@ export class VoterKeeper {
   }
 
   /**
-   * An even number needs one more than the odd one before: while a voter is away that would be all who are there, the newcomer
-   * included, and its loss the end of the group.
+   * An even number of voters needs a larger quorum. While a voter is down, that would be every live voter, the new
+   * one included, and losing it would end the group.
    */
   #bearsLoss(grown: readonly string[]): boolean {
     return grown.length <= 2 || grown.length % 2 === 1 || this.#spare(grown) > 0;
@@ -125,7 +125,7 @@ export class VoterKeeper {
         isGone: this.#isGone(raftId),
       })),
     ];
-    // Who is to go needs somebody to hand over to.
+    // A departing leader needs a voter to transfer to.
     const size = Math.max(sizeFor(candidates), isLost(selfId) ? 2 : 1);
     const first = candidates.findIndex(({ raftId }) => raftId === selfId);
     const chosen = first === -1 ? [] : candidates.splice(first, 1);
@@ -145,12 +145,12 @@ export class VoterKeeper {
   }
 }
 
-/** An even number bears no more losses than one less. */
+/** An even number tolerates no more failures than one voter fewer. */
 function sizeFor(candidates: readonly Ranked[]): number {
-  // Of two both vote: each has all that was agreed, and either may lose its disk.
+  // With two nodes both vote: each has every committed entry, so either may lose its disk.
   if (candidates.length <= 2) return candidates.length;
   const present = candidates.filter(({ isGone }) => !isGone).length;
-  // Should a third come back while one of two is away, it can still help.
+  // A third voter that returns while one of two is down can still restore the quorum.
   if (present <= 2) return 3;
   const most = Math.min(present, votersMax);
   return most % 2 === 1 ? most : most - 1;

@@ -1,7 +1,7 @@
 /**
- * Updates that still have to be handed on (SWIM, section 4.1): piggybacked on every packet, the least often
- * sent first and the newest of those, each a number of times that grows with the logarithm of the cluster. One per member, so the
- * queue is bounded by the members.
+ * Updates that still have to be disseminated (SWIM, section 4.1). They are piggybacked on every packet, least often
+ * sent first, then newest first. Each is sent a number of times that grows with the logarithm of the cluster size.
+ * There is one per member, which bounds the queue.
  */
 import { updatesPerPacketMax } from './options.ts';
 import type { MemberUpdate } from './types.ts';
@@ -18,7 +18,7 @@ export class Dissemination {
     return this.#pending.size;
   }
 
-  /** Replaces what was being said about the same member. */
+  /** Replaces any queued update about the same member. */
   add(update: MemberUpdate): void {
     this.#pending.delete(update.meta.id);
     this.#pending.set(update.meta.id, { update, transmits: 0 });

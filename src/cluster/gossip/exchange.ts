@@ -34,7 +34,7 @@ export function answerDigest(
   return { buckets, members: chosen, more: buckets.length < differing.length };
 }
 
-/** What the sender of such an answer does not know yet, as far as one packet holds it. */
+/** The updates that the sender of such a response lacks, as many as fit into one packet. */
 export function lackingThere(
   members: MemberList,
   buckets: readonly number[],

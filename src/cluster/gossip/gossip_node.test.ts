@@ -223,7 +223,7 @@ test('a refused connection asks the relays at once', () => {
   );
 });
 
-test('a relayed probe is answered to whom asked for it, with its own sequence', () => {
+test('a relayed probe is acknowledged to its requester, with the requester\'s sequence number', () => {
   const self = node();
   const body: GossipBody = { kind: 'pingRequest', sequence: 77, target: 'm', targetAddress: 'm:7946' };
   const [ping] = sends(self.step({ kind: 'packet', packet: packet('b', [], body) }, 0));
@@ -257,7 +257,7 @@ test('a node that is alone tries all seed addresses for ever, backing off', () =
   );
 });
 
-test('a node that leaves says so at once and is not argued back to life', () => {
+test('a leaving node announces it at once and does not refute its own leave', () => {
   const self = node();
   self.step({ kind: 'packet', packet: packet('b', [update('b', 'alive', 10)]) }, 0);
   const told = sends(self.step({ kind: 'leave' }, 1));
@@ -292,7 +292,7 @@ test('updates on one packet are bounded and each ends its life after its transmi
   assert.ok(total > 0 && total <= 100 * 4 * 3, `${total} transmissions`);
 });
 
-test('a node that stood still itself blames nobody for the answers that it missed', () => {
+test('a node that was paused suspects nobody for the responses that it missed', () => {
   const self = node();
   self.step(
     { kind: 'packet', packet: packet('b', [update('b', 'alive', 10), update('m', 'suspect', 10)]) },
@@ -347,7 +347,7 @@ test('a joiner learns of any number of members in packets of bounded size, and t
   );
 });
 
-test('what one side of a comparison knows better than the other is taken there, whoever began', () => {
+test('a digest exchange updates both nodes, whichever started it', () => {
   const one = new GossipNode(meta('one'), defaultGossipOptions, 0, seededRandom(2));
   const two = new GossipNode(meta('two'), defaultGossipOptions, 0, seededRandom(3));
   one.step({ kind: 'packet', packet: packet('b', [update('x', 'alive', 5), update('y', 'dead', 5)]) }, 0);
@@ -360,7 +360,7 @@ test('what one side of a comparison knows better than the other is taken there, 
   }
 });
 
-test('a member that is gone is dropped a day after it went, also where that was heard of late', () => {
+test('a dead member is dropped a day after it died, also on nodes that learned of it late', () => {
   const dayMs = defaultGossipOptions.reapAfterMs;
   const self = node();
   const gone = { ...update('m', 'dead', 10), ageMs: dayMs - 60_000 };
@@ -418,7 +418,7 @@ function probesInSilence(relaysAnswer: boolean): number {
   return probes;
 }
 
-test('a node that hears nobody takes itself for slow and probes less; dead targets alone are no such sign', () => {
+test('a node that hears nobody considers itself slow and probes less; dead targets alone do not count', () => {
   assert.equal(probesInSilence(true), 20);
   assert.ok(probesInSilence(false) <= 5);
 });

@@ -25,7 +25,7 @@ import {
 } from './types.ts';
 
 const never = Number.POSITIVE_INFINITY;
-/** More than a life makes claims between two that spread. */
+/** More than the incarnations that a process can use up between two claims that spread. */
 const otherLifeMargin = 1_000;
 
 export class GossipNode {
@@ -69,7 +69,7 @@ export class GossipNode {
     });
     this.#aloneMs = nowMs;
     this.#nextGossipMs = nowMs;
-    // The first one soon: what was missed in the bustle of a start is rather found now than in a while.
+    // The first comparison comes early, to find updates that were missed during startup.
     this.#nextCompareMs = nowMs + (0.5 + random.next()) * options.reconnectIntervalMs;
     this.#nextReconnectMs = nowMs;
     this.#joinRetryMs = options.joinRetryMinMs;
@@ -95,7 +95,7 @@ export class GossipNode {
   step(event: GossipEvent, nowMs: number): GossipEffect[] {
     this.#effects = [];
     if (this.#members.living().length <= 1) this.#aloneMs = nowMs;
-    // What an event makes due is due now and not late; a tick that is late stays so until it comes.
+    // A tick that an event makes due is due now, not overdue. An overdue tick stays overdue until it runs.
     const earliestMs = event.kind === 'tick' ? nowMs : Math.min(nowMs, this.#dueMs);
     this.#handle(event, nowMs);
     this.#dueMs = Math.max(this.#nextTickMs(), earliestMs);
@@ -173,14 +173,14 @@ export class GossipNode {
     if (nowMs >= this.#nextReconnectMs && this.#seeksOthers()) this.#reconnect(nowMs);
   }
 
-  /** After standing still itself (a long pause of the process) a node blames nobody for answers that it missed. */
+  /** After a long pause of its own process, a node suspects nobody for responses that it missed. */
   #excuse(lateMs: number): void {
     if (lateMs < this.#options.probeTimeoutMs) return;
     this.#prober.excuse();
     for (const suspicion of this.#suspicions.values()) suspicion.postpone(lateMs);
   }
 
-  /** Seeds and one dead member are tried for ever: after a split nobody else would look for the other side. */
+  /** Seeds and one dead member are retried forever, because nothing else would heal a network partition. */
   #reconnect(nowMs: number): void {
     const alone = this.#members.living().length <= 1;
     this.#joinRetryMs = alone
@@ -242,7 +242,7 @@ export class GossipNode {
       for (const update of updates) if (update.meta.id === from) this.#hearOfSelf(update, nowMs);
       return;
     }
-    // Who was alone a moment ago learns what all others know, and need not spread it.
+    // A node that has just joined learns what the others already know, and need not spread it.
     const isNews = body.kind !== 'state' || nowMs - this.#aloneMs > this.#options.reconnectIntervalMs;
     let learnt = false;
     for (const update of updates) learnt = this.#applyUpdate(update, nowMs, isNews) || learnt;
@@ -299,7 +299,7 @@ export class GossipNode {
     this.#push(packet.fromAddress, { kind: 'updates' }, updates);
   }
 
-  /** Asks for what differs; with this node itself, so that who is asked by a stranger knows it. */
+  /** Requests the differences. It includes this node's own claim, so that the receiver learns of an unknown sender. */
   #sendDigest(address: string): void {
     const buckets = digestOf(this.#members.all());
     this.#push(address, { kind: 'digest', buckets }, [this.#selfUpdate('alive')]);
@@ -353,7 +353,7 @@ export class GossipNode {
     return true;
   }
 
-  /** The same suspicion from another voice shortens it, and is handed on as that voice's. */
+  /** The same suspicion from another member shortens the timeout, and is disseminated in that member's name. */
   #confirm(update: MemberUpdate): void {
     const known = this.#members.get(update.meta.id);
     if (update.state !== 'suspect' || known?.state !== 'suspect') return;
@@ -361,18 +361,18 @@ export class GossipNode {
     if (this.#suspicions.get(update.meta.id)?.confirm(update.by) === true) this.#queue.add(update);
   }
 
-  /** Whatever is worse than alive, or newer than this life, is refuted by a newer incarnation. */
+  /** A claim that is worse than alive, or newer than this process, is refuted with a higher incarnation. */
   #hearOfSelf({ meta, state, incarnation }: MemberUpdate, nowMs: number): void {
     if (this.#leaving) return;
     const isWorse = state !== 'alive' && incarnation >= this.#incarnation;
     if (!isWorse && incarnation <= this.#incarnation) return;
     if (state === 'suspect') this.#prober.slowness.add(1);
-    // A past life of this node can be newer, too, when the clock was set back; but it had this address.
+    // An earlier process of this node can be newer too, if the clock was set back; but it had this address.
     const isOther = meta.startedAtMs !== this.#meta.startedAtMs;
     if (state === 'alive' && isOther && meta.advertiseAddress !== this.#meta.advertiseAddress) {
       this.#effects.push({ kind: 'idConflict', address: meta.advertiseAddress });
     }
-    // Others may have heard of later claims of that life: an equal one of this life would never replace them.
+    // Others may have seen later claims of that process, which an equal incarnation would never replace.
     this.#assertSelf(isOther ? incarnation + otherLifeMargin : incarnation, nowMs);
   }
 

@@ -109,7 +109,7 @@ export class MemberList {
     return undefined;
   }
 
-  /** Drops who has been gone for `afterMs`. */
+  /** Drops members that have been dead or left for `afterMs`. */
   reap(nowMs: number, afterMs: number): void {
     const due = this.gone().filter(({ sinceMs }) => sinceMs + afterMs <= nowMs);
     if (due.length === 0) return;

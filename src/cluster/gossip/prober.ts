@@ -1,7 +1,7 @@
 /**
- * Failure detection (SWIM, sections 3 and 4.3, with Lifeguard's nacks): one member per interval is asked whether it is there,
- * every member once per round; if it does not answer in time, others ask it, too. Relays that heard nothing either say so,
- * which tells a dead target from a prober that hears nobody.
+ * Failure detection (SWIM, sections 3 and 4.3, with Lifeguard's nacks). One member is probed per interval, and every
+ * member once per round. If it does not respond in time, relays probe it too. A relay that gets no response sends a
+ * nack, which distinguishes a dead target from an isolated prober.
  */
 import type { Random } from '../../base/index.ts';
 import type { MemberList } from './member_list.ts';

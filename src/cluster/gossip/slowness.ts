@@ -1,6 +1,6 @@
 /**
- * How much a node trusts its own view. Lifeguard's local health multiplier (Dadgar, Phillips, Currey 2018, section IV-A): who hears
- * little of what it should hear is probably slow itself, and asks less often and waits longer before it blames others.
+ * Lifeguard's local health multiplier (Dadgar, Phillips, Currey 2018, section IV-A). A node that misses many expected
+ * responses is probably slow itself, so it probes less often and waits longer before it suspects others.
  */
 export class Slowness {
   readonly #max: number;

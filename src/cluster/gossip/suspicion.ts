@@ -25,7 +25,7 @@ export class Suspicion {
     this.#by.add(by);
   }
 
-  /** True when `by` is a new voice that still counts. */
+  /** True if `by` is a new confirmation that still counts. */
   confirm(by: string): boolean {
     if (this.#by.has(by) || this.#by.size > confirmationsMax) return false;
     this.#by.add(by);

@@ -1,13 +1,13 @@
-/** The vocabulary of membership: what nodes tell each other, what happens to a node, what it wants done. */
+/** The types of the gossip protocol: messages, events and effects. */
 
-/** What a node is there for. A witness votes in the control group, owns no shards and scrapes nothing. */
+/** A witness votes in the Raft group, owns no shards and scrapes nothing. */
 export const nodeRoles = ['node', 'witness'] as const;
 export type NodeRole = (typeof nodeRoles)[number];
 
 /** What a node says about itself; it changes only together with the incarnation. */
 export interface MemberMeta {
   readonly id: string;
-  /** As whom the control group knows it: a node that lost its disk is somebody else. */
+  /** Identifies the node together with its disk: a node that loses its disk gets a new one. */
   readonly raftId: string;
   /** host:port of the gRPC listener as others reach it. */
   readonly advertiseAddress: string;
@@ -16,33 +16,33 @@ export interface MemberMeta {
   readonly zone: string;
   readonly version: string;
   readonly configHash: string;
-  /** The control group it belongs to; empty before its birth. */
+  /** The Raft group that it belongs to; empty before bootstrap. */
   readonly groupId: string;
   /** Whether it votes in that group. */
   readonly voter: boolean;
   /** Wall time of its start; also its first incarnation, so that a restarted node outranks its past. */
   readonly startedAtMs: number;
-  /** How many nodes it waits for before a control group is born. */
+  /** How many nodes it waits for before bootstrapping a Raft group. */
   readonly expect: number;
   readonly role: NodeRole;
   /** The versions of the protocol between nodes that it speaks, both included. */
   readonly protocolMin: number;
   readonly protocolMax: number;
-  /** It may have data of shards that the table does not know of: written without a majority and not declared yet. */
+  /** It may have data that the table does not list: written without a quorum and not declared yet. */
   readonly hasUnlistedData: boolean;
   /** Its disk is full or refuses writes: it serves reads, but should own no shard. */
   readonly isDiskFull?: boolean;
   /** It is about to stop: it stays an in-sync replica, but should own no shard that another one can. */
   readonly isStopping?: boolean;
-  /** For each of its stores the port at which the worker that has it takes lines of other workers; empty: at none. */
+  /** For each store, the port on which its worker accepts worker streams; empty if it accepts none. */
   readonly linePorts: readonly number[];
   /** Fixed for the life of the process. Empty for release 0.1.0, which also drops them from the claims that it relays. */
   readonly capabilities: readonly string[];
 }
 
 /**
- * In the order that decides between equal incarnations. An operator forgets a member that is gone for good; that it was
- * forgotten is remembered for as long as somebody could still speak of it.
+ * In order of precedence for equal incarnations. An operator forgets a member that is permanently gone; that state is
+ * kept for as long as a peer could still gossip about the member.
  */
 export const memberStates = ['alive', 'suspect', 'dead', 'left', 'forgotten'] as const;
 export type MemberState = (typeof memberStates)[number];
@@ -55,7 +55,7 @@ export interface MemberUpdate {
   readonly meta: MemberMeta;
   readonly state: MemberState;
   readonly incarnation: number;
-  /** Who claims it. */
+  /** The member that makes the claim. */
   readonly by: string;
   /** For how long the member has been gone, in milliseconds; 0 for living ones. */
   readonly ageMs: number;

@@ -55,7 +55,7 @@ test('only the smallest of enough nodes proposes, and it commits when all have p
   assert.deepEqual(node.group, { groupId: birthId, voters: ['a', 'b', 'c'] });
 });
 
-test('a promise is durable before it is given, and given to one birth only', () => {
+test('a promise is durable before it is sent, and is given to one bootstrap only', () => {
   const node = birth('b', 3);
   const first = receive(node, 'a', proposal('x'));
   assert.deepEqual(kinds(first), ['persist', 'send']);

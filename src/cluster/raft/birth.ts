@@ -1,16 +1,12 @@
 /**
- * How a control group comes to be, once. A node that knows no seeds is a group of its own. Otherwise the
- * smallest of at least `expect` members that see each other and have no group coordinates a two-phase commit
- * among exactly that many:
- *
- *   coordinator        every other participant
- *     proposal   ───▶  promises itself, durably and to one birth only
- *     commits last, durably: this is the birth
- *     outcome    ───▶  joins (or is released, if the coordinator gave up before committing)
- *
- * Two births of overlapping participants can't both complete, so `expect` must exceed half of the nodes that
- * will ever start alone. A promised node never gives up by itself: it asks the coordinator until it knows.
- * Who meets a group through gossip joins it as a learner. A group's id is its birth's.
+ * Bootstraps a Raft group, once. A node without seeds forms a group alone. Otherwise, among at least `expect` members
+ * that see each other and have no group, the one with the smallest ID coordinates a two-phase commit of exactly that
+ * many. Each participant durably promises itself to one proposal only. The coordinator commits last, durably, which
+ * creates the group, and then sends the outcome: participants join, or are released if the coordinator gave up before
+ * committing. Two bootstraps with overlapping participants cannot both complete, so `expect` must exceed half of the
+ * nodes that will ever start without a group. A participant never gives up by itself: it queries the coordinator
+ * until it knows the outcome. A node that finds a group through gossip joins it as a learner. The bootstrap's ID
+ * becomes the group's ID.
  */
 import type { Random } from '../../base/index.ts';
 import type {
@@ -53,7 +49,7 @@ export class Birth {
   #attempt: Attempt | undefined;
   #waitTicks = 0;
   #conflictTold = '';
-  /** Whose groups were compared with this node's own. */
+  /** The peers whose groups were last compared with this node's. */
   #comparedWith: readonly BirthPeer[] | undefined;
   #effects: BirthEffect[] = [];
 
@@ -144,7 +140,7 @@ export class Birth {
       if (!promised.has(id)) this.#send(id, { kind: 'proposal', proposal });
   }
 
-  /** Safe at any time before the own commit, which alone makes the birth. */
+  /** Safe at any time before the coordinator's own commit, which alone creates the group. */
   #giveUp({ proposal }: Attempt): void {
     this.#attempt = undefined;
     this.#waitTicks = this.#random.below(backoffTicksMax);
@@ -208,7 +204,7 @@ export class Birth {
     this.#tellOutcome(attempt.proposal, true);
   }
 
-  /** Only the coordinator can say that a birth will never be. */
+  /** Only the coordinator can say that a bootstrap was abandoned. */
   #onQuery(from: string, birthId: string): void {
     if (this.#attempt?.proposal.birthId === birthId) return;
     this.#send(from, { kind: 'outcome', birthId, committed: this.#record.group?.groupId === birthId });
@@ -217,7 +213,7 @@ export class Birth {
   #onOutcome(from: string, birthId: string, committed: boolean): void {
     const { promise, group } = this.#record;
     if (group !== undefined || promise?.birthId !== birthId) return;
-    // A coordinator that lost its disk before it committed never will: its node answers for it.
+    // A coordinator that lost its disk before committing never will commit, so its node responds in its place.
     if (nodeOf(promise.coordinator) !== nodeOf(from)) return;
     if (committed) {
       this.#fulfil(promise);

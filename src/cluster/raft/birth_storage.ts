@@ -1,4 +1,4 @@
-/** Where a node's birth record survives a crash. `saveBirth` resolves when it is on disk. */
+/** Durable storage for the bootstrap record. `saveBirth` resolves when it is on disk. */
 import type { BirthRecord } from './birth_types.ts';
 
 export interface BirthStorage {

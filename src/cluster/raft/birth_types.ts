@@ -1,9 +1,9 @@
-/** The vocabulary of a control group's birth. Whoever takes part is named by its raft id. */
+/** The types of Raft group bootstrap. Participants are named by their Raft IDs. */
 
 /** The group that a node belongs to, for good. */
 export interface Group {
   readonly groupId: string;
-  /** Known to those who took part in the birth; empty for who came later. */
+  /** Known to the participants of the bootstrap; empty on nodes that joined later. */
   readonly voters: readonly string[];
 }
 
@@ -17,7 +17,7 @@ export interface BirthProposal {
 
 /** What is durable of it. A group is never left; a promise is kept until its coordinator says how it ended. */
 export interface BirthRecord {
-  /** As whom the group knows this node and its disk; empty in records of the first version. */
+  /** This node's Raft ID; empty in version 1 records. */
   readonly selfId: string;
   readonly group: Group | undefined;
   readonly promise: BirthProposal | undefined;

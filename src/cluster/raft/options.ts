@@ -19,7 +19,7 @@ export const tickMs = 100;
 /** Nodes' clocks run at most this much slower or faster than each other. */
 const clockDriftMax = 0.1;
 
-/** For how long after a majority heard a leader nobody else can lead, by the leader's clock (section 6.4.1). */
+/** How long after a quorum heard from the leader no other node can lead, by the leader's clock (section 6.4.1). */
 export function leaseMs({ electionTicks }: RaftOptions): number {
   // A tick may come just after the message did.
   return (electionTicks - 1) * tickMs * (1 - clockDriftMax);
@@ -34,7 +34,7 @@ export const defaultRaftOptions: RaftOptions = {
   logEntriesMax: 4_096,
 };
 
-/** A group without a leader for this long has no majority, rather than an election: the table is frozen. */
+/** A group without a leader for this long has lost its quorum, and the table is frozen. */
 export const frozenTicks = 30;
 
 export const commandBytesMax: number = 1024 * 1024;

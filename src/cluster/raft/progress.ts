@@ -31,7 +31,7 @@ export function freshProgress(lastIndex: number): Progress {
 /** How many of `voters` are more than half. */
 export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
-/** What a majority of `voters` has reached; who is not known is at 0. */
+/** The highest value that a quorum of `voters` has reached. Unknown voters count as 0. */
 export function reachedByMajority(
   voters: readonly string[],
   reached: (voter: string) => number | undefined,

@@ -122,7 +122,7 @@ test('4.2.3 a follower that hears from its leader ignores candidates', () => {
   assert.equal(node.term, 1);
 });
 
-test('a node that came later or lost its disk is somebody else, and does not campaign', () => {
+test('a node that joined later or lost its disk has a new Raft ID, and does not campaign', () => {
   const node = core('a#2', emptyRaft, ['a', 'b', 'c']);
   for (let i = 0; i < 100; i++) tick(node);
   assert.deepEqual(sent(node.takeEffects()), []);
@@ -134,7 +134,7 @@ test('a node that came later or lost its disk is somebody else, and does not cam
   assert.notEqual(candidate.role, 'leader');
 });
 
-test('of two voters the one that kept its disk goes on with who the other is now, and nobody else can do so', () => {
+test('of two voters, only the one that kept its disk can continue with the other\'s new Raft ID', () => {
   const node = core('a', stored(1, [entry(1, 1)]), ['a', 'b']);
   node.inherit('b', 'b#2');
   const asked = sent(tickUntil(node, (effects) => sent(effects).length > 0));
@@ -153,7 +153,7 @@ test('of two voters the one that kept its disk goes on with who the other is now
   assert.deepEqual(one.voters, ['a', 'b', 'c'], 'c may have agreed with b on what a has not heard of');
 });
 
-test('who campaigns without a vote of its own and takes that back is not elected by an answer on its way', () => {
+test('a non-voter that withdraws its campaign is not elected by a vote in flight', () => {
   const node = core('a', stored(1, [entry(1, 1)]), ['b']);
   node.inherit('b', 'b#2');
   tickUntil(node, (effects) => sent(effects).length > 0);
@@ -201,7 +201,7 @@ test('3.6.2 figure 3.7: an entry of an older term is not committed by counting',
   assert.equal(node.commitIndex, 3);
 });
 
-test('6.2 a leader that hears from no majority steps down', () => {
+test('6.2 a leader that hears from no quorum steps down', () => {
   const node = core('a');
   elect(node);
   assert.equal(node.role, 'leader');
@@ -307,7 +307,7 @@ function change(node: RaftCore, voters: readonly string[], answering: readonly s
   }
 }
 
-test('a change of voters begins when a majority of the new ones has answered, not before', () => {
+test('a change of voters begins only after a quorum of the new voters has responded', () => {
   const node = leaderOfThree();
   change(node, ['a', 'b', 'c', 'd'], ['b']);
   assert.deepEqual(node.voters, ['a', 'b', 'c'], 'c may be gone, and two of four could not commit it');
@@ -403,7 +403,7 @@ test('3.10 a transfer that leads to nothing is given up', () => {
   assert.notEqual(node.propose(bytes('y')), undefined);
 });
 
-test('6.4.1 a lease begins when the message was sent that a majority answered', () => {
+test('6.4.1 a lease begins at the send time of the message that a quorum acknowledged', () => {
   const node = leaderOfThree();
   tickUntil(node, (effects) => sent(effects).length > 0);
   const sentMs = nowMs;
@@ -424,7 +424,7 @@ test('6.4.1 a restarted node keeps the promise that it may have given to a leade
   assert.equal(sent(receive(rested(node), 'c', 2, voteRequest(false))).length, 1);
 });
 
-test('6.4.1 what answers an older term proves nothing to a node that leads again', () => {
+test('6.4.1 a response from an older term does not extend a re-elected leader\'s lease', () => {
   const follower = core('b', stored(2));
   for (let i = 0; i < 3; i++) tick(follower);
   const [told] = sent(receive(follower, 'a', 1, append(0, 0, [])));

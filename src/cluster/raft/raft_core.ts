@@ -22,9 +22,9 @@ import type {
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 export interface RaftSettings {
-  /** Never used by another disk: whoever forgot its votes must be somebody else. */
+  /** Never reused with another disk: a node that forgot its votes needs a new ID. */
   readonly selfId: string;
-  /** The voters at the group's birth; empty when this node came later and does not know them. */
+  /** The voters at bootstrap; empty if this node joined later. */
   readonly voters: readonly string[];
   readonly options: RaftOptions;
 }
@@ -56,14 +56,14 @@ export class RaftCore {
   #caughtUpIndex: number | undefined;
   #caughtUpNow = false;
   #nowMs = 0;
-  /** So long a node that had a life before keeps to what it may have promised a leader then. */
+  /** For this long after a restart, a node honours the lease that it may have granted before. */
   #promiseTicks: number;
-  /** To whom this leader is handing over. */
+  /** The target of a leadership transfer in progress. */
   #transfer: { readonly to: string; ticks: number } | undefined;
-  /** Who is to vote next, once a majority of them has answered what was sent after that time. */
+  /** The planned voters, which take effect once a quorum of them has acknowledged a message sent after that time. */
   #change: { readonly voters: readonly string[]; readonly afterMs: number } | undefined;
   #heir: string | undefined;
-  /** Somebody was told to campaign in spite of this leader; when the message arrives nobody knows. */
+  /** A voter was told to campaign despite this leader, and that message may arrive at any time. */
   #leaseIsVoid = false;
 
   constructor(settings: RaftSettings, stored: StoredRaft, random: Random) {
@@ -103,7 +103,7 @@ export class RaftCore {
   get voters(): readonly string[] {
     return this.#heir === undefined ? this.#log.config.voters : [this.#settings.selfId, this.#heir];
   }
-  /** The latest time of which this leader surely knows that nobody else led: a majority answered what it sent then. */
+  /** The latest time at which no other node can have led: a quorum acknowledged a message sent then. */
   get heardMs(): number {
     return this.#role === 'leader' ? this.#ofMajority(Infinity, ({ heardMs }) => heardMs) : 0;
   }
@@ -149,8 +149,9 @@ export class RaftCore {
   }
 
   /**
-   * Lets one voter more or one less decide from now on (section 4.1). False when this node does not lead, the change before
-   * is not committed, or nothing of this term is: then two majorities could miss each other. Begins with the next answers.
+   * Adds or removes one voter (section 4.1). False if this node does not lead, the previous change is not committed,
+   * or no entry of this term is, because two quorums could then be disjoint. The change begins with the next
+   * responses.
    */
   changeVoters(voters: readonly string[]): boolean {
     if (this.#role !== 'leader' || this.#transfer !== undefined) return false;
@@ -165,8 +166,9 @@ export class RaftCore {
   }
 
   /**
-   * The only voter besides this node, `of`, has lost its disk: from now on it votes as `id`, and this node with it; undefined takes that
-   * back. The caller knows that there is no third, so that all that is left of what was agreed on is here. Void while it leads.
+   * The only other voter, `of`, has lost its disk: from now on this node counts `id` in its place; undefined reverts
+   * that. The caller knows that there is no third voter, so this log has all surviving committed entries. No effect
+   * on a leader.
    */
   inherit(of: string, id: string | undefined): void {
     const others = this.#log.config.voters.filter((voter) => voter !== this.#settings.selfId);
@@ -260,7 +262,7 @@ export class RaftCore {
     this.#progress.clear();
     for (const peer of this.#peers()) this.#progress.set(peer, freshProgress(this.#log.lastIndex));
     const { voters } = this;
-    // The first leader's entry names the voters, for those who were not at the birth.
+    // The first leader's entry names the voters, for nodes that did not take part in the bootstrap.
     const areNews = this.#log.config.index === 0 || this.#heir !== undefined;
     this.#heir = undefined;
     this.#appendOwn(new Uint8Array(), areNews ? voters : undefined);
@@ -291,7 +293,7 @@ export class RaftCore {
     const { heartbeatTicks, electionTicks } = this.#settings.options;
     if (this.#elapsedTicks >= electionTicks) {
       this.#elapsedTicks = 0;
-      // Section 6.2: a leader that hears from no majority must not go on as one.
+      // Section 6.2: a leader that hears from no quorum steps down.
       if (!isQuorumActive(this.voters, this.#settings.selfId, this.#progress)) {
         this.#becomeFollower(this.#term, undefined);
         return;
@@ -334,9 +336,12 @@ export class RaftCore {
     }
   }
 
-  /** Whoever is asked answers, voter by its own log or not: the candidate knows who counts (section 4.1). */
+  /**
+   * Every node responds, even if its own log does not make it a voter: the candidate knows whose votes count (section
+   * 4.1).
+   */
   #onVoteRequest(message: RaftMessage, body: BodyOf<'voteRequest'>): void {
-    // Section 4.2.3: whoever hears from a leader does not help to replace it, unless that leader wants it.
+    // Section 4.2.3: a node that hears from a leader does not vote, unless that leader is transferring.
     const hears = this.#leader !== undefined && this.#elapsedTicks < this.#settings.options.electionTicks;
     const leased = (hears || this.#promiseTicks > 0) && !body.transfer;
     if (leased && message.term > this.#term && this.#leader !== message.from) return;
@@ -565,7 +570,7 @@ export class RaftCore {
     if (!this.#canCampaign && index >= this.#log.config.index) this.#becomeFollower(this.#term, undefined);
   }
 
-  /** What a majority of the voters has reached; this node itself is at `own`. */
+  /** The highest value that a quorum has reached; this node's own value is `own`. */
   #ofMajority(own: number, of: (progress: Progress) => number, voters = this.voters): number {
     return reachedByMajority(voters, (voter) => {
       const progress = this.#progress.get(voter);
@@ -574,8 +579,8 @@ export class RaftCore {
   }
 
   /**
-   * A change holds as soon as it is in the log, committed or not: if those who vote from then on could not commit it, nobody
-   * would ever be elected again. So a majority of them has to have answered since it was planned, and lately.
+   * A change takes effect as soon as it is in the log, committed or not. If the new voters could not commit it, no
+   * leader could ever be elected again, so a quorum of them must have responded recently, and since it was planned.
    */
   #pursueChange(): void {
     const { voters, afterMs } = this.#change ?? { voters: [], afterMs: Infinity };
@@ -592,7 +597,7 @@ export class RaftCore {
     this.#send(to, { kind: 'timeoutNow' });
   }
 
-  /** The time is this node's, unless it answers. */
+  /** `sentMs` is this node's time, except in a response. */
   #send(to: string, body: RaftBody, { term = this.#term, sentMs = this.#nowMs } = {}): void {
     this.#messages.push({ from: this.#settings.selfId, to, term, sentMs, body });
   }

@@ -12,10 +12,10 @@ export class RaftLog {
   #unstableFrom: number;
   #truncated = false;
   #snapshotUnstable = false;
-  /** Who voted as of the snapshot, then every change of it that the log has. */
+  /** The voters as of the snapshot, then every change in the log. */
   #configs: Config[];
 
-  /** `voters` are those of the group's birth; a snapshot may know later ones. */
+  /** `voters` are those at bootstrap; a snapshot may have later ones. */
   constructor(stored: StoredRaft, voters: readonly string[]) {
     const { snapshot } = stored;
     this.#snapshot = snapshot;
@@ -30,7 +30,7 @@ export class RaftLog {
     }
   }
 
-  /** Who votes: a change is in force as soon as it is in the log, committed or not (section 4.1). */
+  /** The voters. A change takes effect as soon as it is in the log, committed or not (section 4.1). */
   get config(): Config {
     return this.#configs.at(-1) as Config;
   }
@@ -67,8 +67,8 @@ export class RaftLog {
   }
 
   /**
-   * Where a leader is to try next whose entry at that index does not fit: the end of the term before the conflicting one (end of
-   * section 3.5), so that a term is skipped per round trip.
+   * Where the leader should retry after a conflict at this index: the end of the previous term (end of section 3.5),
+   * so that each round trip skips a term.
    */
   hintBefore(conflictIndex: number, commitIndex: number): number {
     let index = Math.min(conflictIndex - 1, this.lastIndex);

@@ -1,6 +1,6 @@
 /**
- * What the control group keeps on disk, as bytes: a version byte, the fields, and an xxHash64 of both, so
- * that a record that rotted is noticed before it votes or leads. Docs: docs/formats/control-log.md.
+ * The Raft store's records: a version byte, the fields, and an xxHash64 of both, so that corruption is detected
+ * before the node votes or leads. See docs/formats/control-log.md.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { xxHash64Bytes } from '../../model/index.ts';

@@ -1,15 +1,15 @@
-/** The vocabulary of the control group's log: Raft as in Ongaro's dissertation (2014), chapters 3 and 9. */
+/** The types of the Raft log, as in Ongaro's dissertation (2014), chapters 3 and 9. */
 
 export interface Entry {
   readonly index: number;
   readonly term: number;
   /** Empty in the entry with which a new leader commits what it inherited (section 3.6.2, 6.4). */
   readonly command: Uint8Array;
-  /** Set in an entry that does nothing but change the group: who votes from here on (section 4.1). */
+  /** Set in a configuration entry: the voters from here on (section 4.1). */
   readonly voters?: readonly string[];
 }
 
-/** Who votes from an index of the log on. */
+/** The voters from a log index on. */
 export interface Config {
   readonly index: number;
   /** Empty at a learner that has not heard of them yet. */
@@ -20,7 +20,7 @@ export interface Config {
 export interface Snapshot {
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Who votes as of `lastIndex`. */
+  /** The voters as of `lastIndex`. */
   readonly voters: readonly string[];
   readonly state: Uint8Array;
 }
@@ -37,7 +37,7 @@ export type RaftBody =
       readonly preVote: boolean;
       readonly lastIndex: number;
       readonly lastTerm: number;
-      /** The leader wants it (section 3.10): nobody has to wait until it is silent. */
+      /** Set for a leadership transfer (section 3.10): voters need not wait for the leader to fall silent. */
       readonly transfer: boolean;
     }
   | { readonly kind: 'voteResponse'; readonly preVote: boolean; readonly granted: boolean }
@@ -90,7 +90,7 @@ export type RaftEvent =
   /** The time is this node's own, whole milliseconds, and never falls. */
   | { readonly kind: 'tick'; readonly nowMs: number }
   | { readonly kind: 'message'; readonly message: RaftMessage }
-  /** Who receives the log besides the voters: every living member. */
+  /** The nodes that receive the log besides the voters: every live member. */
   | { readonly kind: 'learners'; readonly ids: readonly string[] }
   /** The state machine's state as of an applied index; the log up to there can go. */
   | { readonly kind: 'compact'; readonly index: number; readonly state: Uint8Array };
@@ -110,11 +110,11 @@ export interface RaftStorage {
 
 export const emptyRaft: StoredRaft = { hardState: { term: 0, vote: '' }, snapshot: undefined, entries: [] };
 
-/** Of a read, at a leader, that must see all that was committed before it. */
+/** What a linearizable read at the leader waits for. */
 export interface ReadPoint {
   /** Has to be applied first. */
   readonly index: number;
   readonly term: number;
-  /** A majority must have answered what was sent later, by the leader's clock, or the index may be too low. */
+  /** A quorum must acknowledge a message sent after this, by the leader's clock, or the index may be too low. */
   readonly afterMs: number;
 }

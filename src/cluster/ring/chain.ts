@@ -1,6 +1,6 @@
 /**
- * Passing load on where the overloaded can't give to the one with room directly: a gives to b what b gives to c. The
- * augmenting paths of bipartite matching.
+ * Moves load along a chain when an overloaded member cannot give directly to one with spare capacity: a gives to b,
+ * and b to c. These are the augmenting paths of bipartite matching.
  */
 
 /** The shortest way from `from` to a member that `isEnd`, both included; `next` gives whom a member can give to. */

@@ -1,8 +1,8 @@
-/** Who of a shard's replicas owns it. An owner stays while it can; the others share out evenly what has none. */
+/** Chooses each shard's owner among its replicas. An owner stays while it can; shards without one are spread evenly. */
 import { shortestChain } from './chain.ts';
 import { loadMax } from './replica_sets.ts';
 
-/** One of a shard's possible owners, which are never none. */
+/** A shard's possible owners; never empty. */
 export interface OwnerChoice {
   readonly previous: string;
   readonly candidates: readonly string[];
@@ -30,8 +30,8 @@ class Owners {
   }
 
   /**
-   * Who shares shards with another owns all of them, as far as that is its part: copies of what is written then go to half as many
-   * nodes, in larger pieces.
+   * Of two members that share shards, one owns all of them, up to its share. Writes are then replicated to half as
+   * many nodes, in larger batches.
    */
   #assign(): void {
     const open = [...this.owners.keys()].filter((shard) => this.owners[shard] === '');
@@ -83,7 +83,10 @@ class Owners {
     return donors.some((donor) => this.#pass(donor, (end) => end === member));
   }
 
-  /** One shard less for `from`, one more for whoever `isEnd`; between them every member gives what it gets. */
+  /**
+   * Moves one shard's worth of load from `from` to a member for which `isEnd` holds. Each member in between passes
+   * one shard on.
+   */
   #pass(from: string, isEnd: (member: string) => boolean): boolean {
     const chain = shortestChain(from, isEnd, (member) => this.#heirs(member).keys());
     if (chain === undefined) return false;
@@ -95,7 +98,7 @@ class Owners {
     return true;
   }
 
-  /** Who could own a shard of the member's, and which. */
+  /** The members that could own one of this member's shards, with that shard. */
   #heirs(member: string): ReadonlyMap<string, number> {
     const heirs = new Map<string, number>();
     for (const [shard, { candidates }] of this.#choices.entries()) {

@@ -6,7 +6,7 @@ import { computeTable, type RingMember } from './table.ts';
 
 const present = (...ids: string[]): RingMember[] => ids.map((id) => ({ id, zone: '', standing: 'present' }));
 
-test('a side takes over what it can not reach, and nothing of its own moves', () => {
+test('a side of a partition takes over the unreachable shards, and keeps its own', () => {
   const committed = computeTable(emptyTable(128), present('a', 'b', 'c', 'd', 'e'), 1);
   const table = provisionalTable(committed, ['d', 'b']);
   assert.deepEqual(provisionalTable(committed, ['b', 'd']), table, 'each member computes the same');
@@ -23,7 +23,7 @@ test('a side takes over what it can not reach, and nothing of its own moves', ()
   assert.equal(table.version, committed.version);
 });
 
-test('who has data of a shard takes it over', () => {
+test('a node with data of a shard takes it over', () => {
   const committed = { version: 3, shards: [singleEntry('a', 2, ['c']), singleEntry('a', 1)] };
   const table = provisionalTable(committed, ['b', 'c']);
   assert.deepEqual(table.shards[0], { ...singleEntry('c', 2, ['a']), standIn: 2 });
@@ -38,7 +38,7 @@ test('with nobody to take over the table stays', () => {
   assert.equal(provisionalTable(committed, []), committed);
 });
 
-test('those in sync on a side go on together, and who is away may have more', () => {
+test('the in-sync replicas on one side continue together, and unreachable ones may have more data', () => {
   const entry = { owner: 'a', epoch: 2, replicas: ['a', 'b', 'c'], inSync: ['a', 'b', 'c'], holders: ['d'] };
   const sideOf = (...side: string[]) => provisionalTable({ version: 3, shards: [entry] }, side).shards[0];
   assert.equal(sideOf('a', 'b', 'c'), entry);
@@ -56,7 +56,7 @@ test('those in sync on a side go on together, and who is away may have more', ()
   assert.deepEqual(sideOf('d'), { ...singleEntry('d', 2, ['a', 'b', 'c']), standIn: 4 });
 });
 
-test('each side of a split stores under epochs of its own, below those of the owner that the group has named', () => {
+test('each side of a partition stores under its own epochs, below those of the committed owner', () => {
   const entry = { ...singleEntry('b', 2), replicas: ['a', 'b', 'c'], inSync: ['a', 'b', 'c'] };
   const committed = { version: 3, shards: [entry, singleEntry('d', 1)] };
   const epochOf = (...side: string[]): number =>

@@ -1,16 +1,17 @@
 /**
- * What one side of a split, or the survivor of two, goes by while there is no majority that could commit a table: what its own
- * members own stays theirs, and the rest is theirs for the time being. Every member of the side computes the same. Once
- * there is a majority the committed table holds again, and what was written meanwhile is handed over.
+ * The table that one side of a partition, or the survivor of two nodes, uses without a quorum. The side's members
+ * keep their shards and temporarily own the rest. Every member of the side computes the same table. Once there is a
+ * quorum, the committed table applies again and the writes made meanwhile are handed off.
  */
 import { preferenceOrders } from './preference.ts';
 import type { ShardEntry, ShardTable } from './shard_table.ts';
 
 /**
- * The committed table as far as `reachable` members can go by it. Of those in sync the ones that are there go on, and one of them
- * owns the shard when its owner is away; a shard without any goes to a holder, else to the next in its order of preference
- * that has room. The others in sync are holders: they may store without this side. Version and epochs are the committed
- * ones, so that whatever is committed next outranks what is written now; and who takes over stores under epochs of its own.
+ * The committed table, restricted to the `reachable` members. The reachable in-sync replicas continue, and one of
+ * them owns the shard if its owner is unreachable. A shard without any goes to a node with a pending handoff, or else
+ * to the next in its preference order with spare capacity. Unreachable in-sync replicas get a pending handoff,
+ * because they may store without this side. Version and epochs stay as committed, so that the next committed table
+ * outranks these writes; a stand-in owner stores under its own sample epochs.
  */
 export function provisionalTable(committed: ShardTable, reachable: readonly string[]): ShardTable {
   const members = [...new Set(reachable)].sort();
@@ -34,7 +35,10 @@ export function provisionalTable(committed: ShardTable, reachable: readonly stri
   return { ...committed, shards };
 }
 
-/** All sides that know the same table give a node the same number. It names all nodes but those that have just come. */
+/**
+ * All sides with the same table give a node the same number. The table names all nodes except those that have just
+ * joined.
+ */
 function numbersOf({ shards }: ShardTable): ReadonlyMap<string, number> {
   const nodes = new Set(
     shards.flatMap(({ replicas, inSync, holders }) => [...replicas, ...inSync, ...holders]),

@@ -1,8 +1,8 @@
 /**
- * Which members are to have each shard. Consistent hashing with bounded loads (Mirrokni, Thorup, Zadimoghaddam 2017) in
- * an incremental form: what is well placed stays, what a lost member had goes to the next in the shard's preference order,
- * a member that has nothing yet pulls its share, and nobody has more than ceil(1.1 × its fair share). Among those that have room for a
- * shard one that is on no side with its other replicas comes first (sides.ts), whatever the order of preference says.
+ * Chooses each shard's replicas by consistent hashing with bounded loads (Mirrokni, Thorup, Zadimoghaddam 2017),
+ * incrementally. Well-placed replicas stay, a lost member's go to the next in the shard's preference order, a new
+ * member pulls its share, and no member has more than ceil(1.1 × its fair share). Among members with spare capacity,
+ * one that shares no replica group with the shard's other replicas comes first, regardless of preference.
  */
 import { assert } from '../../base/index.ts';
 import { compareBytes } from '../../model/index.ts';
@@ -22,7 +22,7 @@ export interface ShardNeed {
 }
 
 export interface RingMembers {
-  /** Who may be given shards. */
+  /** The members that may be given shards. */
   readonly present: readonly string[];
   /** Zone by id, also of members that may only keep what they have. */
   readonly zoneOf: ReadonlyMap<string, string>;
@@ -120,7 +120,7 @@ class ReplicaSets {
     return inZone < this.#perZone;
   }
 
-  /** How many replicas of the shard, but for `inPlaceOf`, are on one side with the member. */
+  /** How many replicas of the shard, except `inPlaceOf`, are in the member's replica group. */
   #companions(shard: number, member: string, inPlaceOf?: string): number {
     let count = 0;
     for (const other of this.#set(shard))
@@ -176,8 +176,8 @@ class ReplicaSets {
   }
 
   /**
-   * A member without replicas takes those it has data of, then the best-preferred of the most loaded. Whoever stood in for
-   * it keeps as many: left without any, it would take them back next time, and so for ever.
+   * A member without replicas takes those that it has data of, then its most preferred ones from the most loaded
+   * members. A member that stood in for it keeps as many; left with none, it would take them back next time, forever.
    */
   giveShare(newcomer: string): void {
     for (const shard of this.#heldBy(newcomer)) {
@@ -215,7 +215,10 @@ class ReplicaSets {
     return false;
   }
 
-  /** Of the shards that `from` can give to `to` one that has no other replica on its side then, and prefers it most. */
+  /**
+   * Of the shards that `from` can give to `to`, one with no other replica in the same replica group, and that prefers
+   * `to` most.
+   */
   #shardToGive(from: string, to: string): number | undefined {
     const shards = [...this.replicas.keys()].filter(
       (shard) => this.#set(shard).includes(from) && this.#canGive(shard, from, to),
@@ -226,7 +229,10 @@ class ReplicaSets {
     );
   }
 
-  /** Where a new replica is on one side with another of its shard, it goes elsewhere or changes places with one that is new, too. */
+  /**
+   * A new replica that shares a replica group with another replica of its shard moves elsewhere, or swaps with
+   * another new replica.
+   */
   useSides(): void {
     for (const shard of this.replicas.keys()) {
       for (const member of this.#set(shard)) {
@@ -263,7 +269,7 @@ class ReplicaSets {
     }
   }
 
-  /** How many replicas more are on one side with another of the shard when `to` has it in place of `from`. */
+  /** How many more of the shard's replicas share a replica group if `to` replaces `from`. */
   #crowding(shard: number, from: string, to: string): number {
     return this.#companions(shard, to, from) - this.#companions(shard, from);
   }

@@ -1,9 +1,9 @@
-/** Who has which shard: the vocabulary of the table that the control group commits. */
+/** The shard table, which the Raft group commits. */
 import type { Placement } from './placement.ts';
 
 /**
- * All that was acknowledged of a shard is in each of `inSync`, but for what is still with `holders`. `replicas` is who is
- * to have it from now on.
+ * Every acknowledged write of a shard is on each node of `inSync`, except for data still pending on `holders`.
+ * `replicas` is the target placement.
  */
 export interface ShardEntry {
   /** Node id; empty while nobody has ever owned the shard. */
@@ -17,18 +17,18 @@ export interface ShardEntry {
   /** Former owners, or replicas of one, with data that those in sync may lack. */
   readonly holders: readonly string[];
   /**
-   * Version of the table in which last a node ceased, under this owner, to be a replica or in sync; absent when none did.
-   * Asking for a node to join is void from then on when it went by an older table.
+   * The table version in which a node last ceased to be a replica or in sync under this owner; absent if none did. A
+   * join that is based on an older table has no effect.
    */
   readonly lastLeave?: number;
   /**
-   * Of an owner that no majority has named: its number, which no other node that may own the shard in this epoch has. Absent in
+   * Set for a stand-in owner without a quorum: a number that no other possible owner in this epoch has. Absent in
    * committed tables.
    */
   readonly standIn?: number;
 }
 
-/** Committed by the control group's leader; the higher version wins. The index is the shard. */
+/** Committed by the Raft leader; the higher version wins. `shards` is indexed by shard number. */
 export interface ShardTable {
   readonly version: number;
   readonly shards: readonly ShardEntry[];
@@ -36,13 +36,14 @@ export interface ShardTable {
   readonly placement?: Placement;
 }
 
-/** Epochs of samples from one ownership to the next: the last is the owner's, all others are for who stands in for it. */
+/** Sample epochs per ownership: the last is the owner's, the others are for its stand-ins. */
 const epochsPerOwnership = 4_096;
 const epochMax = 0xffff_ffff;
 
 /**
- * The epoch under which an owner stores samples. For one (series, time) the highest stands: that of a later ownership, of the
- * owner that the group has named, or else of the stand-in with the higher number; so the nodes agree in whatever order they hear of them.
+ * The epoch under which an owner stores samples. For one series and timestamp the highest wins: a later ownership,
+ * then the committed owner, then the stand-in with the higher number. So replicas agree in whatever order they
+ * receive the samples.
  */
 export function sampleEpoch({ epoch, standIn = epochsPerOwnership - 1 }: ShardEntry): number {
   return Math.min(epoch * epochsPerOwnership + standIn, epochMax);

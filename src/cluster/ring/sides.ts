@@ -1,11 +1,10 @@
 /**
- * Members are divided into as many sides as each shard has copies, and a shard is to have one of them on each side. So the members of
- * one side have everything, and who looks at all shards asks no others: half of the nodes with two copies, where any pairs would make it all but
- * one. Two that are lost together have shards in common only when they are of different sides. Cidon et al., "Copysets: Reducing the
- * Frequency of Data Loss in Cloud Storage" (2013), have few sets of replicas for that reason.
- *
- * Nothing is kept of the sides: they follow from who shares shards with whom. Members that are left over when all sides have as many
- * belong to none, and may share shards with everybody.
+ * Members are divided into as many replica groups as each shard has replicas, and a shard should have one replica in
+ * each group. One group then has all the data, so a query over all shards needs no other nodes: half of them with two
+ * replicas, where arbitrary pairs would need all but one. Two nodes that fail together share shards only if they are
+ * in different groups. Cidon et al., "Copysets: Reducing the Frequency of Data Loss in Cloud Storage" (2013), limit
+ * the sets of replicas for that reason. The groups are not stored: they follow from which members share shards.
+ * Members left over when all groups are equally large belong to none, and may share shards with any member.
  */
 
 const noSide = -1;
@@ -16,10 +15,13 @@ export class Sides {
   readonly #sides: number;
   /** Shards that two members share, by the places of both. */
   readonly #shared: Uint32Array;
-  /** Shards that a member shares with those of a side, by its place and the side: one that is on two of them counts twice. */
+  /**
+   * Shards that a member shares with a replica group, by member index and group. A shard on two of the group's
+   * members counts twice.
+   */
   readonly #sharedWith: Uint32Array;
 
-  /** `members` in an order by which those that can't share shards are next to each other; `sets` has who has each shard. */
+  /** `members` are ordered so that those that cannot share shards are adjacent; `sets` has each shard's replicas. */
   constructor(members: readonly string[], sets: readonly (readonly string[])[], copies: number) {
     const count = members.length;
     this.#sides = copies;
@@ -33,11 +35,11 @@ export class Sides {
       for (const a of places) for (const b of places) if (a !== b) add(this.#shared, a * count + b, 1);
     }
     for (let member = 0; member < count; member++) this.#count(member, 1);
-    // Each exchange leaves fewer shards that have two replicas on one side, so that this ends.
+    // Each exchange reduces the shards with two replicas in one group, so this terminates.
     while (this.#exchange());
   }
 
-  /** Whether both are on one side, and so should share no shard. */
+  /** Whether both are in one replica group, and so should share no shard. */
   areOnOne(a: string, b: string): boolean {
     const side = this.#sideOf(a);
     return side !== noSide && side === this.#sideOf(b);
@@ -48,7 +50,7 @@ export class Sides {
     return place === undefined ? noSide : (this.#side[place] as number);
   }
 
-  /** Adds what others share with `member` to, or takes it from, what they share with its side. */
+  /** Adds or subtracts the shards that others share with `member` in their counts for its replica group. */
   #count(member: number, sign: 1 | -1): void {
     const side = this.#side[member] as number;
     if (side === noSide) return;
@@ -59,7 +61,10 @@ export class Sides {
     }
   }
 
-  /** Members of different sides change places where fewer shards then have two replicas on one side. Gives whether any did. */
+  /**
+   * Swaps members of different groups where that leaves fewer shards with two replicas in one group. Returns whether
+   * any were swapped.
+   */
   #exchange(): boolean {
     const side = this.#side;
     let isBetter = false;
@@ -81,7 +86,7 @@ export class Sides {
     return isBetter;
   }
 
-  /** Shards that `member` shares with those of a side without `other`. */
+  /** Shards that `member` shares with a replica group, not counting `other`. */
   #sharedBeside(member: number, side: number, other: number): number {
     if (side === noSide) return 0;
     const all = this.#sharedWith[member * this.#sides + side] as number;

@@ -13,13 +13,13 @@ const entry: ShardEntry = {
 const joins = (nodeId: string, version: number) => ({ nodeId, isInSync: true, epoch: 3, version });
 const leaves = (nodeId: string, version: number) => ({ nodeId, isInSync: false, epoch: 3, version });
 
-test('a replica leaves those in sync and joins again', () => {
+test('a replica leaves the in-sync set and joins again', () => {
   const without = changeSync(entry, leaves('b', 10), 11);
   assert.deepEqual(without, { ...entry, inSync: ['a'], lastLeave: 11 });
   assert.deepEqual(changeSync(without, joins('b', 11), 12), { ...without, inSync: ['a', 'b'] });
 });
 
-test('a joining that was asked for before the last leave is void, whoever left', () => {
+test('a join that was requested before the last leave has no effect, whichever replica left', () => {
   const joined = changeSync(entry, joins('c', 10), 11);
   assert.deepEqual(joined.inSync, ['a', 'b', 'c']);
   const without = changeSync(joined, leaves('c', 11), 12);
@@ -27,14 +27,14 @@ test('a joining that was asked for before the last leave is void, whoever left',
   assert.equal(changeSync(without, joins('c', 11), 13), without);
 });
 
-test('who leaves before it has joined does not join afterwards', () => {
+test('a replica that leaves while its join is in flight does not join afterwards', () => {
   const without = changeSync(entry, leaves('c', 10), 11);
   assert.deepEqual(without, { ...entry, lastLeave: 11 });
   assert.equal(changeSync(without, joins('c', 10), 12), without);
   assert.equal(changeSync(without, leaves('c', 10), 12), without, 'said twice');
 });
 
-test('void: of another epoch, of the owner, of no replica, of whoever has data to hand over', () => {
+test('a change has no effect in another epoch, on the owner, on a non-replica, or on a node with a pending handoff', () => {
   for (const void_ of [
     { ...joins('c', 10), epoch: 2 },
     { ...leaves('b', 10), epoch: 4 },
@@ -66,7 +66,7 @@ test('a table that drops a replica outdates what was asked for before it, within
   });
 });
 
-test('a shard is read at its owner, or another in sync, and at all holders', () => {
+test('a shard is read from its owner or another in-sync replica, and from every node with a pending handoff', () => {
   const read = (from: ShardEntry, ...live: string[]) => readersOf(from, (id) => live.includes(id));
   assert.deepEqual(read(entry, 'a', 'b'), { readers: ['a'], missing: [] });
   assert.deepEqual(read(entry, 'b', 'c'), { readers: ['b'], missing: [] });
@@ -77,7 +77,7 @@ test('a shard is read at its owner, or another in sync, and at all holders', () 
   assert.deepEqual(read(orphan, 'd'), { readers: ['d'], missing: [] });
 });
 
-test('who lost its disk is relied on no more, and what was under way with it is void', () => {
+test('a node that lost its disk leaves the in-sync set, and its changes in flight have no effect', () => {
   const held = { ...entry, holders: ['d'] };
   assert.deepEqual(withoutDisk(held, 'b'), { ...held, epoch: 4, replicas: ['a', 'c'], inSync: ['a'] });
   const moved = { owner: 'b', epoch: 4, replicas: ['b', 'c'], inSync: ['b'], holders: ['d'] };
@@ -93,7 +93,7 @@ test('who lost its disk is relied on no more, and what was under way with it is 
   assert.deepEqual(withoutDisk({ ...alone, replicas: ['a'], holders: [] }, 'a'), nobody);
 });
 
-test('who lost power is a holder; when nobody else is in sync, the other replicas are', () => {
+test('a node that lost power gets a pending handoff; if it was the last in sync, the other replicas do', () => {
   assert.deepEqual(withoutPower(entry, 'b'), { ...entry, epoch: 4, inSync: ['a'], holders: ['b'] });
   const moved = { owner: 'b', epoch: 4, replicas: ['b', 'a', 'c'], inSync: ['b'], holders: ['a'] };
   assert.deepEqual(withoutPower(entry, 'a'), moved);

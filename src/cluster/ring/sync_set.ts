@@ -1,24 +1,23 @@
 /**
- * Who of a shard's replicas is in sync, and how that changes between two computed tables: an owner takes out whoever does not
- * answer before it acknowledges without that node, and has it back when it is level.
+ * Changes of a shard's in-sync set between two computed tables. An owner removes an unresponsive replica before it
+ * acknowledges writes without it, and adds it again once it has caught up.
  */
 import type { ShardEntry } from './shard_table.ts';
 
 export interface SyncChange {
   readonly nodeId: string;
   readonly isInSync: boolean;
-  /** Of the ownership in which it was asked for. */
+  /** The epoch in which the change was requested. */
   readonly epoch: number;
-  /** Of the table that whoever asks went by. */
+  /** The version of the requester's table. */
   readonly version: number;
 }
 
 /**
- * The entry after the change, in the table that gets `version`; the same entry when the change is void.
- *
- * A node joins when it is a replica, has nothing left to hand over, and nobody has left since the table that the change
- * names: a command may arrive late, when the node has left again and missed something. A node that is not in sync leaves,
- * too: its joining may still be under way, and is void from then on. The owner stays, and with it the last in sync.
+ * The entry after the change, for table `version`; the same entry if the change has no effect. A node joins if it is
+ * a replica, has no pending handoff, and no replica has left since the table that the change names, because a delayed
+ * command may arrive after the node has left again and missed writes. A node that is not in sync can leave too, which
+ * cancels a join in flight. The owner never leaves, so the set is never empty.
  */
 export function changeSync(entry: ShardEntry, change: SyncChange, version: number): ShardEntry {
   const { nodeId, isInSync, epoch } = change;
@@ -46,9 +45,9 @@ export function withLastLeave(before: ShardEntry | undefined, next: ShardEntry, 
 }
 
 /**
- * The entry after a node has lost its disk: the next in sync owns the shard. When it was the last, whoever else was to have a copy
- * may have most of it, and is a holder from then on; one of the holders owns the shard. With none it is as if nobody had ever
- * owned it. Where the node was a replica the epoch grows, so that whatever was under way with it is void.
+ * The entry after a node has lost its disk: the next in-sync replica owns the shard. If there is none, the other
+ * replicas may have most of the data, so they get pending handoffs and one of those nodes owns the shard. Without
+ * any, the shard is unowned. If the node was a replica, the epoch grows, which cancels its changes in flight.
  */
 export function withoutDisk(entry: ShardEntry, nodeId: string): ShardEntry {
   const without = (nodes: readonly string[]): string[] => nodes.filter((id) => id !== nodeId);
@@ -72,9 +71,10 @@ export function withoutDisk(entry: ShardEntry, nodeId: string): ShardEntry {
 }
 
 /**
- * The entry after a node has lost power, and with it what it had not synced: it is in sync no more, unless it is the last. It is a
- * holder then, since the others may have lost theirs at the same moment, and other writes. Where it is the last, the other replicas are
- * holders: they may have left only just. The epoch grows as in `withoutDisk`.
+ * The entry after a node has lost unsynced writes in a power failure. Unless it is the last in sync, it leaves the
+ * in-sync set and gets a pending handoff, since the others may have lost different writes at the same moment. If it
+ * is the last, the other replicas get pending handoffs, since they may have left only just before. The epoch grows as
+ * in `withoutDisk`.
  */
 export function withoutPower(entry: ShardEntry, nodeId: string): ShardEntry {
   const wasInSync = entry.inSync.includes(nodeId);
@@ -97,9 +97,10 @@ export function withoutPower(entry: ShardEntry, nodeId: string): ShardEntry {
 }
 
 /**
- * The nodes that together have all that was acknowledged of a shard, best first: `preferred`, if it is in sync, or the owner, or else
- * another in sync, then all holders. `missing` are those who can't be asked and without whom it may not be complete; when nobody in sync can be,
- * the owner stands for them. `isLive` says who can be asked.
+ * The nodes that together have every acknowledged write of a shard, best first: `preferred` if it is in sync, or the
+ * owner, or another in-sync replica; then all nodes with a pending handoff. `missing` are the unreachable nodes
+ * without which the result may be incomplete; the owner stands for an unreachable in-sync set. `isLive` says which
+ * nodes are reachable.
  */
 export function readersOf(
   { owner, inSync, holders }: ShardEntry,

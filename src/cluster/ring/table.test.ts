@@ -159,7 +159,7 @@ function readersFrom(first: string, { shards }: ShardTable): readonly string[] {
   }
 }
 
-test('with n copies hardly more than an nth of the members have every shard between them', () => {
+test('with n replicas, hardly more than an nth of the members have every shard between them', () => {
   for (const copies of [2, 3]) {
     const histories = [[6], [12], [3, 6], [1, 6], [6, 12], [12, 6], [6, 5, 6], [3, 4, 5, 6, 7, 8]];
     for (const history of histories) {
@@ -178,7 +178,7 @@ test('with n copies hardly more than an nth of the members have every shard betw
   }
 });
 
-test('of a new cluster of three nodes each sends copies to one other', () => {
+test('in a new cluster of three nodes, each replicates to one other', () => {
   const ways = born(ring(3), 2).shards.map(
     ({ owner, replicas }) => `${owner} ${replicas.filter((id) => id !== owner)}`,
   );
@@ -251,7 +251,7 @@ test('a node that is lost is replaced, only where it had replicas', () => {
   assertBalanced(settled(after, without, 2), without, 2);
 });
 
-test('where nobody in sync is left another takes over at once, and those who are away hold the data', () => {
+test('with no in-sync replica left another node takes over at once, and the unreachable ones get pending handoffs', () => {
   const before = born(ring(4), 2);
   const gone = before.shards[0]?.replicas.toSorted() ?? [];
   const away = ring(4, Object.fromEntries(gone.map((id) => [id, 'expected'])));
@@ -340,7 +340,7 @@ const histories = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 
-test('whatever happens, what was acknowledged is where the table says, and it comes to rest', () => {
+test('after any changes, the table lists the nodes with the acknowledged writes, and stops changing', () => {
   const settings = fc.record({
     shards: fc.integer({ min: 1, max: 32 }),
     copies: fc.integer({ min: 1, max: 3 }),
@@ -405,7 +405,7 @@ function assertSound(
     assert.ok(replicas.length >= Math.min(copies, present) && replicas.length <= copies + 1);
     assert.ok(!holders.some((id) => inSync.includes(id)));
     assert.equal(epoch, (had?.epoch ?? 0) + (owner === had?.owner ? 0 : 1));
-    // Either somebody who had everything is still in sync, or all who had it are remembered.
+    // Either a node with all the data is still in sync, or all nodes that had it are still listed.
     const goesOn = had?.inSync.some((id) => inSync.includes(id)) === true;
     const needed = [...(goesOn ? [] : (had?.inSync ?? [])), ...(had?.holders ?? [])];
     for (const id of needed) assert.ok(inSync.includes(id) || holders.includes(id), `${id} is forgotten`);

@@ -1,14 +1,12 @@
-/** How the next shard table follows from the last: who has what, who owns it, and whose data is still needed. */
+/** Computes the next shard table from the previous one: replicas, owners and pending handoffs. */
 import { assert } from '../../base/index.ts';
 import { chooseOwners, type OwnerChoice } from './owners.ts';
 import { placeReplicas, type ShardNeed } from './replica_sets.ts';
 import type { ShardEntry, ShardTable } from './shard_table.ts';
 
 /**
- * - `present`: may have shards.
- * - `leaving`: is there, and gives its shards away.
- * - `expected`: is away, and keeps its place among the replicas until it is back. It owns nothing.
- * - `lost`: is away and replaced. It may still come back with data.
+ * `present`: may have shards. `leaving`: is up, and gives its shards away. `expected`: is down, keeps its replicas
+ * until it is back, and owns nothing. `lost`: is down and replaced, but may still return with data.
  */
 export type Standing = 'present' | 'leaving' | 'expected' | 'lost';
 
@@ -22,11 +20,10 @@ export interface RingMember {
 }
 
 /**
- * The table that follows `previous` for these members, with `copies` replicas of each shard where there are as many
- * members. Nodes that are no members have no data that anybody waits for. Returns `previous` itself when nothing changes.
- *
- * With several copies a shard moves only to whoever has caught up. With one there is nobody to catch up: ownership moves
- * at once, and the former owner is a holder until it has handed its data over.
+ * The table that follows `previous` for these members, with `copies` replicas of each shard given enough members.
+ * Nobody waits for the data of non-members. Returns `previous` itself if nothing changes. With several replicas,
+ * ownership moves only to a replica that has caught up. With one, ownership moves at once, and the former owner has a
+ * pending handoff until it has sent its data.
  */
 export function computeTable(
   previous: ShardTable,
@@ -85,7 +82,7 @@ class ShardChange implements ShardNeed {
   readonly #entry: ShardEntry;
   readonly #ring: Ring;
   readonly #copies: number;
-  /** Who is there of those that have all that was acknowledged. */
+  /** The live nodes that have every acknowledged write. */
   readonly #survivors: readonly string[];
 
   constructor(entry: ShardEntry, ring: Ring, copies: number) {
@@ -102,7 +99,7 @@ class ShardChange implements ShardNeed {
     const present = this.#entry.replicas.filter((id) => this.#ring.is(id, 'present'));
     // A former replica may be the last that has everything.
     if (!present.some(survives)) present.unshift(...this.#presentSurvivors().slice(0, 1));
-    // With none that has everything there is nothing that could wait for those who are away.
+    // Without a complete replica, there is no reason to wait for replicas that are down.
     const expected = this.#entry.replicas.filter((id) => this.#ring.is(id, 'expected'));
     return [...present, ...(this.#survivors.length > 0 ? expected : [])];
   }
@@ -116,7 +113,7 @@ class ShardChange implements ShardNeed {
     return replicas.some((other) => other !== member && this.#presentSurvivors().includes(other));
   }
 
-  /** Whether one that has everything goes on having the shard, so that no data is with former replicas alone. */
+  /** Whether a complete replica keeps the shard, so that no data is on former replicas alone. */
   #goesOn(replicas: readonly string[]): boolean {
     const heirs = this.#survivors;
     return this.#copies === 1 ? heirs.some((id) => replicas.includes(id)) : heirs.length > 0;
@@ -127,7 +124,7 @@ class ShardChange implements ShardNeed {
     const present = replicas.filter((id) => this.#ring.is(id, 'present'));
     if (this.#goesOn(replicas)) {
       const caughtUp = present.filter((id) => this.#survivors.includes(id));
-      // Nobody has caught up yet: whoever leaves goes on until then.
+      // No replica has caught up yet, so the leaving owner continues until one has.
       return { previous, candidates: caughtUp.length > 0 ? caughtUp : this.#survivors };
     }
     const stale = present.filter((id) => before.includes(id));
@@ -157,7 +154,7 @@ class ShardChange implements ShardNeed {
     return isSame ? entry : next;
   }
 
-  /** Former replicas stay in sync until all new ones are: a move leaves no fewer copies than there were. */
+  /** Former replicas stay in sync until all new ones are, so that a move never reduces the number of replicas. */
   #inSync(replicas: readonly string[], owner: string): readonly string[] {
     if (this.#entry.owner === '') return replicas;
     if (!this.#goesOn(replicas)) return [owner];

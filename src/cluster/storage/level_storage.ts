@@ -1,7 +1,7 @@
 /**
- * The control group's disk: one small store with the term, the snapshot, the entries by index and the birth
- * record. Every `persist` is one synced batch, so that it is there whole or not at all. It says where the log ends: what lies
- * beyond was cut short and never answered for, and what is missing or damaged before was lost.
+ * The Raft store: the term, the snapshot, the entries by index and the bootstrap record. Every `persist` is one
+ * atomic, synced batch. The store records where the log ends: entries beyond that were never acknowledged, and
+ * entries missing or damaged before it were lost.
  */
 
 import { ClassicLevel } from 'classic-level';
@@ -39,8 +39,9 @@ export interface SalvagedRaft {
 }
 
 /**
- * What a node has to remember until the control group knows it. `freshDisk`: whatever the shard table says that this node has
- * was on another disk. `lostPower`: the last of it may be gone. `unlistedData`: samples were stored here without a majority.
+ * Flags that a node keeps until the Raft group has recorded them. `freshDisk`: the data that the shard table lists
+ * for this node was on another disk. `lostPower`: the latest writes may be gone. `unlistedData`: samples were stored
+ * here without a quorum.
  */
 export type Note = 'freshDisk' | 'lostPower' | 'unlistedData';
 
@@ -80,7 +81,7 @@ export class LevelStorage implements ClusterStorage {
     }
   }
 
-  /** Rejects with ClusterFormatError when something is damaged that this node may have answered for. */
+  /** Rejects with ClusterFormatError if a record that this node may have acknowledged is damaged. */
   async load(): Promise<StoredRaft> {
     const hardState = await this.#store.get(hardStateKey);
     const snapshotBytes = await this.#store.get(snapshotKey);

@@ -163,7 +163,7 @@ test('a ping may leave open whom it expects', () => {
   assert.deepEqual(arrived.body, { kind: 'ping', sequence: 1, target: '' });
 });
 
-test('what no node of ours would send is refused by a coded error', () => {
+test('malformed messages are refused with a coded error', () => {
   const hostile = [
     () => packetFromWire(create(GossipPacketSchema, { from: '../etc' })),
     () => packetFromWire(create(GossipPacketSchema, { from: 'a', fromAddress: 'x'.repeat(10_000) })),

@@ -1,4 +1,4 @@
-/** Membership packets between their wire form and the vocabulary of gossip; nothing out of bounds gets in. */
+/** Encodes and decodes gossip packets, and checks their bounds. */
 import { create } from '@bufbuild/protobuf';
 import {
   GossipPacketSchema,
@@ -82,12 +82,12 @@ export function packetToWire({ from, fromAddress, body, updates }: GossipPacket)
   });
 }
 
-/** The answer to a packet: what the receiver wants to say back at once. */
+/** The immediate reply to a packet. */
 export function responseToWire(packet: GossipPacket | undefined): GossipResponse {
   return create(GossipResponseSchema, packet === undefined ? {} : { packet: packetToWire(packet) });
 }
 
-/** Throws ClusterFormatError for what no node of ours would send. */
+/** Throws ClusterFormatError for a malformed packet. */
 export function packetFromWire(wire: WirePacket): GossipPacket {
   const { from, fromAddress } = wire;
   checkId(from);

@@ -1,4 +1,4 @@
-/** The control group's messages between their wire form and the vocabulary of raft. */
+/** Encodes and decodes Raft and bootstrap messages. */
 import { create } from '@bufbuild/protobuf';
 import {
   BirthMessageSchema,
@@ -78,7 +78,7 @@ export function raftToWire(
   });
 }
 
-/** What is said back to the sender of a batch, in the same group. */
+/** The replies to the sender of a batch. */
 export function raftAnswerToWire(
   messages: readonly RaftMessage[],
   unlistedIncarnation: number,

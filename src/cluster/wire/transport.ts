@@ -1,4 +1,4 @@
-/** All that a node's part in the cluster needs of the network: gRPC, or the simulator's. */
+/** The cluster module's network interface: gRPC, or the simulator's. */
 
 import type { Clock, Logger } from '../../base/index.ts';
 import type { Calls, NodeHandlers } from '../../rpc/index.ts';

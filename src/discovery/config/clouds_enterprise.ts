@@ -1,4 +1,4 @@
-// Sections of discovery in the clouds with accounts of many layers: Azure, Google, OpenStack, Oracle.
+// Discovery sections for Azure, Google Cloud, OpenStack and Oracle Cloud.
 import {
   decode,
   type HttpClientConfig,

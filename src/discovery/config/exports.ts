@@ -1,4 +1,4 @@
-// What the discovery sections offer; one line of the room's index takes it all.
+// The exports of the discovery sections, which the module's index re-exports.
 export { addressProblem, type DnsSdConfig, type HttpSdConfig, staticGroups } from './basic.ts';
 export type { AwsSdConfig, AwsServiceSdConfig, Ec2SdConfig, LightsailSdConfig } from './clouds_aws.ts';
 export type { AzureSdConfig, GceSdConfig, OciSdConfig, OpenstackSdConfig } from './clouds_enterprise.ts';

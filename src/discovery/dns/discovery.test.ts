@@ -119,7 +119,7 @@ test('the search list is tried in the order that the number of dots asks for', a
   assert.deepEqual(asked('full'), ['full.']);
 });
 
-test('a name that does not exist has no targets; one that is not known keeps those it had', async (context) => {
+test('a name that does not exist has no targets; a failed lookup keeps the previous ones', async (context) => {
   const good: Zone = ({ name }) => ({ records: [v4(1, 1, 1, name.startsWith('a') ? 1 : 2)] });
   const { server, running } = await start(context, { names: ['a', 'b'] }, good);
   const addresses = async (): Promise<unknown[]> =>

@@ -1,7 +1,6 @@
 /**
- * A name looked up under every full name that it may stand for, at every server, with an answer that can be trusted: a
- * name is only said not to exist when a server said so of all of its full names. A server that fails says nothing about
- * the name, and then what was known before must stay.
+ * Looks up a name with every search domain and at every server. A name counts as nonexistent only if a server said so
+ * for each of its full names. After a server failure, the previous result must stay.
  */
 import { errorText, type Logger } from '../../base/index.ts';
 import { candidateNames, type ResolverConfig } from '../../http/index.ts';
@@ -34,7 +33,7 @@ export async function lookUp(
   );
 }
 
-/** The first answer that says something about the name: that it exists, or that it does not. */
+/** The first response that says whether the name exists. */
 async function askAnyServer(
   name: string,
   type: RecordType,

@@ -9,7 +9,7 @@ import { pause } from '../waiting.ts';
 import { ownNamespace } from './client.ts';
 import { NamespaceGroups } from './namespace_groups.ts';
 
-/** Building groups yields to gossip and Raft after this long. */
+/** Most responses equal the previous one, and a long list takes a while to parse. */
 const sliceMs = 10;
 const retryMs = 5_000;
 

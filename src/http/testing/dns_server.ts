@@ -25,13 +25,13 @@ export interface Reply {
   readonly raw?: (query: Buffer) => Buffer;
 }
 
-/** Undefined: no answer at all. */
+/** Undefined: the server does not respond. */
 export type Zone = (question: Question) => Reply | undefined;
 
 export interface DnsTestServer {
   readonly port: number;
   readonly questions: readonly Question[];
-  /** What is answered from now on. */
+  /** The zone that is served from now on. */
   zone: Zone;
   close(): Promise<void>;
 }

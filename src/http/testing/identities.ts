@@ -1,4 +1,4 @@
-/** Two self-signed certificates for 127.0.0.1 and target.test with their keys, for tests alone: they prove nothing. */
+/** Two self-signed certificates for 127.0.0.1 and target.test with their keys, for tests only. */
 interface TestIdentity {
   readonly cert: string;
   readonly key: string;

@@ -1,9 +1,9 @@
 /**
- * A histogram as bytes, for log records and answers between nodes; the format that holds it carries the version. In
- * order: flags, schema, count, sum; for exponential ones zero threshold and zero count, for ones of custom buckets the zero
- * count where it is not 0, as after a division by 0; the positive side; the negative side or the custom bounds. A side is its spans, then its counts as 64-bit floats.
- *
- * flags:  bit 0 integer · bit 1 stale · bits 2-3 counter reset hint · bit 4 custom buckets with a zero count
+ * A histogram as bytes, for WAL records and responses between nodes; the enclosing format carries the version. In
+ * order: flags, schema, count, sum; for exponential ones zero threshold and zero count, for custom buckets the zero
+ * count if it is not 0, as after a division by 0; the positive side; the negative side or the custom bounds. A side
+ * is its spans, then its counts as 64-bit floats. Flags: bit 0 integer · bit 1 stale · bits 2-3 counter reset hint ·
+ * bit 4 custom buckets with a zero count
  */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/index.ts';
 import { isCustomSchema } from './bounds.ts';

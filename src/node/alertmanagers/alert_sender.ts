@@ -1,6 +1,6 @@
 /**
- * Alerts on their way to external Alertmanagers: each gets every alert, whatever becomes of the others. What one does not take
- * is not tried again, for the rules send what is still firing again and again.
+ * Sends alerts to external Alertmanagers. Each gets every alert, independently of the others. Failed requests are not
+ * retried, because the rules resend firing alerts.
  */
 import {
   type Clock,
@@ -15,7 +15,7 @@ import { Labels, LabelsBuilder } from '../../model/index.ts';
 import type { PostedAlert } from '../../rules/index.ts';
 import type { AlertmanagerEndpoints, AlertReceiver } from './alertmanager_endpoints.ts';
 
-/** Alerts that may be under way at a time, over all Alertmanagers; further ones are dropped. */
+/** Maximum number of alerts in flight over all Alertmanagers; further ones are dropped. */
 const underWayMax = 10_000;
 
 export interface AlertSenderOptions {
@@ -118,7 +118,7 @@ export class AlertSender {
   }
 }
 
-/** As the section's `alert_relabel_configs` make it; undefined when they drop it. */
+/** Applies the section's `alert_relabel_configs`; undefined if they drop the alert. */
 function relabeled(alert: PostedAlert, { alertRelabeler }: AlertReceiver): PostedAlert | undefined {
   const builder = new LabelsBuilder(Labels.fromRecord(alert.labels));
   return alertRelabeler.apply(builder) ? { ...alert, labels: builder.labels().toRecord() } : undefined;

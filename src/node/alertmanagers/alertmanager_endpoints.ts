@@ -47,7 +47,7 @@ export class AlertmanagerEndpoints {
   #sections: ReadonlyMap<string, Section> = new Map();
   readonly #found = new Map<string, readonly FoundGroup[]>();
 
-  /** `own`: where the cluster's Alertmanager takes alerts, if it leads somewhere. */
+  /** `own` returns the URL of the built-in Alertmanager on the leader, if there is one. */
   constructor(
     own: () => string | undefined,
     { system, registry, discovery }: { system: ActorSystem; registry: Registry; discovery: DiscoveryDeps },
@@ -127,7 +127,7 @@ export class AlertmanagerEndpoints {
     return { active, dropped };
   }
 
-  /** As with Prometheus, a group with an address that is none counts for nothing. */
+  /** As in Prometheus, a group with an invalid address is ignored as a whole. */
   #endpointsOf({ targets, labels }: FoundGroup, { endpoint, relabeler }: Section): Endpoints {
     const [active, dropped]: [string[], string[]] = [[], []];
     for (const target of targets) {

@@ -1,6 +1,7 @@
 /**
- * The admin endpoints over the whole cluster: what they do is done by every worker of every node, or the answer names
- * the nodes where it was not. A node that is away would bring back what was deleted: it has to make up for that.
+ * The admin endpoints for the whole cluster. Every worker of every node performs the operation, or the response names
+ * the nodes where it failed. A node that was down applies missed deletions when it returns, so that it does not bring
+ * the series back.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,10 +22,10 @@ const snapshotsFolder = 'snapshots';
 const decoder = new TextDecoder();
 const encoder = new TextEncoder();
 
-/** For a deletion to be remembered where samples are kept for ever. */
+/** How long a deletion is remembered when retention is unlimited. */
 const longestMs = 10 * 365 * 86_400_000;
 
-/** As it travels: a deletion has a key, a snapshot is named, each node knows its own directory. */
+/** The wire form: a deletion has a key, a snapshot has a name, and each node knows its own directory. */
 type AdminAction =
   /** Does nothing, but fails where admin operations are disabled. Release 0.1.0 ignores it. */
   | { readonly type: 'check' }
@@ -57,8 +58,9 @@ export class Admin {
   }
 
   /**
-   * Resolves when nobody who is there has the series any more, and the others will delete them before they say what they have.
-   * Rejects with QueryError on a bad selector, and with CodedError `unavailable` naming the nodes that may bring them back.
+   * Resolves once all live nodes have deleted the series; nodes that are down will delete them before they serve
+   * data. Rejects with QueryError on a bad selector, and with CodedError `unavailable` naming the nodes that may
+   * bring the series back.
    */
   async deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void> {
     // Replicas must not diverge because one node refuses.
@@ -73,7 +75,7 @@ export class Admin {
     if (away.length === 0) return;
     const { clock, deletions, retentionMs } = this.#deps;
     const nowMs = Math.ceil(clock.nowMs());
-    // What they store from now on is new.
+    // Samples stored after this moment are not deleted.
     const missed = { selectors, fromMs, toMs: Math.min(toMs, nowMs) };
     try {
       await deletions.record(key, missed, nowMs + (retentionMs > 0 ? retentionMs : longestMs));
@@ -163,7 +165,7 @@ export class Admin {
       .map(({ meta }) => meta.id);
   }
 
-  /** Where it was not done of those that are there, and why. */
+  /** Returns the live nodes on which the action failed, with the reasons. */
   async #attempt(action: AdminAction): Promise<readonly string[]> {
     const cluster = this.#cluster;
     const payload = encoder.encode(JSON.stringify(action));
@@ -174,7 +176,7 @@ export class Admin {
           if (id === cluster.nodeId) await this.local(payload);
           else await this.#at(id, payload);
         } catch (error) {
-          // A mistake of the asker is the same everywhere.
+          // An invalid request fails the same way on every node.
           if (error instanceof CodedError && error.code === 'bad_data') throw error;
           failed.push(`node ${id}: ${errorText(error)}`);
         }
@@ -189,7 +191,7 @@ export class Admin {
   }
 }
 
-/** Has every worker of this node do it. Rejects with CodedError `unavailable` while one of them starts. */
+/** Runs the action on every worker of this node. Rejects with CodedError `unavailable` while one of them starts. */
 export async function actOnStores(workers: LocalWorkers, action: StoreAction): Promise<void> {
   if (!workers.isComplete) throw new CodedError('unavailable', 'a worker of this node is starting');
   await Promise.all(

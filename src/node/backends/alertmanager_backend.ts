@@ -1,4 +1,4 @@
-/** The Alertmanager API's questions: alerts go to and come from the leader, silences are the control group's. */
+/** The backend of the Alertmanager API. The leader handles alerts, and the Raft group stores silences. */
 import type { AlertService } from '../../actors/index.ts';
 import { type AlertsViewQuery, isReplicated, type SilenceStore } from '../../alerting/index.ts';
 import {

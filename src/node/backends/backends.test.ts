@@ -14,7 +14,7 @@ import { Reports } from './reports.ts';
 
 const signal = new AbortController().signal;
 
-/** The cluster's memory of silences. */
+/** The cluster's silence store. */
 function silenceWorld(): { clock: VirtualClock; store: SilenceStore; proposals: () => number } {
   const clock = new VirtualClock();
   const entries = new Map<string, KeyedEntry>();
@@ -59,7 +59,7 @@ function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBacken
   return new NodeAlertmanagerBackend(deps);
 }
 
-test('a silence ends when it is expired; to expire it again is well and changes nothing', async () => {
+test('expiring a silence ends it, and expiring it again succeeds without a change', async () => {
   const { clock, store, proposals } = silenceWorld();
   const backend = alertmanager(store, clock);
   const { silenceID } = await backend.postSilence(silence(clock));
@@ -78,7 +78,7 @@ test('canary alerts are refused while a node may run a release that would route 
   await assert.rejects(posted, /until all nodes are upgraded/);
 });
 
-test('a filter that is no matcher is told so', async () => {
+test('a filter that is not a matcher is refused', async () => {
   const { clock, store } = silenceWorld();
   const backend = alertmanager(store, clock);
   await assert.rejects(backend.silences(['=~(']), { code: 'bad_matcher' });
@@ -126,7 +126,7 @@ test('targets that were dropped are counted by pool, and not at all when only ac
   assert.equal((dropped['droppedTargets'] as unknown[]).length, 2);
 });
 
-test('a rule group that no node tells of is named', async () => {
+test('a rule group that no node reports is named', async () => {
   const group = (name: string): object => ({ file: 'f.yml', name, rules: [] });
   const all = { ruleNames: [], ruleGroups: [], files: [], excludeAlerts: false, match: [] };
   const half = prometheus({ everywhere: async () => ({ items: [group('g')], warnings: [] }) });
@@ -137,7 +137,7 @@ test('a rule group that no node tells of is named', async () => {
   assert.deepEqual((await whole.rules(all, signal)).warnings, []);
 });
 
-test('metadata: a limit of 0 is none, one metric from several targets is told once', async () => {
+test('metadata: a limit of 0 returns nothing, and a metric from several targets is listed once', async () => {
   const item = { metric: 'm', type: 'counter', help: 'h', unit: '' };
   const items = [item, item, { ...item, help: 'other' }, { ...item, metric: 'n' }];
   const backend = prometheus({ everywhere: async () => ({ items, warnings: [] }) });
@@ -147,7 +147,7 @@ test('metadata: a limit of 0 is none, one metric from several targets is told on
   assert.equal((dataOf(await backend.metadata({ limitPerMetric: 1 }, signal))['m'] as unknown[]).length, 1);
 });
 
-test('a report over all nodes names the node that did not answer and the worker that is away', async () => {
+test('a cluster-wide report names the node that did not respond and the worker that is down', async () => {
   const workers = new LocalWorkers({ shards: 4, stores: 2, workers: 2 });
   const inbox = new TestInbox<WorkerMessage>('/w');
   workers.set(0, inbox);
@@ -174,7 +174,7 @@ test('a report over all nodes names the node that did not answer and the worker 
   await assert.rejects(reports.local('nonsense', new Uint8Array(0)), { code: 'unknown_report' });
 });
 
-test('remote write that no worker takes is to be sent again', async () => {
+test('remote write that no worker accepts gets a retryable status', async () => {
   const workers = new LocalWorkers({ shards: 4, stores: 1, workers: 1 });
   const backend = new NodeRemoteBackend({
     workers,

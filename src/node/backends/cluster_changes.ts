@@ -1,4 +1,4 @@
-/** What an operator asks of the cluster, at any node: the control group's leader sees to it. */
+/** Operator actions on the cluster. Any node accepts them, and the Raft leader carries them out. */
 import type { ClusterAction } from '../../api/index.ts';
 import { CodedError, errorText } from '../../base/index.ts';
 import { type ClusterNode, ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
@@ -8,8 +8,9 @@ const statuses = { drain: 'draining', undrain: 'active', forget: 'forgotten' } a
 export type ChangingCluster = Pick<ClusterNode, 'setMember' | 'transferLeadership'>;
 
 /**
- * Resolves when the group has agreed, which is before anything has moved, or when the node leads. Rejects with CodedError:
- * `bad_data` when that can't be done as things are, `unavailable` when nobody leads or it is not certain.
+ * Resolves once the change is committed, before any shard has moved, or once the node is the leader. Rejects with
+ * CodedError: `bad_data` if the cluster's state forbids the change, `unavailable` without a leader or if the outcome
+ * is unknown.
  */
 export async function changeCluster(
   cluster: ChangingCluster,

@@ -52,7 +52,7 @@ function memberView(
   { meta, state, sinceMs }: Member,
   clock: Clock,
 ): Omit<ClusterMemberView, 'status' | 'shards'> {
-  // What a living node says of itself is news again and again; what counts then is its start.
+  // A live node's gossip record changes often, so its start time is used instead.
   const since = state === 'alive' ? meta.startedAtMs : clock.nowMs() - (clock.monotonicMs() - sinceMs);
   return {
     id: meta.id,

@@ -1,6 +1,6 @@
 /**
- * The URL of a target as others may reach it: "localhost" is a good name of a target only for the one who scrapes it. What
- * Prometheus' web/api/v1 does, for each node that scrapes.
+ * A target's URL as other machines can reach it: "localhost" is valid only on the node that scrapes it. Prometheus'
+ * web/api/v1 does the same.
  */
 
 const localHosts: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '[::1]']);
@@ -18,7 +18,7 @@ export function globalUrl(url: string, { externalUrl, port }: ScrapingNode): str
     /^(https?:\/\/)(\[[^\]]*\]|[^/:]*)((?::\d+)?)(.*)$/.exec(url) ?? [];
   if (!localHosts.has(host) || !URL.canParse(externalUrl)) return url;
   const external = new URL(externalUrl);
-  // One that is the node itself is reached as the node is.
+  // A target that is the node itself gets the node's external URL.
   if (targetPort === `:${port}`) return `${external.protocol}//${external.host}${rest}`;
   return `${scheme}${external.hostname}${targetPort}${rest}`;
 }

@@ -17,7 +17,7 @@ const entry = (changes: Partial<ShardEntry>): ShardEntry => ({
   ...changes,
 });
 
-test('owners send copies to who is to have them, and holders give owners what these may lack', () => {
+test('owners send shards to new replicas, and nodes with a pending handoff send to the owner', () => {
   const shards = [
     entry({}),
     entry({ inSync: ['a'] }),

@@ -1,12 +1,12 @@
-/** What is on its way from node to node by the shard table, and what the senders say of how far it is. */
+/** The shard transfers that follow from the shard table, with the progress that the senders report. */
 
 import type { MovementView } from '../../api/index.ts';
 import type { Member, ShardTable } from '../../cluster/index.ts';
 import type { MoveReport } from '../../replication/index.ts';
 
 /**
- * Whoever holds data of a shard that others may lack hands it over to the owner, and the owner gives copies to the replicas that
- * are not in sync. Both wait while one of the two is away.
+ * A node with a pending handoff sends its data to the owner, and the owner sends the shard to replicas that are not
+ * in sync. A transfer waits while either node is down.
  */
 export function movementsOf(shards: ShardTable['shards'], members: readonly Member[]): MovementView[] {
   const there = new Set(
@@ -25,7 +25,7 @@ export function movementsOf(shards: ShardTable['shards'], members: readonly Memb
   });
 }
 
-/** The movements with what their senders have said. The node is done when the slowest of the sender's workers is. */
+/** Adds the senders' progress. A transfer ends when the sender's slowest worker is done. */
 export function withProgress(
   movements: readonly MovementView[],
   reports: readonly MoveReport[],

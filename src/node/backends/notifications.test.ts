@@ -9,7 +9,7 @@ import { Notifications } from './notifications.ts';
 const told = (): Notifications => new Notifications(1, () => 0, new Registry());
 const date = '1970-01-01T00:00:00.000Z';
 
-test('a listener is told what holds, what comes and what ends', () => {
+test('a listener receives active notifications, new ones and their end', () => {
   const notifications = told();
   notifications.add('a');
   const heard: string[] = [];
@@ -31,7 +31,7 @@ test('a listener is told what holds, what comes and what ends', () => {
   );
 });
 
-test('live ones come as server-sent events, a listener too many gets 204', async (context) => {
+test('live notifications are server-sent events, and a listener over the limit gets 204', async (context) => {
   const notifications = told();
   notifications.add('a');
   const { app } = await prometheusServer({ notifications });

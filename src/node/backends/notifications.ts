@@ -1,4 +1,4 @@
-/** What the node wants its users to know right now: listed by the API, and told live to so many listeners at most. */
+/** The notices for the UI's banner: listed by the API, and streamed to a limited number of listeners. */
 
 import type { LiveNotifications, Notification } from '../../api/index.ts';
 import { Counter, Gauge, type Registry } from '../../base/index.ts';
@@ -33,7 +33,7 @@ export class Notifications implements LiveNotifications {
     });
   }
 
-  /** Told again when it holds already, with the new time. */
+  /** An active notification is sent again, with the new time. */
   add(text: string): void {
     const notification = { text, date: new Date(this.#nowMs()).toISOString(), active: true };
     this.#active.set(text, notification);
@@ -51,7 +51,7 @@ export class Notifications implements LiveNotifications {
     return [...this.#active.values()];
   }
 
-  /** Tells what holds, then every change, until the function that is returned is called. */
+  /** Sends the active notifications, then every change, until the returned function is called. */
   subscribe(listener: (notification: Notification) => void): (() => void) | undefined {
     if (this.#listeners.size >= this.#listenersMax) return undefined;
     this.#listeners.add(listener);

@@ -1,4 +1,4 @@
-/** The Prometheus API's questions, answered by the actors of this node and the nodes beside it. */
+/** The backend of the Prometheus API, served by the actors of this node and its peers. */
 
 import { cpus, hostname } from 'node:os';
 import type {
@@ -46,12 +46,12 @@ import { askedEntries, tsdbStatus, ValueCounter, type WorkerCardinality } from '
 import { verifyCluster } from './verification.ts';
 
 const encoder = new TextEncoder();
-/** So long it waits for what the senders of shards say of how far they are. */
+/** How long to wait for the senders' transfer progress. */
 const movesDeadlineMs = 500;
-/** So long an answer about the cluster waits for news of the leader; then it says what this node knows. */
+/** How long the cluster view waits to catch up with the leader before it returns this node's own state. */
 const catchUpMs = 1_000;
 
-/** What is there once the node has joined its cluster. */
+/** Available once the node has joined its cluster. */
 import { unreachableInfos } from '../peers/unreachable_nodes.ts';
 
 export interface ClusterParts {
@@ -65,22 +65,22 @@ export interface ClusterParts {
   readonly reloadCluster: () => Promise<readonly ReloadResult[]>;
   readonly configText: () => string;
   readonly scrapePools: () => readonly string[];
-  /** This node's, without a slash at its end. */
+  /** This node's external URL, without a trailing slash. */
   readonly externalUrl: string;
   /** Keys of the configured rule groups. */
   readonly ruleGroups: () => readonly string[];
 }
 
 export interface BackendDeps {
-  /** Undefined until then: what needs it is answered with "unavailable". */
+  /** Undefined while the node starts; requests that need it get "unavailable". */
   readonly parts: () => ClusterParts | undefined;
   readonly clusterName: string;
   readonly clock: Clock;
   readonly workers: LocalWorkers;
   readonly limits: QueryLimits;
-  /** Whether the samples of each step are counted for those who ask for all statistics. */
+  /** Whether `stats=all` counts the samples of each step. */
   readonly countsSteps: boolean;
-  /** For requests that don't say. */
+  /** The default for requests without the parameter. */
   readonly partialResponse: boolean;
   readonly flags: Readonly<Record<string, string>>;
   readonly retentionText: () => string;
@@ -260,7 +260,7 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   async targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Answer> {
-    // Here, or every node would have to say that it can't be read.
+    // Validated here, so that not every node reports the same error.
     if (filter.matchTarget !== undefined) parseSelector(filter.matchTarget, { emptyAllowed: true });
     const { items, warnings } = await this.#parts.reports.everywhere('targetMetadata', signal, filter);
     return answerOf(items, warnings);
@@ -363,7 +363,7 @@ export class NodeBackend implements PrometheusBackend {
 
   async cluster(): Promise<ClusterView> {
     const { cluster, alerts, reports } = this.#parts;
-    // What an operator has just done at another node is to be seen here. Without a leader that can't be said.
+    // Makes a change just made through another node visible here. That needs a leader.
     if (!cluster.isFrozen && cluster.leader() !== undefined) await cluster.catchUp(catchUpMs);
     const view = clusterView(this.#deps.clusterName, cluster, alerts.notifier, this.#deps.clock);
     const senders = new Set(view.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
@@ -403,7 +403,10 @@ export class NodeBackend implements PrometheusBackend {
   }
 }
 
-/** Entries of all nodes: by metric, each different one once, of so many metrics and so many for each. */
+/**
+ * Merges the entries of all nodes by metric, without duplicates, within the limits on metrics and on entries per
+ * metric.
+ */
 function joinedMetadata(
   items: readonly MetadataItem[],
   { limit, limitPerMetric = 0 }: MetadataFilter,

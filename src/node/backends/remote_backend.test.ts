@@ -47,7 +47,7 @@ function backendWith(
   return { backend, told, registry };
 }
 
-test('a client that goes gives its place to the next, whether it has taken anything or not', async () => {
+test('a disconnected client frees its slot, whether or not it has read anything', async () => {
   const { backend, told, registry } = backendWith(1);
   const queries = registry.getSingleMetric('prometheus_remote_read_handler_queries');
   const running = async (): Promise<number | undefined> => (await queries?.get())?.values[0]?.value;
@@ -69,7 +69,7 @@ test('a client that goes gives its place to the next, whether it has taken anyth
   assert.equal(await running(), 0);
 });
 
-test('by a table that may be an old one remote read is refused, and federation counted or refused', async () => {
+test('with a possibly stale shard table, remote read is refused, and federation is counted or refused', async () => {
   const isTablePresent = async (): Promise<boolean> => false;
   const { backend, registry } = backendWith(1, { isTablePresent });
   assert.partialDeepStrictEqual(await backend.read(new Uint8Array(1), new AbortController().signal), {

@@ -1,4 +1,4 @@
-/** Other programs' samples, taken and given by the workers of this node, each request by the next one in turn. */
+/** Remote write, OTLP, remote read and federation, spread over this node's workers in turn. */
 
 import type { LocalWorkers, WorkerMessage } from '../../actors/index.ts';
 import type {
@@ -33,7 +33,7 @@ export interface RemoteBackendDeps {
   };
   /** False: federation that lacks data fails. */
   readonly partialResponse: boolean;
-  /** Whether what is read from now on sees all shards where they are. */
+  /** Whether the shard table is current, so that reads find every shard. */
   readonly isTablePresent: () => Promise<boolean>;
   /** Undefined until the configuration is loaded. */
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
@@ -111,7 +111,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     const id = ++this.#lastId;
     let worker: ActorRef<WorkerMessage> | undefined;
     let isOver = false;
-    // Also when the client goes before it has taken anything: then nobody asks for the pieces at all.
+    // Also runs if the client disconnects before reading anything, in which case the pieces are never iterated.
     const end = (): void => {
       if (isOver) return;
       isOver = true;
@@ -195,12 +195,12 @@ async function* pieces(
   }
 }
 
-/** A body's memory, if it is its own: it goes to the worker, for nobody here looks at it again. */
+/** The body's buffer, if it is not shared. It is transferred to the worker, because this thread no longer needs it. */
 function movable({ buffer, byteLength }: Uint8Array): ArrayBuffer[] {
   return buffer instanceof ArrayBuffer && buffer.byteLength === byteLength ? [buffer] : [];
 }
 
-/** Nothing was acknowledged when no worker answers, so the sender has to come again. */
+/** Nothing was acknowledged if no worker responds, so the sender must retry. */
 async function unlessUnavailable(write: () => Promise<WriteAnswer>): Promise<WriteAnswer> {
   try {
     return await write();

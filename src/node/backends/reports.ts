@@ -1,6 +1,6 @@
 /**
- * What is asked of every node rather than of every shard: targets, metadata, rules. Each node gives its part as a JSON
- * list; the node that was asked joins them, and names those that did not answer.
+ * Reports that are collected per node rather than per shard: targets, metadata, rules. Each node returns a JSON list;
+ * the requesting node merges them, and names the nodes that did not respond.
  */
 import type { LocalWorkers, ReportFilter, ReportKind, RuleManager } from '../../actors/index.ts';
 import { type Clock, CodedError, errorText } from '../../base/index.ts';
@@ -71,7 +71,7 @@ export class Reports {
       case 'scrub':
       case 'startScrub':
       case 'moves':
-        // What a restarting worker would tell is not nothing.
+        // The report would silently lack the data of a restarting worker.
         if (!this.#workers.isComplete)
           throw new CodedError('unavailable', 'a worker of this node is starting');
         return Promise.all(this.#workers.running.map((worker) => this.#ask(worker, kind, filter)));
@@ -106,12 +106,12 @@ export class Reports {
     return worker.ask<Uint8Array>((replyTo) => ({ type: 'report', kind, filter, replyTo }), deadlineMs);
   }
 
-  /** Of this node alone, as values. */
+  /** This node's report, parsed. */
   async here(kind: NodeReport, filter: ReportFilter = {}): Promise<readonly unknown[]> {
     return (await this.local(kind, encodeFilter(filter))).flatMap(parseList);
   }
 
-  /** Of all live nodes. */
+  /** The reports of all live nodes. */
   async everywhere(kind: NodeReport, signal: AbortSignal, filter: ReportFilter = {}): Promise<JoinedReport> {
     const warnings: string[] = [];
     const live = this.#cluster.members().filter(({ state }) => state === 'alive' || state === 'suspect');
@@ -130,7 +130,7 @@ export class Reports {
     return { items: parts.flat(), warnings };
   }
 
-  /** Of these nodes as far as they answer in time: for what is good to know and no more. */
+  /** Best effort: the reports of those nodes that respond in time. */
   async from(nodeIds: readonly string[], kind: NodeReport, deadlineMs: number): Promise<readonly unknown[]> {
     const signal = AbortSignal.timeout(deadlineMs);
     const parts = nodeIds.map((id) =>
@@ -151,7 +151,7 @@ export class Reports {
     const payload = encodeFilter(filter);
     const request = executeRequest({ kind: reportPrefix + kind, shards: [], payload });
     const options = { deadlineMs: reportDeadlineMs, signal };
-    // Without it the others' parts are shown, and who it is: that needs no waiting for one that hangs.
+    // A node that hangs is not waited for: the other reports are returned, with a warning that names it.
     const answers = await askUnlessSilent(this.#cluster.client(nodeId), request, options, this.#clock);
     return answers.flatMap(parseList);
   }

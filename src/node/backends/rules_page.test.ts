@@ -70,6 +70,6 @@ test('exclude_alerts leaves the alerts out', () => {
   assert.equal((first?.rules[0] as { alerts: unknown } | undefined)?.alerts, null);
 });
 
-test('a group that two nodes tell of while it moves counts once', () => {
+test('a group that two nodes report while it moves is listed once', () => {
   assert.equal(distinctGroups([...groups, ...groups]).length, groups.length);
 });

@@ -1,4 +1,4 @@
-/** The rule groups of all nodes as one page of /api/v1/rules: joined, filtered, cut where the asker wants it. */
+/** Merges, filters and paginates the rule groups of all nodes for /api/v1/rules. */
 import { createHash } from 'node:crypto';
 import type { RulesFilter } from '../../api/index.ts';
 import { CodedError } from '../../base/index.ts';
@@ -12,7 +12,7 @@ export interface RulesPage {
   readonly groupNextToken?: string;
 }
 
-/** Sorted by file and name. A group that is just moving may be told by both of its nodes: it counts once. */
+/** Sorted by file and name. A moving group may be reported by both nodes, and is listed once. */
 export function distinctGroups(groups: readonly RuleGroupView[]): RuleGroupView[] {
   const byKey = new Map(groups.map((group) => [ruleGroupKey(group.file, group.name), group]));
   return [...byKey.values()].sort((a, b) => compare(a.file, b.file) || compare(a.name, b.name));
@@ -21,7 +21,7 @@ export function distinctGroups(groups: readonly RuleGroupView[]): RuleGroupView[
 /** Groups named in one warning at most. */
 const namedMax = 10;
 
-/** A warning when configured groups are told by nobody: they are between two nodes, or theirs is away. */
+/** A warning for configured groups that no node reports: they are moving, or their node is down. */
 export function missingGroups(configured: readonly string[], groups: readonly RuleGroupView[]): string[] {
   const there = new Set(groups.map(({ file, name }) => ruleGroupKey(file, name)));
   const missing = configured.filter((key) => !there.has(key));

@@ -1,4 +1,4 @@
-/** The workers' counts of what is in memory, joined to the data of /api/v1/status/tsdb. */
+/** Merges the workers' head statistics into the data of /api/v1/status/tsdb. */
 
 import type { Answer } from '../../api/index.ts';
 import type { Clock } from '../../base/index.ts';
@@ -9,7 +9,7 @@ interface Count {
   readonly count: number;
 }
 
-/** What a worker tells; see `cardinality` of its reports. */
+/** One worker's `cardinality` report. */
 export interface WorkerCardinality {
   readonly series: number;
   readonly seriesByMetric: readonly Count[];
@@ -42,7 +42,10 @@ const countedLabelsMax = 100;
 /** Counts are reused while the workers' own stay the same, for as long as Prometheus reuses its counts in any case. */
 const reuseMs = 30_000;
 
-/** How many of the largest each worker is asked for: what is large in sum need not be so everywhere. */
+/**
+ * Each worker returns more entries than the limit, because an entry that is large in total may be small on one
+ * worker.
+ */
 export const askedEntries = (limit: number): number => Math.min(1_000_000, Math.max(200, limit * 10));
 
 /** A series lies in one store, so that counts of series add up. */
@@ -113,7 +116,7 @@ export function tsdbStatus(
     headStats: {
       numSeries: series,
       numLabelPairs: values.reduce((sum, { count }) => sum + count, 0),
-      // Every series in memory has one column that grows.
+      // Every series in the head has one open chunk.
       chunkCount: series,
       minTime,
       maxTime,

@@ -1,4 +1,4 @@
-// The whole of prometheus.yml, composed from the rooms' own sections, and the loading of the files it names.
+// The whole of prometheus.yml, composed from the modules' own sections, and the loading of the files it names.
 
 import {
   type Decoded,
@@ -221,7 +221,10 @@ export function parseExtraJobs(
 export interface RuleFiles {
   /** In the configuration's order. */
   readonly found: readonly string[];
-  /** Named without a wildcard, and not there: no mistake for a node, as with Prometheus, but one for who checks the file. */
+  /**
+   * Files named without a wildcard that do not exist. As in Prometheus, a node accepts that, and `check config` does
+   * not.
+   */
   readonly missing: readonly string[];
 }
 

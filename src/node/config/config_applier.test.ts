@@ -89,7 +89,10 @@ class World {
     for (const [i, inbox] of this.inboxes.entries()) this.workers.set(i, inbox);
   }
 
-  /** What a worker was told since; scrape settings are answered with `error`, or well. */
+  /**
+   * The messages that a worker has received since the last call. It responds to scrape settings with `error`, if
+   * given.
+   */
   async told(index: number, error?: Error): Promise<string[]> {
     await settle();
     const told = this.inboxes[index]?.takeAll() ?? [];
@@ -110,7 +113,7 @@ class World {
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const refusal = new CodedError('request', 'unable to read TLS file');
 
-test('workers take the configuration first, then everybody else, then the cluster is followed', async () => {
+test('workers get the configuration first, then the other services, then cluster changes are followed', async () => {
   const world = new World();
   const done = world.applier.apply(await configOf('5s'));
   assert.deepEqual(await world.told(0), ['scrape 20000']);
@@ -123,7 +126,7 @@ test('workers take the configuration first, then everybody else, then the cluste
   assert.deepEqual(await world.told(1), ['cluster 7 alive suspect', 'cluster 7 alive suspect']);
 });
 
-test('what one worker refuses changes nothing, and the others go back to what they had', async () => {
+test('a configuration that one worker refuses is rolled back on the others', async () => {
   const world = new World();
   const first = world.applier.apply(await configOf('10s'));
   await Promise.all([world.told(0), world.told(1)]);
@@ -140,7 +143,7 @@ test('what one worker refuses changes nothing, and the others go back to what th
   assert.deepEqual(await world.told(1), []);
 });
 
-test('a worker that starts again hears of the shards at once, and of its jobs until it takes them', async () => {
+test('a restarted worker gets the shard table at once, and its jobs until it accepts them', async () => {
   const world = new World();
   const done = world.applier.apply(await configOf('10s'));
   await Promise.all([world.told(0), world.told(1)]);
@@ -188,7 +191,7 @@ test('reloads are applied one after the other', async () => {
   await Promise.all(both);
 });
 
-test('after the stop nothing is told any more and no timer is left', async () => {
+test('after a stop nothing is sent and no timer is left', async () => {
   const world = new World();
   const done = world.applier.apply(await configOf('10s'));
   await Promise.all([world.told(0), world.told(1)]);
@@ -201,7 +204,7 @@ test('after the stop nothing is told any more and no timer is left', async () =>
   assert.equal(world.hooks, undefined);
 });
 
-test('what jobs say about placement goes to the cluster, in one order whatever the file has', async () => {
+test('the jobs\' placement labels reach the cluster in a fixed order', async () => {
   const world = new World();
   const jobs = ['{job_name: b, placement_labels: [path, code]}', '{job_name: a, placement_labels: [le]}'];
   const done = world.applier.apply(await configOf('5s', ...jobs));

@@ -1,7 +1,6 @@
 /**
- * Hands a loaded configuration, and every change of the cluster, to those whom it concerns: scrape settings and the shard
- * table to each worker, targets to discovery, groups to the rules, routes to the alerting. A worker that starts late is
- * told everything at once.
+ * Distributes a loaded configuration and every cluster change: scrape settings and the shard table to each worker,
+ * targets to discovery, groups to the rules, routes to alerting. A worker that starts later gets everything at once.
  */
 import type {
   AlertService,
@@ -27,16 +26,16 @@ import type { PrometheusConfig } from './config.ts';
 import type { LoadedConfig } from './load_config.ts';
 import { remoteStorageSettings } from './remote_storage_settings.ts';
 
-/** Of a machine that is busy: a node that starts has nothing better to do than to wait. */
+/** Generous, because the machine may be busy and a starting node can only wait. */
 const configureDeadlineMs = 60_000;
-/** Pause before a worker that did not take its configuration is told again. */
+/** Pause before the configuration is sent again to a worker that did not accept it. */
 const configureRetryMs = 10_000;
 /** A new owner has scraped every target and evaluated every rule once after two intervals of the slowest. */
 const settleIntervals = 2;
 
 interface Parts {
   readonly cluster: KnownCluster & Pick<ClusterNode, 'table' | 'subscribe' | 'setPlacementRules'>;
-  /** As long as this node has what was deleted elsewhere its workers are told of no table. */
+  /** Workers get no shard table until this node has applied the deletions that it missed. */
   readonly deletions: Pick<Deletions, 'isBehind'>;
   readonly workers: Pick<LocalWorkers, 'running'>;
   readonly rules: Pick<RuleManager, 'configure' | 'setTable'>;
@@ -88,8 +87,8 @@ export class ConfigApplier {
   }
 
   /**
-   * One configuration after the other. Rejects when a worker refuses its part (a certificate that can't be read, say):
-   * then the old one goes on everywhere.
+   * Applies one configuration at a time. Rejects if a worker refuses its part, such as an unreadable certificate; the
+   * old configuration then stays in force everywhere.
    */
   apply(config: LoadedConfig): Promise<void> {
     const done = this.#applying.then(() => this.#apply(config));
@@ -135,18 +134,18 @@ export class ConfigApplier {
     this.#parts.cluster.setPlacementRules(rules, retentionMs > 0 ? retentionMs : Number.POSITIVE_INFINITY);
   }
 
-  /** Workers that run with another configuration: they started meanwhile, or took one that others refused. */
+  /** Updates workers that run another configuration: they started meanwhile, or accepted one that others refused. */
   #bringInLine(): void {
     for (const worker of this.#parts.workers.running) {
       if (this.#config !== undefined && this.#taken.get(worker) !== this.#config) this.tellAll(worker);
     }
   }
 
-  /** Everything, for a worker that has started again. */
+  /** Sends the full state to a restarted worker. */
   tellAll(worker: ActorRef<WorkerMessage>): void {
     const config = this.#config;
     if (config === undefined) return;
-    // First what makes it take samples and answer queries, whatever becomes of the scrape jobs.
+    // The cluster state goes first, so that writes and queries work even if the scrape jobs fail.
     this.#tellCluster(worker);
     this.#configure(worker, config)
       .then(() => this.#parts.discovery.replayTo(worker))
@@ -165,7 +164,7 @@ export class ConfigApplier {
     this.#retries.add(timer);
   }
 
-  /** Follows the cluster no more. */
+  /** Stops following cluster changes. */
   stop(): void {
     this.#unsubscribe?.();
     for (const timer of this.#retries) timer.cancel();
@@ -222,7 +221,7 @@ export class ConfigApplier {
     });
   }
 
-  /** Who owns what and who is there. */
+  /** Sends the shard table and the member list to the workers. */
   tellWorkers(): void {
     for (const worker of this.#parts.workers.running) this.#tellCluster(worker);
   }

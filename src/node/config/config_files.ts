@@ -18,7 +18,7 @@ import type { FileReader } from './config.ts';
 /** A configuration file beyond this is refused; none is near. */
 const fileBytesMax = 64 * 1024 * 1024;
 
-/** What the system says of a file, without its code and call. */
+/** A file error's text, without its code and system call. */
 export function fileProblem(error: unknown): string {
   const text = errorText(error);
   return /^E[A-Z]+: (.*?)(?:, [a-z]+(?: '.*')?)?$/s.exec(text)?.[1] ?? text;
@@ -44,7 +44,7 @@ export const diskFiles: FileReader = {
 const alertVariables =
   '{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}';
 
-/** What a room's function throws, as a message. */
+/** The message of what `check` throws, if anything. */
 function problemOf(check: () => void): string | undefined {
   try {
     check();
@@ -55,8 +55,8 @@ function problemOf(check: () => void): string | undefined {
 }
 
 /**
- * PromQL and templates, checked by the rooms that run them. `enabledFeatures` are names of --enable-feature: what
- * an engine with them evaluates is good in a rule file, and nothing more.
+ * PromQL and templates are checked by the modules that run them. `enabledFeatures` are names of --enable-feature: a
+ * rule file may use exactly what an engine with them can evaluate.
  */
 export function ruleFileChecks(enabledFeatures: readonly string[]): RuleFileChecks {
   const features = engineFeatures(enabledFeatures);

@@ -85,7 +85,7 @@ test('a bad file changes nothing and is named with its line, in one line', async
   assert.deepEqual(world.reloader.status, { isLastReloadGood: true, lastConfigMs: goodMs + 5_000 });
 });
 
-test('a reload that is asked for during the start waits for its end, be it good or bad', async () => {
+test('a reload requested during the start waits until the start succeeds or fails', async () => {
   const world = new World();
   world.files.set('/p.yml', job('a'));
   const config = await world.source.load();

@@ -1,7 +1,7 @@
 /**
- * Reads the configuration again when a signal or a request asks for it, or, where that is switched on, when a file has
- * changed. A configuration that can't be read or applied changes nothing: the old one goes on, and the log, the metrics
- * and whoever asked are told why.
+ * Reloads the configuration on a signal or a request or, if enabled, when a file changes. A configuration that cannot
+ * be read or applied changes nothing: the old one stays in force, and the log, the metrics and the caller get the
+ * reason.
  */
 import { type Clock, CodedError, errorText, type Logger, type Timer } from '../../base/index.ts';
 import { ConfigError } from '../../config/index.ts';
@@ -10,7 +10,7 @@ import type { ConfigStatus } from '../own_metrics.ts';
 import type { ConfigSource } from './config_source.ts';
 import type { LoadedConfig } from './load_config.ts';
 
-/** The shortest pause between two looks at the files. */
+/** The minimum interval between checks of the files. */
 const lookIntervalMsMin = 1_000;
 
 interface Deps {
@@ -136,7 +136,7 @@ export class ConfigReloader {
     await this.reload().catch(() => undefined);
   }
 
-  /** Looks at nothing any more, and loads nothing. */
+  /** Stops watching and reloading. */
   stop(): void {
     this.#isStopped = true;
     this.#started.resolve();

@@ -1,4 +1,4 @@
-// Decoders of the sections of prometheus.yml that belong to no single room: alerting, storage, tracing, otlp.
+// Decoders of the sections of prometheus.yml that belong to no single module: alerting, storage, tracing, otlp.
 
 import {
   type Decoder,

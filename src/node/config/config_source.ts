@@ -13,7 +13,7 @@ export class ConfigSource {
   readonly #files: FileReader;
   readonly #enabledFeatures: readonly string[];
   readonly #environment: Readonly<Record<string, string | undefined>>;
-  /** What the last reading looked at, in its order, and what it saw. */
+  /** The file accesses of the last load, in order, with their results. */
   #accesses: readonly Access[] = [];
   #seen = '';
 
@@ -44,11 +44,11 @@ export class ConfigSource {
     }
   }
 
-  /** Whether reading anew would see anything else than the last reading did. */
+  /** Whether any file differs from the last load. */
   async hasChanged(): Promise<boolean> {
     const reader = new WatchedReader(this.#files);
     for (const { kind, what } of this.#accesses) {
-      // What can't be read is seen as such.
+      // A read error is recorded as the result.
       if (kind === 'text') await reader.readText(what).catch(() => undefined);
       else await reader.glob(what).catch(() => undefined);
     }
@@ -56,7 +56,7 @@ export class ConfigSource {
   }
 }
 
-/** Remembers what was asked for and, as a digest, what the answers were. */
+/** Records each file access and a digest of its result. */
 class WatchedReader implements FileReader {
   readonly #files: FileReader;
   readonly #hash: Hash = createHash('sha256');

@@ -1,4 +1,4 @@
-// The whole of prometheus.yml as a value: each room's sections side by side. Only this room knows them all.
+// The whole of prometheus.yml as a value, with each module's sections. Only this module knows them all.
 
 import type { HttpClientConfig, RelabelConfig, SigV4Config } from '../../config/index.ts';
 import type { DiscoveryConfig } from '../../discovery/index.ts';

@@ -7,7 +7,7 @@ async function said(text: string): Promise<readonly string[]> {
   return (await loadConfig({ prometheus: 'p.yml', alertmanager: '' }, files)).notYetEffective;
 }
 
-test('each mechanism that nobody serves is named once, those that are served are not', async () => {
+test('each unsupported discovery mechanism is named once', async () => {
   const lines = await said(`scrape_configs:
 - job_name: a
   static_configs: [{targets: [x]}]
@@ -29,7 +29,7 @@ test('each mechanism that nobody serves is named once, those that are served are
   );
 });
 
-test('sections without effect are named, unless they ask for nothing', async () => {
+test('sections without effect are named, unless they are empty', async () => {
   const quiet = 'alerting: {alertmanagers: [{static_configs: [{targets: []}]}]}\nruntime: {}\notlp: {}\n';
   assert.deepEqual(await said(quiet), []);
   assert.match((await said('runtime: {gogc: 50}')).join(), /runtime.gogc has no effect/);

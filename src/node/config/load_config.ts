@@ -33,7 +33,7 @@ export interface LoadedConfig {
   /** The hash as release 0.1.0 computes it. */
   readonly legacyHash: string;
   readonly summary: ConfigSummary;
-  /** What is configured and not done: not yet, or for want of a file. A sentence each. */
+  /** One sentence for each setting that has no effect, because it is unsupported or a file is missing. */
   readonly notYetEffective: readonly string[];
 }
 

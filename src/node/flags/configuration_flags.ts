@@ -4,7 +4,7 @@ import type { FlagsOf } from './flag_spec.ts';
 
 export interface ConfigurationFlags {
   readonly configFile: string;
-  /** Pause between two looks at the configuration's files, where they are looked at. */
+  /** The interval between checks of the configuration files, if automatic reload is enabled. */
   readonly configAutoReloadIntervalMs: number;
   /** Empty: no built-in Alertmanager. */
   readonly alertmanagerConfigFile: string;

@@ -1,4 +1,4 @@
-/** The names of --enable-feature: which change the query engine, which are what this program does anyway. */
+/** The names of --enable-feature: those that change the query engine, and those that are always on. */
 import type { EngineFeatures } from '../../promql/index.ts';
 import { scrapeFeatureNames } from '../../scrape/settings.ts';
 
@@ -11,7 +11,7 @@ const engineFlags: Readonly<Record<string, keyof EngineFeatures>> = {
   'type-and-unit-labels': 'typeAndUnitLabels',
 };
 
-/** On without being asked for, or long since the rule in Prometheus 3. */
+/** Always on here, or the default in Prometheus 3. */
 const alwaysOn: ReadonlySet<string> = new Set([
   'promql-at-modifier',
   'promql-negative-offset',
@@ -24,7 +24,7 @@ const alwaysOn: ReadonlySet<string> = new Set([
   'new-service-discovery-manager',
 ]);
 
-/** Of what comes from other programs' senders. */
+/** Features of the remote write and OTLP receivers. */
 const remoteFeatures: ReadonlySet<string> = new Set([
   'created-timestamp-zero-ingestion',
   'otlp-native-delta-ingestion',

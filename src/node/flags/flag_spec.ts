@@ -13,7 +13,7 @@ export interface FlagSpec<T> {
   readonly repeatable?: boolean;
   /** The value names a file that must exist when given. */
   readonly isFile?: boolean;
-  /** What is not done yet about this value, if anything; said at start. */
+  /** A startup warning if the value has no effect. */
   readonly notYet?: (value: T) => string | undefined;
 }
 

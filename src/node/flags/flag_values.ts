@@ -85,7 +85,7 @@ function withMode(
   return effective;
 }
 
-/** With one of them forgotten nodes would talk in the clear, and their operator believe otherwise. */
+/** With one of the files missing, nodes would communicate unencrypted without the operator knowing. */
 function checkTlsFiles({ clusterTlsCertFile, clusterTlsKeyFile, clusterTlsCaFile }: NodeFlags): void {
   const count = [clusterTlsCertFile, clusterTlsKeyFile, clusterTlsCaFile].filter(
     (file) => file !== '',

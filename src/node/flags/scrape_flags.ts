@@ -3,7 +3,7 @@ import { parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
 export interface ScrapeFlags {
-  /** Scrapes have the timestamp of their schedule when they are not later than the tolerance. */
+  /** A scrape gets its scheduled timestamp if it is late by no more than the tolerance. */
   readonly scrapeAdjustTimestamps: boolean;
   readonly scrapeTimestampToleranceMs: number;
 }

@@ -2,7 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { ClusterOptionError } from '../../rpc/index.ts';
 
-/** `file`: empty for a cluster without one. Throws ClusterOptionError when it has none, as that would let everybody in. */
+/**
+ * `file` is empty for a cluster without a secret. Throws ClusterOptionError if the file is empty, which would admit
+ * anyone.
+ */
 export function readSecret(file: string): string {
   if (file === '') return '';
   const secret = readFileSync(file, 'utf8').trim();

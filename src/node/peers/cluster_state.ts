@@ -1,4 +1,4 @@
-/** What the shard workers are told of the cluster. */
+/** The cluster state that is sent to the shard workers. */
 
 import { type ClusterNode, capabilities, type MemberMeta, type ShardTable } from '../../cluster/index.ts';
 import type { ClusterState, Doors } from '../../shards/index.ts';
@@ -8,7 +8,7 @@ export type KnownCluster = Pick<
   'nodeId' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional' | 'supports'
 >;
 
-/** Who is there and has what, with the `table` that the workers are to go by. */
+/** The live members and their shards, with the `table` that the workers must use. */
 export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterState {
   const members = cluster.members();
   const { nodeId: self, isFrozen, isProvisional } = cluster;
@@ -26,7 +26,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
   };
 }
 
-/** What others say of themselves may be no address at all: then there is nothing to be reached there. */
+/** A peer may advertise an invalid address, in which case it has no reachable workers. */
 const doorsOf = ({ advertiseAddress, linePorts }: MemberMeta): Doors => ({
   host: advertiseAddress.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'),
   ports: linePorts,

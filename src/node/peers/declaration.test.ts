@@ -6,7 +6,7 @@ import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../runtime/testing/index.ts';
 import { keepDeclared } from './declaration.ts';
 
-test('workers are asked by the table of the moment, until they have declared everything', async () => {
+test('workers are asked with the current shard table until they have declared all their data', async () => {
   const scheduler = new DeterministicScheduler(1);
   const workers = new LocalWorkers({ shards: 4, stores: 1, workers: 1 });
   const inbox = new TestInbox<WorkerMessage>('/w0');

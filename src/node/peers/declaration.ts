@@ -1,6 +1,7 @@
 /**
- * What this node stored while there was no majority is not in the shard table. Once a table is committed again the workers
- * tell the control group what they have; until then the other members count this node among the holders of every shard.
+ * Samples that this node stored without a quorum are not in the shard table. Once a table is committed again, the
+ * workers declare their data to the Raft group; until then the other members assume that this node has a pending
+ * handoff for every shard.
  */
 import type { LocalWorkers } from '../../actors/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger } from '../../base/index.ts';
@@ -9,7 +10,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 const askDeadlineMs = 60_000;
 const catchUpMs = 5_000;
 const retryMs = 2_000;
-/** Others may hear that all is declared sooner than of the table that says so. */
+/** Peers may learn that everything is declared before they receive the table that records it. */
 const pauseMs = 2_000;
 
 interface Parts {
@@ -22,7 +23,7 @@ interface Parts {
   readonly log: Logger;
 }
 
-/** Declares whenever there is need; returns what ends that. */
+/** Declares whenever that is needed. Returns a function that stops it. */
 export function keepDeclared(parts: Parts): () => void {
   const { cluster, clock, log } = parts;
   const stopped = new AbortController();
@@ -58,7 +59,7 @@ export function keepDeclared(parts: Parts): () => void {
 }
 
 async function declareOnce({ cluster, workers }: Parts): Promise<void> {
-  // What this node owned before the others went on without it may be another's by now.
+  // Shards that this node owned before the partition may have another owner by now.
   if (!(await cluster.catchUp(catchUpMs)))
     throw new CodedError('unavailable', 'the shard table may be out of date');
   const version = cluster.table()?.version ?? 0;

@@ -35,11 +35,11 @@ export function executeRequest({
 export class ClusterPeers implements Peers {
   readonly #cluster: ClusterNode;
   readonly #clock: Clock;
-  /** By node; as many as there have been members. */
+  /** By node; bounded by the number of members ever seen. */
   readonly #links = new Map<string, WriteLink>();
   readonly #speeds = new Map<string, LinkSpeed>();
   readonly #noTable: ShardTable;
-  /** By store; 0: the worker that has it takes none yet. */
+  /** By store; 0 while its worker does not accept streams yet. */
   readonly #linePorts: number[];
 
   constructor(cluster: ClusterNode, { shards, stores }: StoreLayout, clock: Clock) {
@@ -112,7 +112,7 @@ export class ClusterPeers implements Peers {
     return this.#cluster.changeInSync(nodeId, isInSync, shards, epochs, version);
   }
 
-  /** They are told together: each time it is news for all members. */
+  /** Ports are announced together, because each announcement is gossiped to all members. */
   doorOpened(stores: readonly number[], port: number): Promise<void> {
     for (const store of stores) this.#linePorts[store] = port;
     if (!this.#linePorts.includes(0)) this.#cluster.setLinePorts([...this.#linePorts]);

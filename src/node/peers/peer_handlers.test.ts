@@ -15,7 +15,7 @@ import type { Admin } from '../backends/admin.ts';
 import type { Reports } from '../backends/reports.ts';
 import { peerHandlers } from './peer_handlers.ts';
 
-test('a call that its caller cancels ends what the worker does for it', async () => {
+test('cancelling a call ends the worker\'s part of it', async () => {
   const inbox = new TestInbox<WorkerMessage>('/worker');
   const workers = new LocalWorkers({ shards: 2, stores: 1, workers: 1 });
   workers.set(0, inbox);
@@ -39,7 +39,7 @@ test('a call that its caller cancels ends what the worker does for it', async ()
   await assert.rejects(first, { code: 'canceled' });
 });
 
-test('what a node stores for an owner without a majority it notes before that owner hears of it', async () => {
+test('a node records samples stored for an owner without a quorum before it acknowledges them', async () => {
   const inbox = new TestInbox<WorkerMessage>('/worker');
   const workers = new LocalWorkers({ shards: 2, stores: 1, workers: 1 });
   workers.set(0, inbox);
@@ -57,7 +57,7 @@ test('what a node stores for an owner without a majority it notes before that ow
     clock: systemClock,
     tracer: noTracer,
   });
-  /** As replication/frames.ts has it: of shard 1. */
+  /** Encoded as in replication/frames.ts, for shard 1. */
   const statuses = { ok: [1, 1, 1, 0], stale: [1, 1, 1, 2] };
   const copy = async (isAlone: boolean, status: keyof typeof statuses): Promise<void> => {
     const copies = create(CopiesSchema, { shards: [1], isAlone });
@@ -87,7 +87,7 @@ test('what a node stores for an owner without a majority it notes before that ow
   assert.equal(events.at(-1), 'noted', 'and so it does when it is asked for nothing else');
 });
 
-test('what the workers of a node have of an aggregation leaves as one answer where it is large', async () => {
+test('large partial aggregations of a node\'s workers are merged into one response', async () => {
   const inbox = new TestInbox<WorkerMessage>('/worker');
   const workers = new LocalWorkers({ shards: 2, stores: 2, workers: 2 });
   for (const index of [0, 1]) workers.set(index, inbox);
@@ -107,7 +107,7 @@ test('what the workers of a node have of an aggregation leaves as one answer whe
   assert.deepEqual(await ask('select', 50_000), [50_000, 50_000]);
 });
 
-test('what a node stores without a majority does not count for who has one', async () => {
+test('samples stored without a quorum are not acknowledged to a node that has one', async () => {
   const inbox = new TestInbox<WorkerMessage>('/worker');
   const workers = new LocalWorkers({ shards: 2, stores: 1, workers: 1 });
   workers.set(0, inbox);
@@ -125,7 +125,7 @@ test('what a node stores without a majority does not count for who has one', asy
     const stored = store(request, { from: 'b', signal: new AbortController().signal });
     const [asked] = inbox.takeAll();
     if (asked?.type === 'append') {
-      // While it waits for a replica the majority is lost.
+      // The quorum is lost while it waits for a replica.
       cluster.isProvisional = true;
       asked.replyTo.ok(emptyOutcome());
     }

@@ -23,7 +23,7 @@ import { writeResponse } from './peer_calls.ts';
 
 /** What a peer's append may take. */
 const appendDeadlineMs = 5_000;
-/** Longer than any query runs: the worker finds in the payload how long the asker waits. */
+/** Longer than any query runs; the worker takes the real deadline from the payload. */
 const executeDeadlineMs = 3_600_000;
 
 interface Parts {
@@ -81,7 +81,7 @@ async function appendOne(request: WriteRequest, { cluster, workers }: Parts): Pr
   try {
     assertOwner();
     const outcome = await workers.append(write, appendDeadlineMs);
-    // It may have waited for others until there was no majority.
+    // The quorum may have been lost while it waited for replicas.
     assertOwner();
     return writeResponse(outcome);
   } catch (error) {
@@ -93,7 +93,7 @@ async function appendOne(request: WriteRequest, { cluster, workers }: Parts): Pr
 async function takeCopies(copies: Copies, { cluster, workers }: Parts): Promise<Uint8Array[]> {
   const { shards, frames, isAlone } = copies;
   const statuses = await workers.copy(shards, frames);
-  // Without shards it asks for no more than that.
+  // A request without shards needs nothing more.
   if (isAlone && (shards.length === 0 || statuses.some(hasStored))) await cluster.noteShared();
   return statuses;
 }

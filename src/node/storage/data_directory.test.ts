@@ -64,7 +64,7 @@ test('a damaged identity is an error, not a new member', () => {
   });
 });
 
-test('a directory from before there were engines to choose from has the first one', () => {
+test('a directory that records no engine uses LevelDB', () => {
   withFolder((path) => {
     const { engine: _, ...born } = openDataDirectory({ ...settings, path });
     writeFileSync(join(path, 'node.json'), JSON.stringify(born));

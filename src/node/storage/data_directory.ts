@@ -1,6 +1,6 @@
 /**
- * A node's data directory: who the node is and how its shards are laid out, written once at birth. A restarted node is
- * the same member; a directory of another cluster, or with another number of shards, is refused rather than misread.
+ * A node's data directory records its identity and shard layout, written once at bootstrap. A restarted node is the
+ * same member; a directory of another cluster, or with another number of shards, is refused rather than misread.
  */
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ const formatVersion = 1;
 export const identityFile = 'node.json';
 /** Marks a directory that was made in agent mode. Only there may an agent delete samples. */
 export const agentFile = 'agent';
-/** What directories have that say nothing of it: they were made when there was no other. */
+/** The engine of directories that record none, which date from when there was only one. */
 const firstEngine: EngineName = 'level';
 
 export interface NodeIdentity {
@@ -26,7 +26,7 @@ export interface NodeIdentity {
 
 export interface BirthSettings {
   readonly path: string;
-  /** Empty: a name is made up at birth. */
+  /** If empty, a name is generated at bootstrap. */
   readonly nodeId: string;
   readonly clusterName: string;
   readonly shards: number;
@@ -75,7 +75,7 @@ function checkSame(identity: NodeIdentity, settings: BirthSettings, file: string
   if (settings.nodeId !== '') expectSame('--node.id', identity.nodeId, settings.nodeId);
 }
 
-/** Where nothing may be made below a directory that is there, the platform would try its parents for ever. */
+/** Node's recursive mkdir loops forever if an existing directory does not allow children. */
 function makeDirectory(path: string): void {
   if (existsSync(path)) return;
   mkdirSync(path, { recursive: !existsSync(dirname(path)) });
@@ -112,7 +112,7 @@ export function openDataDirectory(settings: BirthSettings): NodeIdentity {
   return identity;
 }
 
-/** Makes the directory of a snapshot one that a node can be started from: the last thing to be written. */
+/** Makes a snapshot directory startable as a node. Must be written last. */
 export function copyIdentity(from: string, to: string): void {
   try {
     copyFileSync(join(from, identityFile), join(to, identityFile));

@@ -23,7 +23,7 @@ for (const { fsync, end, boots, hasLost } of cases) {
     if (end === 'stops') mark.clear();
     const file = join(directory, 'unsynced');
     if (boots && existsSync(file)) writeFileSync(file, 'an earlier boot');
-    // A start that fails early takes nothing back.
+    // A start that fails early does not clear the evidence.
     new PowerMark(directory, fsync).clear();
     assert.equal(new PowerMark(directory, fsync).hasLostPower(), hasLost);
   });

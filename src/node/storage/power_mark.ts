@@ -1,6 +1,7 @@
 /**
- * Whether the machine went down under a node. What a killed process wrote the system still brings to the disk; what was not synced when
- * the power went is gone, and the stores can't tell. So while a node may have such writes its data directory names the boot of the machine.
+ * Detects that the machine went down while the node ran. The kernel still writes out a killed process's data, but
+ * unsynced data is lost with the power, and the stores cannot tell. So while a node may have unsynced writes, its
+ * data directory records the machine's boot ID.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
@@ -8,10 +9,10 @@ import { join } from 'node:path';
 import type { FsyncPolicy } from '../../tsdb/index.ts';
 
 const fileName = 'unsynced';
-/** In a container that of its host. */
+/** In a container, this is the host's boot ID. */
 const bootIdFile = '/proc/sys/kernel/random/boot_id';
 
-/** Where boots have no names the minute of it is one: a clock that was set costs no more than a needless copy. */
+/** Without a boot ID, the minute of the boot serves as one. A clock step then costs only a needless resync. */
 function thisBoot(): string {
   if (existsSync(bootIdFile)) return readFileSync(bootIdFile, 'utf8');
   return `${Math.round((Date.now() / 1000 - uptime()) / 60)}\n`;
@@ -35,14 +36,14 @@ export class PowerMark {
     return existsSync(this.#file) && readFileSync(this.#file, 'utf8') !== thisBoot();
   }
 
-  /** To be called when what `hasLostPower` said is remembered elsewhere, and before anything is acknowledged. */
+  /** Call after the result of `hasLostPower` is stored elsewhere, and before any write is acknowledged. */
   set(): void {
     this.#isOwn = true;
     // What was written earlier in this boot may still wait for the disk, whatever the policy is now.
     if (existsSync(this.#file) && !this.hasLostPower()) return;
     if (this.#fsync === 'always') rmSync(this.#file, { force: true });
     else writeFileSync(this.#file, thisBoot(), { flush: true });
-    // Windows opens no directories, and has its names on the disk with the files.
+    // Windows cannot open directories, and syncs a file's name with the file.
     if (process.platform === 'win32') return;
     const directory = openSync(this.#directory, 'r');
     try {

@@ -1,16 +1,19 @@
 /**
- * The threads of the shard workers, started before anything is known but their number: they load their code while the
- * control thread loads its own. Imports nothing, so that nothing is loaded before them.
+ * Starts the shard worker threads as soon as their number is known, so that they load their code while the control
+ * thread loads its own. Imports nothing, so that nothing is loaded before them.
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 
-/** Workers that a node starts by itself at most. */
+/** The maximum default number of workers. */
 const workersMax = 8;
 
 const entry = new URL('./worker_main.ts', import.meta.url);
 
-/** How many workers a node has for `--workers`, 0: by the machine's cores. A witness has no shards and needs none. */
+/**
+ * The number of workers for `--workers`; 0 derives it from the machine's cores. A witness has no shards and needs
+ * none.
+ */
 export function workerCount(flag: number, role: 'node' | 'witness'): number {
   if (role === 'witness') return 0;
   return flag > 0 ? flag : Math.max(1, Math.min(workersMax, availableParallelism() - 1));
@@ -20,7 +23,7 @@ export class EarlyWorkers {
   readonly #waiting = new Map<number, Worker>();
   #started = 0;
 
-  /** Starts what is missing of so many. */
+  /** Starts workers until there are `count`. */
   start(count: number): void {
     for (; this.#started < count; this.#started++) {
       const worker = new Worker(entry, { name: `worker-${this.#started}` });
@@ -38,7 +41,10 @@ export class EarlyWorkers {
     return worker;
   }
 
-  /** Ends those that nobody took: a witness needs none, and an older data directory may have fewer stores than this machine has cores. */
+  /**
+   * Ends the unused workers: a witness needs none, and an older data directory may have fewer stores than this
+   * machine has cores.
+   */
   async dismiss(): Promise<void> {
     await Promise.all(Array.from(this.#waiting.values(), (worker) => worker.terminate()));
     this.#waiting.clear();

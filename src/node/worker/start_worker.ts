@@ -1,4 +1,4 @@
-/** Puts a shard worker together: its stores replayed, its actors up, its door open at `/worker`. */
+/** Assembles a shard worker: replays its stores, starts its actors and listens at `/worker`. */
 
 import {
   controlName,
@@ -59,7 +59,7 @@ import {
 } from '../../tsdb/index.ts';
 import { guardMemory } from './memory_guard.ts';
 
-/** What a worker has to know from its birth; survives a structured clone. */
+/** A worker's startup settings; survives a structured clone. */
 export interface WorkerSettings {
   readonly nodeId: string;
   readonly clusterName: string;
@@ -72,15 +72,15 @@ export interface WorkerSettings {
   readonly minFreeBytes?: number;
   /** The engine of the stores; LevelDB unless told otherwise. */
   readonly engine?: EngineName;
-  /** So many nodes have to have what is acknowledged; 1 unless told otherwise. */
+  /** The number of replicas that must have a sample before it is acknowledged. Default 1. */
   readonly minInSync?: number;
   readonly limits: QueryLimits;
-  /** For steps of range queries that were computed before; default 0: none are remembered. */
+  /** The size of the range query cache; the default 0 disables it. */
   readonly queryCacheBytes?: number;
   readonly blockCacheBytes?: number;
   /** Of the whole process. Default: none. */
   readonly memoryLimitBytes?: number;
-  /** Where the worker takes lines of other nodes' workers; absent: it has none. */
+  /** The listener for streams from other nodes' workers; absent if there is none. */
   readonly door?: DoorOptions;
   readonly features: EngineFeatures;
 }
@@ -95,7 +95,7 @@ export interface WorkerDeps {
   readonly storeFiles?: (path: string) => StoreFiles;
   /** Stops this worker and starts another. Without it, a damaged store is repaired at the next start. */
   readonly onRepairNeeded?: () => void;
-  /** In place of a listener for lines, and connections. */
+  /** Replaces the stream listener and its connections. */
   readonly openDoor?: typeof OpenDoor;
   /** In place of connections to targets. */
   readonly createClient?: typeof createHttpClient;
@@ -198,7 +198,7 @@ function diskAccess(
   return { openEngine, storeFiles };
 }
 
-/** What another node's worker asks. */
+/** Handles a request from another node's worker. */
 async function answerLine(
   kind: number,
   payload: Uint8Array,

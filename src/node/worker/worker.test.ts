@@ -199,7 +199,7 @@ async function withNode(run: (node: Node, restart: () => Promise<Node>) => Promi
   }
 }
 
-test('what a remote write is answered with tells the sender what to do', async () => {
+test('the status of a remote write tells the sender whether to retry', async () => {
   await withNode(async (node) => {
     node.own(() => 'a');
     const good = request(instances.map((instance) => [instance, nowMs - 1000, 1]));
@@ -246,7 +246,7 @@ test('what was acknowledged is there after a restart, staleness markers too', as
   });
 });
 
-test('a worker that knows no table answers "not now" instead of with nothing, and takes no appends', async () => {
+test('a worker without a shard table responds "unavailable" rather than empty, and refuses appends', async () => {
   await withNode(async (node) => {
     await assert.rejects(node.query('up'), { code: 'shard_unavailable' });
     const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
@@ -269,7 +269,7 @@ test('a worker that knows no table answers "not now" instead of with nothing, an
   });
 });
 
-test('series whose placement rules come, change and go are one each in every answer', async () => {
+test('a series stays one series in every result while its placement rules are added, changed and removed', async () => {
   await withNode(async (node) => {
     const lookup = async (what: 'series' | 'labelValues', limit: number): Promise<number> => {
       const spec = { what, label: 'instance', selectors: ['m'], fromMs: nowMs - 60_000, toMs: nowMs, limit };
@@ -307,7 +307,7 @@ test('series whose placement rules come, change and go are one each in every ans
   });
 });
 
-test('a batch from who knows newer placement rules is taken only when they are known here', async () => {
+test('a batch with newer placement rules is accepted only once they are known here', async () => {
   await withNode(async (node) => {
     node.own(() => 'a');
     const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
@@ -318,7 +318,7 @@ test('a batch from who knows newer placement rules is taken only when they are k
   });
 });
 
-test('bytes that make no sense cost the worker nothing', async () => {
+test('malformed bytes do not harm the worker', async () => {
   await withNode(async (node) => {
     node.own(() => 'a');
     const batch = new Uint8Array([9, 9, 9]);
@@ -344,7 +344,7 @@ test('a node that does not answer is named, and its part alone is missing', asyn
   });
 });
 
-test('series are counted where their shard is owned, not at every copy', async () => {
+test('series are counted on their shard\'s owner, not on every replica', async () => {
   await withNode(async (node) => {
     const counted = async (): Promise<number[]> => {
       const items = await node.worker.ask<Uint8Array>(
@@ -387,7 +387,7 @@ test('a cancelled query ends at once, also where another node works on it', { ti
   });
 });
 
-test('what is done for another place ends when the request was cancelled, and begins when there is a table', async () => {
+test('work for another node waits for a shard table, and ends when the request is cancelled', async () => {
   await withNode(async (node, restart) => {
     node.own((shard) => (shard === 0 ? 'b' : 'a'), ['a', 'b']);
     const asked = new Promise<ShardExecution>((resolve) => {
@@ -429,7 +429,7 @@ test('a query whose data takes more memory than it may is refused, and the next 
   });
 });
 
-test('steps of a range are remembered until somebody writes late, or deletes', async () => {
+test('cached range steps are invalidated by an out-of-order write or a deletion', async () => {
   await withNode(async (node) => {
     node.own(() => 'a');
     const minuteMs = 60_000;

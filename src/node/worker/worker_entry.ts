@@ -1,4 +1,4 @@
-/** Where the thread of a shard worker begins, and what it is given; for those who start threads. */
+/** The entry point of a shard worker's thread, and its arguments. */
 import type { LogFormat, LogLevel } from '../../base/index.ts';
 import type { WorkerSettings } from './start_worker.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The entry of a shard worker's thread. It lies here, and not where threads are started, because each thread loads all
- * that its entry imports: past the room's index, it goes without what only the control thread needs.
+ * The entry point of a shard worker's thread. It bypasses the module's index, because each thread loads everything
+ * that its entry imports, and a worker does not need the control thread's code.
  */
 import { isMainThread } from 'node:worker_threads';
 import { createLogger, forgetStart, keepHeapSmall, systemClock, systemRandom } from '../../base/index.ts';

@@ -15,7 +15,7 @@ import { version } from '../version.ts';
 import { workerCount } from './early_workers.ts';
 import type { WorkerSettings } from './start_worker.ts';
 
-/** Stores of a new data directory at least, so that another worker can be added on a larger machine. */
+/** The minimum number of stores in a new data directory, so that a worker can be added on a larger machine. */
 const storesMin = 2;
 
 /** Undefined: nodes talk without TLS. */

@@ -10,7 +10,7 @@ import { type WorkerData, workerEntry } from './worker_entry.ts';
 export interface WorkerThreadsOptions {
   readonly settings: WorkerSettings;
   readonly log: { readonly level: LogLevel; readonly format: LogFormat };
-  /** A worker is there, for the first time or again: it has to be told everything. */
+  /** Called when a worker starts or restarts, and so needs the full state. */
   readonly onStarted: (ref: ActorRef<WorkerMessage>) => void;
 }
 

@@ -1,9 +1,7 @@
 /**
- * Label sets on the wire: every distinct text once, then each set as references. Used by all payloads of this
- * room; each of those begins with its own version byte.
- *
- *     texts: varint count, then length-prefixed UTF-8
- *     sets:  varint count, then per set: varint labels, then per label varint name, varint value
+ * Label sets on the wire: every distinct string once, then each set as references. Used by all payloads of this
+ * module, each of which begins with its own version byte. texts: varint count, then length-prefixed UTF-8. sets:
+ * varint count, then per set: varint labels, then per label varint name, varint value.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';

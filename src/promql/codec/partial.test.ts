@@ -69,7 +69,7 @@ const golden: readonly [text: string, samples: GivenSeries['samples'], hex: stri
   ],
 ];
 
-test('what version 3 wrote is read as what it was, and written so', async () => {
+test('version 3 bytes decode to the same partial aggregate and encode to the same bytes', async () => {
   for (const [text, samples, hex] of golden) {
     const series = given(...samples);
     assert.equal(Buffer.from(encodePartial(await partialOf(text, series, 3))).toString('hex'), hex, text);
@@ -102,7 +102,7 @@ test('bytes grow with groups and steps, not with series', async () => {
   assert.ok(bytes <= 200 + 3 * (50 * 8 + 20), `topk: ${bytes} bytes`);
 });
 
-test('more cells than memory is given for are refused before it is taken', async () => {
+test('a payload with too many cells is refused before memory is allocated', async () => {
   const series = Array.from({ length: 30 }, (_, i) => columnsOf({ name: 'x', group: 'a', samples: [1] }, i));
   const partial = await partialOf('sum by (i) (x)', series, 1);
   const { samplesPerStep: _, ...samples } = partial.samples;

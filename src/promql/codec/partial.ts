@@ -25,10 +25,10 @@ import { readNumbers, writeNumbers } from './columns.ts';
 import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
 
 const partialVersion = 3;
-/** Written only where there are notes of pairs, which few queries have: the others are understood by older nodes, too. */
+/** Written only for results with pair notes, which few queries have, so that older nodes can read all others. */
 const withPairsVersion = 4;
 
-/** Wire codes are the places; never reused. */
+/** The index is the wire code. Codes are never reused. */
 const partialOps: readonly AggregateOp[] = [
   'sum',
   'avg',

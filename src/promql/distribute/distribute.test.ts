@@ -53,7 +53,7 @@ test('aggregations over single series are pushed', () => {
   }
 });
 
-test('what is not pushed stays, with the reason', () => {
+test('subtrees that cannot be pushed down stay at the coordinator, with the reason', () => {
   for (const [text, reason] of [
     ['topk(scalar(y), x)', 'topk(scalar(y), x): the parameter of topk is not the same everywhere'],
     ['sum(a + on (x) b)', 'sum(a + on (x) b): + matches series that may be in different shards'],
@@ -94,7 +94,7 @@ test('what is not pushed stays, with the reason', () => {
   }
 });
 
-test('what combines no series is pushed by itself unless that is more to send than it reads', () => {
+test('a per-series expression is pushed down unless its result is larger than its input', () => {
   const sparse = { startMs: 0, endMs: 3_600_000, stepMs: 60_000 };
   const instant = { startMs: 60_000, endMs: 60_000, stepMs: 1 };
   for (const [text, expected] of [
@@ -120,7 +120,7 @@ test('what combines no series is pushed by itself unless that is more to send th
   }
 });
 
-test('the caller can keep selectors home', () => {
+test('the caller can exclude selectors from pushdown', () => {
   const { expr, notPushed } = distribute(parseExpr('sum(x)'), range, { canPush: () => false });
   assert.equal(printExpr(expr), 'sum(x)');
   assert.equal(notPushed.length, 1);
@@ -151,7 +151,7 @@ test('inside subqueries fragments have the steps of these', () => {
   assert.deepEqual(stepsOf('max_over_time(sum(x)[1s:1h] @ 100)'), []);
 });
 
-test('the longest chains are planned at once, also where no level of them is pushed', () => {
+test('the longest operator chains are planned quickly, even if no part is pushed down', () => {
   const before = process.cpuUsage();
   for (const operand of ['a', '1']) {
     const chain = `+${operand}`.repeat(1_490);

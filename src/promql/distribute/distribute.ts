@@ -1,7 +1,8 @@
 /**
- * The distributed planner: finds the largest subtrees that can be computed where the data lives (pushable.ts) and replaces them by remote
- * leaves, also inside subqueries. Such an expression is pushed as the operand of a partial aggregation, or by itself where that is no
- * more to send than what it reads. Since no series lives in two places, joining the places' partial results is exact.
+ * The distributed planner: finds the largest subtrees that can be computed where the data is stored (pushable.ts) and
+ * replaces them with remote leaves, also inside subqueries. Such an expression is pushed down as the operand of a
+ * partial aggregation, or alone if its result is no larger than its input. Each series is in one shard only, so
+ * merging the partial results is exact.
  */
 import { QueryError } from '../errors.ts';
 import { useBelow } from '../eval/bucketless.ts';
@@ -24,8 +25,8 @@ import { everySeries, seriesOfEvery } from './every_series.ts';
 import { aggregateRefusal, type MaySet, namesQueryRange, perSeriesRefusal, setsNone } from './pushable.ts';
 
 /**
- * With steps at least so far apart, an expression's series are no more to send than the samples that they are made of: few
- * targets are scraped more often.
+ * At this step or longer, an expression's result is no larger than its input samples, since few targets are scraped
+ * more often.
  */
 const sparseStepMs = 15_000;
 
@@ -43,13 +44,16 @@ export interface DistributedPlan {
 }
 
 export interface PlanOptions {
-  /** What the expression was parsed from: fragments are then cut from it, so that positions in them can be told in it. */
+  /** The source text of the expression. Fragments are cut from it, so that their positions can be mapped back to it. */
   readonly text?: string;
-  /** Of subqueries that name none; absent: nothing inside of these is pushed. */
+  /** The default subquery step. If absent, nothing inside a subquery without a step is pushed down. */
   readonly subqueryStepMs?: number;
   /** Whether the series of a candidate's selectors lie where fragments can be sent. Default: all do. */
   readonly canPush?: (selectors: readonly VectorSelector[]) => boolean;
-  /** True of labels by which no series with an instance is placed; see SeriesApartError for the others. Default: of none. */
+  /**
+   * True for labels that do not affect the placement of series with an `instance` label; see SeriesApartError for
+   * other series. Default: false for all.
+   */
   readonly maySet?: MaySet;
   /** Pushes aggregations over joins, too; see broadcast.ts. Default false. */
   readonly broadcasts?: boolean;
@@ -57,14 +61,14 @@ export interface PlanOptions {
 
 type PlannedRange = QueryRange & { readonly instant?: boolean };
 
-/** Never throws: what is wrong with a query is for its evaluation to tell. */
+/** Never throws: errors in a query are reported by its evaluation. */
 export function distribute(expr: Expr, range: PlannedRange, options: PlanOptions = {}): DistributedPlan {
   const planner = new Planner(range, options);
   const rewritten = planner.rewrite(expr, { range, histogramUse: HistogramUse.unknown });
   return { expr: rewritten, fragments: planner.fragments, notPushed: planner.notPushed };
 }
 
-/** What the expressions around a subtree make of it. */
+/** The context that the enclosing expressions give a subtree. */
 interface Scope {
   /** The steps of the query, or of the nearest subquery. */
   readonly range: QueryRange;
@@ -170,8 +174,8 @@ class Planner {
   }
 
   /**
-   * Whether an expression by itself is pushed. A selector is not, what it reads says already which samples are needed; nor is a label
-   * function, which makes nothing smaller.
+   * Whether an expression is pushed down without an aggregation. A selector is not, since its request already limits
+   * the samples. Nor is a label function, which does not shrink the result.
    */
   #isWorthSending(expr: Expr, scope: Scope): boolean {
     if (expr.kind !== 'call' && expr.kind !== 'binary' && expr.kind !== 'unary') return false;
@@ -180,7 +184,7 @@ class Planner {
     return (perSeriesRefusal(expr, setsNone) ?? this.#refusal(expr, scope)) === undefined;
   }
 
-  /** Why an expression that is pushable as such is not so here. */
+  /** The reason why an otherwise pushable expression cannot be pushed down in this scope. */
   #refusal(expr: Expr, { range }: Scope): string | undefined {
     if (range !== this.#range && namesQueryRange(expr))
       return 'it is inside a subquery, and names the range of the query';
@@ -188,7 +192,7 @@ class Planner {
     return isPlaced ? undefined : 'its series cannot be evaluated per shard';
   }
 
-  /** Undefined where there are none, or they can't be told. */
+  /** Undefined if the subquery has no steps or they cannot be determined. */
   #stepsInside(expr: SubqueryExpr, outer: QueryRange): QueryRange | undefined {
     const { subqueryStepMs = 0 } = this.#options;
     if (expr.step === undefined && subqueryStepMs === 0) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Expressions that combine no series, as fragments: what they give is their series, as they are. That is the state of an
- * aggregation that picks every series, limit_ratio with the ratio 1, and so travels and is merged like any other.
+ * Per-series expressions as fragments. Their result is the state of an aggregation that picks every series
+ * (limit_ratio with ratio 1), so it is encoded and merged like any other.
  */
 import type { AggregateExpr, Expr } from '../parse/tree.ts';
 

@@ -196,7 +196,7 @@ function assertSame(got: QueryResult, wanted: QueryResult, text: string, scale: 
   }
 }
 
-test('any partition, merged in any order and tree, gives the answer of one place', async () => {
+test('any partitioning, merged in any order, gives the single-node result', async () => {
   await fc.assert(
     fc.asyncProperty(
       mixedSeries(steps, 8),
@@ -221,7 +221,7 @@ test('any partition, merged in any order and tree, gives the answer of one place
   );
 });
 
-test("of pairs that can't be combined the last of each step is told of, wherever they were", async () => {
+test('of incompatible pairs, the last of each step is reported, however the series are partitioned', async () => {
   const [, engine] = engines as [Engine, Engine];
   const texts = ['x % x offset 1m', 'x - x offset 1m - x offset 2m', '(x > x offset 1m) + 1', 'x </ 1 > x'];
   await fc.assert(
@@ -250,7 +250,7 @@ test('topk of an instant is in order of value, equal values in order of labels, 
   }
 });
 
-test('a query over remote leaves gives what it gives in one place', async () => {
+test('a query over remote leaves gives the single-node result', async () => {
   const [engine] = engines as [Engine, Engine];
   const all = Array.from({ length: 8 }, (_, i) =>
     columnsOf({ name: 'x', group: i % 2 === 0 ? 'a' : 'b', samples: [i, i + 1, null, i * 3] }, i),

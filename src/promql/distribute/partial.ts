@@ -1,6 +1,6 @@
 /**
- * Partial aggregates: what a node answers for the series that it holds, merged by whoever asked. Both do what the engine
- * does in one place (AggregateState); here are the range it is for, and the annotations that come with it.
+ * Partial aggregates: a node's result for the series that it stores, merged by the coordinator. Both use the engine's
+ * AggregateState; this file adds the time range and the annotations.
  */
 import { decodeSide } from '../codec/side.ts';
 import type { Engine, EvaluationOptions } from '../engine.ts';
@@ -23,7 +23,7 @@ export interface PartialAggregate {
   readonly warnings: readonly string[];
   readonly infos: readonly string[];
   readonly pairNotes: readonly PairNote[];
-  /** What was looked at and held for it. */
+  /** The samples read and held for it. */
   readonly samples: SampleStats;
 }
 
@@ -108,7 +108,7 @@ export async function finishPartial(
     for (const one of ofGroup) series.push(one);
     if (pacing.due) await pacing.pause();
   }
-  // They come place by place.
+  // The series arrive in shard order.
   if (seriesOfEvery(fragment.expr) !== undefined) series.sort((a, b) => a.labels.compare(b.labels));
   const { warnings, infos } = annotations;
   return {

@@ -1,7 +1,7 @@
 /**
- * What can be computed wherever its series lie: an expression each of whose series depends on series that live together. Functions of
- * single series are such, operations of those with constants, operations of two sides that are matched by all labels but the name, since
- * series that differ only in their name always live together, and label functions that set nothing by which series are placed.
+ * Decides which expressions can be evaluated per shard: those whose result series each depend only on series of one
+ * shard. These are per-series functions, operations with constants, operations matched on all labels but the name
+ * (series that differ only in name share a shard), and label functions that set no placement label.
  */
 import { isValidLabelName, MatchType, metricNameLabel } from '../../model/index.ts';
 import { functionTable } from '../functions/table.ts';
@@ -18,12 +18,15 @@ import {
   walk,
 } from '../parse/tree.ts';
 
-/** Whether a label may be set where series lie. */
+/** Whether a fragment may set a label. */
 export type MaySet = (label: string) => boolean;
 
 export const setsNone: MaySet = () => false;
 
-/** The planner asks again at each level of a tree that it can't push: of a long chain that would take minutes. Trees never change. */
+/**
+ * Memoized, because the planner checks every level of a tree that it cannot push down, which would take minutes for a
+ * long chain. Trees are immutable.
+ */
 function remembered<E extends Expr, T>(judge: (expr: E) => T): (expr: E) => T {
   const known = new WeakMap<E, T>();
   return (expr) => {
@@ -32,12 +35,13 @@ function remembered<E extends Expr, T>(judge: (expr: E) => T): (expr: E) => T {
   };
 }
 
-/** Why places can't compute parts of the aggregation; undefined when they can. */
+/** The reason why the aggregation cannot be computed per shard, or undefined. */
 export function aggregateRefusal(expr: AggregateExpr, maySet: MaySet): string | undefined {
   if (expr.param !== undefined && !isSameEverywhere(expr.param)) {
     return `the parameter of ${expr.op} is not the same everywhere`;
   }
-  // Places without series would tell of it where others tell what is wrong with the series, which comes first.
+  // Shards without series would report the parameter error, while others report errors in the series, which take
+  // precedence.
   if (isNeverAllowed(expr)) return `${expr.op} takes no such parameter`;
   return perSeriesRefusal(expr.expr, maySet);
 }
@@ -80,11 +84,11 @@ const matchRefusal = remembered(({ op, lhs, rhs, matching }: BinaryExpr): string
       matching.include.length === 0 &&
       (matching.cardinality === 'one-to-one' || isSetOperator(op)));
   if (!isByAll) return `${op} matches series that may be in different shards`;
-  // An error about two series that match one is not for a place to tell: it depends on what the other side has elsewhere.
+  // A shard cannot report a duplicate match: that depends on the other side's series in other shards.
   if (!isSetOperator(op) && !(hasOneOfEach(lhs) && hasOneOfEach(rhs))) {
     return `${op} may match several series that differ only in name`;
   }
-  // A series that has got another label matches one that lies elsewhere.
+  // A relabeled series may match one in another shard.
   return perSeriesRefusal(rhs, setsNone) ?? perSeriesRefusal(lhs, setsNone);
 });
 
@@ -159,7 +163,7 @@ function isSameEverywhere(expr: Expr): boolean {
   return isSame;
 }
 
-/** A parameter that is written down and refused whatever the series: no name of a label, no number of series, no ratio. */
+/** A literal parameter that is invalid for any input: not a label name, series count or ratio. */
 function isNeverAllowed({ op, param }: AggregateExpr): boolean {
   if (param === undefined || op === 'quantile') return false;
   const node = unwrapParens(param);

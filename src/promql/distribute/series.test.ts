@@ -119,15 +119,15 @@ function shown({ value }: QueryResult): unknown {
 const failing = (run: Promise<QueryResult>): Promise<QueryResult | ExecutionError> =>
   run.catch((error: unknown) => (error instanceof ExecutionError ? error : Promise.reject(error)));
 
-/** Of several groups that have duplicates one is named; where both operands fail, one of them tells. */
+/** Only one of several groups with duplicates is named, and only one error if both operands fail. */
 function kindOf(outcome: QueryResult | ExecutionError, query: string): string {
   if (outcome instanceof ExecutionError && query.includes('group_left')) return 'an error';
   return outcome instanceof ExecutionError ? outcome.message.replace(/\{.*\}/, '{}') : 'an answer';
 }
 
 /**
- * Of pairs of elements that an operator can't combine, one place tells of the last of a step, and each of several places of
- * its last: which kinds of pairs are told depends on where series lie, whether any is told does not.
+ * A single node reports the last incompatible pair of a step, and each shard its own last. So the kinds of pairs
+ * reported depend on placement, but whether any is reported does not.
  */
 const ofPairs = / for binary operator | during (?:histogram )?(?:addition|subtraction)/;
 
@@ -135,14 +135,14 @@ function saysOfPairs({ warnings, infos }: QueryResult): boolean {
   return [...warnings, ...infos].some((text) => ofPairs.test(text));
 }
 
-/** Where several places in a query say the same, which of them is shown depends on who was last. */
+/** If several positions in a query give the same annotation, the position shown depends on evaluation order. */
 function told(texts: readonly string[], query: string): string[] {
   const isOne = /^[a-z_]+\([^()]*\)$/.test(query);
   const others = texts.filter((text) => !ofPairs.test(text));
   return others.map((text) => (isOne ? text : text.replace(/ \(\d+:\d+\)$/, ''))).toSorted();
 }
 
-test('expressions over single series, and over series that differ in name only, give in parts what they give in one place', async () => {
+test('per-series expressions, and those over series that differ only in name, give the same result per shard as on one node', async () => {
   await fc.assert(
     fc.asyncProperty(
       mixedSeries(steps, 8),

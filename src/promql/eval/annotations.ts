@@ -13,7 +13,7 @@ const annotationsMax = 1000;
 interface Place {
   /** `L:C`. */
   readonly position: string;
-  /** What the message says of numbers and times, which differs from one time to the other. */
+  /** The numbers and times in the message, which differ between occurrences. */
   readonly detail: string;
   /** Of annotations that say how often they apply; else 0. */
   readonly occurrences: number;
@@ -64,7 +64,7 @@ export class Annotations {
     });
   }
 
-  /** An info with a detail in which all that was said of the same comes together. */
+  /** An info whose detail merges all occurrences. */
   infoWithDetail(message: string, detail: RepairDetail, span: Span): void {
     this.#add(this.#infos, `PromQL info: ${message}`, {
       position: this.#position(span),
@@ -95,7 +95,7 @@ export class Annotations {
   #add(map: Map<string, Place>, message: string, place: Place): void {
     const known = map.get(message);
     if (known === undefined && map.size >= annotationsMax) return;
-    // Of what has a detail the first place is kept.
+    // An annotation with a detail keeps its first position.
     const { position } = known !== undefined && place.detail !== '' ? known : place;
     const occurrences = place.occurrences + (known?.occurrences ?? 0);
     map.set(message, { position, detail: RepairDetail.join(known?.detail ?? '', place.detail), occurrences });
@@ -108,7 +108,10 @@ export class Annotations {
   }
 }
 
-/** Of an evaluation over some of the series: what is said of pairs is kept apart, for others may have later ones. */
+/**
+ * Annotations of an evaluation over part of the series. Pair notes are kept separately, since other parts may have
+ * later pairs.
+ */
 export class PartialAnnotations extends Annotations {
   pairNotes: readonly PairNote[] = [];
 

@@ -25,7 +25,7 @@ export interface QueryOptions {
   readonly useStartTimes: boolean;
   /** Series carry the types of their metrics as labels. */
   readonly typeLabels: boolean;
-  /** Present where the expression is a part of a query, and other places evaluate it over other series. */
+  /** Present if the expression is a fragment that other workers evaluate over other series. */
   readonly fragment?: Partial<Pick<Fragment, 'histogramUse'>> | undefined;
 }
 
@@ -47,13 +47,13 @@ export class QueryContext extends Pace {
   readonly options: QueryOptions;
   readonly times: QueryTimes;
   readonly annotations: Annotations;
-  /** Told what each operator gives, where somebody wants to know. */
+  /** Records each operator's output for `explain`. */
   readonly profile: QueryProfile | undefined;
   readonly data: Map<VectorSelector, readonly SeriesColumns[]> = new Map<
     VectorSelector,
     readonly SeriesColumns[]
   >();
-  /** Of each fragment; an error is thrown when its turn comes, which it does where nothing fails before. */
+  /** The result of each fragment. An error is thrown when evaluation reaches it, so earlier errors take precedence. */
   readonly remote: Map<number, RemoteResult | QueryError> = new Map<number, RemoteResult | QueryError>();
   readonly #clock: Clock;
   readonly #held = new HeldSamples();
@@ -103,7 +103,7 @@ export class QueryContext extends Pace {
     this.#subquerySamples += this.#held.total - before;
   }
 
-  /** The next part of the data has its turn: counted is as if all were there at once. */
+  /** Starts the next part of the data. Samples are counted as if all parts were held at once. */
   beginPart(): void {
     this.hold(this.#subquerySamples);
     this.#subquerySamples = 0;
@@ -141,7 +141,7 @@ export class QueryContext extends Pace {
     this.#check(0);
   }
 
-  /** What other places held for the part of the query that comes next. */
+  /** Adds the samples that other workers held for the next part of the query. */
   heldElsewhere(stats: SampleStats): void {
     this.#held.look(stats.peakSamples - stats.peakShared, stats.peakShared);
     this.#check(stats.peakSamples);
@@ -172,12 +172,12 @@ export class QueryContext extends Pace {
   }
 }
 
-/** Steps so few that to ask the clock takes as long as a series does. */
+/** Below this many steps, reading the clock costs as much as evaluating a series. */
 const fewSteps = 32;
 /** A power of two less one. */
 const unaskedMax = 15;
 
-/** For work that goes from series to series: whether a pause is due, by a clock that is not asked for each. */
+/** Tells a per-series loop whether a pause is due, without reading the clock for every series. */
 export function dueNowAndThen({ context, grid }: Pick<Evaluator, 'context' | 'grid'>): () => boolean {
   if (grid.steps > fewSteps) return () => context.due;
   let passed = 0;
@@ -193,10 +193,7 @@ export interface Evaluator {
   evaluate(expr: Expr): Promise<Value>;
   /** Evaluates an expression of type instant vector. */
   vector(expr: Expr): Promise<VectorValue>;
-  /**
-   * The same, one series after the other: their columns belong to who takes them until the next comes, and are only to be
-   * read.
-   */
+  /** Streams the series one by one. The columns are read-only and valid until the next series. */
   each(expr: Expr, take: TakeSeries): Promise<void>;
   /** Evaluates an expression of type scalar: one value per step. */
   scalar(expr: Expr): Promise<Float64Array>;

@@ -110,7 +110,7 @@ export class TreeEvaluator implements Evaluator {
     tell?.(count, samples);
   }
 
-  /** What hands out the series of an expression one after the other, where its operator can. */
+  /** Returns the function that streams an expression's series, if its operator supports that. */
   #passing(node: Expr): ((take: TakeSeries) => Promise<void>) | undefined {
     if (node.kind === 'vector') return (take) => passSelector(node, this, take);
     if (node.kind === 'binary' && mayPass(node, this.context)) return (take) => passBinary(node, this, take);
@@ -174,7 +174,7 @@ export class TreeEvaluator implements Evaluator {
     if (matrix.startMs !== grid.startMs || matrix.steps !== grid.steps || !sameStep) {
       throw new ExecutionError(`fragment ${expr.fragment.id} was evaluated on other steps`);
     }
-    // Now that its turn has come: what is said last of a text tells where.
+    // Merged only now, since the last occurrence of an annotation gives its position.
     this.context.annotations.merge(result.warnings, result.infos);
     if (samples !== undefined) {
       this.counts.addStats(samples);

@@ -1,6 +1,6 @@
 /**
- * What binary operators say of pairs that they can't combine. Of each step Prometheus tells only what it has to say of the last such
- * pair. Where series are evaluated in parts nobody knows which that is until the parts have met: so these notes travel with their pairs.
+ * Annotations of binary operators about incompatible pairs. Prometheus reports only the last such pair of each step.
+ * In a distributed evaluation that pair is known only after the merge, so each note carries its pair.
  */
 import type { Labels } from '../../model/index.ts';
 import type { Span } from '../parse/tree.ts';

@@ -43,7 +43,7 @@ async function run(expr: string, memoryMax?: number): Promise<Ran> {
 
 const isRead = ({ requests }: GivenStorage): boolean => requests.length > 0;
 
-test('what passes by is read part by part, once each, and counted as if it were read at once', async () => {
+test('streamed input is read part by part, once each, and counted as if read at once', async () => {
   const texts = [
     'sum by (g) (rate(m[5m]))',
     'topk(2, m)',
@@ -86,7 +86,7 @@ test('the samples of an instant are read at once, since they are the answer', as
   assert.ok(isRead(storage.whole));
 });
 
-test('what is of one moment is read at once', async () => {
+test('selectors that need one consistent read are read at once', async () => {
   const texts = ['sum(m / m)', 'topk(scalar(sum(m)), m)'];
   for (const text of texts) assert.ok(isRead((await run(text)).storage.whole), text);
 });

@@ -28,13 +28,13 @@ export function partsOfAggregate(
 /** The same for an expression whose series are taken in any order. */
 export function partsOf(expr: Expr, storage: Storage, times: QueryTimes): readonly Storage[] {
   const [selector, another] = selectorsOf(expr);
-  // One selector: what two of them read must be of one moment.
+  // One selector only: two would have to read at the same moment.
   if (selector === undefined || another !== undefined || !isOfSingleSeries(expr)) return [storage];
   const parts = storage.parts?.(selector.matchers, readSpanMs(expr, times)) ?? [];
   return parts.length === 0 ? [storage] : parts;
 }
 
-/** Memory that waits for the next query of this thread: small ones would make more garbage than answers. */
+/** Buffers kept for the thread's next query. Small queries would otherwise allocate more than they return. */
 const idle: PartMemory[] = [];
 const idleMax = 16;
 /** Of all together. Fresh memory costs a page fault for every 512 samples. */
@@ -52,14 +52,14 @@ export function partReader(
   context: QueryContext,
   fetch: (sources: Sources) => Promise<void>,
 ): NextPart {
-  // Of what is no part the data is wanted until the end.
+  // Data that is not read in parts is needed until the end.
   if (parts[0] === sources.storage) return onceReader(sources, context, fetch);
   const memory = idle.pop() ?? new PartMemory();
   let next = 0;
   return async () => {
     const storage = parts[next++];
     if (storage === undefined) {
-      // Where a query fails somebody may still write to it: then it is not used again.
+      // A failed query may still write to the buffer, so it is reused only after success.
       if (next === parts.length + 1) keepIdle(memory);
       return false;
     }

@@ -97,7 +97,7 @@ async function answer(query: string, storage: GivenStorage): Promise<readonly st
   }
 }
 
-test('a comparison of what keeps its name keeps it, too', async () => {
+test('a comparison keeps the metric name of its operand', async () => {
   const series = ['m', 'n'].map((name, i) => columns({ name, labels: { i: '1' }, samples: [9 - i] }));
   const query = 'last_over_time(m[1m]) > last_over_time(n[1m])';
   const atStart = { ...range, endMs: 0, instant: true };
@@ -110,7 +110,7 @@ test('a comparison of what keeps its name keeps it, too', async () => {
 // Of one series each, and of several.
 const groupings = ['by (__name__, __type__, i, g, x)', 'by (x)', 'without (i)'];
 
-test('property: an aggregation takes in what its operand gives as a whole', async () => {
+test('property: an aggregation gives the same result for a streamed operand as for a whole one', async () => {
   await fc.assert(
     fc.asyncProperty(
       data,

@@ -1,7 +1,4 @@
-/**
- * Series that pass by one after the other, their columns overwritten by the next: what an aggregation takes in this way is
- * never held as a whole.
- */
+/** Streamed series, whose columns the next series overwrites. An aggregation never holds streamed input in full. */
 import { compareBytes, type FloatHistogram, Labels, metadataLabels } from '../../model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
@@ -136,7 +133,7 @@ export class LabelPlace {
   }
 }
 
-/** dropNamesOfWindows for series that pass by. */
+/** dropNamesOfWindows for streamed series. */
 export class PassingNames {
   readonly #delayed: boolean;
   readonly #passed: Labels[] = [];
@@ -147,7 +144,7 @@ export class PassingNames {
     this.#delayed = delayed;
   }
 
-  /** Throws ExecutionError when the series becomes one with one that has passed. */
+  /** Throws ExecutionError if the series then has the labels of an earlier one. */
   drop(series: StepSeries): StepSeries {
     if (this.#delayed) return series.dropName === true ? series : { ...series, dropName: true };
     const first = this.#passed[0] ?? series.labels;

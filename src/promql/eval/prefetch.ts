@@ -91,7 +91,7 @@ export async function prefetch(
   await Promise.all([...reads, ...remotes]);
 }
 
-/** Which of several failures a query ends with is not for the quickest place to say. Throws errors of other kinds. */
+/** The query's error must not depend on which worker fails first. Throws errors of other kinds. */
 function failureOfExpression(error: unknown): QueryError {
   if (error instanceof QueryError && error.errorType === 'execution') return error;
   throw error;

@@ -38,7 +38,7 @@ export class QueryProfile {
     };
   }
 
-  /** What other places did for a fragment. */
+  /** Adds the work that other workers did for a fragment. */
   tellElsewhere(fragmentId: number, stats: SampleStats): void {
     this.#elsewhere.set(fragmentId, stats);
   }

@@ -107,7 +107,7 @@ test('data that takes more memory than a query may is refused', async () => {
   await assert.rejects(run(500), { errorType: 'execution', message: /more than 500 bytes of memory/ });
 });
 
-test('of two places series are added up, and what both have for themselves counts once', () => {
+test('the counts of two workers add up, and samples that both hold count once', () => {
   const base = { totalSamples: 10, series: 2, workMs: 1 };
   const a = { ...base, peakSamples: 12, peakShared: 4, samplesPerStep: Float64Array.of(4, 6) };
   const b = { ...base, peakSamples: 20, peakShared: 3, samplesPerStep: Float64Array.of(10, 0) };

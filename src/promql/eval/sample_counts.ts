@@ -1,7 +1,7 @@
 /**
- * How many samples a query looks at, counted as Prometheus counts them: of a selector each value at each step, of a range at
- * each step the whole window, of a subquery only what its windows show; a histogram counts by its size. Whole columns are
- * counted at once, so that counting costs next to nothing; what single steps look at only where somebody asked for it.
+ * Counts the samples that a query reads, as Prometheus does: each value of a selector at each step, the whole range
+ * of a range selector at each step, and of a subquery only what its ranges cover. A histogram counts by its size.
+ * Whole columns are counted at once, and single steps only on request.
  */
 import type { SampleStats, StepSeries } from '../types.ts';
 import { histogramSize } from './values.ts';
@@ -43,7 +43,7 @@ export class SampleCounts {
     }
   }
 
-  /** What another place has counted of the same query on the same steps. */
+  /** Adds another worker's counts for the same query and steps. */
   addStats({ totalSamples, samplesPerStep }: SampleStats): void {
     this.total += totalSamples;
     const { perStep } = this;
@@ -55,8 +55,8 @@ export class SampleCounts {
 }
 
 /**
- * What is held at once. Of several places that hold different series of one query all of these are held together, while
- * what each has beside them for itself (scalars, the window at hand) would be there once in a single place.
+ * The samples held at once. The series of several workers add up, while scalars and the current range count once, as
+ * on a single node.
  */
 export class HeldSamples {
   /** Now. */
@@ -103,7 +103,7 @@ export interface HeldMark {
   readonly shared: number;
 }
 
-/** The counts of two places that have looked at different series for one part of a query. */
+/** Merges the counts of two workers that read different series for one part of a query. */
 export function joinStats(a: SampleStats, b: SampleStats): SampleStats {
   const peakShared = Math.max(a.peakShared, b.peakShared);
   const counts = new SampleCounts(a.samplesPerStep === undefined ? undefined : a.samplesPerStep.slice());

@@ -30,7 +30,7 @@ export async function evaluateSelector(
   return { type: 'vector', series };
 }
 
-/** The same for series that pass by; see Evaluator.each. */
+/** The same for streamed series; see Evaluator.each. */
 export async function passSelector(
   node: VectorSelector,
   evaluator: Evaluator,
@@ -67,7 +67,7 @@ async function eachSelected(
   }
 }
 
-/** Is given a series and its count of samples, apart: an object of both for each series would be garbage at once. */
+/** Takes the series and its sample count separately, to avoid allocating an object per series. */
 type TakeStepped = (series: StepSeries, count: number) => void;
 
 /** `smoothed`: the value at the step, between the samples around it; before the first there is none. */

@@ -1,7 +1,6 @@
 /**
- * Where operators put the results of a series. Columns that are kept are cut from blocks: a short typed array with memory of
- * its own costs the allocator and the garbage collector more than filling it. Those of series that only pass by are always
- * the same.
+ * Output columns of operators. Kept columns are cut from larger buffers, since allocating a short typed array costs
+ * more than filling it. Streamed series reuse one set of columns.
  */
 import { TooManySamplesError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
@@ -23,7 +22,7 @@ export interface ColumnSource {
   readonly takesShared: boolean;
 }
 
-/** Values of a block at most; blocks begin small, for those who need few. */
+/** Maximum values per buffer. Buffers start small, for small results. */
 const blockValuesMax = 1 << 15;
 const firstBlockSeries = 4;
 /** Series times steps that one operator may hold: 600 MB. */

@@ -15,8 +15,8 @@ export interface EdgeDistances {
   readonly factor: Float64Array;
   readonly ratePerSecond: Float64Array;
   /**
-   * Where a first value is not below so many times the change, a counter was not at zero inside of `toStart`: a little too
-   * high, so that whoever is below it has to look.
+   * If the first value is at least this multiple of the change, the counter was not zero within `toStart`. Slightly
+   * too high, so values below it need the exact check.
    */
   readonly zeroShare: Float64Array;
 }
@@ -200,9 +200,9 @@ function distancesOf(steps: number): EdgeDistances {
 }
 
 /**
- * Remembers the windows of columns of times. Series of one target need not come one after the other, so many are
- * remembered, up to a bound: each by the first and the last of its times, which hardly any two have in common. Where series
- * only pass by and have few steps, the same windows serve one after the other: new ones for each would mostly be garbage.
+ * Caches the ranges of timestamp columns, up to a limit, since the series of one target need not be adjacent. The key
+ * is the first and last timestamp, which rarely collide. Streamed series with few steps reuse one instance to avoid
+ * garbage.
  */
 export class StepWindowsCache {
   readonly #grid: Grid;
@@ -213,7 +213,7 @@ export class StepWindowsCache {
   readonly #byEnds = new Map<number, StepWindows>();
   #last: StepWindows | undefined;
 
-  /** `isPassing`: what was found for a series is done with when the next one comes. */
+  /** `isPassing`: the result for a series is not used after the next one is requested. */
   constructor(grid: Grid, shift: Shift, rangeMs: number, isPassing: boolean) {
     this.#isReused = isPassing && grid.steps <= fewSteps;
     this.#grid = grid;

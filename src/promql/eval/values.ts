@@ -1,5 +1,5 @@
 /**
- * Values during evaluation: columns with one element per step. A value belongs to whoever evaluated it, so
+ * Values during evaluation: columns with one element per step. The caller of an evaluation owns its value, so
  * operators may overwrite the columns of their operands.
  */
 import { type FloatHistogram, type Labels, metadataLabels, metricNameLabel } from '../../model/index.ts';
@@ -21,7 +21,7 @@ export interface VectorValue {
   readonly series: StepSeries[];
 }
 
-/** Is given one series after the other. Where it is said that they pass by, their columns are overwritten afterwards. */
+/** Receives one series after the other. The columns of streamed series are overwritten afterwards. */
 export type TakeSeries = (series: StepSeries) => void;
 
 export type Value = ScalarValue | StringValue | VectorValue;
@@ -61,7 +61,7 @@ function histogramSurplus(histograms: readonly (FloatHistogram | null)[], presen
   return surplus;
 }
 
-/** How many samples a histogram counts as: as many as it has room for in Prometheus' memory, 16 bytes each. */
+/** The number of samples that a histogram counts as: its size in Prometheus' memory, in units of 16 bytes. */
 export function histogramSize(histogram: FloatHistogram): number {
   const { positiveSpans, negativeSpans, positiveBuckets, negativeBuckets, customValues } = histogram;
   const words =

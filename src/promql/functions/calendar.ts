@@ -1,6 +1,6 @@
 /**
- * The Gregorian calendar for all times that fit into 64 bits of seconds, in UTC. What is no such time counts as the
- * least one, which is taken for one behind the greatest: so does Go on the processors that most people have.
+ * The Gregorian calendar in UTC, for all times that fit into 64 bits of seconds. Any other value counts as the
+ * minimum, which wraps to one past the maximum, as in Go on common processors.
  */
 export interface CivilTime {
   /** Since the epoch. */

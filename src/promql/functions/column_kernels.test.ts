@@ -128,7 +128,7 @@ test('a sum by running sums is exact where they are used', () => {
   );
 });
 
-test('what running sums can not tell exactly is summed window by window', () => {
+test('sums that running sums cannot give exactly are computed range by range', () => {
   const told: number[] = [];
   const remember = (_values: Float64Array, from: number): number => {
     told.push(from);

@@ -121,7 +121,7 @@ export interface WindowFunctionOptions {
   readonly usesStartTimes?: boolean;
 }
 
-/** Histograms have no result; beside floats that is told. */
+/** Histograms give no result, and an annotation if the range also has floats. */
 function ignoringHistograms(kernel: WindowKernel): MixedKernel {
   return ({ floats, histograms }, args, notes) => {
     if (floats.count === 0) return undefined;
@@ -130,7 +130,7 @@ function ignoringHistograms(kernel: WindowKernel): MixedKernel {
   };
 }
 
-/** The scalars beside a range vector. Of what fails in both, the failure inside the range vector is told, as in Prometheus. */
+/** The scalar arguments of a range function. If both fail, the range vector's error is reported, as in Prometheus. */
 async function otherArguments(
   call: CallExpr,
   rangeAt: number,

@@ -15,7 +15,7 @@ const noBucket: Bucket = {
   index: 0,
 };
 
-/** The q-quantile; observations of NaN are told of. */
+/** The q-quantile. NaN observations give an annotation. */
 export function histogramQuantile(q: number, histogram: FloatHistogram, notes: SeriesNotes): number {
   if (q < 0) return Number.NEGATIVE_INFINITY;
   if (q > 1) return Number.POSITIVE_INFINITY;
@@ -85,7 +85,7 @@ function interpolate({ lower, upper }: Bucket, fraction: number, histogram: Floa
   return -(2 ** (logUpper + (logLower - logUpper) * (1 - fraction)));
 }
 
-/** The fraction of observations between two bounds; observations of NaN, which are in none, are told of. */
+/** The fraction of observations between two bounds. NaN observations, which are in no bucket, give an annotation. */
 export function histogramFraction(
   lower: number,
   upper: number,

@@ -25,7 +25,7 @@ async function infos(
   return [...result.infos];
 }
 
-test('a metric whose name is no counter is told of', async () => {
+test('a metric whose name is not a counter\'s gives an annotation', async () => {
   const series = { __name__: 'series', __type__: 'counter' };
   const told =
     'metric might not be a counter, name does not end in _total/_sum/_count/_bucket: "series" (1:6)';
@@ -33,7 +33,7 @@ test('a metric whose name is no counter is told of', async () => {
   assert.deepEqual(await infos('rate(series_total[2m])', [{ __name__: 'series_total' }], {}), []);
 });
 
-test('with types as labels a metric whose type is no counter is told of, whatever its name', async () => {
+test('with type labels, a metric that is not a counter gives an annotation, whatever its name', async () => {
   const on = { typeAndUnitLabels: true };
   const told = (type: string, at: string): string =>
     `PromQL info: metric might not be a counter, __type__ label is not set to "counter" or "histogram", got "${type}": "m_total" ${at}`;
@@ -42,7 +42,7 @@ test('with types as labels a metric whose type is no counter is told of, whateve
   }
   const none = [{ __name__: 'm_total' }];
   assert.deepEqual(await infos('increase(m_total[2m])', none, on), [told('', '(1:10)')]);
-  // Series that pass by have the same name, but not the same type.
+  // The streamed series have the same name but different types.
   const several = ['counter', 'gauge'].map((type) => ({ __name__: 'm_total', __type__: type, of: type }));
   assert.deepEqual(await infos('sum(rate(m_total[2m]))', several, on), [told('gauge', '(1:10)')]);
 });

@@ -50,7 +50,7 @@ const changes: WindowKernel = (window) => {
 const counterName = /_(?:total|sum|count|bucket)$/;
 const counterTypes: ReadonlySet<string> = new Set(['counter', 'histogram']);
 
-/** Tells of metrics that are no counters by their names, or by their types where series carry these. */
+/** Annotates metrics that are not counters, judged by their type label if present, otherwise by name. */
 function inspectCounter(call: CallExpr, evaluator: Evaluator, series: StepSeries): void {
   const name = series.labels.metricName;
   // Histograms tell themselves whether they are counters.

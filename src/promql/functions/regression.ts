@@ -89,7 +89,7 @@ function checkFactors(
 const smooth: WindowKernel = (window, args) => {
   const level = args[0] as number;
   const trend = args[1] as number;
-  // Bad factors are refused when all series are there: what is wrong with these comes first.
+  // Bad factors are refused after all series are read, since errors in the series take precedence.
   window.result = Number.NaN;
   if (isBadFactor(level) || isBadFactor(trend)) return true;
   const { values, from, to } = window;

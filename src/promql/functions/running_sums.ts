@@ -68,7 +68,7 @@ export class RunningSums {
       sum = total + rest;
       rest = total - sum + rest;
       const size = Math.abs(value);
-      // From a value that is not finite on, sums aren't either: they tell for themselves.
+      // After a non-finite value the sums are non-finite too, so they need no bound.
       if (size < Number.POSITIVE_INFINITY) all += size;
       high[i + 1] = sum;
       low[i + 1] = rest;

@@ -1,6 +1,6 @@
 /**
- * Runs a function of windows over the series of a range vector, one after the other: each series is looked at once, while
- * it is in the processor's cache, and where results only pass by no column of any series is kept.
+ * Runs a range function over the series one by one, so each is read once while it is in the CPU cache. Streamed
+ * results keep no columns.
  */
 import { assert } from '../../base/index.ts';
 import type { Evaluator } from '../eval/context.ts';

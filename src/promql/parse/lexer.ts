@@ -130,7 +130,7 @@ export class Lexer {
     const kind = kindOfWord(text);
     const token = this.#token(kind, text.length);
     const isFill = kind === 'fill' || kind === 'fill_left' || kind === 'fill_right';
-    // These came late to the language: metrics may have such names.
+    // These keywords were added to the language later, so metrics may have such names.
     return isFill && this.#match(fillBefore) === '' ? { ...token, kind: 'identifier' } : token;
   }
 

@@ -180,7 +180,7 @@ test('the work on one text is bounded, however it is spent', () => {
   assert.equal(parseExpr(`up{${many}}`).kind, 'vector');
 });
 
-test('an unexpected word is told with the innermost place that knows what could stand there', () => {
+test('an unexpected token is reported with the innermost construct that knows what to expect', () => {
   for (const [text, message] of [
     ['sum(up up)', '1:8: parse error: unexpected identifier "up" in aggregation'],
     ['sum 5', '1:5: parse error: unexpected number "5"'],
@@ -222,7 +222,7 @@ test('an unexpected word is told with the innermost place that knows what could 
   }
 });
 
-test('an error is the first that reading meets, before any that types would give', () => {
+test('the first syntax error is reported before any type error', () => {
   for (const [text, message] of [
     ['rate(up) + nothing(1)', '1:12: parse error: unknown function with name "nothing"'],
     ['1 == 1 + &', "1:10: parse error: unexpected character: '&'"],

@@ -1,6 +1,6 @@
 /**
- * Expressions whose value is the same at every step. Prometheus evaluates such a part of a query once, at its first
- * step, and what it has to say of it, it says once.
+ * Expressions whose value is the same at every step. Prometheus evaluates them once, at the first step, so their
+ * annotations occur once.
  */
 import { childrenOf, type Expr } from './tree.ts';
 

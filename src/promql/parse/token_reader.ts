@@ -1,6 +1,6 @@
 /**
- * The tokens of a text with one of them in sight, and the words for a token that can't stand where it does: in which
- * part of an expression, and what could. The innermost part that has such words gives them.
+ * A token stream with one token of lookahead. An unexpected token is reported with the innermost construct being
+ * parsed and what that expects.
  */
 import { ParseError } from '../errors.ts';
 import { Lexer } from './lexer.ts';
@@ -60,7 +60,7 @@ export class TokenReader {
     this.fail(token.start, `unexpected ${describe(token)}${this.#context}`);
   }
 
-  /** Runs `read` with the words for a token that it does not expect. */
+  /** Runs `read` with this context for unexpected-token errors. */
   within<Value>(part: string, expected: string, read: () => Value): Value {
     const outer = this.#context;
     this.#context = expected === '' ? ` in ${part}` : ` in ${part}, expected ${expected}`;

@@ -160,7 +160,9 @@ export interface RemoteExpr {
   readonly isBroadcast?: true;
 }
 
-/** What the expressions around one read of its native histograms; the greater holds. See eval/bucketless.ts. */
+/**
+ * The parts of native histograms that the enclosing expressions read; the greater value wins. See eval/bucketless.ts.
+ */
 export const HistogramUse = { unknown: 0, totals: 1, buckets: 2 } as const;
 export type HistogramUse = (typeof HistogramUse)[keyof typeof HistogramUse];
 

@@ -1,6 +1,6 @@
 /**
- * For tests: what a storage may leave out of a selection that looks at some instants only. Test storages leave it out, so
- * that tests notice whoever reads more than was asked for.
+ * For tests: drops the samples that a storage may omit when only some instants are read, so that tests catch code
+ * that reads more than it requested.
  */
 import type { Lookups, SeriesColumns } from '../../model/index.ts';
 

@@ -1,11 +1,11 @@
-/** Asks all places that hold any of some series what has changed of their past. */
+/** Asks every replica of some series how their past samples have changed. */
 import type { Matcher, PastChangeList } from '../../model/index.ts';
 import { FanOut } from '../fan_out.ts';
 import { Gaps } from '../missing.ts';
 import { decodePastChanges, ExecuteKind, encodePastChangesRequest } from '../payload.ts';
 import type { Replicas } from '../replicas.ts';
 
-/** Of series that pass one of the matcher sets at least; undefined when not all could be asked. */
+/** Covers series that match any of the matcher sets. Undefined when a replica did not respond. */
 export async function askPastChanges(
   replicas: Replicas,
   selections: readonly (readonly Matcher[])[],

@@ -1,4 +1,4 @@
-/** Of which range queries a step, once computed, stays what it is: it must not depend on the query's range, nor on samples after it. */
+/** Decides which range queries can be cached: a step must depend neither on the query's range nor on later samples. */
 import { type DurationNode, type Expr, walk } from '../../promql/language.ts';
 
 const ofTheRange: ReadonlySet<string> = new Set(['start', 'end', 'range']);

@@ -1,13 +1,13 @@
-/** Steps of range queries that were computed before, by query; the least recently used give way. Pure. */
+/** An LRU cache of computed range query steps, by query. Pure. */
 import { lowerBound } from '../../model/index.ts';
 import type { MatrixSeries } from '../../promql/index.ts';
 
-/** What each place that was read had changed of its past when the reading began: by its life, the sequence. */
+/** The change sequence of each source when the read began, by the source's incarnation. */
 export type Marks = ReadonlyMap<number, number>;
 
 export interface Extent {
   readonly marks: Marks;
-  /** The first and the last step that is there. */
+  /** The first and last cached step. */
   readonly startMs: number;
   readonly endMs: number;
   /** Sorted by labels. */
@@ -17,7 +17,7 @@ export interface Extent {
 const seriesBytes = 200;
 const labelBytes = 60;
 const sampleBytes = 16;
-/** Rather too much than too little. */
+/** An overestimate. */
 const histogramBytes = 1_000;
 
 function bytesOf({ series }: Extent): number {

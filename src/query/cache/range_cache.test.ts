@@ -15,7 +15,7 @@ const labels = Array.from({ length: seriesCount }, (_, i) => Labels.fromRecord({
 class World {
   nowMs = 10_000 * minuteMs;
   readonly #samples = labels.map(() => new Map<number, number>());
-  /** One of two places has the even series, the other one the odd ones. */
+  /** One of two sources has the even series, the other the odd ones. */
   readonly places = [new PastChanges(), new PastChanges()];
   readonly cache: RangeCache;
   remembered = 0;
@@ -68,7 +68,7 @@ class World {
 const plain = (series: readonly MatrixSeries[]): unknown =>
   series.map((one) => [one.labels.toString(), [...one.timestamps], [...one.values]]);
 
-test('whatever is written, late or not, a remembered answer is the one that would be computed', async () => {
+test('a cached result equals the computed one, whatever is written in or out of order', async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = seededRandom(seed);
     const world = new World();
@@ -88,7 +88,7 @@ test('whatever is written, late or not, a remembered answer is the one that woul
   }
 });
 
-test('an incomplete answer is not remembered, nor what a place that has started anew may have changed', async () => {
+test('incomplete results are not cached, and a restarted source invalidates the cache', async () => {
   const world = new World();
   const [startMs, endMs] = [world.nowMs - 60 * minuteMs, world.nowMs];
   for (let atMs = startMs; atMs <= endMs; atMs += minuteMs) world.write(0, atMs, 1);
@@ -115,7 +115,7 @@ test('memory is bounded', async () => {
   }
 });
 
-test('steps that depend on the range, or on what comes after them, are not remembered', () => {
+test('steps that depend on the range or on later samples are not cached', () => {
   const lasting = [
     'sum by (a) (rate(x[5m]))',
     'x offset 1h',

@@ -1,7 +1,7 @@
 /**
- * Answers range queries with the steps that were computed before, as dashboards ask for them again and again, and computes the
- * others. Only steps of a past that nobody writes to any more are kept; where somebody does all the same, the places that hold the
- * data know it, and are asked before each use.
+ * Serves range queries from cached steps, which dashboards request repeatedly, and computes the rest. Only steps old
+ * enough to get no more ordinary writes are cached. The replicas track writes to that past, and are asked about them
+ * before each use.
  */
 import type { Clock } from '../../base/index.ts';
 import { changedSince, type PastChangeList } from '../../model/index.ts';
@@ -10,7 +10,7 @@ import { type Extent, Extents, joined, type Marks, within } from './extents.ts';
 
 /** Twice what the stores call the present (`presentMs`), for clocks that differ. */
 const settledMs = 10 * 60_000;
-/** Fewer steps are computed sooner than places are asked. */
+/** Computing fewer steps than this is faster than asking the replicas for changes. */
 const stepsMin = 8;
 
 export interface CachedRange {
@@ -23,7 +23,7 @@ export interface CachedRange {
 
 export interface RangeCacheDeps {
   readonly clock: Clock;
-  /** Told how many steps of a query were remembered, and how many it has. */
+  /** Called with the number of cached steps and the total. */
   readonly onAnswered: (rememberedSteps: number, steps: number) => void;
 }
 
@@ -45,8 +45,9 @@ export class RangeCache {
   }
 
   /**
-   * `changes` asks every place that holds any of the data; undefined when one does not answer. `evaluate` computes the steps from a
-   * time on, up to the end of the range: the last one always, for what is to be said of the whole answer.
+   * `changes` asks every replica that holds any of the data, and is undefined if one does not respond. `evaluate`
+   * computes the steps from a time to the end of the range. The last step is always computed, to get the result's
+   * warnings.
    */
   async run<R extends QueryResult>(
     range: CachedRange,
@@ -68,13 +69,13 @@ export class RangeCache {
     if (rest.value.type !== 'matrix') return rest;
     const before = known?.series ?? [];
     const series = joined(within(before, startMs, fromMs - 1), rest.value.series);
-    // What is said of some steps would have to be remembered with them.
+    // Annotations would have to be cached with the steps that caused them.
     if (rest.warnings.length === 0 && rest.infos.length === 0)
       this.#keep(key, marks, range, settled, series, known);
     return { ...rest, value: { type: 'matrix', series } };
   }
 
-  /** What is remembered from `startMs` on, as far as it still holds. */
+  /** The cached steps from `startMs` on that are still valid. */
   #lasting(
     key: string,
     places: readonly PastChangeList[],
@@ -95,7 +96,7 @@ export class RangeCache {
       : { ...known, endMs: lastStep(known.startMs, changedMs - 1, stepMs) };
   }
 
-  /** Also what is known before and after the range, where that joins it: another dashboard may look there. */
+  /** Also keeps adjacent cached steps outside the range, which another dashboard may need. */
   #keep(
     key: string,
     marks: Marks,
@@ -109,7 +110,7 @@ export class RangeCache {
     let series = within(now, startMs, lastMs);
     let extent: Extent = { marks, startMs, endMs: lastMs, series };
     if (known !== undefined) {
-      // What nobody has looked at for the length of a range is let go.
+      // Steps more than one range length before the start are dropped.
       const olderMs = startMs - known.startMs <= endMs - startMs ? known.startMs : startMs;
       const youngerMs = Math.max(lastMs, known.endMs);
       series = joined(within(known.series, olderMs, startMs - 1), series);

@@ -38,7 +38,7 @@ export const testLimits = { samplesMax: 1_000_000, timeoutMs: 10_000, lookbackMs
 export const testEngine = (): Engine =>
   new Engine({ limits: testLimits, features: { experimentalFunctions: true }, clock: systemClock });
 
-/** Per shard: who holds which series of it. More than one node: the shard is on the move. */
+/** For one shard, the series on each node. More than one node means that the shard is moving. */
 export type Holders = ReadonlyMap<string, readonly SeriesColumns[]>;
 
 class SeriesShards extends GivenStorage implements LocalShards {
@@ -113,7 +113,7 @@ export class MemoryCluster implements Replicas {
   #tableVersion = 1;
   /** What the coordinator knows of the table; nodes always know the newest. */
   #known: { version: number; shards: readonly Holders[] };
-  /** Away by everybody's knowledge. */
+  /** Nodes that all members know to be down. */
   readonly away: Map<string, { readonly isSettled: boolean }> = new Map();
   /** Nodes that fail when they are asked, with what they fail. */
   readonly failing: Map<string, Error> = new Map();

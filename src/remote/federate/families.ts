@@ -1,6 +1,6 @@
 /**
- * What /federate answers: of each selected series the newest sample within the lookback, unless that is a staleness
- * marker, with the external labels that the series has not itself, in families of one name and kind.
+ * The /federate response: the newest sample of each selected series within the lookback, unless it is a staleness
+ * marker, with the external labels that the series lacks, grouped into families by name and type.
  */
 import {
   CounterResetHint,

@@ -23,7 +23,7 @@ function series(labels: Record<string, string>, ...values: readonly number[]): S
   };
 }
 
-test('the newest sample of each series is told with its time and the external labels that it lacks', () => {
+test('the newest sample of each series is returned with its time and the external labels that it lacks', () => {
   const all = [
     series({ __name__: 'a', b: '"\\\n' }, 1, 2.5),
     series({ __name__: 'a', cluster: 'own', instance: 'i' }, 0),
@@ -73,7 +73,7 @@ test('names are escaped as asked, or quoted', () => {
   assert.ok(Buffer.from(federateProtobuf(families, 'allow-utf-8')).includes('a.b'));
 });
 
-test('the form is the most wanted that there is, never OpenMetrics', () => {
+test('the client\'s preferred format is used, but never OpenMetrics', () => {
   const type = (accept: string): string => federateContentType(negotiateFederateFormat(accept));
   const text = 'text/plain; version=0.0.4; charset=utf-8; escaping=';
   assert.equal(type(''), `${text}underscores`);

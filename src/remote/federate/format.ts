@@ -1,6 +1,6 @@
 /**
- * In which form a federating server gets its answer, as client_golang's expfmt negotiates it for /federate: delimited
- * protobuf when it is asked for before plain text, otherwise plain text; never OpenMetrics. Names are escaped as asked.
+ * Negotiates the /federate format as client_golang's expfmt does: delimited protobuf when the client prefers it to
+ * plain text, otherwise plain text; never OpenMetrics. Names are escaped as the client requests.
  */
 import { type EscapingScheme, escapingSchemes } from '../../model/index.ts';
 
@@ -20,7 +20,7 @@ const familyMessage = 'io.prometheus.client.MetricFamily';
 /** Far above what any client lists. */
 const acceptedMax = 100;
 
-/** The header as its entries, the most wanted first. */
+/** The header's entries, most preferred first. */
 function parseAccept(header: string): Accepted[] {
   const entries = header.split(',', acceptedMax).map((entry) => {
     const [type = '', ...rest] = entry.split(';').map((part) => part.trim());

@@ -3,7 +3,7 @@ import { compareBytes, Labels, metricNameLabel } from '../../model/index.ts';
 import type { Attributes, OtlpScope } from './model.ts';
 import { labelName, type NameRules } from './names.ts';
 
-/** The section `otlp` of the configuration, as far as it says which labels there are. */
+/** The label settings of the `otlp` configuration section. */
 export interface LabelRules extends NameRules {
   readonly promoteAll: boolean;
   /** Attributes of the resource that are promoted, or with `promoteAll` those that are not. */
@@ -45,7 +45,7 @@ export class ResourceLabels {
     return this.#target.size > 0;
   }
 
-  /** Of a data point, without the name. */
+  /** The labels of a data point, without the name. */
   ofPoint(attributes: Attributes, scope: OtlpScope | undefined): Map<string, string> {
     const labels = this.#joined(attributes);
     for (const [name, value] of this.#promoted) if (!labels.has(name)) labels.set(name, value);
@@ -53,7 +53,7 @@ export class ResourceLabels {
     return this.#withTarget(labels);
   }
 
-  /** Of `target_info`, which nothing is promoted to. */
+  /** The labels of `target_info`, to which no attribute is promoted. */
   ofTarget(attributes: Attributes): Map<string, string> {
     return this.#withTarget(this.#joined(attributes));
   }
@@ -84,8 +84,8 @@ export class ResourceLabels {
 }
 
 /**
- * The label set of one series; undefined when it is none: a name is missing or not well-formed, or an attribute has the
- * name of a label that the series needs for itself.
+ * The label set of one series. Undefined when a name is missing or malformed, or an attribute collides with a label
+ * that the series needs.
  */
 export function seriesLabels(
   base: ReadonlyMap<string, string>,

@@ -77,7 +77,7 @@ export interface OtlpMetric {
   readonly name: string;
   readonly description: string;
   readonly unit: string;
-  /** Undefined: of a kind that is not known here. */
+  /** Undefined: an unknown data type. */
   readonly data: OtlpData | undefined;
 }
 

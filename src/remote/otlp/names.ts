@@ -1,14 +1,14 @@
 /**
- * Names of series and labels from those of OpenTelemetry, as prometheus/otlptranslator makes them ("Prometheus and
- * OpenMetrics Compatibility" of the OpenTelemetry specification): units and types become suffixes, other characters
- * underscores, each only where the strategy says so.
+ * Translates OpenTelemetry names to metric and label names as prometheus/otlptranslator does ("Prometheus and
+ * OpenMetrics Compatibility" in the OpenTelemetry specification). Depending on the strategy, units and types become
+ * suffixes and other characters become underscores.
  */
 import type { OtlpData, OtlpMetric } from './model.ts';
 
 export interface NameRules {
   /** Units and `_total`, `_ratio` are added. */
   readonly withSuffixes: boolean;
-  /** Characters that classic names have not stay. */
+  /** Characters that are invalid in classic names are kept. */
   readonly allowUtf8: boolean;
   /** A label that begins with one underscore gets `key` before it. */
   readonly sanitizeUnderscore: boolean;
@@ -55,7 +55,7 @@ const perUnits: ReadonlyMap<string, string> = new Map([
   ['y', 'year'],
 ]);
 
-/** `By/s`: `bytes` and `per_second`; what stands in braces is a remark. */
+/** `By/s` gives `bytes` and `per_second`. Text in braces is an annotation and is dropped. */
 function unitSuffixes(unit: string): { readonly main: string; readonly per: string } {
   const slash = unit.indexOf('/');
   const mainUnit = (slash < 0 ? unit : unit.slice(0, slash)).trim();
@@ -70,7 +70,7 @@ function isCounter(data: OtlpData | undefined): boolean {
   return data?.kind === 'sum' && data.isMonotonic;
 }
 
-/** Gauges of unit 1 alone: for counters many give that unit without a ratio in mind. */
+/** Only gauges with unit 1: many counters have that unit without being ratios. */
 function isRatio({ unit, data }: OtlpMetric): boolean {
   return unit === '1' && data?.kind === 'gauge';
 }

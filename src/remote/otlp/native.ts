@@ -1,6 +1,7 @@
 /**
- * OTLP histograms as native ones. Exponential buckets are counted from (1, base] there and from (1/base, 1] here, so
- * indices move by one; a finer scale than there is a schema for is merged. Explicit buckets become custom bounds.
+ * Converts OTLP histograms to native histograms. Exponential bucket 0 is (1, base] in OTLP and (1/base, 1] in
+ * Prometheus, so indices shift by one. A scale finer than the finest schema is merged down. Explicit buckets become
+ * custom bounds.
  */
 import {
   CounterResetHint,
@@ -13,7 +14,7 @@ import type { Buckets, ExponentialPoint, HistogramPoint } from './model.ts';
 
 const schemaMin = -4;
 const schemaMax = 8;
-/** OTLP's zero bucket has no width of its own in what is read here. */
+/** The zero bucket's width, since OTLP's own threshold is not read. */
 const zeroThreshold = 1e-128;
 /** A gap up to here is bridged by empty buckets, which cost less than a span. */
 const gapMax = 2;
@@ -76,7 +77,7 @@ function checked(fields: ConstructorParameters<typeof FloatHistogram>[0]): Float
   return histogram;
 }
 
-/** Dense counts from `offset` on as spans of those that matter; 2^scaleDown buckets become one. */
+/** Converts dense counts that start at `offset` to sparse spans, merging 2^scaleDown buckets into one. */
 function sideOf({ offset, counts }: Buckets, scaleDown: number, shift: number): Side {
   if (Math.abs(offset) + counts.length > indexMax) {
     throw new HistogramError('histogram_span', `bucket index ${offset} is out of bounds`);

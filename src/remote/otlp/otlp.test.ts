@@ -149,7 +149,7 @@ test('the service becomes job and instance, the rest of the resource target_info
     rows(given, { promoteScope: true })[0] ?? '',
     /otel_scope_a_b="c", otel_scope_name="lib", otel_scope_schema_url="http:\/\/s", otel_scope_version="1.2"/,
   );
-  // Without anything to tell, or without anybody to tell it of, there is none.
+  // There is no target_info without further attributes, or without a job or instance.
   assert.equal(rows(request([gauge('m')], { 'service.name': 's' })).length, 1);
   assert.equal(rows(request([gauge('m')], { env: 'e' })).length, 1);
 });

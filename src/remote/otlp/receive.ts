@@ -1,4 +1,4 @@
-/** What the receiver does with a body. */
+/** Decodes and translates an OTLP request body. */
 import { decodeOtlp, type OtlpBody } from './decode.ts';
 import { type OtlpRules, type TranslatedOtlp, translateOtlp } from './translate.ts';
 

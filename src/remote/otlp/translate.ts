@@ -90,7 +90,7 @@ class Translator {
     this.#addTargetInfo(attributes, labels, newestMs);
   }
 
-  /** What is known of a resource beside its identity, as a series. */
+  /** Adds `target_info`: the resource attributes other than the identifying ones. */
   #addTargetInfo(attributes: Attributes, labels: ResourceLabels, newestMs: number): void {
     const others = attributes.filter(([key]) => !identifying.includes(key));
     if (newestMs === 0 || others.length === 0) return;
@@ -135,7 +135,7 @@ class Translator {
     }
   }
 
-  /** Cumulative values are what series are made of; others only where the user wants them. */
+  /** Cumulative metrics are always accepted, delta metrics only with a feature flag. */
   #takes(data: OtlpData): boolean {
     if (data.kind === 'gauge' || data.kind === 'summary') return true;
     return data.temporality === Temporality.Cumulative || (this.#rules.allowDelta && isDelta(data));
@@ -211,7 +211,7 @@ class Translator {
     this.#builder.addFrom(labels, timestampMs, isStale ? this.#stale : this.#value, 0);
   }
 
-  /** One that can't be stored is left out. */
+  /** An exemplar that cannot be stored is dropped. */
   #addExemplar(series: Labels | undefined, exemplar: OtlpExemplar): void {
     const { traceId, spanId, attributes, value, timestampMs } = exemplar;
     const ids = [
@@ -243,7 +243,7 @@ function isDelta(data: OtlpData): boolean {
   return 'temporality' in data && data.temporality === Temporality.Delta;
 }
 
-/** Of delta metrics Prometheus says nothing, for there is no type for them. */
+/** Prometheus stores no metadata for delta metrics, because it has no type for them. */
 function typeOf(data: OtlpData): string {
   if (isDelta(data)) return 'unknown';
   if (data.kind === 'sum') return data.isMonotonic ? 'counter' : 'gauge';

@@ -1,4 +1,4 @@
-/** Bits one behind the other, the highest first, as the chunks of Prometheus' storage have them. */
+/** Writes bits most significant first, as in Prometheus' chunks. */
 const bytesMin = 128;
 
 export class BitWriter {

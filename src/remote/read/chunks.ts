@@ -1,7 +1,7 @@
 /**
- * The answer of remote read as a stream of frames: varint length, CRC-32 (Castagnoli polynomial, RFC 3720 appendix B.4)
- * big-endian, `prometheus.ChunkedReadResponse`. A frame has chunks of one series, about as many bytes as it may have; the
- * next one is made when somebody wants it.
+ * The streamed remote read response. Each frame is a varint length, a big-endian CRC-32 (Castagnoli polynomial, RFC
+ * 3720 appendix B.4) and a `prometheus.ChunkedReadResponse`. A frame holds chunks of one series up to about the size
+ * limit, and is encoded on demand.
  */
 
 import { crc32c } from '../../disk/index.ts';
@@ -28,13 +28,13 @@ const encodings = { xor: 1, histogram: 2, floatHistogram: 3 } as const;
 export interface Chunk {
   readonly type: number;
   readonly data: Uint8Array;
-  /** The first sample behind it. */
+  /** The index of the first sample after the chunk. */
   readonly end: number;
 }
 
 export interface FrameOptions {
   readonly externalLabels: Readonly<Record<string, string>>;
-  /** About so many bytes of a series in one frame. */
+  /** Approximate size limit of one frame. */
   readonly frameBytesMax: number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Chunks of native histograms as Prometheus' storage has them (tsdb/docs/format/chunks.md, "Histogram chunk data"): the
- * first histogram says which buckets there are, the others come as differences. Of a counter a chunk holds only what
- * grows, so whatever shrinks, or has other buckets, begins a new one.
+ * Native histogram chunks in Prometheus' format (tsdb/docs/format/chunks.md, "Histogram chunk data"). The first
+ * histogram defines the buckets, and the others are stored as differences. A counter reset or a change of buckets
+ * starts a new chunk.
  */
 import {
   CounterResetHint,
@@ -53,7 +53,7 @@ export function isIntegerChunk(histogram: FloatHistogram): boolean {
   return histogram.isStale || hasIntegerCounts(histogram);
 }
 
-/** Of histograms each of which may follow the one before; there is at least one. */
+/** Encodes at least one histogram; `mayFollow` holds for each pair of neighbours. */
 export function encodeHistogramChunk(
   timestamps: Float64Array,
   histograms: readonly FloatHistogram[],
@@ -111,7 +111,7 @@ function writeFloat(value: number): void {
   writer.wide(floatWords[0] as number, floatWords[1] as number, 64);
 }
 
-/** The sum's bits; those of the marker are not held by the number. */
+/** The bits of the sum. A JavaScript number does not preserve those of the staleness marker. */
 function sumWords({ sum, isStale }: FloatHistogram): readonly [number, number] {
   if (isStale) return staleNaNWords;
   float[0] = sum;

@@ -164,7 +164,7 @@ test('a chunk of histograms holds only what grows and has the same buckets', () 
   assert.equal(encodeHistogramChunk(Float64Array.of(1), [histogram(3, gauge)])[2], 0xc0);
 });
 
-test('an external label that is asked for is not looked for in the data, and stands in the answer', () => {
+test('a matcher on an external label is not applied to the data, and the label is in the response', () => {
   const body = request({
     queries: [
       {

@@ -1,4 +1,4 @@
-/** A remote read request: a snappy block of `prometheus.ReadRequest`, with all that an answer needs. */
+/** Decodes a remote read request: a snappy block of `prometheus.ReadRequest`. */
 
 import { compareBytes, Matcher, MatchType } from '../../model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
@@ -8,7 +8,7 @@ import { snappyUncompress } from '../snappy.ts';
 
 /** Bytes of a request, uncompressed. */
 const requestBytesMax = 32 * 1024 * 1024;
-/** Each is a selection of its own, and six bytes may be one. */
+/** Each query is a selection, and can take as few as six bytes. */
 const queriesMax = 1_000;
 const matchersMax = 10_000;
 
@@ -24,7 +24,7 @@ const matcherValue = 0x1a;
 
 const matchTypes = [MatchType.Equal, MatchType.NotEqual, MatchType.Regexp, MatchType.NotRegexp] as const;
 
-/** How answers may come; the numbers are those of the wire. */
+/** Response types, indexed by their protobuf enum value. */
 const responseTypes = ['samples', 'chunks'] as const;
 export type ReadResponseType = (typeof responseTypes)[number];
 
@@ -114,12 +114,12 @@ function readMatcher(
   const type = matchTypes[number];
   if (type === undefined) throw malformed('invalid matcher type');
   if (name === undefined || value === undefined) throw malformed('a matcher is not valid UTF-8');
-  // What is asked of an external label holds for all series, none of which has it here.
+  // A matcher on an external label holds for all series, although none of them has that label in storage.
   const isExternal = Object.hasOwn(externalLabels, name) && externalLabels[name] === value;
   return Matcher.create(type, name, type === MatchType.Equal && isExternal ? '' : value);
 }
 
-/** Clients ask for "ever" with the ends of 64 bits. */
+/** Clients request all time with the int64 limits. */
 function clamped(timestampMs: number): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, timestampMs));
 }

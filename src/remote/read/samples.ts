@@ -1,4 +1,4 @@
-/** The answer of remote read in one piece: a snappy block of `prometheus.ReadResponse`. */
+/** The non-streamed remote read response: a snappy block of `prometheus.ReadResponse`. */
 import type { SeriesColumns } from '../../model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 import { ProtoWriter } from '../proto_writer.ts';
@@ -6,7 +6,7 @@ import { snappyCompress } from '../snappy_compress.ts';
 import { writeHistogram } from '../write_histogram.ts';
 import { withExternalLabels } from './request.ts';
 
-/** Of an answer, uncompressed: it is in memory whole. Streamed answers have no bound. */
+/** Limit of an uncompressed response, which is held in memory. Streamed responses have no limit. */
 const answerBytesMax = 1024 * 1024 * 1024;
 
 const responseResult = 0x0a;

@@ -1,4 +1,4 @@
-/** Whole numbers in as many bits as their size asks for, as histogram chunks have them (Prometheus' tsdb/chunkenc). */
+/** Variable-width integers of histogram chunks (Prometheus' tsdb/chunkenc). */
 import type { BitWriter } from './bit_writer.ts';
 
 /** Bits of the number by the number of ones before it; after eight ones come all 64. */

@@ -12,7 +12,7 @@ const labelName = 0x0a;
 const labelValue = 0x12;
 const sampleValue = 0x09;
 const sampleTimestamp = 0x10;
-/** Of one series with a sample, mostly. */
+/** Typical size of a series with one sample. */
 const seriesBytes = 256;
 
 /** The body: a snappy block of `prometheus.WriteRequest`. */

@@ -5,7 +5,7 @@ import type { SeriesTable } from './series_table.ts';
 
 export type Exemplar = Omit<BatchExemplar, 'ref'>;
 
-/** What few entries have. */
+/** Rarely used fields of an entry. */
 export interface Extras {
   histogram?: FloatHistogram;
   exemplars?: Exemplar[];

@@ -1,4 +1,7 @@
-/** Turns what a shard accepts or stores into chunks for one destination, leaving out what is not to be sent. */
+/**
+ * Turns a shard's accepted or stored samples into chunks for one destination, without the samples that are not to be
+ * sent.
+ */
 import type { Pace } from '../../base/index.ts';
 import {
   type FloatHistogram,

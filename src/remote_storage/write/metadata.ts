@@ -6,7 +6,7 @@ import type { Delivery } from './delivery.ts';
 import type { QueueMetrics } from './metrics.ts';
 import { isSuccess, responseError, type WriteClient } from './write_client.ts';
 
-/** What this worker's targets and shards know, by metric family. */
+/** The metadata of this worker's targets and shards, by metric family. */
 export type ListMetadata = () => ReadonlyMap<string, BatchMetadata>;
 
 const maxAgeMs = 60_000;

@@ -76,7 +76,7 @@ export class WriteMetrics {
   readonly bytes: Record<'samples' | 'metadata', Counter>;
   readonly duration: Histogram;
   readonly queues: Set<QueueMetrics> = new Set();
-  /** Of all that owned shards have accepted. */
+  /** Counts of everything that the owned shards have accepted. */
   readonly incoming: Counts = noCounts();
   highestMs = 0;
   readonly #registers: Registry[];

@@ -52,7 +52,7 @@ export class Queue {
   readonly #unreadable = new WeakMap<ShardFeed, { readonly sinceMs: number; readonly retryMs: number }>();
   #timer: Timer | undefined;
   #wakeMs = never;
-  /** Entries that waited for a fuller batch at the last look, plus those accepted since. */
+  /** Entries that waited for a fuller batch at the last check, plus those accepted since. */
   #waiting = 0;
   #flushed: PromiseWithResolvers<void> | undefined;
   #isClosed = false;

@@ -37,7 +37,7 @@ function nextLossState(state: Loss['state'], entry: ShardEntry, self: string): L
   if (state === 'lost' || state === 'repaired') return state;
   if (!isListed(entry, self)) return 'repaired';
   const isInSync = entry.inSync.includes(self);
-  // With one copy, the new owner has only what this node hands off.
+  // With one replica, the new owner has only what this node hands off.
   if (state === 'detected') return isInSync || entry.replicas.length === 1 ? 'lost' : 'repairing';
   return isInSync && entry.holders.length === 0 ? 'repaired' : state;
 }

@@ -14,7 +14,7 @@ import { ClientPool } from './client.ts';
 
 const identity = { clusterName: 'test', secret: '', nodeId: 'a', protocolMin: 1, protocolMax: 1 };
 
-/** Accepts and says nothing, as a machine does whose power is gone: no call is refused. */
+/** Accepts connections and never responds, like a machine that lost power: no call is refused. */
 async function silentPeer(context: TestContext): Promise<{ address: string; connections: () => number }> {
   const sockets: Socket[] = [];
   const server = createServer((socket) => sockets.push(socket.resume())).listen(0, '127.0.0.1');
@@ -39,7 +39,7 @@ function newPool(context: TestContext, clock = systemClock): ClientPool {
   return pool;
 }
 
-test('a connection that does not come about for seconds is not waited for by the next call', async (context) => {
+test('the next call does not wait for a connection that has been pending for seconds', async (context) => {
   const peer = await silentPeer(context);
   let nowMs = 0;
   const pool = newPool(context, { ...systemClock, monotonicMs: () => nowMs });

@@ -217,13 +217,13 @@ export class ClientPool {
   }
 
   /**
-   * Where packets are lost a connection that is being made is tried again after longer and longer pauses, and comes late when the
-   * network is mended: the next call begins a new one.
+   * After packet loss, a pending connection retries with growing pauses and recovers late, so the next call opens a
+   * new one.
    */
   #giveUpConnecting(address: string): void {
     const state = this.#channels.get(address)?.getChannel().getConnectivityState(false);
     if (state === undefined || state === connectivityState.READY) return;
-    // A busy node, too, needs its time to take a connection.
+    // A busy node also needs time to accept a connection.
     if (this.#clock.monotonicMs() - (this.#openedMs.get(address) ?? 0) >= connectMsMin) this.forget(address);
   }
 

@@ -99,17 +99,20 @@ export class NodeServer {
     });
   }
 
-  /** Who fails at TLS never makes a call. The library tells nobody, and keeps its listeners to itself. */
+  /**
+   * A peer that fails the TLS handshake never makes a call. The library neither reports that nor exposes its
+   * listeners.
+   */
   #hearStrangers(): void {
     const { http2Servers } = this.#server as unknown as { http2Servers?: ReadonlyMap<Http2Server, unknown> };
     for (const server of http2Servers?.keys() ?? []) {
-      // Of a connection that is closed already the platform forgets whose it was.
+      // Node forgets the remote address of a closed connection.
       const peers = new WeakMap<Socket, string>();
       server.prependListener('connection', (socket: Socket) => peers.set(socket, socket.remoteAddress ?? ''));
       server.on('tlsClientError', (error: Error & { reason?: string }, { _parent }: { _parent?: Socket }) => {
         const peer = (_parent && peers.get(_parent)) ?? '';
         if (!this.#throttle.allows(`tls ${peer}`)) return;
-        // OpenSSL's words, where it has some: the message says where in its code they were said.
+        // Prefer OpenSSL's reason: the message includes its source location.
         this.#log.warn({ peer, reason: `TLS: ${error.reason ?? error.message}` }, strangerText);
       });
     }

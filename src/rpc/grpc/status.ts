@@ -1,4 +1,4 @@
-/** gRPC status codes to and from the room's coded errors. */
+/** Converts between gRPC status codes and coded errors. */
 import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { CodedError, errorText } from '../../base/index.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
@@ -25,7 +25,7 @@ function isServiceError(error: unknown): error is ServiceError {
   return error instanceof Error && 'code' in error && typeof error.code === 'number';
 }
 
-/** What the library puts around the reason why there is no connection says nothing more. */
+/** Strips the library's boilerplate around the reason for a connection failure. */
 const ownWords = (details: string): string =>
   details
     .replace(/^No connection established\. Last error: /, '')

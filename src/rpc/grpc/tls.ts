@@ -8,7 +8,7 @@ export interface TransportCredentials {
   readonly server: ServerCredentials;
   readonly client: ChannelCredentials;
   readonly serverName: string | undefined;
-  /** To be called when they are used no more. */
+  /** Call this when the credentials are no longer used. */
   readonly release: () => void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A rule group in virtual time with scripted query answers; records what it wrote and sent. For tests of this
- * room and of those that drive groups.
+ * A rule group in virtual time with scripted query results. Records what the group wrote and sent, for tests of this
+ * module and of its callers.
  */
 import { type Clock, silentLogger } from '../../base/index.ts';
 import { isStaleNaN, Labels, type WriteBatch } from '../../model/index.ts';

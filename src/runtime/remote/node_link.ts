@@ -24,7 +24,7 @@ import { decodeEnvelope, type Envelope, encodeEnvelope, type Request, type Reque
 import { PendingReplies } from './pending.ts';
 import { ReplyMark } from './reply_mark.ts';
 
-/** Implemented over gRPC by the cluster room, in memory by testing/. */
+/** Implemented over gRPC by src/cluster, and in memory by testing/. */
 export interface NodeTransport {
   /** Resolves when the node has taken the bytes, rejects when it can't be reached. In order per node, at most once. */
   send(nodeId: string, envelope: Uint8Array): Promise<void>;
@@ -205,7 +205,7 @@ export class NodeLink {
 
   #transmit(nodeId: string, envelope: Envelope): void {
     if (nodeId === this.selfNodeId) {
-      // A request that was sent on by others and came home.
+      // A forwarded request that returned to its origin.
       queueMicrotask(() => this.#dispatch(envelope));
       return;
     }

@@ -39,7 +39,7 @@ export async function runThread<D>(main: ThreadMain<D>): Promise<void> {
   send({ type: 'ready' });
 }
 
-/** What is starting is stopped when it is up; one that fails its start ends by that. */
+/** A worker that is still starting is stopped once it is up; a failed start ends it anyway. */
 async function finish(
   starting: Promise<() => Promise<void>>,
   link: MessagePort,
@@ -48,7 +48,7 @@ async function finish(
   const stop = await starting.catch(() => undefined);
   await stop?.();
   link.close();
-  // The group ends the thread when it has heard this: its last lines of log go before.
+  // The group terminates the thread on this message, so the last log lines are flushed first.
   await new Promise((written) => process.stderr.write('', written));
   send({ type: 'stopped' });
 }

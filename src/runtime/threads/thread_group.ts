@@ -173,7 +173,7 @@ class Thread<D> {
     else if (message.type === 'ready') this.#becomeReady();
     else if (message.type === 'stopped') {
       this.#hasStopped = true;
-      // A timer, or a connection that is being made to who is away, would keep it for a while.
+      // A timer, or a pending connection to an unreachable node, would keep the thread alive for a while.
       void this.#worker?.terminate();
     } else if (message.type === 'failed') {
       this.#options.log.error({ thread: this.#index, err: message.text }, 'worker thread failed to start');

@@ -22,7 +22,7 @@ function complaint(body: Uint8Array, start: number, format: 'text' | 'openmetric
   return new Complainer(openMetricsLexer(bytes.toString('latin1')), isWhole, 'openmetrics').entry();
 }
 
-/** What was thrown while the entry at `start` was read: a fault of the exposition is told in Prometheus' words. */
+/** Converts an error from reading the entry at `start` to Prometheus' message for it. */
 export function inKnownWords(
   error: unknown,
   body: Uint8Array,

@@ -48,14 +48,14 @@ export class CreatedTimes {
     }
   }
 
-  /** In milliseconds; 0 when it was not told. */
+  /** In milliseconds; 0 if none was exposed. */
   of(name: string, labels: readonly string[], type: string): number {
     return this.#timeOf.get(keyOf(name.replace(sampleSuffix, ''), labels, type)) ?? 0;
   }
 
   #note(body: Uint8Array, start: number, end: number, type: string): void {
     const nameEnd = seriesEnd(body, start, this.#dialect);
-    // What can't be read is complained of where the line is read for itself.
+    // A malformed line is reported when the parser reaches it.
     if (nameEnd >= end || !isUtf8(body, start, end)) return;
     let valueEnd = nameEnd + 1;
     while (valueEnd < end && body[valueEnd] !== 0x20) valueEnd++;

@@ -74,9 +74,9 @@ export class CustomBucketsSink implements ExpositionSink {
   readonly #collected = new ClassicHistogram();
   readonly #numbers = new Float64Array(SampleNumber.count);
   readonly #exemplars: Exemplar[] = [];
-  /** Whose series are being collected. */
+  /** The histogram whose series are being collected. */
   #collecting = none;
-  /** Whose classic series stay as they are, since a native histogram of theirs was there. */
+  /** The histogram whose classic series are left as they are, because it was also exposed as a native one. */
   #inhibited = none;
 
   /** `keepClassic`: the classic series are stored as well. */

@@ -142,7 +142,7 @@ export class OpenMetricsReader implements ExpositionReader {
     if (this.#options.startTimes) this.#created.collect(this.#body, at, this.#family.type);
   }
 
-  /** Whether the line only tells the start time of others. */
+  /** Whether the line only gives the start time of other series. */
   #isStartTime(at: number, end: number): boolean {
     if (!this.#options.startTimes || end <= at || !hasStartTimes(this.#family.type)) return false;
     const isNamed = isMetricStart(this.#body[at]) || this.#body[at] === braceOpen;
@@ -235,7 +235,7 @@ export class OpenMetricsReader implements ExpositionReader {
     return end + 1;
   }
 
-  /** A unit is the family's for which it was told. */
+  /** A unit applies only to the family that declared it. */
   #forgetUnitOfOther(nameStart: number, nameEnd: number): void {
     const name = decodeUtf8(this.#body, nameStart, nameEnd) as string;
     if (name !== this.#familyName) this.#family.unit = '';

@@ -1,7 +1,7 @@
 /**
- * What a parser of an exposition format gives to its caller. The contract is shaped by the steady state, in
- * which a target exposes the same series in the same order scrape after scrape: the sink recognises series
- * by their bytes, so that a known series costs a comparison and no string.
+ * The interface between an exposition parser and its caller. It is designed for the steady state, in which a target
+ * exposes the same series in the same order at every scrape: the sink recognises series by their bytes, so a known
+ * series costs a comparison and no string.
  */
 import type { FloatHistogram } from '../../model/index.ts';
 
@@ -18,7 +18,7 @@ export interface MetadataLine {
   readonly end: number;
 }
 
-/** Where in the column of a sample's numbers which one stands. */
+/** The positions of a sample's numbers in their array. */
 export const SampleNumber = {
   value: 0,
   /** Milliseconds; NaN when the exposition gives no time. */
@@ -28,7 +28,7 @@ export const SampleNumber = {
   count: 3,
 } as const;
 
-/** What is read beyond what the formats say for themselves. */
+/** Optional parser features. */
 export interface ExpositionOptions {
   /** `__type__` and `__unit__` become labels of each series (feature type-and-unit-labels). */
   readonly typeAndUnitLabels: boolean;
@@ -44,7 +44,7 @@ export const plainExposition: ExpositionOptions = {
   classicHistograms: false,
 };
 
-/** A histogram that is made only when somebody wants it. */
+/** A histogram that is built on demand. */
 export interface HistogramSource {
   /** Throws HistogramError when what was exposed contradicts itself. */
   build(): FloatHistogram;
@@ -79,11 +79,11 @@ export interface ExpositionSink {
   /** One exemplar of the sample before: its labels as name, value, name, value...; the time is NaN when none is given. */
   exemplar(pairs: readonly string[], value: number, timestampMs: number): void;
   /**
-   * Guesses the metadata line at `at`: when the bytes there are those of the line that is most likely next, takes it as told,
-   * sets `toldType` and returns the offset of its line feed; otherwise -1.
+   * Predicts the metadata line at `at`. If the bytes there equal the most likely next line, records it, sets
+   * `toldType` and returns the offset of its line feed; otherwise -1.
    */
   toldEnd(body: Uint8Array, at: number): number;
-  /** The type that the line told; empty when it was no TYPE line. */
+  /** The type that the line declared; empty if it was not a TYPE line. */
   readonly toldType: string;
   metadata(kind: MetadataKind, body: Uint8Array, line: MetadataLine): void;
 }

@@ -41,7 +41,7 @@ export interface KnownLines {
   lineOf(body: Uint8Array, start: number, end: number): number;
   /** Where the line ends in the body if it stands at `at`, otherwise -1. */
   lineEndIn(line: number, body: DataView, at: number): number;
-  /** Only `lineEndIn` will be called for long. */
+  /** Frees what `lineEndIn` does not need. */
   rest(): void;
 }
 
@@ -51,7 +51,7 @@ export interface KnownSeries {
   pass(body: Uint8Array, at: number): number;
   /** Whether the one that was passed last is dropped by relabeling. */
   readonly isDropped: boolean;
-  /** None of this will be asked for long. */
+  /** Frees memory that will not be needed for a long time. */
   rest(): void;
 }
 

@@ -72,7 +72,7 @@ test('bucket bounds and quantiles become OpenMetrics floats, in their kind of fa
   );
 });
 
-test('metadata lines are told, other comments are skipped', () => {
+test('metadata lines are reported, other comments are skipped', () => {
   assert.deepEqual(
     parsed(
       '# HELP a Some \\n help\n# TYPE a counter\n#HELP b x\n# HELPb x\n# TYPE\n#\n# HELP c\n# HELP "d.e" x',

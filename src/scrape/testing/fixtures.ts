@@ -1,4 +1,4 @@
-/** What the room's tests share: a job's configuration, a sink that remembers, and a loop over a real server. */
+/** Fixtures of the scrape tests: a job's configuration, a recording sink, and a loop over a real server. */
 import { Registry } from 'prom-client';
 import { systemClock } from '../../base/index.ts';
 import { httpClient } from '../../config/index.ts';

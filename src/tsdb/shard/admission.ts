@@ -1,8 +1,7 @@
 /**
- * Judges a batch sample by sample as Prometheus' head does (tsdb/head_append.go, `appendable`), puts the good ones into
- * the head, and gathers what the log has to say about them. Within a batch earlier samples count for later ones. One of
- * these serves all shards of a store; its columns are used again for every batch, so that a batch of known series
- * allocates nothing per sample.
+ * Validates a batch sample by sample as Prometheus' head does (tsdb/head_append.go, `appendable`), adds the accepted
+ * samples to the head, and collects the WAL record. Within a batch earlier samples count for later ones. One instance
+ * serves all shards of a store and reuses its columns, so a batch of known series allocates nothing per sample.
  */
 import type { BatchExemplar, BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../model/index.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
@@ -14,7 +13,7 @@ import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from '.
 
 /** How far ahead of this node's clock a sample may be. */
 export const futureToleranceMs: number = 10 * 60 * 1000;
-/** In-order samples may be this much older than the shard's newest: half a window, as in Prometheus. */
+/** In-order samples may be this much older than the shard's newest: half a block, as in Prometheus. */
 export const lagMaxMs = 3_600_000;
 
 export interface AdmitRules {
@@ -29,7 +28,7 @@ export interface AdmitRules {
   readonly refusesNewSeries: boolean;
   /** How much older than the shard's newest a sample may be that comes after newer ones of its series; 0: none may. */
   readonly outOfOrderWindowMs: number;
-  /** Accepted before, by another node: merged in at any age, never out of order. */
+  /** Already accepted by another node: merged at any age, never out of order. */
   readonly merge: boolean;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
@@ -44,7 +43,7 @@ export interface AdmitPlace {
 
 export interface Admitted {
   readonly outcome: AppendOutcome;
-  /** What is to be logged, in columns that the next batch overwrites; undefined when nothing is. */
+  /** The columns to write to the WAL, which the next batch overwrites; undefined if there are none. */
   readonly parts: SampleParts | undefined;
   /** Time of the newest sample in `parts`. */
   readonly newestMs: number;
@@ -87,7 +86,7 @@ export class Admission {
     this.#exemplars = exemplars;
   }
 
-  /** Judges and applies the whole batch. Throws StoreError (`bad_batch`), and has applied nothing then. */
+  /** Validates and applies the whole batch. Throws StoreError (`bad_batch`) before applying anything. */
   admit(place: AdmitPlace, batch: WriteBatch, rules: AdmitRules): Admitted {
     assertConsistent(batch);
     this.#begin(batch);
@@ -154,7 +153,7 @@ export class Admission {
     };
   }
 
-  /** Takes the samples from `from` on as long as there is nothing to judge about them; returns where that ends. */
+  /** Appends samples from `from` on while they need no validation; returns the index where that ends. */
   #admitRow(
     shard: number,
     batch: WriteBatch,
@@ -200,7 +199,7 @@ export class Admission {
         histogram === null
           ? this.#head.appendAt(ref, batch.timestamps, batch.values, i)
           : this.#head.appendHistogram(ref, timeMs, histogram);
-      // What is merged may meet a sample of a lower epoch, or raise its epoch, so that only a new one is settled here.
+      // A merged sample may replace one of a lower epoch or raise its epoch, so only new samples take this path.
       const isLate = merge
         ? verdict !== Verdict.ok
         : verdict === Verdict.outOfOrder || verdict === Verdict.belowFloor;
@@ -214,9 +213,10 @@ export class Admission {
       histogram === null
         ? this.#head.appendLate(ref, timeMs, batch.values, i, rules.epoch)
         : this.#head.appendLateHistogram(ref, timeMs, histogram, rules.epoch);
-    // Nothing new to the sender, and yet something that a crash must not undo.
+    // A duplicate for the sender, but the raised epoch must survive a crash.
     if (verdict === Verdict.raised) this.#keep(place, batch, refs, i);
-    // Prometheus does not look for what a late sample contradicts: it takes it, and one of the two is read.
+    // Prometheus does not check out-of-order samples for conflicts: it accepts them, and queries return one of the
+    // two.
     if (verdict === Verdict.conflict && !merge) return SampleVerdict.duplicate;
     return verdictOf[verdict] as SampleVerdict;
   }
@@ -238,7 +238,7 @@ export class Admission {
     return ref;
   }
 
-  /** Puts an accepted sample into the columns for the log. */
+  /** Puts an accepted sample into the columns for the WAL. */
   #keep(place: AdmitPlace, batch: WriteBatch, refs: Int32Array, i: number): void {
     const series = batch.refs[i] as number;
     const ref = refs[series] as number;
@@ -290,8 +290,8 @@ export class Admission {
   }
 
   /**
-   * An exemplar needs a series that is there, or was where it was accepted; one that is refused is counted, and no reason
-   * to complain.
+   * An exemplar needs an existing series, unless the owner already accepted it. A refused exemplar is counted but is
+   * not an error.
    */
   #takeExemplars(
     place: AdmitPlace,
@@ -341,7 +341,7 @@ function isOfOneTime({ timestamps, histograms, startTimes }: WriteBatch): boolea
   return histograms === undefined && startTimes === undefined && timestamps[0] === timestamps.at(-1);
 }
 
-/** What is new about metrics. */
+/** The metadata entries that changed. */
 function takeMetadata({ metadata }: AdmitPlace, batch: WriteBatch): BatchMetadata[] {
   const changed: BatchMetadata[] = [];
   for (const one of batch.metadata ?? []) {
@@ -362,7 +362,7 @@ function isRefusal(verdict: SampleVerdict, rules: AdmitRules): boolean {
   return !(rules.merge && verdict === SampleVerdict.conflict);
 }
 
-/** What Prometheus calls each refusal. */
+/** Prometheus' error text for each refusal. */
 function refusalText(verdict: SampleVerdict, batch: WriteBatch, i: number, rules: AdmitRules): string {
   const labels = batch.series.at(batch.refs[i] as number) as Labels;
   return `${reasonOf(verdict, rules)}: ${labels.toString()} at ${batch.timestamps[i]} ms`;
@@ -418,7 +418,7 @@ function sampleFault({ refs, timestamps, series }: WriteBatch): string | undefin
   return undefined;
 }
 
-/** Throws StoreError unless an epoch fits where epochs are kept. */
+/** Throws StoreError unless the epoch fits its stored width. */
 export function assertEpoch(epoch: number): void {
   if (Number.isInteger(epoch) && epoch >= 0 && epoch <= 0xffff_ffff) return;
   throw new StoreError(storeErrorCodes.badBatch, `epoch ${epoch} is not an unsigned 32-bit number`);

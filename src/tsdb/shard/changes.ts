@@ -1,13 +1,13 @@
 /**
- * Changes of what a shard has on the disk beside its log: one after another, and none while somebody reads all of it. What is
- * sealed between reading the windows and reading the head would be in neither.
+ * Serializes changes to a shard's blocks, and holds them back during a full read: samples flushed between reading the
+ * blocks and reading the head would be in neither.
  */
 export class Changes {
   #last: Promise<unknown> = Promise.resolve();
   readonly #readers = new Set<() => void>();
   #hasEnded = false;
 
-  /** Makes a change when those before it, and the readers, are done. */
+  /** Runs a change after earlier changes and readers are done. */
   make(change: () => Promise<void>): Promise<void> {
     const result = this.#last.then(change, change);
     // The caller hears of a failure; the next change begins either way.
@@ -32,7 +32,7 @@ export class Changes {
     };
   }
 
-  /** No change waits for a reader any more: whoever it reads for may never ask for more. */
+  /** Changes stop waiting for readers, whose consumers may never read on. */
   endReading(): void {
     this.#hasEnded = true;
     for (const leave of this.#readers) leave();

@@ -1,7 +1,6 @@
 /**
- * What of a shard can't go as sealed windows, as write batches for another node: windows in the order of time, then what is in
- * memory. Each batch holds samples of one epoch, because the epoch decides at the receiver which of two values for one
- * timestamp stands.
+ * Exports the data that cannot be sent as blocks, as write batches: blocks in time order, then the head. Each batch
+ * holds one epoch, because the epoch decides conflicts at the receiver.
  */
 import { type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
 import type { HeadExport } from '../memory/head_export.ts';
@@ -13,7 +12,7 @@ export interface ExportedBatch extends WriteBatch {
   readonly epoch: number;
 }
 
-/** Batches of at most `samplesMax` samples. Nothing may be sealed until the last one. */
+/** Batches of at most `samplesMax` samples. Nothing may be flushed until the last one. */
 export async function* exportShard(
   shard: number,
   head: HeadStore,
@@ -28,7 +27,7 @@ export async function* exportShard(
 
 class Batches {
   readonly #samplesMax: number;
-  /** By epoch: those of one series may take turns. */
+  /** By epoch; one series may alternate between epochs. */
   readonly #builders = new Map<number, WriteBatchBuilder>();
 
   constructor(samplesMax: number) {

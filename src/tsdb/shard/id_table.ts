@@ -1,6 +1,6 @@
 /**
- * References by log id. Ids ascend for ever while series come and go, so what is live is runs of neighbours with wide gaps
- * between: small pages in a map, the last one at hand.
+ * Head references by WAL series ID. IDs only grow while series come and go, so live IDs form dense ranges with wide
+ * gaps: small pages in a map, with the last one cached.
  */
 const pageBits = 6;
 const pageMask = (1 << pageBits) - 1;

@@ -1,4 +1,4 @@
-/** A restart from an image of the head: it needs none of the records before, says what they would have said, and loses to none. */
+/** A restart from a head snapshot needs no earlier WAL record and gives the same samples. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels as LabelSet, type Labels, Matcher, MatchType, WriteBatchBuilder } from '../../model/index.ts';
@@ -45,7 +45,10 @@ class Scene {
   }
 }
 
-/** Scrapes of series that have nothing unusual, then a change of epoch, late samples, histograms, start times, exemplars. */
+/**
+ * Scrapes of series that have nothing unusual, then a change of epoch, out-of-order samples, histograms, start times,
+ * exemplars.
+ */
 async function fill(shard: ShardStore, hasStarts = true): Promise<void> {
   const append = async (epoch: number, build: (into: WriteBatchBuilder) => void): Promise<void> => {
     const builder = new WriteBatchBuilder();
@@ -84,7 +87,7 @@ async function told(shard: ShardStore): Promise<unknown> {
   };
 }
 
-test('a restart needs no record that an image stands for', async () => {
+test('a restart needs no WAL record that a head snapshot covers', async () => {
   const scene = new Scene();
   const shard = await scene.open();
   await fill(shard);
@@ -107,7 +110,7 @@ test('a restart needs no record that an image stands for', async () => {
   await scene.close();
 });
 
-test('records since an image, deletions among them, count as ever', async () => {
+test('records after a head snapshot, including deletions, are replayed', async () => {
   const scene = new Scene();
   const shard = await scene.open();
   await fill(shard);
@@ -121,7 +124,7 @@ test('records since an image, deletions among them, count as ever', async () => 
   await scene.close();
 });
 
-test('other replicas can have the records that an image stands for', async () => {
+test('other replicas can still fetch the records that a head snapshot covers', async () => {
   const scene = new Scene();
   const shard = await scene.open();
   await fill(shard);
@@ -135,7 +138,7 @@ test('other replicas can have the records that an image stands for', async () =>
   await scene.close();
 });
 
-test('without one part of its image a shard is read from its log', async () => {
+test('a shard with an incomplete head snapshot is replayed from its WAL', async () => {
   const scene = new Scene();
   const shard = await scene.open();
   await fill(shard, false);
@@ -154,10 +157,10 @@ test('without one part of its image a shard is read from its log', async () => {
   }
 });
 
-test('an image takes the place of the one before, and is made when half is new', async () => {
+test('a head snapshot replaces the previous one when the head has grown by half', async () => {
   const scene = new Scene();
   const shard = await scene.open(1000);
-  /** Samples in memory when each image was made. */
+  /** Samples in memory when each head snapshot was made. */
   const counts: number[] = [];
   let image: string | undefined;
   for (let step = 1; step <= 600; step++) {
@@ -182,7 +185,7 @@ test('an image takes the place of the one before, and is made when half is new',
   await scene.close();
 });
 
-test('shards that are due together have their images made one after another, with rests', () => {
+test('shards that are due together write their head snapshots one after another, with pauses', () => {
   const clock = new ManualClock(1000);
   const pace = new ImagePace(clock);
   assert.deepEqual([pace.claim(), pace.claim()], [true, false]);
@@ -193,7 +196,7 @@ test('shards that are due together have their images made one after another, wit
   assert.equal(pace.claim(), false);
   clock.advance(1);
   assert.equal(pace.claim(), true);
-  // Whoever has a claim may never come to use it.
+  // A shard may never use its claim.
   clock.advance(60_000);
   assert.equal(pace.claim(), true);
 });

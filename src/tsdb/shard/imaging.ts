@@ -1,7 +1,6 @@
 /**
- * When a shard's newest samples are written down as the head holds them, and how: a restart then reads this image and the
- * records since instead of all that is not sealed. Images are worth their price because they are written rarely: each time the
- * head has grown by half, so that a sample is copied some two times, compressed, until it is sealed.
+ * Writes head snapshots, so that a restart reads the snapshot and the records since instead of the whole WAL. One is
+ * written each time the head has grown by half, so a sample is copied about twice, compressed, before it is flushed.
  */
 import type { ByteWriter, Clock } from '../../base/index.ts';
 import { encodeSamples, noSamples, type RecordExemplar, type SampleParts } from '../log/record.ts';
@@ -11,19 +10,19 @@ import type { LooseSamples } from '../memory/head_image.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import type { Pace } from '../window/pace.ts';
 
-/** Fewer samples are read from the log in no time. */
+/** Fewer samples are replayed from the WAL in no time. */
 const samplesMinDefault = 8192;
-/** The share of what is in memory that may be in the log alone. */
+/** The share of the head that may be in the WAL only. */
 const growth = 0.5;
-/** And so many for each series, which cost something to write down however few samples they have. */
+/** Plus this many per series, since each series has a fixed cost in a snapshot. */
 const samplesPerSeries = 96;
 
-/** How long a store rests, in times that the last image took: many shards are due at the same moment. */
+/** The pause after a snapshot, as a multiple of its duration: many shards are due at once. */
 const restShare = 1;
-/** Whoever may make the next image has so long to begin. */
+/** A shard that has claimed the next snapshot has this long to begin. */
 const claimMs = 10_000;
 
-/** Lets one shard of a store after another make its image, with a rest between. */
+/** Lets one shard of a store after another make its head snapshot, with a rest between. */
 export class ImagePace {
   readonly #clock: Clock;
   #freeMs = Number.NEGATIVE_INFINITY;
@@ -33,7 +32,7 @@ export class ImagePace {
     this.#clock = clock;
   }
 
-  /** Whether the shard that asks may make the next image; nobody else may then. */
+  /** Whether the calling shard may write the next snapshot; no other may then. */
   claim(): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#freeMs) return false;
@@ -61,21 +60,21 @@ export interface ImageParts {
   readonly pace: Pace;
   /** False when the shard was deleted meanwhile. */
   readonly isCurrent: () => boolean;
-  /** Has the log define all series, and tell of all metrics, apart from its records. */
+  /** Writes the definitions of all series and all metadata to the WAL, outside its records. */
   readonly define: () => Promise<void>;
 }
 
 export class HeadImaging {
   readonly #pace: ImagePace;
   readonly #samplesMin: number;
-  /** Samples that no image has. */
+  /** Samples that no head snapshot has. */
   #unimaged = 0;
   #dueCount: number;
-  /** Much of what the last image holds is sealed. */
+  /** Much of what the last head snapshot holds is flushed. */
   #isStale = false;
   #hasClaim = false;
 
-  /** `samplesMin`: with fewer that no image has, none is made. */
+  /** `samplesMin`: no snapshot is written for fewer new samples. */
   constructor(pace: ImagePace, samplesMin: number = samplesMinDefault) {
     this.#pace = pace;
     this.#samplesMin = samplesMin;
@@ -96,7 +95,7 @@ export class HeadImaging {
     this.#unimaged += samples;
   }
 
-  /** Much of what the last image holds is sealed: the next one gives its place back. */
+  /** Much of the last snapshot has been flushed: the next one frees that space. */
   renew(): void {
     this.#isStale = true;
   }
@@ -108,7 +107,7 @@ export class HeadImaging {
     this.#isStale = false;
   }
 
-  /** Makes a new image; rejects when the disk refuses, and may be called again then. */
+  /** Makes a new head snapshot; rejects when the disk refuses, and may be called again then. */
   async run(parts: ImageParts): Promise<void> {
     this.#hasClaim = false;
     this.#pace.begin();
@@ -122,7 +121,7 @@ export class HeadImaging {
   async #make(parts: ImageParts): Promise<void> {
     const { shard, head, log, isCurrent, pace } = parts;
     const before = this.#unimaged;
-    // Should it fail, it is not tried again with the next sample.
+    // After a failure it is not retried with the very next sample.
     this.#dueCount = before * (1 + growth) + this.#samplesMin;
     this.#isStale = false;
     if (head.stats(shard).samples === 0) {
@@ -130,7 +129,7 @@ export class HeadImaging {
       this.#isMade(before, 0);
       return;
     }
-    // Before anything is awaited: records and series from here on are not in the image, or only by chance.
+    // Before anything is awaited: records and series from here on are not in the head snapshot, or only by chance.
     const start = log.imageStart();
     const throughId = log.lastId;
     await parts.define();

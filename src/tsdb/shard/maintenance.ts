@@ -1,6 +1,6 @@
 /**
- * The rounds of maintenance of a store's shards: one at a time, in the order in which they were asked for, so that sealing
- * takes the memory and the time of one shard however many are due at once.
+ * Runs the maintenance of a store's shards one at a time, in request order, so that flushing takes the memory and
+ * time of one shard however many are due.
  */
 import { errorText, type Logger } from '../../base/index.ts';
 import { isDiskTrouble } from '../errors.ts';
@@ -13,7 +13,7 @@ export interface Maintained {
 export class Maintenance {
   readonly #nowMs: () => number;
   readonly #log: Logger;
-  /** Rounds that have not begun, by shard: one that runs began by an older clock. */
+  /** Rounds that have not begun, by shard. A running round does not count: it used an older time. */
   readonly #waiting = new Map<Maintained, Promise<void>>();
   #last: Promise<void> = Promise.resolve();
   #isStopped = false;
@@ -47,7 +47,7 @@ export class Maintenance {
     try {
       await shard.maintain(this.#nowMs());
     } catch (error) {
-      // A disk in trouble has been logged where the trouble began.
+      // Disk trouble was already logged where it began.
       if (isDiskTrouble(error)) return;
       this.#log.error({ shard: shard.shard, err: errorText(error) }, 'Shard maintenance failed; retrying');
     }

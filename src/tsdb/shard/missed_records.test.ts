@@ -73,7 +73,7 @@ for (const bytesMax of [1, 200, 1 << 20]) {
     }));
 }
 
-test('what is gone from the log, or was deleted since, can not be had as records', () =>
+test('records are unavailable once flushed from the WAL, or after a deletion', () =>
   withStores(async (owner, replica) => {
     for (let minute = 0; minute < 40; minute++) await scrape(owner, minute);
     const early = owner.lastSequence - 20;
@@ -89,7 +89,7 @@ test('what is gone from the log, or was deleted since, can not be had as records
     assert.equal((await owner.recordsSince(owner.lastSequence - 1, 1))?.records.length, 1);
   }));
 
-test('a store closes whoever is reading it for a hand-over, and does not go on', async () => {
+test('closing a store ends a handoff\'s read', async () => {
   const directory = await openStoreDirectory('a', storeOptions({ openEngine: new MemoryDisk().openEngine }));
   const store = await directory.openShard(1);
   for (let minute = 0; minute < 3; minute++) await scrape(store, minute);
@@ -102,7 +102,7 @@ test('a store closes whoever is reading it for a hand-over, and does not go on',
   await next.catch(() => undefined);
 });
 
-test('what is being logged is waited for', async () => {
+test('records that are still being written are waited for', async () => {
   const disk = new FaultyDisk(new MemoryDisk().openEngine);
   const directory = await openStoreDirectory('owner', storeOptions({ openEngine: disk.openEngine }));
   const owner = await directory.openShard(1);

@@ -1,9 +1,8 @@
 /**
- * Rebuilds a shard's head from its log. Records come in the order in which they were written, and what was accepted
- * once is not judged again: a sample older than its series' newest was let in late, so it is late again. A series that
- * the log names but that has no unsealed sample is not made: its id is given up.
- *
- * Plain samples are gathered by series before the head gets them. Whatever else a record says is said in its place.
+ * Rebuilds a shard's head from its WAL. Records are applied in order and not validated again: a sample older than its
+ * series' newest was accepted out of order, and is again. A series without unflushed samples is not created, and its
+ * ID is released. Plain samples are grouped by series before they go to the head; everything else is applied in
+ * record order.
  */
 import type { BatchMetadata, Labels, Matcher } from '../../model/index.ts';
 import type { RecordSink, ReplayColumns } from '../log/record.ts';
@@ -23,7 +22,7 @@ export class HeadReplay implements RecordSink {
   readonly #head: HeadStore;
   readonly #exemplars: ExemplarRing;
   readonly #metadata: Map<string, BatchMetadata>;
-  /** Series are numbered as they are met, by their ids in the log. */
+  /** Series are numbered as they are met, by their ids in the WAL. */
   readonly #numbers = new IdTable(unknown);
   readonly #refs: number[] = [];
   /** Of series that are not made yet, by number. */
@@ -35,7 +34,7 @@ export class HeadReplay implements RecordSink {
   #skipped = 0;
   #replayed = 0;
   #hasImage = false;
-  /** Ids of series that had nothing else than what is sealed. */
+  /** IDs of series with only flushed samples. */
   #emptied: number[] = [];
 
   /** `lot` must be empty, and is so again after `finish`. */
@@ -53,7 +52,7 @@ export class HeadReplay implements RecordSink {
     this.#metadata = metadata;
   }
 
-  /** Samples that records had, not an image. */
+  /** Samples replayed from records, not from a head snapshot. */
   get replayed(): number {
     return this.#replayed;
   }
@@ -63,15 +62,15 @@ export class HeadReplay implements RecordSink {
     return this.#skipped;
   }
 
-  /** Ids of series that have nothing unsealed. */
+  /** Ids of series that have nothing unflushed. */
   unmadeIds(): number[] {
     return Array.from(this.#unmade.values(), ({ id }) => id).concat(this.#emptied);
   }
 
-  /** To be called when the log is read: gives the head what was gathered last. */
+  /** To be called after the last record: moves the remaining samples to the head. */
   finish(): void {
     this.#drain();
-    // What was in an image may be sealed.
+    // What was in a head snapshot may be flushed.
     if (this.#hasImage) this.#emptied = this.#head.collectEmpty(this.#shard);
   }
 

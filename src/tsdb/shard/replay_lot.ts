@@ -1,6 +1,6 @@
 /**
- * Samples of a log gathered by series. Records hold one sample of each of many series; the head takes many of one series
- * at a time for a fraction of the work. Within a series samples keep their order.
+ * Samples of a WAL gathered by series. Records hold one sample of each of many series; the head takes many of one
+ * series at a time for a fraction of the work. Within a series samples keep their order.
  */
 import { SampleColumn } from '../memory/sample_column.ts';
 

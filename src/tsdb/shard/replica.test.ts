@@ -175,7 +175,7 @@ async function perform(pair: Pair, step: Step): Promise<void> {
   }
 }
 
-test('a replica gives the answers of its owner, whenever either is sealed and the replica restarted', () =>
+test('a replica returns the same results as its owner, whenever either flushes or the replica restarts', () =>
   fc.assert(
     fc.asyncProperty(fc.array(steps, { maxLength: 30 }), (all) =>
       withPair(async (pair) => {
@@ -246,7 +246,7 @@ test('a batch that repeats samples waits until they are at the replicas', () =>
     assert.deepEqual(done, ['first', 'again']);
   }));
 
-test('what a replica was never sent is there when a sender has repeated it', () =>
+test('a replica receives samples that it was never sent once a sender repeats them', () =>
   withPair(async (pair) => {
     const [first, second] = [beginMs, beginMs + 1000];
     const batch = batchOf(
@@ -269,7 +269,7 @@ test('what a replica was never sent is there when a sender has repeated it', () 
     assert.deepEqual(printSamples(await readAll(pair.replica)), printSamples(await readAll(pair.owner)));
   }));
 
-test('an empty record is at a replica when all before it is', async () => {
+test('an empty record reaches a replica after all earlier ones', async () => {
   const disk = new FaultyDisk(new MemoryDisk().openEngine);
   const directory = await openStoreDirectory('replica', storeOptions({ openEngine: disk.openEngine }));
   const replica = await directory.openShard(2);
@@ -288,7 +288,7 @@ test('an empty record is at a replica when all before it is', async () => {
   await directory.close();
 });
 
-test('samples that were deleted between two pieces of a hand-over are not taken for being there', async () => {
+test('samples deleted between two pieces of a handoff are not treated as duplicates', async () => {
   await withPair(async (pair) => {
     const ticksAgo = (...backs: number[]): WriteBatch =>
       batchFrom(

@@ -1,7 +1,6 @@
 /**
- * The records of a shard's owner as batches for its replica. A record names series by the owner's numbers; here stands which
- * series these are and by which references the replica's store knows them, so that a record costs the replica what a scrape
- * costs the owner.
+ * Turns the owner's WAL records into batches for a replica. It maps the owner's series IDs to labels and to the
+ * replica's head references, so a record costs the replica what a scrape costs the owner.
  */
 import { ByteFormatError, systemRandom } from '../../base/index.ts';
 import { type LabelSets, LabelSetTable, type Labels, type WriteBatch } from '../../model/index.ts';
@@ -12,7 +11,7 @@ import { IdTable } from './id_table.ts';
 
 /** In place of a series' place, or of the store's reference. */
 const unknown = -1;
-/** Records without a new series until what only new ones need is let go of. */
+/** After this many records without a new series, the lookup table for new ones is released. */
 const quietRecords = 1000;
 
 /** One for each stream of records of one shard; a new stream begins with the owner's `definitions`. */
@@ -25,7 +24,7 @@ export class ReplicaBatches {
   #storeRefs = new Int32Array(64).fill(unknown);
   #quietRecords = 0;
 
-  /** Series that were ever named, some 60 bytes each; a new stream begins with those that there are. */
+  /** All series that the stream has defined, about 60 bytes each. A new stream defines only the active ones. */
   get seriesCount(): number {
     return this.#series.length;
   }
@@ -122,7 +121,7 @@ export class ReplicaBatches {
   }
 }
 
-/** The first so many of a table that grows. */
+/** A prefix of a growing table. */
 class FirstLabelSets implements LabelSets {
   readonly #table: LabelSetTable;
   readonly length: number;

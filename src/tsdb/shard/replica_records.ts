@@ -1,6 +1,6 @@
 /**
- * The records that a shard's other replicas get beside copies of what is logged (docs/formats/log-frame.md):
- * replica_batches.ts reads them there. All are put together in a writer that the caller lends.
+ * The records that replicas receive in addition to WAL records (docs/formats/log-frame.md); replica_batches.ts reads
+ * them. All are encoded in the caller's writer.
  */
 import type { ByteWriter } from '../../base/index.ts';
 import type { BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../model/index.ts';
@@ -16,8 +16,8 @@ export function copyOf({ bytes, length }: ByteWriter): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * Says again what a batch repeated, with what `idOf` gives for its series, 0: there is none. Under the lowest epoch, so that it
- * only fills in what is missing; empty, but in its place among the others, when nothing was repeated.
+ * Encodes the samples that a batch repeated, with the series IDs from `idOf` (0: none). It uses the lowest epoch, so
+ * it only fills gaps. If nothing was repeated the record is empty but keeps its place in the order.
  */
 export function repeatedRecord(
   payload: ByteWriter,
@@ -35,7 +35,7 @@ export function repeatedRecord(
   let [count, series, id] = [0, -1, 0];
   for (let i = 0; i < refs.length; i++) {
     if (verdicts?.[i] !== SampleVerdict.duplicate) continue;
-    // What is handed over comes series by series.
+    // What is handed off comes series by series.
     if (refs[i] !== series) {
       series = refs[i] as number;
       id = idOf(batch.series.at(series) as Labels);
@@ -55,7 +55,7 @@ export function repeatedRecord(
   });
 }
 
-/** Says what ids stand for and what is known of metrics, without samples. */
+/** Series definitions and metadata, without samples. */
 export function definitionRecords(
   payload: ByteWriter,
   series: Iterable<NewSeries>,

@@ -1,8 +1,8 @@
 /**
- * When a shard's windows are sealed, and one round of it. A round takes what is older than the new floor out of the
- * head in one synchronous step (the cut), writes it window by window, epoch by epoch, records with the last window
- * that the log is sealed up to here, and then lets go of it in memory and in the log. A crash anywhere in between
- * leaves samples both in a window and in the log: the same ones, so no answer changes.
+ * Decides when a shard's head is flushed, and runs one flush. It takes the samples older than the new floor out of
+ * the head in one synchronous step (the cut), writes a block per time range and epoch, stores the WAL checkpoint with
+ * the last block, and then frees them in memory and in the WAL. A crash in between leaves the same samples in a block
+ * and in the WAL, so no result changes.
  */
 import type { ShardLog } from '../log/shard_log.ts';
 import type { HeadCut } from '../memory/head_cut.ts';
@@ -15,7 +15,7 @@ import { lagMaxMs } from './admission.ts';
 
 /** Wall time without a sample after which a shard's age counts by the clock instead of by its newest sample. */
 const idleMs = 3_600_000;
-/** Late samples of a shard that are sealed without waiting for the next window. */
+/** With this many out-of-order samples a shard flushes without waiting for the next block. */
 export const lateSealCount = 200_000;
 
 export interface SealState {
@@ -26,8 +26,8 @@ export interface SealState {
 }
 
 /**
- * The start of the window that stays open: everything before it is due. A window is over when no sample that may still
- * come in order belongs to it, and an hour's margin besides.
+ * The start of the range that stays in the head; everything before is due. A range is complete an hour after the last
+ * in-order sample that can belong to it.
  */
 export function dueFloorMs({ newestMs, nowMs, lastAppendMs }: SealState): number {
   const isIdle = nowMs - lastAppendMs >= idleMs;
@@ -46,10 +46,12 @@ export interface SealParts {
   readonly isCurrent: () => boolean;
 }
 
-/** What a seal's source throws when the shard was deleted under it. */
+/** Thrown by a flush's source when the shard was deleted meanwhile. */
 class Overtaken extends Error {}
 
-/** Seals a cut that was made when the log's last sequence was `throughSequence`. Gives the ids of series that went. */
+/**
+ * Flushes a cut that was made when the WAL's last sequence was `throughSequence`. Gives the ids of series that went.
+ */
 export async function sealCut(parts: SealParts, cut: HeadCut, throughSequence: number): Promise<number[]> {
   try {
     await sealWindows(parts, cut, throughSequence);
@@ -75,7 +77,7 @@ async function sealWindows(parts: SealParts, cut: HeadCut, throughSequence: numb
   }
 }
 
-/** Lets a long iteration in memory go by in slices; gives the ids that its steps gave. */
+/** Runs a long in-memory iteration in slices and returns the IDs that its steps yield. */
 export async function dropped(steps: Iterable<readonly number[]>, pace: Pace): Promise<number[]> {
   const gone: number[] = [];
   for (const ids of steps) {
@@ -86,8 +88,8 @@ export async function dropped(steps: Iterable<readonly number[]>, pace: Pace): P
 }
 
 /**
- * The series of a window; where the head yields nothing it only asks for a pause. A deletion empties the head under its
- * reader: what was read is then no window, and must not be recorded as sealed, since the deletion may yet be refused.
+ * The series of a block; an undefined step of the head is a chance to pause. A deletion empties the head under its
+ * reader. The partial result must not be recorded as flushed, since the deletion may yet fail.
  */
 async function* paced(
   steps: Iterable<SealSeries | undefined>,

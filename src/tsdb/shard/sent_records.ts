@@ -1,7 +1,7 @@
 /**
- * Batches as records for a `ReplicaBatches` at the other end of a stream, written by a sender that has no log of them: it numbers
- * the series itself, and says once in each stream what a number means, so that a steady batch costs no text. The numbers stand
- * in place of the store's references (WriteBatch.storeRefs), since a series is either stored here or sent away.
+ * Encodes batches as records for a `ReplicaBatches` at the other end of a stream, for a sender without a WAL. It
+ * numbers the series itself and defines each number once per stream, so a steady batch carries no text. The numbers
+ * are kept in WriteBatch.storeRefs, since a series is either stored here or sent away.
  */
 import type { ByteWriter } from '../../base/index.ts';
 import type { Labels, WriteBatch } from '../../model/index.ts';

@@ -1,6 +1,6 @@
 /**
- * Every value of a store on the disk, damaged or gone, one at a time: the store never answers with a sample that is not
- * there, serves what is not damaged or says what is, and goes on soundly afterwards.
+ * Damages or removes every stored value in turn: the store never returns a wrong sample, serves intact data or names
+ * the damage, and keeps working.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,7 +19,7 @@ import { openStoreDirectory } from './store_directory.ts';
 
 const number = 3;
 const windowMs = 2 * hourMs;
-/** Windows that the store has, the one in memory included. */
+/** Blocks that the store has, the one in memory included. */
 const windows = 5;
 const nowMs = beginMs + windows * windowMs;
 const fresh = { __name__: 'fresh' };
@@ -57,7 +57,10 @@ function openStore(disk: MemoryDisk, spy: LogSpy): Promise<OpenedStore> {
   return openStoreDirectory('', storeOptions({ ...conditions, imageSamplesMin: 1 }));
 }
 
-/** Gives all that was written. Sealed windows, some with late samples of a higher epoch, a deletion, an unsealed rest, series that are gone. */
+/**
+ * Gives all that was written. Blocks, some with out-of-order samples of a higher epoch, a deletion, an unflushed
+ * rest, series that are gone.
+ */
 async function populate(disk: MemoryDisk): Promise<string[]> {
   const written: string[] = [];
   const store = await openStore(disk, new LogSpy());
@@ -96,7 +99,10 @@ function copyOf(disk: MemoryDisk): MemoryDisk {
   return copy;
 }
 
-/** Deleted samples come back when what deletes them is lost: with the log's end, or where nothing says that it was there. */
+/**
+ * Deleted samples come back if the deletion itself is lost: with the WAL's tail, or where nothing shows that it
+ * existed.
+ */
 function isDeletionLost(kind: string, damage: Damage): boolean {
   return kind === 'L' || (kind === 'T' && damage.isGone === true);
 }
@@ -170,7 +176,7 @@ function assertNamed(error: unknown): void {
   throw error;
 }
 
-/** What can be read, window by window, and what can't. */
+/** What can be read, block by block, and what can't. */
 async function readWindows(shard: ShardStore): Promise<{ found: string[]; refused: unknown[] }> {
   const found: string[] = [];
   const refused: unknown[] = [];

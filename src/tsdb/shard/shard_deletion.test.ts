@@ -1,6 +1,6 @@
 /**
- * A deletion on a disk that takes so many writes and then none, after which the process dies: what is found is what was
- * there before or what the deletion leaves, never a sample that had lost against another.
+ * A deletion on a disk that fails after some writes, followed by a crash: the result is the state before or after it,
+ * never a sample that had lost a conflict.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -59,7 +59,7 @@ class Scene {
 const read = async (shard: ShardStore): Promise<string[]> =>
   printColumns(await shard.select([], ...everything));
 
-/** A sealed sample of which a late one has taken the place, another of which it has not, and one in memory. */
+/** A flushed sample that an out-of-order one has replaced, another that was not replaced, and one in the head. */
 async function populated(scene: Scene): Promise<{ shard: ShardStore; before: string[] }> {
   const shard = await scene.open();
   await shard.append(batchOf([up, nowMs - 2, 1], [up, nowMs - 1, 1]), { epoch: 2, nowMs });
@@ -97,7 +97,7 @@ for (const [name, deletion] of Object.entries(deletions)) {
         if (isDone || found.length === 0) assert.deepEqual(found, [], `${writes} writes`);
         else assert.deepEqual(found, before, `${writes} writes`);
         done += isDone ? 1 : 0;
-        // What a crash left of it goes with what is sealed.
+        // What a crash left of it goes with what is flushed.
         const newer = batchOf([up, nowMs + 1, 6]);
         await again.append(newer, { epoch: 9, nowMs, bypassOutOfOrder: true });
         await again.sealNow();
@@ -124,7 +124,7 @@ for (const [name, deletion] of Object.entries(deletions)) {
   });
 }
 
-test('a shard that was deleted is gone from the disk, and sealing that was under way leaves nothing there', async () => {
+test('a shard that was deleted is gone from the disk, and flushing that was under way leaves nothing there', async () => {
   for (let turns = 0; turns < 12; turns++) {
     const scene = new Scene();
     const { shard } = await populated(scene);

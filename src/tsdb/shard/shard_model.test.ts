@@ -1,6 +1,6 @@
 /**
- * A shard against the slow and obvious one: whatever is appended, sealed, compacted, deleted, expired, handed over, copied,
- * interrupted or re-opened, in whatever order and at the same time, both say the same.
+ * Compares a shard with a naive model under any order and overlap of appends, flushes, compactions, deletions,
+ * retention, handoffs, copies, interruptions and restarts.
  */
 import { test } from 'node:test';
 import fc from 'fast-check';

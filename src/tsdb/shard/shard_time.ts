@@ -24,7 +24,7 @@ export interface ShardTimeDeps {
   readonly isMemoryLow: () => boolean;
 }
 
-/** With so many windows in memory, appends wait for the sealing. */
+/** With so many blocks in memory, appends wait for the flushing. */
 const openWindowsMax = 4;
 /** Timestamps this little ahead of the clock are ordinary skew. */
 const skewMs = 1_000;
@@ -61,7 +61,7 @@ export class ShardTime {
       ceilingMs: merge ? Number.POSITIVE_INFINITY : nowMs + futureToleranceMs,
       presentMs: isAhead ? nowMs : Number.POSITIVE_INFINITY,
       outOfOrderWindowMs: Math.max(rules.outOfOrderWindowMs, isAhead ? lagMaxMs : 0),
-      // What is merged is never out of order, and may have a higher epoch to bring.
+      // Merged samples are never out of order, and may carry a higher epoch.
       isRepeated: !merge && options.isRepeated === true,
       refusesNewSeries: !merge && isMemoryLow(),
     };
@@ -110,7 +110,9 @@ export class ShardTime {
     });
   }
 
-  /** Late samples alone are worth a round only when they are many: it makes windows that have to be joined again. */
+  /**
+   * Out-of-order samples alone justify a flush only when they are many, since it creates blocks that need compaction.
+   */
   isSealDue(nowMs: number): boolean {
     const { head } = this.#deps;
     const floorMs = head.floorMs(this.#shard);
@@ -119,7 +121,7 @@ export class ShardTime {
     return dueMs > floorMs && head.minTimeMs(this.#shard) < dueMs;
   }
 
-  /** Sealing has fallen behind. */
+  /** Flushing has fallen behind. */
   isOverfull(): boolean {
     const { head } = this.#deps;
     if (head.lateCount(this.#shard) > lateSealCount * 4) return true;

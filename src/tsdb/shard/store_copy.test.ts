@@ -9,7 +9,7 @@ import { openStoreDirectory } from './store_directory.ts';
 
 const all = [Matcher.create(MatchType.Equal, '__name__', 'm')];
 
-test('a copy opens as a store with the same samples, sealed or not', () =>
+test('a copy opens as a store with the same samples, flushed or not', () =>
   withFolder(async (path) => {
     const directory = await openStoreDirectory(join(path, 'a'), storeOptions());
     const shards = [await directory.openShard(3), await directory.openShard(70)];

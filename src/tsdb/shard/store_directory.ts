@@ -57,11 +57,11 @@ const storeFormatVersion = 2;
 const olderVersions: readonly number[] = [1];
 /** Series that one shard takes unless configured otherwise. */
 const seriesMaxDefault = 1_000_000;
-/** Logs read at once: they keep the disk busy, and each gathers its samples in 3 MB. */
+/** WALs read at once: they keep the disk busy, and each gathers its samples in 3 MB. */
 const replaysMax = 4;
 const exemplarsMaxDefault = 100_000;
 const cacheBytesDefault: number = 64 << 20;
-/** Samples of all shards that wait in memory because they came late. */
+/** Samples of all shards that wait in memory because they came out of order. */
 const lateSamplesMax = 4_000_000;
 const symbolLimits = { symbolsMax: 2 ** 26, bytesMax: 2 ** 31 } as const;
 
@@ -90,7 +90,7 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly integrity?: StoreIntegrity;
   /** Of pages and indexes that were read lately. */
   readonly cacheBytes?: number;
-  /** A shard with fewer samples than these that are in its log alone needs no new image of its head. */
+  /** A shard with fewer samples than these that are in its WAL alone needs no new head snapshot. */
   readonly imageSamplesMin?: number;
   /** Whether jumps of the clock need confirmation before data is deleted or flushed. Requires `confirmTime`. */
   readonly distrustsClock?: boolean;
@@ -121,12 +121,12 @@ export interface StoreDirectory {
   retentionStatus(): Promise<RetentionStatus>;
   /** Scales this store's size limit, so that stores of unequal size can share the node's limit. Initially 1. */
   sizeWeight: number;
-  /** Replays the shard's log; the same store every time until it is closed. */
+  /** Replays the shard's WAL; the same store every time until it is closed. */
   openShard(shard: number): Promise<ShardStore>;
   /** Shards that have something on disk, ascending. */
   listShards(): Promise<number[]>;
   configure(settings: StoreSettings): void;
-  /** Seals, compacts and deletes what is due in all open shards, one after another. */
+  /** Flushes, compacts and deletes what is due in all open shards, one after another. */
   maintain(): Promise<void>;
   /** Oldest and newest of the samples in memory; Infinity and -Infinity when there are none. */
   headTimes(): { readonly minMs: number; readonly maxMs: number };
@@ -195,7 +195,7 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly #imagePace: ImagePace;
   readonly #shards = new Map<number, Promise<TsdbShard>>();
   readonly #windows = new Map<number, WindowSet>();
-  /** Shards whose logs have become shorter. */
+  /** Shards whose WALs have become shorter. */
   readonly #truncated = new Set<number>();
   /** Shards that are being opened, and what those before them have gathered their samples in. */
   #openings = 0;
@@ -352,8 +352,8 @@ class EngineStoreDirectory implements StoreDirectory {
   }
 
   /**
-   * Most of what is ever written are log records that are deleted hours later, and LevelDB gives their space back only when
-   * something else is written in their place: without this three bytes a sample stayed, beside less than one that is sealed.
+   * Most writes are WAL records that are deleted hours later, and LevelDB frees their space only when it compacts
+   * their key range. Without this, three bytes per sample would stay, beside less than one in blocks.
    */
   async #compactLogs(): Promise<void> {
     const shards = [...this.#truncated].sort((a, b) => a - b);
@@ -500,7 +500,7 @@ class EngineStoreDirectory implements StoreDirectory {
     }
   }
 
-  /** A disk that takes no deletions is no reason not to show what is on it; retention comes round again. */
+  /** A disk that refuses deletions must not keep the shard from opening; retention runs again later. */
   async #enforceRetention(store: TsdbShard): Promise<void> {
     try {
       await store.enforceRetention(this.#clock.nowMs());

@@ -1,8 +1,8 @@
 /**
- * One shard replica: its newest samples in the head that all shards of a store share, older ones in sealed windows, and a
- * log of what is not sealed. An append is judged against the head and applied to it at once, then acknowledged when its
- * record is in the log; a batch that brings nothing new waits for what is being logged too, since the samples that it
- * repeats may not be there yet. Answers are taken from the head and from the list of windows in one synchronous step.
+ * One shard replica: recent samples in the store's shared head, older ones in blocks, and a WAL of what is not
+ * flushed. An append is validated and applied to the head at once, and acknowledged when its record is in the WAL. A
+ * batch of duplicates waits for pending WAL writes too, since the samples that it repeats may not be durable yet.
+ * Reads take the head and the list of blocks in one synchronous step.
  */
 
 import { assert, type ByteWriter, type Clock } from '../../base/index.ts';
@@ -75,7 +75,7 @@ export interface ShardDeps extends ShardTimeDeps {
   readonly imaging: HeadImaging;
   /** Asks for `maintain` soon, because something is due; at most one of a store runs at a time. */
   readonly requestMaintenance: (shard: TsdbShard) => Promise<void>;
-  /** Records of the shard's log were deleted. */
+  /** Records of the shard's WAL were deleted. */
   readonly onTruncated: (shard: number) => void;
 }
 
@@ -90,16 +90,18 @@ export class TsdbShard implements ShardStore {
   readonly #counts: ShardCounts;
   #replicate: Replicate | undefined;
   readonly #time: ShardTime;
-  /** Log ids of series that are gone and whose definitions may still be on the disk. */
+  /** WAL ids of series that are gone and whose definitions may still be on the disk. */
   #gone: number[] = [];
   /** Counts the times that everything was deleted. */
   #incarnation = 0;
-  /** Of the log when samples last went, or came as a window: records up to here don't tell what there is. */
+  /**
+   * The WAL sequence at the last deletion or received block: records up to here do not describe the shard's contents.
+   */
   #unloggedThrough = 0;
   #isSealing = false;
-  /** A round failed: what it had cut off is still in memory below the floor. */
+  /** A flush failed: the samples that it cut off are still in memory below the floor. */
   #isCutOpen = false;
-  /** The shard was deleted in memory; on the disk it is not for certain. */
+  /** The shard was deleted in memory, but perhaps not on disk. */
   #isEraseDue = false;
   #erasing: Promise<void> | undefined;
   readonly #changes = new Changes();
@@ -201,8 +203,8 @@ export class TsdbShard implements ShardStore {
   }
 
   /**
-   * Has the other replicas take what this one had already. It may have it from a former life or owner that did not live to
-   * bring it to them, and the sender relies on it from now on.
+   * Replicates samples that this replica already had. A crashed worker or former owner may never have sent them, and
+   * the sender relies on them from now on.
    */
   #repeat(batch: WriteBatch, { verdicts }: AppendOutcome): Promise<void> | undefined {
     if (this.#replicate === undefined) return undefined;
@@ -295,14 +297,14 @@ export class TsdbShard implements ShardStore {
 
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void> {
     const { commit, head, log, windows } = this.#deps;
-    // While a window is being sealed, what is deleted could be in it or not.
+    // During a flush, the deleted samples might or might not be in the new block.
     return this.#changes.make(async () => {
       commit.assertReady();
       assertDeletion(matchers, fromMs, toMs);
-      // Late samples may be all there is, and are older than the floor.
+      // Out-of-order samples may be all there is, and are older than the floor.
       const newestMs = Math.min(toMs, Math.max(head.maxTimeMs(this.shard), head.floorMs(this.shard)));
-      // All in one step in memory and in one write on the disk: of a late and a sealed sample for one time the one that
-      // lost must never be seen. What the disk refuses goes on holding, and is written when the trouble ends.
+      // One step in memory and one write on disk, so that a sample that lost a conflict never becomes visible. If the
+      // disk refuses, the deletion stays in effect and is written later.
       await windows.delete(matchers, fromMs, toMs, (alongside) => {
         this.#unloggedThrough = log.lastSequence;
         this.#deps.pastChanges.note(fromMs, this.#deps.clock.nowMs());
@@ -318,7 +320,7 @@ export class TsdbShard implements ShardStore {
     assert(samplesMax >= 1, `batches of at most ${samplesMax} samples`);
     const { head, windows } = this.#deps;
     const copied = new Set<WindowHeader>();
-    // Most of it is in windows that change no more: sealing and deletions need not wait for these.
+    // Most of it is in blocks that change no more: flushing and deletions need not wait for these.
     yield* windows.copies(copied);
     const leave = await this.#changes.read();
     try {
@@ -344,11 +346,11 @@ export class TsdbShard implements ShardStore {
         if (epoch === importedEpoch) return;
         // A block from a replica whose clock is ahead must not raise the floor above the present.
         if (this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs()) return;
-        // What is in memory in order counts as the newest of all, also where a window has another value for an instant.
+        // In-order head samples would win over a block's value for the same timestamp.
         await this.#changes.make(() => this.#raiseFloor(startMs + lengthMs));
       },
       after: ({ minTimeMs, maxTimeMs, epoch }) => {
-        // Whoever had all up to the last record lacks this.
+        // A replica that has all records still lacks this block.
         this.#unloggedThrough = log.lastSequence + 1;
         pastChanges.note(minTimeMs, clock.nowMs());
         if (epoch !== importedEpoch) this.observer?.blockReceived(minTimeMs, maxTimeMs);
@@ -366,7 +368,7 @@ export class TsdbShard implements ShardStore {
     if (floorMs <= head.floorMs(this.shard)) return;
     await this.#seal(floorMs);
     if (floorMs <= head.floorMs(this.shard)) return;
-    // There was nothing to seal.
+    // There was nothing to flush.
     head.cut(this.shard, floorMs);
     await this.#truncate(log.lastSequence, floorMs);
   }
@@ -397,8 +399,8 @@ export class TsdbShard implements ShardStore {
   }
 
   /**
-   * Makes it true on the disk that the shard was deleted. One write does, so that a crash leaves all or nothing; what is
-   * appended meanwhile, or after a failure, waits for it: beside samples that come back it could lose.
+   * Deletes the shard on disk in one write, so that a crash leaves all or nothing. Appends wait for it, also after a
+   * failure, since they could lose to samples that come back.
    */
   #erase(): Promise<void> {
     this.#erasing ??= this.#eraseOnce().finally(() => {
@@ -413,7 +415,7 @@ export class TsdbShard implements ShardStore {
     try {
       await log.sweep();
     } finally {
-      // Late at worst: the group commit does it ahead of anything new.
+      // At worst it is delayed: the group commit writes it before anything new.
       this.#isEraseDue = false;
     }
   }
@@ -423,7 +425,7 @@ export class TsdbShard implements ShardStore {
     return this.#changes.make(async () => {
       if (this.#isEraseDue) await this.#erase();
       if (this.#isSealDue(nowMs)) await this.#seal(this.#time.dueMs(nowMs));
-      // A deletion that the disk has refused must not reach it in part, by a window that is rewritten without what it deleted.
+      // A deletion that the disk has refused must not reach it in part, through a compacted block.
       for (let round = 0; round < compactionsMax && !commit.isInTrouble; round++)
         if (!(await windows.compact(Math.min(nowMs, this.#time.horizonMs)))) break;
       await this.#dropBefore(this.#time.expiryMs(nowMs));
@@ -449,7 +451,7 @@ export class TsdbShard implements ShardStore {
     metrics.imageSeconds.observe((clock.monotonicMs() - beganMs) / 1000);
   }
 
-  /** Deletes what is older than the retention time: in memory to the sample, on the disk by whole windows. */
+  /** Deletes what is older than the retention time: in memory to the sample, on the disk by whole blocks. */
   enforceRetention(nowMs: number): Promise<void> {
     return this.#changes.make(() => this.#dropBefore(this.#time.expiryMs(nowMs)));
   }
@@ -464,7 +466,7 @@ export class TsdbShard implements ShardStore {
     return this.#changes.make(() => this.#seal((Math.floor(newestMs / windowMs) + 1) * windowMs));
   }
 
-  /** Whoever the shard is being read for gets no more of it. */
+  /** Ends exports that are in progress. */
   endReading(): void {
     this.#changes.endReading();
   }
@@ -485,7 +487,7 @@ export class TsdbShard implements ShardStore {
     this.#countSeries();
   }
 
-  /** The batch is in memory already: if it can't be written down, the store must not go on as if it were. */
+  /** The batch is already in the head: if it cannot be logged, the store must fail. */
   #write(epoch: number, newestMs: number, encode: () => void, more?: RecordOptions): Promise<void> {
     this.#countSeries();
     try {
@@ -497,7 +499,7 @@ export class TsdbShard implements ShardStore {
     return this.#deps.log.append(epoch, newestMs, this.#deps.payload, more);
   }
 
-  /** Seals what is older than `floorMs`, and what came late or was left behind by a round that failed. */
+  /** Flushes what is older than `floorMs`, and what came out of order or was left behind by a round that failed. */
   async #seal(floorMs: number): Promise<void> {
     const { commit, head, log } = this.#deps;
     const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.lateCount(this.shard) > 0;
@@ -536,7 +538,7 @@ export class TsdbShard implements ShardStore {
     this.#gone = [];
   }
 
-  /** In memory first: a disk that takes no deletions is no reason to show what is too old. */
+  /** In memory first, so that expired samples are hidden even if the disk refuses deletions. */
   async #dropBefore(floorMs: number): Promise<void> {
     if (floorMs === Number.NEGATIVE_INFINITY) return;
     const { head, log, windows } = this.#deps;

@@ -1,4 +1,4 @@
-/** What became of the samples of a batch: one verdict per sample, and how many there are of each. */
+/** The outcome of a batch: one verdict per sample, and a count of each. */
 
 /** Numbers, because there is one per sample; they can index an array of counters. */
 export const SampleVerdict = {
@@ -12,7 +12,7 @@ export const SampleVerdict = {
   tooFarInFuture: 4,
   /** Same time as a sample that is there, another value. */
   conflict: 5,
-  /** There is no room for the sample's series, or for so many late samples. */
+  /** There is no room for the sample's series, or for so many out-of-order samples. */
   limited: 6,
 } as const;
 export type SampleVerdict = (typeof SampleVerdict)[keyof typeof SampleVerdict];

@@ -16,7 +16,7 @@ test('the longest unused goes when the bytes are over the bound', async () => {
   assert.equal(cache.bytes, 8);
 });
 
-test('who wants the same entry at once shares one read, and a failed read is tried again', async () => {
+test('concurrent readers of an entry share one read, and a failed read is retried', async () => {
   const cache = new ByteCache(10);
   let reads = 0;
   const failing = async (): Promise<Sized<string>> => {

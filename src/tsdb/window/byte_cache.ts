@@ -1,6 +1,7 @@
 /**
- * What was read from the disk lately, parsed: one cache for all windows of a store, bounded by an estimate of its
- * bytes, the oldest going first unless it was used since its last turn (second chance). Readers that want the same entry at once share one read.
+ * What was read from the disk lately, parsed: one cache for all blocks of a store, bounded by an estimate of its
+ * bytes, the oldest going first unless it was used since its last turn (second chance). Readers that want the same
+ * entry at once share one read.
  */
 
 import type { WindowMetrics } from './metrics.ts';

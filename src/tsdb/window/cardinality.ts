@@ -1,4 +1,4 @@
-/** The cardinality of one sealed window. */
+/** The cardinality of one block. */
 import { type Cardinality, PairCounts } from '../cardinality.ts';
 import type { Pace } from './pace.ts';
 import type { SealedWindow } from './sealed_window.ts';

@@ -1,6 +1,6 @@
 /**
  * The frame around every index value: version, section, checksum. The checksum covers the key, so that a value under
- * another's key is found out, as in the log (docs/formats/window-index.md).
+ * another's key is found out, as in the WAL (docs/formats/window-index.md).
  */
 import { crc32 } from 'node:zlib';
 import { damaged } from './errors.ts';

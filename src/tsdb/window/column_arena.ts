@@ -7,7 +7,7 @@ import type { PartColumn, PartMemory } from '../../model/index.ts';
 const blockLength = 8192;
 /** A loop copies as few elements sooner than a view of them is made. */
 const loopedMax = 48;
-/** That of the first block: an answer of a few samples must not cost one of 64 KiB in each shard. */
+/** The size of the first slab: a result of a few samples must not cost 64 KiB in each shard. */
 const blockLengthMin = 256;
 /** Joined columns that are remembered; beyond, all are forgotten. */
 const joinedBytesMax: number = 16 * 2 ** 20;

@@ -67,7 +67,7 @@ function joined(group: readonly Planned[], sequence: number): Planned {
 test('what is compacted lies in a day, and leaves no sibling that it overlaps', () => {
   const property = fc.property(windows, tombstones, nowAt, (all, deletions, at) => {
     const nowMs = at * windowMs;
-    // A deletion covers windows that are there.
+    // A deletion covers blocks that are there.
     const active = deletions.map((one, i) =>
       tombstoneOf(one.from, one.length, Math.min(one.throughSequence, all.length), i),
     );
@@ -94,7 +94,7 @@ test('what is compacted lies in a day, and leaves no sibling that it overlaps', 
   fc.assert(property, { numRuns: 500 });
 });
 
-test('windows that can not be read hold up their own group only, and the oldest group comes first', () => {
+test('blocks that can not be read hold up their own group only, and the oldest group comes first', () => {
   const [a, b, c, d] = [
     windowOf(0, windowMs, 1, 1),
     windowOf(0, windowMs, 1, 2),

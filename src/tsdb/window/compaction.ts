@@ -1,7 +1,7 @@
 /**
- * Which windows become one, and their series as one stream. Windows that overlap are joined, windows with deletions are
- * rewritten without them, and the windows of a day that is over become one. Where they are of several epochs each sample keeps
- * its own, so that it goes on to stand, or not, beside what other replicas hand over later.
+ * Plans compactions and streams their series. Overlapping blocks are merged, blocks with deletions are rewritten, and
+ * the blocks of a finished day become one. Samples of different epochs keep their own, so that conflicts with later
+ * handoffs resolve as before.
  */
 import { ColumnArena } from './column_arena.ts';
 import { joinedWindowMs, windowMs } from './limits.ts';
@@ -18,8 +18,8 @@ interface Compactable {
 }
 
 /**
- * The oldest group of windows that is to be rewritten as one window; empty when there is nothing to do. Groups with a window
- * that `isBlocked` are left alone.
+ * The oldest group of blocks that is to be rewritten as one block; empty when there is nothing to do. Groups with a
+ * block that `isBlocked` are left alone.
  */
 export function planCompaction<T extends Compactable>(
   windows: readonly T[],
@@ -41,14 +41,14 @@ export function planCompaction<T extends Compactable>(
   return [];
 }
 
-/** Windows of one day that belong together, the oldest first. */
+/** Blocks of one day that belong together, the oldest first. */
 function groupsOfDay<T extends Compactable>(windows: readonly T[], dayEndMs: number, nowMs: number): T[][] {
   const byStart = [...windows].sort((a, b) => a.header.startMs - b.header.startMs);
-  // The last window of a day is sealed some time after the day's end.
+  // The last block of a day is flushed some time after the day's end.
   return dayEndMs + windowMs <= nowMs ? [byStart] : overlapping(byStart);
 }
 
-/** Splits windows, sorted by their start, where no window crosses. */
+/** Splits blocks, sorted by their start, where no block crosses. */
 function overlapping<T extends Compactable>(byStart: readonly T[]): T[][] {
   const groups: T[][] = [];
   let endMs = Number.NEGATIVE_INFINITY;
@@ -61,12 +61,15 @@ function overlapping<T extends Compactable>(byStart: readonly T[]): T[][] {
   return groups;
 }
 
-/** The highest under which samples of the windows were written. */
+/** The highest under which samples of the blocks were written. */
 export function epochOf(windows: readonly Compactable[]): number {
   return Math.max(...windows.map(({ header }) => header.epoch));
 }
 
-/** The series of all windows in their order, each once, without what was deleted; samples without an epoch have `epochOf` these. */
+/**
+ * The series of all blocks in their order, each once, without what was deleted; samples without an epoch have
+ * `epochOf` these.
+ */
 export async function* mergedStream(
   windows: readonly Pick<SealedWindow, 'header' | 'stream'>[],
   tombstones: readonly Tombstone[],
@@ -99,7 +102,7 @@ export async function* mergedStream(
   }
 }
 
-/** One series for a window of the `highest` epoch: samples of others have their own. */
+/** One series for a block of the `highest` epoch: samples of others have their own. */
 function joinParts(parts: readonly SeriesPart[], highest: number, arena: ColumnArena): SealSeries {
   const areMixed = parts.some(({ from, epochs }) => from.epoch !== highest || epochs !== undefined);
   const merged = mergeParts(areMixed ? parts.map((part) => withEpochs(part, arena)) : parts, arena);

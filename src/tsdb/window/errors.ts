@@ -1,7 +1,7 @@
-/** The coded errors of sealed windows. */
+/** The coded errors of blocks. */
 import { CodedError, errorText } from '../../base/index.ts';
 
-/** A sealed window can't be read or changed: `code` says why. */
+/** A block can't be read or changed: `code` says why. */
 export class WindowError extends CodedError {
   override readonly name = 'WindowError';
 }

@@ -1,6 +1,6 @@
 /**
- * Gathers the index of a window while its series go by, and cuts it into chunks at the end. A label pair's number is its
- * rank by (name, value), so that a series' labels are an ascending list of numbers, a label's values are
+ * Gathers the index of a block while its series go by, and cuts it into chunks at the end. A label pair's number is
+ * its rank by (name, value), so that a series' labels are an ascending list of numbers, a label's values are
  * neighbours, and no text is stored twice for one name. docs/formats/window-index.md draws the sections.
  */
 import { assert, ByteWriter } from '../../base/index.ts';

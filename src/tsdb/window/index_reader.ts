@@ -1,5 +1,5 @@
 /**
- * Looks series up in a sealed window's index, reading the chunks that the matchers need. A matcher that an absent label
+ * Looks series up in a block's index, reading the chunks that the matchers need. A matcher that an absent label
  * satisfies (`a!="x"`, `a=""`) is answered by taking away the series whose value it refuses.
  */
 import type { Matcher } from '../../model/index.ts';
@@ -71,7 +71,8 @@ export class IndexReader {
   async find(matchers: readonly Matcher[], pace: Pace): Promise<Ordinals> {
     let found: Ordinals | undefined;
     const needed: (() => Ordinals | Promise<Ordinals>)[] = [];
-    // Most windows lack a value that a selective query names: then no posting list is read, and no regular expression run.
+    // Most blocks lack a value that a selective query names: then no posting list is read, and no regular expression
+    // run.
     for (const matcher of matchers.filter((one) => !one.matches('')).sort(literalsFirst)) {
       const known = this.#source.known<Ordinals>(listKey(matcher));
       if (known !== undefined) {
@@ -188,7 +189,7 @@ export class IndexReader {
     }
   }
 
-  /** All label names of the window, sorted. */
+  /** All label names of the block, sorted. */
   async labelNames(): Promise<string[]> {
     return (await this.#names()).map(({ name }) => name);
   }
@@ -210,7 +211,7 @@ export class IndexReader {
     return values;
   }
 
-  /** The directory of the window's pages. */
+  /** The directory of the block's pages. */
   async pages(): Promise<readonly PageEntry[]> {
     const { firstItems } = this.#header.sections[Section.Pages];
     const parts: (readonly PageEntry[])[] = [];

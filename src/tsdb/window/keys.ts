@@ -1,12 +1,12 @@
 /**
- * Keys of sealed windows and tombstones: docs/formats/window-index.md draws them. Everything of one window in one
- * kind lies together, so that dropping it is deleting a key range.
+ * Keys of blocks and tombstones: docs/formats/window-index.md draws them. Everything of one block in one kind lies
+ * together, so that dropping it is deleting a key range.
  */
 import { assert } from '../../base/index.ts';
 import type { KeyRange } from '../engine.ts';
 import { shardMax } from '../log/keys.ts';
 
-/** The kinds of a shard's keys that belong to sealed windows. */
+/** The kinds of a shard's keys that belong to blocks. */
 export const KeyKind = { Index: 0x49, Page: 0x50, Tombstone: 0x54 } as const;
 export type WindowKind = typeof KeyKind.Index | typeof KeyKind.Page;
 
@@ -18,7 +18,7 @@ const tombstoneKeyBytes = 7;
 const startSecondsMax: number = 2 ** 40 - 1;
 export const generationMax = 0xffff;
 
-/** What tells one window of a shard from another. */
+/** What tells one block of a shard from another. */
 export interface WindowId {
   /** A multiple of 1000. */
   readonly startMs: number;
@@ -56,7 +56,7 @@ export function windowKey(
   return key;
 }
 
-/** Undefined when the bytes are no key of a window. */
+/** Undefined when the bytes are no key of a block. */
 export function parseWindowKey(key: Uint8Array): (WindowId & { readonly number: number }) | undefined {
   if (key.length !== windowKeyBytes) return undefined;
   const view = new DataView(key.buffer, key.byteOffset, key.byteLength);
@@ -64,7 +64,7 @@ export function parseWindowKey(key: Uint8Array): (WindowId & { readonly number: 
   return { startMs: seconds * 1000, generation: view.getUint16(8), number: view.getUint32(10) };
 }
 
-/** All keys of one window in one kind. */
+/** All keys of one block in one kind. */
 export function windowRange(shard: number, kind: WindowKind, id: WindowId): KeyRange {
   return { from: windowKey(shard, kind, id, 0), to: behind(windowKey(shard, kind, id, 0xffff_ffff)) };
 }

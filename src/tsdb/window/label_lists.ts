@@ -1,5 +1,5 @@
 /**
- * Label sets, names and values of what several windows hold, without reading a page. Where every series of a window
+ * Label sets, names and values of what several blocks hold, without reading a page. Where every series of a block
  * counts, names and values come from its dictionary and no series is looked at.
  */
 import type { Labels, Matcher } from '../../model/index.ts';
@@ -12,7 +12,7 @@ import { type SealedWindow, selectionKey } from './sealed_window.ts';
 import type { SharedFindings } from './shared_findings.ts';
 import { covers, deletesAll, type Tombstone } from './tombstone.ts';
 
-/** What is asked for, of which windows. */
+/** What is asked for, of which blocks. */
 export interface Listing {
   readonly windows: readonly SealedWindow[];
   readonly tombstones: readonly Tombstone[];
@@ -48,7 +48,7 @@ function labelsKey(name: string | undefined, matchers: readonly Matcher[]): stri
   return `[${name?.length ?? -1}]${name ?? ''}${selectionKey(matchers)}`;
 }
 
-/** As `listLabels` of windows without deletions, if that needs no read. Returns whether it did. */
+/** As `listLabels` of blocks without deletions, if that needs no read. Returns whether it did. */
 export function addKnownLabels(all: SharedFindings, query: LabelQuery, found: FoundLabels): boolean {
   const spans = all.known<readonly LabelSpan[]>(labelsKey(query.name, query.matchers));
   if (spans !== undefined) addSpans(spans, query, found);

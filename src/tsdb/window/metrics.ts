@@ -1,6 +1,4 @@
-/**
- * What sealed windows count. A set of windows adds its part to the gauges and takes it out again.
- */
+/** What blocks count. A set of blocks adds its part to the gauges and takes it out again. */
 import type { Clock, Counter, Gauge, Histogram, Registry } from '../../base/index.ts';
 import { reusedMetrics } from '../reused_metrics.ts';
 
@@ -118,7 +116,7 @@ export class SetGauges {
   }
 }
 
-/** Observes how long a change of windows takes; `isCleanup`: one that also removes what was deleted. */
+/** Observes how long a change of blocks takes; `isCleanup`: one that also removes what was deleted. */
 export async function timed<T>(
   { clock, metrics }: { readonly clock: Clock; readonly metrics?: WindowMetrics },
   seconds: 'sealSeconds' | 'compactionSeconds',

@@ -1,6 +1,6 @@
 /**
- * The order of series in a window: by metric name, then by labels. A query names its metric nearly always, so that
- * its series are neighbours and fill few pages.
+ * The order of series in a block: by metric name, then by labels. A query names its metric nearly always, so that its
+ * series are neighbours and fill few pages.
  */
 import { compareBytes, type Labels } from '../../model/index.ts';
 
@@ -8,7 +8,7 @@ export function compareMetricFirst(a: Labels, b: Labels): number {
   return compareBytes(a.metricName, b.metricName) || a.compare(b);
 }
 
-/** How many items each run of `sortInSlices` has before runs are merged. */
+/** Items per sorted slice of `sortInSlices`, before slices are merged. */
 const runLength = 2048;
 
 /** A merge sort that yields often enough for its caller to pause; the result is the generator's return value. */

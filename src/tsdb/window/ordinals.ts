@@ -1,5 +1,5 @@
 /**
- * Ascending lists of series ordinals: set operations, and their bytes. A run of neighbours, which a metric name's list
+ * Ascending lists of series ordinals: set operations and encoding. A contiguous range, which a metric name's list
  * always is, takes three numbers; any other list is delta-coded.
  */
 import { assert, ByteFormatError, type ByteReader, type ByteWriter } from '../../base/index.ts';

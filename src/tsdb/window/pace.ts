@@ -1,6 +1,6 @@
 /**
- * Cuts long work into slices: whoever works asks between small steps whether the slice is over, and waits for the rest
- * of the thread's business before the next. `breathe` lets that business run; time comes from the clock.
+ * Cuts long work into time slices: the caller checks between small steps whether the slice is over, and then yields
+ * to the event loop through `breathe`.
  */
 import type { Clock } from '../../base/index.ts';
 import { sliceBudgetMs } from './limits.ts';

@@ -1,6 +1,6 @@
 /**
- * One sealed window: from matchers to columns, reading only the pages in which a series that matched has samples in the
- * range asked for.
+ * One block: from matchers to columns, reading only the pages in which a series that matched has samples in the range
+ * asked for.
  */
 
 import { lowerBound, type Matcher, type PartMemory } from '../../model/index.ts';
@@ -75,7 +75,7 @@ export class SealedWindow {
     this.index = new IndexReader(this.source);
   }
 
-  /** The first instant that is not the window's any more. */
+  /** The first instant that is not the block's any more. */
   get endMs(): number {
     return this.header.startMs + this.header.lengthMs;
   }
@@ -94,7 +94,7 @@ export class SealedWindow {
     return this.source.known<Matched>(key)?.series.length === 0;
   }
 
-  /** Series in the window's order; series without a sample in the range are left out. */
+  /** Series in the block's order; series without a sample in the range are left out. */
   async select(selection: Selection, key: string, pace: Pace): Promise<SeriesPart[]> {
     const { matchers, fromMs, toMs } = selection;
     const matched = this.source.known<Matched>(key) ?? (await this.#match(matchers, key, pace));
@@ -120,7 +120,7 @@ export class SealedWindow {
     });
   }
 
-  /** The whole window, a few pages in memory at a time, past the cache. */
+  /** The whole block, a few pages in memory at a time, past the cache. */
   stream(pace: Pace): AsyncGenerator<SeriesPart> {
     return this.#stream(pace, readsAtOnceMax, (error) => Promise.reject(error));
   }
@@ -310,7 +310,7 @@ function wantedPages(
   return wanted;
 }
 
-/** A long series has its next block at the beginning of the next page. */
+/** A long series continues at the beginning of the next page. */
 function append(parts: SeriesPart[], read: readonly SeriesPart[], arena: ColumnArena | undefined): void {
   const [first] = read;
   const last = parts.at(-1);

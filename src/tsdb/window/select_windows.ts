@@ -1,4 +1,4 @@
-/** What several windows of a shard have together: their parts of each series merged, without what was deleted. */
+/** Merges the series of several blocks of a shard, without deleted samples. */
 
 import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
 import { ColumnArena } from './column_arena.ts';
@@ -10,7 +10,7 @@ import { comparePrecedence, mergeParts, type Precedence, type SeriesPart } from 
 import type { SharedFindings } from './shared_findings.ts';
 import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
 
-/** Columns from elsewhere that are merged as if they were a window written after all others. */
+/** Columns from elsewhere that are merged as if they were a block written after all others. */
 export interface Overlay {
   readonly epoch: number;
   readonly columns: readonly SeriesColumns[];
@@ -56,18 +56,18 @@ export async function selectWindows(
   const merged =
     filled.length === 1 && only !== undefined ? only.parts : await mergeAll(filled, pace, memory);
   const columns = await mapPaced(merged, columnsOf, pace);
-  // Who reads part by part takes series in any order.
+  // A caller that reads part by part accepts series in any order.
   if (memory !== undefined) return columns;
-  // The order of one window's series is the one asked for unless a label name sorts before that of the metric.
+  // The order of one block's series is the one asked for unless a label name sorts before that of the metric.
   return sortedBy(columns, (a, b) => a.labels.compare(b.labels), pace);
 }
 
-/** False if it is known without reading that no series of the windows passes the matchers. */
+/** False if it is known without reading that no series of the blocks passes the matchers. */
 export function mayMatch(all: SharedFindings, matchers: readonly Matcher[]): boolean {
   return all.windows.length > 0 && candidatesOf(all, selectionKey(matchers)).length > 0;
 }
 
-/** The windows in which a series may pass the matchers of that key. */
+/** The blocks in which a series may pass the matchers of that key. */
 export function candidatesOf(all: SharedFindings, key: string): readonly SealedWindow[] {
   if (all.known<true>(key) === true) return [];
   const candidates = all.windows.filter((window) => !window.lacks(key));

@@ -1,6 +1,6 @@
 /**
- * A series' samples from one window, and how those of several become one. Where two windows have a sample for the same
- * instant, that of the higher epoch stands, and within one epoch that of the window that came first.
+ * A series' samples from one block, and how those of several are merged. In a conflict the higher epoch wins, and
+ * within one epoch the older block.
  */
 import { assert } from '../../base/index.ts';
 import { type FloatHistogram, type Labels, lowerBound } from '../../model/index.ts';
@@ -14,9 +14,9 @@ export interface SeriesPart {
   readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
   /** In ms, 0 where unknown; absent where none is known. */
   readonly startTimes?: Float64Array | undefined;
-  /** Of the window, or what stands for one. */
+  /** Of the block, or what stands for one. */
   readonly from: Precedence;
-  /** The epoch of each sample; absent where it is that of the window. */
+  /** The epoch of each sample; absent where it is that of the block. */
   readonly epochs?: Float64Array | undefined;
 }
 
@@ -36,12 +36,12 @@ export interface Precedence {
   readonly sequence: number;
 }
 
-/** Negative when `a` stands before `b`. */
+/** Negative when `a` wins over `b`. */
 export function comparePrecedence(a: Precedence, b: Precedence): number {
   return b.epoch - a.epoch || a.sequence - b.sequence;
 }
 
-/** Parts of one series, the first of which stands where several have a sample. */
+/** Merges parts of one series; in a conflict the first part wins. */
 export function mergeParts(parts: readonly SeriesPart[], arena: ColumnArena): SeriesPart {
   const [first] = parts;
   assert(first !== undefined, 'there is something to merge');
@@ -56,7 +56,7 @@ export function mergeParts(parts: readonly SeriesPart[], arena: ColumnArena): Se
   const clusters: SeriesPart[] = [];
   let cluster: (readonly [rank: number, part: SeriesPart])[] = [];
   let endMs = Number.NEGATIVE_INFINITY;
-  // Only what overlaps is merged sample by sample, so that a late value costs no more than its window.
+  // Only what overlaps is merged sample by sample, so that an out-of-order value costs no more than its block.
   for (const entry of byTime) {
     const [, part] = entry;
     if (cluster.length > 0 && endMs < startOf(part)) {
@@ -86,7 +86,7 @@ function mergeOverlapping(
   return mergeInOrder(parts, arena);
 }
 
-/** Of samples with epochs of their own the window's says nothing: among equals the first that came stands. */
+/** With per-sample epochs the block's epoch is irrelevant: among equal epochs the first write wins. */
 function mergeInOrder(parts: readonly SeriesPart[], arena: ColumnArena): SeriesPart {
   const areMixed = parts.some(({ epochs }) => epochs !== undefined);
   const comparable = areMixed
@@ -181,7 +181,7 @@ function histogramsOf(part: SeriesPart): readonly (FloatHistogram | null)[] {
   return part.histograms ?? new Array<null>(part.times.length).fill(null);
 }
 
-/** Either both have the epochs of single samples, which decide then, or none, and `a` stands. */
+/** Either both have per-sample epochs, which decide conflicts, or neither has, and `a` wins. */
 function mergeTwo(a: SeriesPart, b: SeriesPart, arena: ColumnArena): SeriesPart {
   const times = arena.take(a.times.length + b.times.length);
   const values = arena.take(times.length);

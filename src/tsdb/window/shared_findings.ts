@@ -1,6 +1,7 @@
 /**
- * What was found out about all windows of a shard that a query reads, as one entry of the cache: a selective query then
- * costs a lookup per shard instead of one per window. The key names every window, so a flush or compaction changes it.
+ * What was found out about all blocks of a shard that a query reads, as one entry of the cache: a selective query
+ * then costs a lookup per shard instead of one per block. The key names every block, so a flush or compaction changes
+ * it.
  */
 import type { Sized } from './byte_cache.ts';
 import type { SealedWindow } from './sealed_window.ts';

@@ -6,7 +6,7 @@ import { enforceSize } from './size_retention.ts';
 import { oneSeries, windowDeps } from './testing/fixtures.ts';
 import { WindowSet } from './window_set.ts';
 
-test('the oldest windows of all shards go until the rest fits', async () => {
+test('the oldest blocks of all shards go until the rest fits', async () => {
   const deps = await windowDeps(new MemoryDisk());
   const sets = [await WindowSet.open(1, deps), await WindowSet.open(2, deps)];
   for (const [shard, set] of sets.entries()) {

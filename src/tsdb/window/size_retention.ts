@@ -1,7 +1,7 @@
 /** Retention by size, over the shards of a store: what is oldest goes first, whichever shard has it. */
 import type { WindowSet } from './window_set.ts';
 
-/** Drops oldest windows until what is left takes at most `bytesMax`; gives the bytes dropped. */
+/** Drops oldest blocks until what is left takes at most `bytesMax`; gives the bytes dropped. */
 export async function enforceSize(
   sets: readonly WindowSet[],
   bytesMax: number,

@@ -1,6 +1,6 @@
 /**
- * A deletion that holds at once and is applied when its windows are compacted. It covers the windows that had begun to be
- * written when it was made, so that what is written later stays.
+ * A deletion that takes effect at once and is applied when its blocks are compacted. It covers the blocks whose
+ * writing had begun, so later samples stay.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { type Labels, Matcher, MatchType, matchesAll } from '../../model/index.ts';
@@ -16,7 +16,7 @@ export interface Tombstone {
   /** Both ends are deleted. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** The sequence of the last window that it covers. */
+  /** The sequence of the last block that it covers. */
   readonly throughSequence: number;
 }
 
@@ -73,7 +73,7 @@ export function decodeTombstone(number: number, payload: Uint8Array): Tombstone 
   }
 }
 
-/** Whether the window may hold samples that the tombstone deletes. */
+/** Whether the block may hold samples that the tombstone deletes. */
 export function covers(tombstone: Tombstone, window: WindowHeader): boolean {
   const isOlder = window.sequence <= tombstone.throughSequence;
   return isOlder && window.minTimeMs <= tombstone.toMs && window.maxTimeMs >= tombstone.fromMs;

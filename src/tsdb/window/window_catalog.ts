@@ -1,5 +1,5 @@
 /**
- * What a shard has on the disk when it is opened: headers of windows, tombstones, and keys that a crash left without a
+ * What a shard has on the disk when it is opened: headers of blocks, tombstones, and keys that a crash left without a
  * header, which are swept away. Values of pages and index chunks are not read.
  */
 import { assert, errorText, type Logger } from '../../base/index.ts';
@@ -24,12 +24,12 @@ export interface Catalog {
   /** By start, then generation. */
   readonly headers: readonly WindowHeader[];
   readonly tombstones: readonly Tombstone[];
-  /** Windows whose header can't be read: not served, and left where they are. */
+  /** Blocks whose header can't be read: not served, and left where they are. */
   readonly damaged: readonly WindowId[];
   readonly generations: Generations;
 }
 
-/** Gives out generations of windows that start together; one is never used twice. */
+/** Gives out generations of blocks that start together; one is never used twice. */
 export class Generations {
   readonly #next = new Map<number, number>();
 
@@ -82,7 +82,7 @@ export async function openCatalog(
   return { headers, tombstones: await readTombstones(shard, engine), damaged: damagedIds, generations };
 }
 
-/** The windows that have any key of this kind, jumping from one to the next. */
+/** The blocks that have any key of this kind, jumping from one to the next. */
 async function* windowIds(
   shard: number,
   kind: typeof KeyKind.Index | typeof KeyKind.Page,

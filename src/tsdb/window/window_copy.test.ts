@@ -44,7 +44,7 @@ async function piecesOf(copy: WindowCopy): Promise<Uint8Array[]> {
   return pieces;
 }
 
-/** Begins to take the first window of a filled set. */
+/** Begins to take the first block of a filled set. */
 async function begun(to: WindowSet): Promise<{ intake: WindowIntake; pieces: Uint8Array[] }> {
   let result: { intake: WindowIntake; pieces: Uint8Array[] } | undefined;
   await firstCopy(await filledSet(), async (copy) => {
@@ -55,7 +55,7 @@ async function begun(to: WindowSet): Promise<{ intake: WindowIntake; pieces: Uin
   return result;
 }
 
-test('copied windows are the same windows, also after reopening, and are not copied twice', async () => {
+test('copied blocks are the same blocks, also after reopening, and are not copied twice', async () => {
   const [from, disk] = [await filledSet(), new MemoryDisk()];
   const to = await openSet(disk);
   assert.ok((await copyWindows(from, to)) > 3);
@@ -67,7 +67,7 @@ test('copied windows are the same windows, also after reopening, and are not cop
   }
 });
 
-test('only the very same window is known again, whoever has sealed it', async () => {
+test('only the very same block is known again, whoever has flushed it', async () => {
   const [holder, owner] = [await openSet(), await openSet()];
   for (const [at, set] of [holder, owner].entries()) {
     await set.seal({ startMs: 0, epoch: 1, series: [oneSeries(up, [0, 1], [1000, 2])] });
@@ -86,7 +86,7 @@ test('only the very same window is known again, whoever has sealed it', async ()
   assert.deepEqual(await unknown(), [1, 2], 'what is deleted there does not come back');
 });
 
-test('they join what is there: the higher epoch stands', async () => {
+test('they join what is there: the higher epoch wins', async () => {
   const from = await openSet();
   const to = await openSet();
   await from.seal({ startMs: 0, epoch: 2, series: [oneSeries(up, [1, 1], [2, 2])] });
@@ -96,7 +96,7 @@ test('they join what is there: the higher epoch stands', async () => {
   assert.deepEqual(await samplesOf(to), ['up{job="a"} 1=9 2=2 3=7']);
 });
 
-test('a window with deletions comes as series, and what is deleted on the way is deleted there, too', async () => {
+test('a block with deletions comes as series, and what is deleted on the way is deleted there, too', async () => {
   const from = await filledSet();
   await from.delete([isDown], 0, W - 1);
   const copied = new Set<WindowHeader>();

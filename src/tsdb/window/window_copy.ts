@@ -1,6 +1,6 @@
 /**
- * A sealed window on its way to another store of the same shard: its pages and its index as they are, so that nobody decodes a
- * sample. There it is one window more, under a name of that store's. docs/formats/window-index.md draws the bytes.
+ * Copies a block to another replica of the shard: its pages and index unchanged, so that no sample is decoded. The
+ * receiver stores it under a key of its own. docs/formats/window-index.md has the layout.
  */
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
@@ -15,24 +15,24 @@ import { type ChunkSection, decodeHeader, encodeHeader, type WindowHeader } from
 const pieceBytesMax = 256 * 1024;
 
 export interface WindowCopy {
-  /** What is in the window: no other one has the same, wherever it is. */
+  /** Identifies the block's contents on any node. */
   readonly head: Uint8Array;
   readonly samples: number;
   /**
-   * All of it, in this order; to be read before the next window is asked for. Throws WindowError (`window_damaged`,
+   * All of it, in this order; to be read before the next block is asked for. Throws WindowError (`window_damaged`,
    * `window_unreadable`).
    */
   pieces(): AsyncIterable<Uint8Array>;
 }
 
-/** The window must be held by the caller until its pieces are read. */
+/** The block must be held by the caller until its pieces are read. */
 export async function copyOfWindow(window: SealedWindow, engine: StoreEngine): Promise<WindowCopy> {
   const { header } = window;
   const head = headOf(header, await checksumOf(window, engine));
   return { head, samples: header.samples, pieces: () => piecesOf(window, engine) };
 }
 
-/** Whether the head is that of the window. Throws as `checksumOf` does. */
+/** Whether the head is that of the block. Throws as `checksumOf` does. */
 export async function isHeadOf(
   head: Uint8Array,
   window: SealedWindow,
@@ -58,14 +58,14 @@ export async function verifyWindow(
   await window.verifyPages(pause);
 }
 
-/** Old windows are read for it. Throws WindowError (`window_damaged`, `window_unreadable`). */
+/** Old blocks are read for it. Throws WindowError (`window_damaged`, `window_unreadable`). */
 async function checksumOf(window: SealedWindow, engine: StoreEngine): Promise<number> {
   let sum = window.header.checksum;
   if (sum === 0) for await (const { bytes } of indexOf(window, engine)) sum = crc32(bytes, sum);
   return sum;
 }
 
-/** Where the window came among others is no part of it. */
+/** Leaves out the block's local sequence. */
 function headOf(header: WindowHeader, checksum: number): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter();
   writer.varint(header.startMs / 1000);
@@ -139,13 +139,13 @@ class PieceWriter {
   }
 }
 
-/** Takes a copied window in. Until it has ended nobody reads it, and a crash leaves nothing of it. */
+/** Receives a copied block. It is unreadable until it has ended, and a crash leaves nothing of it. */
 export class WindowIntake {
   /** As it is to be here. */
   readonly header: WindowHeader;
   readonly #shard: number;
   readonly #engine: StoreEngine;
-  /** Adds the window to the others; throws when that can't be any more. */
+  /** Adds the block to the others; throws when that can't be any more. */
   readonly #add: (header: KeyOperation) => Promise<void>;
   #nextPiece = 0;
   #pageBytes = 0;
@@ -182,7 +182,10 @@ export class WindowIntake {
     this.#indexBytes += indexBytes;
   }
 
-  /** From now on the window is one of the shard's, also after a crash. Throws WindowError (`window_damaged`) when it is not whole. */
+  /**
+   * From now on the block is one of the shard's, also after a crash. Throws WindowError (`window_damaged`) when it is
+   * not whole.
+   */
   async end(): Promise<void> {
     const { header } = this;
     const isWhole = this.#pageBytes === header.pageBytes && this.#indexBytes === header.indexBytes;
@@ -191,7 +194,7 @@ export class WindowIntake {
     await this.#add({ type: 'put', key, value: frameChunk(key, Section.Header, encodeHeader(header)) });
   }
 
-  /** Takes away what has come. */
+  /** Deletes the pieces received so far. */
   async abandon(): Promise<void> {
     await this.#engine.clear(windowRange(this.#shard, KeyKind.Page, this.header));
     await this.#engine.clear(windowRange(this.#shard, KeyKind.Index, this.header));

@@ -1,4 +1,4 @@
-/** Sealed windows on every engine: what a set of windows promises must not hang on the one that the other tests use. */
+/** Blocks on every engine: what a set of blocks promises must not hang on the one that the other tests use. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Matcher, MatchType } from '../../model/index.ts';
@@ -50,7 +50,7 @@ async function keysOf(engine: StoreEngine): Promise<number> {
 
 for (const tested of testedEngines) {
   test(
-    `${tested.name}: windows are sealed, read, deleted from, joined, copied and dropped`,
+    `${tested.name}: blocks are flushed, read, deleted from, joined, copied and dropped`,
     {
       skip: tested.skip,
     },

@@ -35,11 +35,11 @@ async function goldenDisk(): Promise<MemoryDisk> {
   return disk;
 }
 
-test('a window of version 1 is read', async () => {
+test('a block of version 1 is read', async () => {
   assert.deepEqual(shown(await (await openSet(await goldenDisk())).select([], ...everything)), expected);
 });
 
-test('a window from before there were checksums in headers is known again by another store all the same', async () => {
+test('a block from before there were checksums in headers is known again by another store all the same', async () => {
   const disk = await goldenDisk();
   // What is deleted is not copied.
   for (const key of disk.keys) if (key.slice(4, 6) === '54') disk.delete(key);
@@ -81,7 +81,7 @@ test('no flipped bit, cut or missing value ever gives a wrong answer', async () 
   assert.ok(refused > 100);
 });
 
-/** 1 when the damage was found; any other answer must be right, or lack the window as a whole. */
+/** 1 when the damage was found; any other result must be right, or lack the block as a whole. */
 async function refusal(sound: MemoryDisk, key: string, value: Uint8Array): Promise<number> {
   const disk = new MemoryDisk();
   for (const other of sound.keys) disk.set(other, sound.value(other) ?? new Uint8Array(0));

@@ -1,6 +1,6 @@
 /**
- * The header of a sealed window: what it covers and where the chunks of its index are. It is written last and deleted
- * first: a window exists exactly as long as its header does.
+ * The header of a block: what it covers and where the chunks of its index are. It is written last and deleted first:
+ * a block exists exactly as long as its header does.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { Section } from './chunk_frame.ts';
@@ -27,7 +27,7 @@ export interface WindowHeader {
   readonly startMs: number;
   readonly generation: number;
   readonly lengthMs: number;
-  /** Counts the shard's windows in the order of their coming. */
+  /** Counts the shard's blocks in the order of their coming. */
   readonly sequence: number;
   /** The highest under which its samples were written. */
   readonly epoch: number;
@@ -42,11 +42,11 @@ export interface WindowHeader {
   /** Without the header. */
   readonly indexBytes: number;
   readonly sections: Readonly<Record<ChunkSection, SectionDirectory>>;
-  /** Of all chunks of the index, which have one of each page; 0 in windows that were written before there was any. */
+  /** Of all chunks of the index, which have one of each page; 0 in blocks that were written before there was any. */
   readonly checksum: number;
 }
 
-/** Different for every window that a shard ever has. */
+/** Different for every block that a shard ever has. */
 export function nameOfWindow({ startMs, generation, sequence }: WindowHeader): string {
   return `${startMs}/${generation}/${sequence}`;
 }

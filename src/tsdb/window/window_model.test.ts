@@ -1,7 +1,7 @@
 /**
- * A set of windows against a plain array: whatever is sealed, received, deleted, compacted, expired, re-opened, exported, laid
- * over, or interrupted by a crash, a failing or a lying disk, both say the same. While the disk lies the set may refuse, and after
- * the trouble everything acknowledged is right.
+ * Compares a shard's blocks with a plain array under flushes, transfers, deletions, compaction, retention, restarts,
+ * exports, overlays, crashes, and a disk that fails or returns wrong data. Reads may fail while the disk misbehaves;
+ * afterwards everything acknowledged is correct.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -30,7 +30,7 @@ import type { SealSeries } from './window_writer.ts';
 const names = ['a', 'b', 'c'];
 const bitPatterns = [0n, 0x8000000000000000n, 0x3ff0000000000000n, 0x7ff0000000000002n, 0x7ff8000000000001n];
 const dayWindows = joinedWindowMs / windowMs;
-/** Written in one with windows. */
+/** Written in one with blocks. */
 const alongsideKey = new Uint8Array([0, 3, 0x4d, 1]);
 
 interface Deletion {
@@ -48,7 +48,7 @@ interface Sealing {
   readonly deletion: Deletion | undefined;
 }
 
-/** Another replica's window, made of several of its own. */
+/** Another replica's block, made of several of its own. */
 interface Receiving {
   readonly kind: 'receive';
   readonly startMs: number;
@@ -185,7 +185,7 @@ class World {
   readonly model = new ArrayModel();
   #engine: StoreEngine | undefined;
   #set: WindowSet | undefined;
-  /** What lies, or will lie, beside the newest window. */
+  /** What lies, or will lie, beside the newest block. */
   #alongside = 0;
   /** Of deletions that were refused. */
   readonly #late: KeyOperation[] = [];
@@ -362,7 +362,7 @@ class World {
   }
 }
 
-/** The set of another replica, with one window. */
+/** The set of another replica, with one block. */
 async function replicaOf({ startMs, parts }: Receiving): Promise<WindowSet> {
   const set = await openSet();
   for (const { epoch: under, rows } of parts)
@@ -398,7 +398,7 @@ function checkGone(step: Change, before: readonly Block[], gone: readonly Block[
   if (isWhole || gone.length > 0) assert.deepEqual(gone, due);
 }
 
-test('a set of windows is what a plain array says, through every change, crash and trouble', async () => {
+test('a set of blocks is what a plain array says, through every change, crash and trouble', async () => {
   const steps = fc.array(fc.tuple(command, question), { maxLength: 24 });
   const property = fc.asyncProperty(steps, async (all) => {
     const world = new World();

@@ -15,7 +15,7 @@ const a = { __name__: 'up', job: 'a' };
 const b = { __name__: 'up', job: 'b' };
 const W = windowMs;
 
-test('what was sealed is selected, before and after reopening', async () => {
+test('what was flushed is selected, before and after reopening', async () => {
   const disk = new MemoryDisk();
   const set = await openSet(disk);
   await set.seal({ startMs: 0, epoch: 1, series: [oneSeries(a, [1, 1], [5, 2]), oneSeries(b, [3, 7])] });
@@ -31,7 +31,7 @@ test('what was sealed is selected, before and after reopening', async () => {
   }
 });
 
-test('answers are sorted by labels even where a label sorts before the metric name', async () => {
+test('results are sorted by labels even where a label sorts before the metric name', async () => {
   const set = await openSet();
   const series = inOrder([
     oneSeries({ __name__: 'x', A: '1' }, [1, 1]),
@@ -41,14 +41,14 @@ test('answers are sorted by labels even where a label sorts before the metric na
   assert.deepEqual(shown(await set.select([], ...everything)), ['x{A="1"} 1=1', 'a 1=2']);
 });
 
-test('a window without samples is none', async () => {
+test('a block without samples is none', async () => {
   const disk = new MemoryDisk();
   const set = await openSet(disk);
   assert.equal(await set.seal({ startMs: 0, epoch: 1, series: [] }), undefined);
   assert.deepEqual(disk.keys, []);
 });
 
-test('for one instant the higher epoch stands, within an epoch what was sealed first', async () => {
+test('for one instant the higher epoch wins, within an epoch what was flushed first', async () => {
   const set = await openSet();
   await set.seal({ startMs: 0, epoch: 2, series: [oneSeries(a, [1, 1], [2, 1])] });
   await set.seal({ startMs: 0, epoch: 2, series: [oneSeries(a, [2, 2], [3, 2])] });
@@ -106,7 +106,7 @@ test('native histograms and floats of one series go and come back, merged too', 
   }
 });
 
-test('the windows of a day that is over become one, those of this day stay', async () => {
+test('the blocks of a day that is over become one, those of this day stay', async () => {
   const disk = new MemoryDisk();
   const set = await openSet(disk);
   for (let i = 0; i < 14; i++) {
@@ -176,7 +176,7 @@ test('deletions without matchers or range are refused, and so are too many', asy
   await assert.rejects(set.delete([equal('a', 'b')], 0, 1), { code: 'window_tombstones_full' });
 });
 
-test('retention drops windows that are over, and the oldest first when it goes by size', async () => {
+test('retention drops blocks that are over, and the oldest first when it goes by size', async () => {
   const disk = new MemoryDisk();
   const set = await openSet(disk);
   for (let i = 0; i < 4; i++)
@@ -194,7 +194,7 @@ test('retention drops windows that are over, and the oldest first when it goes b
   assert.equal(await set.dropOldest(), 0);
 });
 
-test('names, values and label sets come from the windows in range', async () => {
+test('names, values and label sets come from the blocks in range', async () => {
   const set = await openSet();
   await set.seal({
     startMs: 0,
@@ -209,7 +209,7 @@ test('names, values and label sets come from the windows in range', async () => 
   assert.deepEqual((await set.series([], 2, 9)).map(String), ['x{z="q"}']);
 });
 
-test('what is known of some windows is not taken for that of as many others', async () => {
+test('what is known of some blocks is not taken for that of as many others', async () => {
   const set = await openSet();
   for (const [i, labels] of [a, a, b].entries())
     await set.seal({ startMs: i * W, epoch: 1, series: [oneSeries(labels, [i * W, 1])] });
@@ -342,7 +342,7 @@ test('labels of every length and script survive, in chunks of bounded size', asy
   }
 });
 
-test('overlays are merged as windows that came last: a higher epoch stands, windows stand within one', async () => {
+test('overlays are merged as blocks that came last: a higher epoch wins, blocks stand within one', async () => {
   const set = await openSet();
   await set.seal({ startMs: 0, epoch: 2, series: [oneSeries(a, [1, 1], [2, 1])] });
   const overlay = (epoch: number, ...samples: readonly (readonly [number, number])[]): Overlay => {
@@ -361,7 +361,7 @@ test('overlays are merged as windows that came last: a higher epoch stands, wind
   assert.deepEqual(shown(await set.select([], 0, 9, over.slice(0, 1))), ['up{job="a"} 1=9 4=9']);
 });
 
-test('which windows and deletions count is settled when a selection is asked for', async () => {
+test('which blocks and deletions count is settled when a selection is asked for', async () => {
   const set = await openSet();
   await set.seal({ startMs: 0, epoch: 1, series: [oneSeries(a, [1, 1])] });
   const before = set.select([], ...everything);
@@ -388,7 +388,7 @@ test('what waits for its turn when everything is dropped is dropped too, and wha
   assert.equal((await openSet(disk)).stats().windows, 1);
 });
 
-test('where no window overlaps, overlays come back as they are and the engine is not asked', async () => {
+test('where no block overlaps, overlays come back as they are and the engine is not asked', async () => {
   const disk = new MemoryDisk();
   const engine = await disk.openEngine('');
   const set = await openSet(disk, { engine });
@@ -401,7 +401,7 @@ test('where no window overlaps, overlays come back as they are and the engine is
   assert.equal(found?.values, values);
 });
 
-test('what is written alongside a window is there with it, and alone where there is no sample', async () => {
+test('what is written alongside a block is there with it, and alone where there is no sample', async () => {
   const disk = new MemoryDisk();
   const set = await openSet(disk);
   const put = (byte: number): KeyOperation => ({

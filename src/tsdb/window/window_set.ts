@@ -1,8 +1,7 @@
 /**
- * The sealed windows of one shard: sealing, reading, deletion, compaction, retention. Changes come one after another;
- * readers work on the windows that were there when they began, whose keys stay until they are done. A window appears
- * with the write of its header and disappears with its deletion, each synced, so that after a crash there is the state before
- * a change or the one behind it.
+ * The blocks of one shard: flushing, reading, deletion, compaction, retention. Changes are serialized. Readers use
+ * the blocks that existed when they began, whose keys stay until they finish. A block appears and disappears with a
+ * synced write of its header, so a crash leaves the state before or after a change.
  */
 
 import { assert, type Counter, errorText } from '../../base/index.ts';
@@ -32,7 +31,7 @@ import { statsOf, type WindowStats } from './window_stats.ts';
 import type { ExportedSeries, IsWanted, ReceiveHooks, SealRequest, SpanPlan } from './window_types.ts';
 import { type SealPlan, type SeriesSource, WindowWriter } from './window_writer.ts';
 
-/** How long compaction leaves windows alone that it could not read. */
+/** How long compaction leaves blocks alone that it could not read. */
 const blockedMs = 3_600_000;
 
 export class WindowSet {
@@ -40,12 +39,12 @@ export class WindowSet {
   readonly #deps: WindowSetDeps;
   #windows: readonly SealedWindow[] = [];
   #tombstones: readonly Tombstone[] = [];
-  /** Of the windows that were read last. */
+  /** Of the blocks that were read last. */
   #lastRead = SharedFindings.none;
   #generations: Generations;
-  /** Of the window that was asked for last: what is deleted while a window waits for its turn must count that one. */
+  /** The sequence of the last requested block: a deletion must also cover a block that still waits for its turn. */
   #sequence = 0;
-  /** Windows up to this sequence are dropped, or about to be. */
+  /** Blocks up to this sequence are dropped, or about to be. */
   #hiddenThrough = 0;
   /** Deletions that hold and may not be on the disk yet. */
   #unwritten: readonly Tombstone[] = [];
@@ -55,12 +54,12 @@ export class WindowSet {
   #changes = 0;
   /** A write failed, so that what is on the disk is not known; it is read again before the next change. */
   #isUncertain = false;
-  /** Another replica's that is on its way. */
+  /** The block being received from another replica. */
   #arriving: WindowIntake | undefined;
   readonly #retiring = new Set<Promise<void>>();
   readonly #metrics: WindowMetrics | undefined;
   readonly #gauges: SetGauges;
-  /** Windows that compaction could not read, and when it tries again. */
+  /** Blocks that compaction could not read, and when it tries again. */
   readonly #blockedUntilMs = new WeakMap<SealedWindow, number>();
 
   private constructor(shard: number, deps: WindowSetDeps, generations: Generations) {
@@ -71,7 +70,7 @@ export class WindowSet {
     this.#gauges = new SetGauges(deps.metrics);
   }
 
-  /** Throws WindowError (`window_damaged`) when a deletion can't be read; windows that can't be are left out. */
+  /** Throws WindowError (`window_damaged`) when a deletion can't be read; blocks that can't be are left out. */
   static async open(shard: number, deps: WindowSetDeps): Promise<WindowSet> {
     const catalog = await openCatalog(shard, deps.engine, deps.log);
     const set = new WindowSet(shard, deps, catalog.generations);
@@ -80,7 +79,7 @@ export class WindowSet {
     return set;
   }
 
-  /** Seals one window; undefined when there was no sample. Rejects with what the engine or `series` threw. */
+  /** Flushes one block; undefined when there was no sample. Rejects with what the engine or `series` threw. */
   seal(request: SealRequest): Promise<WindowHeader | undefined> {
     const { startMs, epoch, series, alongside = [] } = request;
     assert(startMs % windowMs === 0, `a window starts at ${startMs} ms, not at a multiple of ${windowMs}`);
@@ -96,9 +95,9 @@ export class WindowSet {
   }
 
   /**
-   * Series sorted by labels with samples in [fromMs, toMs]. `overlays` have passed matchers and range already; they are merged
-   * as windows written after all others, to which no deletion applies, and share their buffers with the result. Which
-   * windows are read is decided before this returns its promise. Throws WindowError (`window_damaged`).
+   * Series sorted by labels with samples in [fromMs, toMs]. `overlays` have passed matchers and range already; they
+   * are merged as blocks written after all others, to which no deletion applies, and share their buffers with the
+   * result. Which blocks are read is decided before this returns its promise. Throws WindowError (`window_damaged`).
    */
   select(
     matchers: readonly Matcher[],
@@ -114,9 +113,9 @@ export class WindowSet {
   }
 
   /**
-   * Every series of every window, window by window in the order of time, without what was deleted; windows are those of the first
-   * `next`. Samples of one instant may come several times: the higher epoch stands, and within one epoch the
-   * first that comes. Windows that are not wanted are left out. Throws WindowError (`window_damaged`).
+   * Every series of every block, block by block in the order of time, without what was deleted; blocks are those of
+   * the first `next`. Samples of one instant may come several times: the higher epoch wins, and within one epoch the
+   * first that comes. Blocks that are not wanted are left out. Throws WindowError (`window_damaged`).
    */
   async *exportSeries(isWanted?: IsWanted): AsyncGenerator<ExportedSeries> {
     const tombstones = this.#tombstones;
@@ -128,7 +127,10 @@ export class WindowSet {
     }
   }
 
-  /** Windows that no deletion applies to and `copied` has not, for another replica's `receive`; puts them into `copied`. */
+  /**
+   * Blocks that no deletion applies to and `copied` has not, for another replica's `receive`; puts them into
+   * `copied`.
+   */
   copies(copied: Set<WindowHeader>): AsyncGenerator<WindowCopy> {
     return this.#countingDamage(this.#copies(copied));
   }
@@ -143,7 +145,7 @@ export class WindowSet {
     }
   }
 
-  /** Gives the windows in the order of time, asking for each when its turn comes; their keys stay until it is done. */
+  /** Gives the blocks in the order of time, asking for each when its turn comes; their keys stay until it is done. */
   async *#held(isWanted: IsWanted = () => true): AsyncGenerator<SealedWindow> {
     const windows = this.#shown.toSorted((a, b) => compareWindows(a.header, b.header));
     for (const { source } of windows) source.enter();
@@ -164,7 +166,7 @@ export class WindowSet {
   }
 
   /**
-   * Takes a window in that another store's `copies` gave; undefined when the same is here. Throws WindowError
+   * Takes a block in that another store's `copies` gave; undefined when the same is here. Throws WindowError
    * (`window_damaged`).
    */
   async receive(head: Uint8Array, { before, after }: ReceiveHooks = {}): Promise<WindowIntake | undefined> {
@@ -200,7 +202,9 @@ export class WindowSet {
     return this.#tombstones.some((one) => covers(one, header));
   }
 
-  /** Whether there is the same window as a copied one. What can't be read is not, nor an import that was deleted from. */
+  /**
+   * Whether there is the same block as a copied one. What can't be read is not, nor an import that was deleted from.
+   */
   async has(head: Uint8Array): Promise<boolean> {
     const { startMs, epoch } = readHead(head);
     const isIntact = (header: WindowHeader): boolean => epoch !== importedEpoch || !this.hasDeletions(header);
@@ -223,7 +227,7 @@ export class WindowSet {
     });
   }
 
-  /** Whether there is a window, or one on its way, that the deletion applies to. */
+  /** Whether there is a block, or one on its way, that the deletion applies to. */
   #isOfUse(tombstone: Tombstone): boolean {
     const headers = this.#windows.map(({ header }) => header);
     if (this.#arriving !== undefined) headers.push(this.#arriving.header);
@@ -231,8 +235,8 @@ export class WindowSet {
   }
 
   /**
-   * Sorted label sets of series that have samples before and behind, or in, the range within one window. No page is read,
-   * so a series with a gap around the whole range is listed too.
+   * Sorted label sets of series that have samples before and behind, or in, the range within one block. No page is
+   * read, so a series with a gap around the whole range is listed too.
    */
   series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
     return this.#listing(matchers, fromMs, toMs, listSeries);
@@ -249,7 +253,7 @@ export class WindowSet {
     return all.windows.length === 0 || (this.#tombstones.length === 0 && addKnownLabels(all, query, found));
   }
 
-  /** The most frequent metrics, labels and pairs of the newest window; undefined when there is no window. */
+  /** The most frequent metrics, labels and pairs of the newest block; undefined when there is no block. */
   async cardinality(topMax: number): Promise<Cardinality | undefined> {
     const newest = [...this.#shown].sort((a, b) => b.header.maxTimeMs - a.header.maxTimeMs)[0];
     if (newest === undefined) return undefined;
@@ -257,10 +261,10 @@ export class WindowSet {
   }
 
   /**
-   * Deletes the samples of series that pass all matchers, between the times, both included, from what was sealed up to now.
-   * Holds in memory before this returns its promise, and on the disk when that resolves. `write` is called at once with
-   * what is to be written, or with nothing; when it fails, the deletion holds in memory and is to be written later.
-   * Throws WindowError (`window_bad_deletion`, `window_tombstones_full`), and has called nothing then.
+   * Deletes the samples of series that pass all matchers, between the times, both included, from what was flushed up
+   * to now. Holds in memory before this returns its promise, and on the disk when that resolves. `write` is called at
+   * once with what is to be written, or with nothing; when it fails, the deletion holds in memory and is to be
+   * written later. Throws WindowError (`window_bad_deletion`, `window_tombstones_full`), and has called nothing then.
    */
   async delete(
     matchers: readonly Matcher[],
@@ -269,7 +273,7 @@ export class WindowSet {
     write: (operations: readonly KeyOperation[]) => Promise<void> = (operations) =>
       this.#deps.engine.write(operations, true),
   ): Promise<void> {
-    // A window that is being written counts: it holds what was there before the deletion.
+    // A block that is being written counts: it holds what was there before the deletion.
     const throughSequence = this.#sequence;
     const tombstone = createTombstone({
       number: ++this.#tombstoneNumber,
@@ -296,7 +300,7 @@ export class WindowSet {
   }
 
   /**
-   * Rewrites the oldest group of windows that asks for it; false when none does. A group that can't be read is
+   * Rewrites the oldest group of blocks that asks for it; false when none does. A group that can't be read is
    * reported by a WindowError once and left alone for an hour, so that the others have their turn.
    */
   compact(nowMs: number): Promise<boolean> {
@@ -320,22 +324,22 @@ export class WindowSet {
     });
   }
 
-  /** Drops windows that hold nothing at or behind `floorMs`; gives their bytes. */
+  /** Drops blocks that hold nothing at or behind `floorMs`; gives their bytes. */
   dropBefore(floorMs: number): Promise<number> {
     const choose = (): SealedWindow[] => this.#windows.filter(({ endMs }) => endMs <= floorMs);
     return this.#drop(choose, this.#metrics?.timeRetentions);
   }
 
-  /** Drops the windows that end first, and all that end with them; gives their bytes, 0 when there were none. */
+  /** Drops the blocks that end first, and all that end with them; gives their bytes, 0 when there were none. */
   dropOldest(): Promise<number> {
     const choose = (): SealedWindow[] => this.#windows.filter(({ endMs }) => endMs === this.oldestEndMs);
     return this.#drop(choose, this.#metrics?.sizeRetentions);
   }
 
   /**
-   * Drops everything, a window that is being written or waits to be too. Nobody reads it any more when this returns its
-   * promise; on the disk it goes by one call of `write`, which is to be synced and may write more. When that fails all of
-   * it is still on the disk, and the same is to be asked for again.
+   * Drops everything, a block that is being written or waits to be too. Nobody reads it any more when this returns
+   * its promise; on the disk it goes by one call of `write`, which is to be synced and may write more. When that
+   * fails all of it is still on the disk, and the same is to be asked for again.
    */
   dropAll(
     write: (removals: readonly KeyOperation[]) => Promise<void> = (removals) =>
@@ -348,12 +352,12 @@ export class WindowSet {
       await abandoned;
       const gone = this.#windows.filter(({ header }) => header.sequence <= throughSequence);
       await this.#remove(gone, write);
-      // One that a disk in trouble took late may be known to nobody any more.
+      // A write that a failing disk completed late may have left keys that are not tracked.
       await this.#deps.engine.clear(kindRange(this.shard, KeyKind.Tombstone));
     });
   }
 
-  /** Where the oldest window ends; Infinity when there is none. */
+  /** Where the oldest block ends; Infinity when there is none. */
   get oldestEndMs(): number {
     return Math.min(Number.POSITIVE_INFINITY, ...this.#windows.map(({ endMs }) => endMs));
   }
@@ -367,7 +371,7 @@ export class WindowSet {
     return this.#shown.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** The windows, in no particular order. */
+  /** The blocks, in no particular order. */
   windows(): readonly WindowHeader[] {
     return this.#shown.map(({ header }) => header);
   }
@@ -393,7 +397,7 @@ export class WindowSet {
 
   #adopt({ headers, tombstones, damaged }: Catalog): void {
     const known = new Map(this.#windows.map((window) => [nameOfWindow(window.header), window]));
-    // What is on the disk late is not there yet.
+    // Tombstones that are not written yet.
     const late = this.#unwritten.filter((one) => !tombstones.some(({ number }) => number === one.number));
     // A header that was read once is still right where it can't be read now.
     const kept = this.#windows.filter(({ header }) => damaged.some((id) => isSameWindow(id, header)));
@@ -432,8 +436,8 @@ export class WindowSet {
     if (!this.#isUncertain) return;
     await Promise.all(this.#retiring);
     const { engine, log } = this.#deps;
-    // A write may have landed although it failed. What is served must not be lost with the power: a key that never is, deleted
-    // in a synced write, brings everything before it to the disk.
+    // A write may have landed although it failed. Data that is served must survive a power loss: a synced delete of
+    // an unused key flushes everything before it.
     await engine.write([{ type: 'del', key: tombstoneKey(this.shard, 0) }], true);
     const catalog = await openCatalog(this.shard, engine, log);
     this.#generations = catalog.generations;
@@ -529,7 +533,7 @@ export class WindowSet {
     }
   }
 
-  /** Those that cover no window any more. */
+  /** Those that cover no block any more. */
   async #forgetTombstones(): Promise<void> {
     const done = this.#tombstones.filter((tombstone) => !this.#isOfUse(tombstone));
     if (done.length === 0) return;

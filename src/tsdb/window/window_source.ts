@@ -1,5 +1,5 @@
 /**
- * Reads a window's index chunks and pages through the cache, and keeps its keys alive while somebody reads: a window
+ * Reads a block's index chunks and pages through the cache, and keeps its keys alive while somebody reads: a block
  * that was replaced or has expired is deleted from the disk when its last reader has left.
  */
 import { crc32 } from 'node:zlib';
@@ -13,7 +13,7 @@ import { readJointly } from './joint_reads.ts';
 import { KeyKind, timesPagesFrom, type WindowKind, windowKey, windowRange } from './keys.ts';
 import { type ChunkSection, chunkSections, type WindowHeader } from './window_header.ts';
 
-/** What all windows of a store share. */
+/** What all blocks of a store share. */
 export interface WindowDeps {
   readonly engine: StoreEngine;
   readonly cache: ByteCache;
@@ -46,14 +46,14 @@ const smallIndexBytes = 1500;
 /** What an entry of the cache takes even if it holds an empty list. */
 const entryBytes = 200;
 
-/** Makes cache keys of windows that come and go under the same disk keys differ. */
+/** Makes cache keys of blocks that come and go under the same disk keys differ. */
 let windowsOpened = 0;
 
 export class WindowSource {
   readonly shard: number;
   readonly header: WindowHeader;
   readonly #deps: WindowDeps;
-  /** Unique among the windows that this thread has opened. */
+  /** Unique among the blocks that this thread has opened. */
   readonly id: number = windowsOpened++;
   readonly #cachePrefix = `${this.id}`;
   readonly #smallIndexKey = `${this.#cachePrefix}i`;
@@ -197,7 +197,7 @@ export class WindowSource {
     return this.#deps.cache.find<T>(`${this.#cachePrefix}p${number}`);
   }
 
-  /** What was found out about the window under a name, kept in the cache beside what it was found in. */
+  /** What was found out about the block under a name, kept in the cache beside what it was found in. */
   derived<T>(name: string, find: () => Promise<Sized<T>>): Promise<T> {
     return this.#deps.cache.get(`${this.#cachePrefix}d${name}`, async () => {
       const { value, bytes } = await find();

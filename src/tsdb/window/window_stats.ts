@@ -1,19 +1,19 @@
-/** What a set of sealed windows amounts to. */
+/** What a set of blocks amounts to. */
 import type { WindowHeader } from './window_header.ts';
 
 export interface WindowStats {
   readonly windows: number;
-  /** Series of all windows, counted once for each. */
+  /** Series of all blocks, counted once for each. */
   readonly series: number;
   readonly samples: number;
   /** Pages and indexes on the disk. */
   readonly bytes: number;
-  /** Infinity when there are no windows. */
+  /** Infinity when there are no blocks. */
   readonly minTimeMs: number;
-  /** -Infinity when there are no windows. */
+  /** -Infinity when there are no blocks. */
   readonly maxTimeMs: number;
   readonly tombstones: number;
-  /** Windows that can't be read at all. */
+  /** Blocks that can't be read at all. */
   readonly damaged: number;
 }
 

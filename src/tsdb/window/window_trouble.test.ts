@@ -1,4 +1,7 @@
-/** What can't be read is refused by its name and counted, and everything else goes on; and what is counted besides. */
+/**
+ * Unreadable data is reported by name and counted, while everything else keeps working. Also tests the other block
+ * metrics.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
@@ -113,12 +116,12 @@ test('a read that the engine fails is an error that names what was read, and suc
   assert.equal((await set.select([], ...everything)).length, 1000);
 });
 
-test('windows that compaction can not read do not hold up others, and are tried again', async () => {
+test('blocks that compaction can not read do not hold up others, and are tried again', async () => {
   const faults = new FaultyDisk(new MemoryDisk().openEngine);
   const set = await openSet(new MemoryDisk(), { engine: await faults.openEngine('') });
   for (const startMs of [0, 0, W, W])
     await set.seal({ startMs, epoch: 1, series: [oneSeries({ __name__: 'm' }, [startMs + 1, 1])] });
-  // Pages of the first window.
+  // Pages of the first block.
   faults.damage = (key, value) =>
     key[2] === 0x50 && key.subarray(3, 10).every((byte) => byte === 0) ? undefined : value;
   await assert.rejects(set.compact(2 * W), { code: 'window_damaged' });

@@ -1,4 +1,4 @@
-/** What goes into a set of sealed windows, and what comes out of it series by series. */
+/** What goes into a set of blocks, and what comes out of it series by series. */
 import type { FloatHistogram, Labels } from '../../model/index.ts';
 import type { KeyOperation } from '../engine.ts';
 import type { SealedWindow } from './sealed_window.ts';
@@ -7,20 +7,20 @@ import type { WindowHeader } from './window_header.ts';
 import type { SeriesSource } from './window_writer.ts';
 
 export interface SealRequest {
-  /** A multiple of `windowMs`; the window covers `windowMs` from there. */
+  /** A multiple of `windowMs`; the block covers `windowMs` from there. */
   readonly startMs: number;
   /** The highest epoch under which the samples were written. */
   readonly epoch: number;
-  /** In the order of `compareMetricFirst`, each once, within the window; undefined where there may be a pause. */
+  /** In the order of `compareMetricFirst`, each once, within the block; undefined where there may be a pause. */
   readonly series: SeriesSource;
-  /** Written in one with the window's header; alone when there is no sample. */
+  /** Written in one with the block's header; alone when there is no sample. */
   readonly alongside?: readonly KeyOperation[];
 }
 
-/** Whether a window is to be exported. */
+/** Whether a block is to be exported. */
 export type IsWanted = (window: SealedWindow) => boolean;
 
-/** One series of one window, as `exportSeries` gives it. */
+/** One series of one block, as `exportSeries` gives it. */
 export interface ExportedSeries {
   /** Under which its samples were written, unless `epochs` has that of each. */
   readonly epoch: number;
@@ -33,13 +33,13 @@ export interface ExportedSeries {
 }
 
 export interface ReceiveHooks {
-  /** Called when all of a copied window has come, before anybody reads it. */
+  /** Called when all of a copied block has come, before anybody reads it. */
   readonly before?: (header: WindowHeader, copy: WindowCopy) => Promise<void>;
   /** Called when it is one of the shard's. */
   readonly after?: (header: WindowHeader) => void;
 }
 
-/** A window that is to be written, by sealing or by joining others. */
+/** A block that is to be written, by flushing or by joining others. */
 export interface SpanPlan {
   readonly startMs: number;
   readonly lengthMs: number;

@@ -26,7 +26,7 @@ const series = inOrder(
   Array.from({ length: 300 }, (_, i) => oneSeries({ __name__: `m${i % 9}`, i: `${i}` }, [1, i], [2, i])),
 );
 
-test('sealing and compaction pause when their slice is over', async () => {
+test('flushing and compaction pause when their slice is over', async () => {
   const clock = new TickingClock();
   let pauses = 0;
   let lastTick = 0;
@@ -74,7 +74,7 @@ test('selections and lists of labels pause when their slice is over', async () =
   assert.ok((await pausesOf(() => set.select([], ...everything))) > 1500);
 });
 
-test('the header is written last, alone synced, and before it there is no window', async () => {
+test('the header is written last, alone synced, and before it there is no block', async () => {
   const disk = new MemoryDisk();
   const set = await openSet(disk);
   await set.seal({ startMs: 0, epoch: 1, series });
@@ -90,7 +90,7 @@ test('the header is written last, alone synced, and before it there is no window
   assert.deepEqual(disk.keys, []);
 });
 
-test('series out of order, twice or outside the window are not sealed', async () => {
+test('series out of order, twice or outside the block are not flushed', async () => {
   const set = await openSet();
   const [a, b] = [oneSeries({ a: '1' }, [1, 1]), oneSeries({ a: '2' }, [1, 1])];
   for (const wrong of [[b, a], [a, a], [oneSeries({ a: '1' }, [7_200_000, 1])]]) {

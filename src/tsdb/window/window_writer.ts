@@ -1,6 +1,6 @@
 /**
- * Seals series into one window: pages as they fill, the index behind them, the header last and synced, so that a
- * crash leaves either a whole window or keys without a header, which the next opening sweeps away.
+ * Flushes series into one block: pages as they fill, the index behind them, the header last and synced, so that a
+ * crash leaves either a whole block or keys without a header, which the next opening sweeps away.
  */
 import { crc32 } from 'node:zlib';
 import { AssertionError, assert } from '../../base/index.ts';
@@ -16,7 +16,7 @@ import { compareMetricFirst } from './order.ts';
 import type { Pace } from './pace.ts';
 import { type ChunkSection, chunkSections, encodeHeader, type WindowHeader } from './window_header.ts';
 
-/** One series to be sealed: the first `count` samples of the columns, ascending in time. */
+/** One series to be flushed: the first `count` samples of the columns, ascending in time. */
 export interface SealSeries {
   readonly labels: Labels;
   readonly times: Float64Array;
@@ -25,11 +25,11 @@ export interface SealSeries {
   readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
   /** In ms, 0 where unknown. */
   readonly startTimes?: Float64Array | undefined;
-  /** Absent where all samples have the epoch of the window. */
+  /** Absent where all samples have the epoch of the block. */
   readonly epochs?: Float64Array | undefined;
 }
 
-/** Undefined where whoever makes the series may pause. */
+/** Undefined marks a point where the producer may pause. */
 export type SeriesSource = Iterable<SealSeries | undefined> | AsyncIterable<SealSeries | undefined>;
 
 export interface SealPlan {
@@ -72,8 +72,8 @@ export class WindowWriter {
   }
 
   /**
-   * Writes all series, which must come in the order of `compareMetricFirst` and lie within the window. `alongside` is
-   * written in one with the header: what the window replaces disappears as it appears. Gives undefined, and writes
+   * Writes all series, which must come in the order of `compareMetricFirst` and lie within the block. `alongside` is
+   * written in one with the header: what the block replaces disappears as it appears. Gives undefined, and writes
    * only `alongside`, when there is no sample.
    */
   async write(
@@ -114,7 +114,7 @@ export class WindowWriter {
     this.#maxTimeMs = Math.max(this.#maxTimeMs, lastMs);
     for (let from = 0; from < count; from += blockSamplesMax) {
       const to = Math.min(from + blockSamplesMax, count);
-      // A page holds a series once; its next block begins the next page.
+      // A page holds a series once; its next chunk begins the next page.
       if (from > 0) {
         await this.#closePage();
         await this.#pace.pause();

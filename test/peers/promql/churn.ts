@@ -1,4 +1,4 @@
-/** What happens to a cluster while it is asked: a node more joins, then one is killed. */
+/** Changes a cluster while it is queried: a node joins, then one is killed. */
 import { type Cleanup, type PeerNode, startJoiner } from '../programs.ts';
 
 /** For `RandomOptions.living`: the joiner starts after a quarter of the queries, a node dies after half of them. */
@@ -13,7 +13,7 @@ export function churn(
   return async (asked) => {
     if (asked === Math.floor(queries / 4)) {
       joining = startJoiner(context, nodes, configFile, flags);
-      // Asked as soon as it says that it is ready.
+      // Queried as soon as it reports ready.
       joining.then(
         (node) => living.push(node),
         () => undefined,

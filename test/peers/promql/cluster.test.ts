@@ -1,4 +1,4 @@
-/** The same queries to a cluster: what its nodes compute in parts is, at each of them, what one engine says of all data. */
+/** Sends the same queries to a cluster: each node's distributed result equals that of a single engine over all data. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -17,7 +17,7 @@ export interface Difference {
 
 export interface RandomComparison {
   readonly asked: number;
-  /** Those that both answered, rather than refused. */
+  /** Queries that both evaluated without an error. */
   readonly valid: number;
   readonly known: Readonly<Record<string, number>>;
   readonly differences: readonly Difference[];
@@ -137,7 +137,7 @@ const knownReasons: readonly (readonly [reason: string, query: RegExp, differenc
   ],
 ];
 
-/** Means of native histograms have a bucket too full now and then, and are right when they are asked for again. */
+/** Means of native histograms sometimes have a wrong bucket in Prometheus, and are right when the query is repeated. */
 const otherwise = 'the real one answers otherwise when it is asked again';
 
 const limits = { samplesMax: 50_000_000, timeoutMs: 60_000, lookbackMs: 300_000 };
@@ -148,11 +148,11 @@ export interface RandomOptions {
   readonly seed: number;
   readonly queries: number;
   readonly delayedNameRemoval?: boolean;
-  /** Empty nodes of a cluster of ours, each of which is asked, too, and is to answer as the engine does over all data. */
+  /** Empty nodes of a Torchring cluster. Each is queried too, and must return the result of the single engine. */
   readonly nodes?: readonly string[];
-  /** Told after each thousand queries. */
+  /** Called after each thousand queries. */
   readonly report?: (asked: number, differences: number) => void;
-  /** Called before each query, with how many there were: the nodes that are asked from then on. */
+  /** Called before each query with the number of queries so far. Returns the nodes to query from then on. */
   readonly living?: (asked: number) => Promise<readonly string[]>;
 }
 
@@ -184,7 +184,7 @@ export async function compareRandom(url: string, options: RandomOptions): Promis
     const asking = options.living === undefined ? nodes : await options.living(asked);
     for (const node of isComparable ? asking : []) {
       const answer = comparable(await ask(node, query, range));
-      // Of two mistakes in one expression that place tells which comes to it first, and data moves between them.
+      // With two errors in one expression, the node that hits one first reports it, and data moves between nodes.
       const isMoving = options.living !== undefined;
       if (isMoving && answer.errorType === 'execution' && ours.errorType === 'execution') continue;
       const what = difference(answer, ours, compared);
@@ -255,14 +255,14 @@ function ask(url: string, query: string, { instant, startMs, endMs, stepMs }: Ra
   });
 }
 
-/** Of a refusal, the words alone that a client of the HTTP API gets around it. */
+/** The text that the HTTP API adds around an error. */
 const aroundErrors = /^invalid parameter "query": /;
 /** Describes the cluster, not the query. */
 const aboutUnreachable = /^nodes? .* unreachable; /;
 
 /**
- * Notes come in no order, and no more than ten of a kind. Which two of the series that are too many a refusal lists, and
- * for which group, depends on the order of storage.
+ * Annotations are unordered, with at most ten of a kind. Which two duplicate series an error lists, and for which
+ * group, depends on the storage order.
  */
 function comparable({ status, errorType = '', error = '', data, warnings, infos }: ApiAnswer): ApiAnswer {
   if (status !== 'success') {
@@ -306,7 +306,7 @@ function shorterNumber(text: string): string {
   );
 }
 
-/** What later releases say where 3.5 says more, or nothing. */
+/** Rewrites an annotation of Prometheus 3.5 to the wording of later releases, or drops it. */
 function asOfLater(note: string): string {
   if (note.includes('sort is ineffective for range queries')) return '';
   return shorterNumber(note)

@@ -10,7 +10,7 @@ import { FloatHistogram, Labels, type SeriesColumns } from '../../../src/model/i
 import { snappyCompress } from '../../../src/remote/index.ts';
 
 export const intervalMs = 15_000;
-/** Samples of a series that lacks none. */
+/** The number of samples in a series without gaps. */
 export const rounds = 100;
 const bounds = ['0.1', '0.5', '1', '5', '+Inf'];
 

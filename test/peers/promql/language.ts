@@ -88,7 +88,7 @@ const numbers = [
   'vector(-2)',
 ];
 
-/** How many series are left: which, has no defined answer. */
+/** Counts the remaining series, because which ones remain is undefined. */
 function limited(inner: string, grouping: string, count: string): string {
   return `count${grouping} (limitk${grouping} (${count}, ${inner}))`;
 }

@@ -1,4 +1,4 @@
-/** What queries look at, as `stats=all` of a real Prometheus and of our engine tell it of the same data. */
+/** Compares the `stats=all` sample counts of Prometheus and of our engine on the same data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../../src/base/index.ts';
@@ -9,7 +9,10 @@ import { startReal, testDirectory } from '../programs.ts';
 import { randomData, requestsOf } from './data.ts';
 import { emptyReceiver } from './receiver.ts';
 
-/** Without those that read totals of histograms only: we do not look at their buckets. Of ranges of histograms Prometheus 3.5 loses some that it holds, which it has mended since. */
+/**
+ * Without queries that read only histogram totals, because we skip their buckets. Prometheus 3.5 also undercounts
+ * histogram ranges, which later releases fix.
+ */
 const queries = [
   ...['1', 'time()', 'queue', 'queue + 1', '-queue', 'abs(queue)', 'sort(queue)', 'queue offset 5m'],
   ...['sum(queue)', 'sum by (job) (queue * 2)', 'topk(2, queue)', 'quantile(0.5, queue)', 'stddev(queue)'],
@@ -24,8 +27,8 @@ const queries = [
   ...['label_replace(queue, "x", "$1", "job", "(.*)")', 'sum(queue) / sum(ops_total)', 'clamp(queue, 0, 10)'],
 ];
 /**
- * Only what they look at: the last window held depends on the order in which a storage has its series, and what is the same
- * at every step Prometheus holds once.
+ * Only the queried samples are compared: the peak depends on the storage's series order, and Prometheus holds a
+ * step-invariant result once.
  */
 const ranges = [
   ...['quantile_over_time(0.5, queue[5m])', 'sum_over_time(queue[10m:1m])', 'predict_linear(queue[5m], 600)'],

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { loadMax } from '../../../src/cluster/ring/replica_sets.ts';
 import type { SimNode } from '../sim_node.ts';
 
-/** What is not yet as it must be, or undefined when all is. */
+/** What has not converged yet, or undefined. */
 export function notConverged(nodes: readonly SimNode[]): string | undefined {
   return membershipDiffers(nodes) ?? groupDiffers(nodes) ?? votersAreMissing(nodes) ?? tableIsUneven(nodes);
 }
@@ -35,7 +35,7 @@ function groupDiffers(nodes: readonly SimNode[]): string | undefined {
   return undefined;
 }
 
-/** As many vote as should, and all of them are there. */
+/** The number of voters is right, and all are up. */
 function votersAreMissing(nodes: readonly SimNode[]): string | undefined {
   const voters = nodes[0]?.group?.group?.voters ?? [];
   const gone = voters.filter((voter) => !nodes.some(({ id }) => id === voter));
@@ -44,7 +44,7 @@ function votersAreMissing(nodes: readonly SimNode[]): string | undefined {
   return voters.length === wanted ? undefined : `${voters} vote, not ${wanted}`;
 }
 
-/** All replicas are with nodes that are there, and nobody owns too much. */
+/** All replicas are on live nodes, and no node owns too many shards. */
 function tableIsUneven(nodes: readonly SimNode[]): string | undefined {
   const table = nodes[0]?.group?.state.table;
   if (table === undefined) return 'there is no table';

@@ -1,6 +1,6 @@
 /**
- * What committed means (dissertation, section 3.6.2 and figure 3.7): whoever could be elected from what is on disk now has the
- * entry. Notices an entry that was committed too early, without waiting for the election that would lose it.
+ * Every node that could be elected from its disk has every committed entry (dissertation, section 3.6.2 and figure
+ * 3.7). This detects an entry that was committed too early, without waiting for the election that would lose it.
  */
 import { quorumOf } from '../../../src/cluster/raft/progress.ts';
 import type { SimNode } from '../sim_node.ts';
@@ -17,7 +17,7 @@ export function lastingCommits(): Checker {
       const raft = group?.raft;
       if (entry === undefined || raft === undefined || entry.index <= judgedIndex) return;
       judgedIndex = entry.index;
-      // While the voters change there is more than one majority.
+      // While the voters change there is more than one quorum.
       if (raft.log.config.index > raft.commitIndex) return;
       const voters = [...nodes].filter(({ disk }) => raft.voters.includes(disk.birth?.selfId ?? ''));
       for (const candidate of voters) {

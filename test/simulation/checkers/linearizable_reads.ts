@@ -1,6 +1,6 @@
 /**
- * Reads see every write that was acknowledged before them, whether by the lease or by asking a majority (section 6.4 of Raft's
- * dissertation): the table is linearizable there.
+ * Reads see every write that was acknowledged before them, whether by the lease or by asking a quorum (section 6.4 of
+ * the Raft dissertation).
  */
 import type { GroupNode } from '../../../src/cluster/control/group_node.ts';
 import type { ReadPoint } from '../../../src/cluster/raft/types.ts';

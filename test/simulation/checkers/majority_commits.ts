@@ -4,12 +4,12 @@ import { type Checker, Violation } from './checker.ts';
 import { placeOf } from './log_matching.ts';
 
 export function majorityCommits(): Checker {
-  /** Who ever had an entry on disk, by index and term; a disk may be lost later. */
+  /** The nodes that ever had an entry on disk, by index and term; a disk may be lost later. */
   const holders = new Map<number, Set<string>>();
   const judged = new Set<number>();
   /** Every change of the voters that was written anywhere; a leader counts by one as soon as it has it. */
   const written = new Map<number, Config>();
-  /** Who voted as of the last entry that was judged. */
+  /** The voters as of the last checked entry. */
   let agreed: readonly string[] = [];
 
   function judge(id: string, entry: Entry): void {

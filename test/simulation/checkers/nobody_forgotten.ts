@@ -1,4 +1,7 @@
-/** What a shard took in is with those that the table names, however often it changes hands. Nothing is copied here. */
+/**
+ * The table always lists the nodes that have a shard's writes, however often its owner changes. Nothing is replicated
+ * here.
+ */
 import type { ShardTable } from '../../../src/cluster/ring/shard_table.ts';
 import { type Checker, Violation } from './checker.ts';
 

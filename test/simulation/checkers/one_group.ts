@@ -1,4 +1,4 @@
-/** The birth's promise: nodes that can ever talk form one control group. */
+/** Bootstrap safety: nodes that can ever reach each other form one Raft group. */
 import { type Checker, Violation } from './checker.ts';
 
 export function oneGroup(): Checker {

@@ -1,4 +1,4 @@
-/** Leases of one time have one holder, however clocks drift. */
+/** At most one node holds a lease at a time, however clocks drift. */
 import type { SimNode } from '../sim_node.ts';
 import { type Checker, Violation } from './checker.ts';
 

@@ -1,4 +1,4 @@
-/** What is written in an epoch was written by one node: the log of a shard is fenced by it. */
+/** Only one node writes in an epoch, which fences a shard's WAL. */
 import type { ShardTable } from '../../../src/cluster/ring/shard_table.ts';
 import { type Checker, Violation } from './checker.ts';
 

@@ -14,7 +14,7 @@ export interface Mutation {
 }
 
 const core = 'raft/raft_core.ts';
-/** Owners are a model here: that what they get wrong is seen, too, shows that the ledger looks closely. */
+/** Owners are a model here. Mutating it too shows that the ledger detects their faults. */
 const owners = '../../test/simulation/replicas/replicas.ts';
 const settlement = '../../test/simulation/replicas/settlement.ts';
 const view = '../shards/cluster_view.ts';

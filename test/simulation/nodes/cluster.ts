@@ -23,7 +23,7 @@ export interface ClusterShape extends NodeShape {
 
 const untilMs = 300_000;
 const lookMs = 250;
-/** Replicas are compared five minutes after each quarter of an hour, and mended two minutes later. */
+/** Anti-entropy runs five minutes after each quarter of an hour, and repairs two minutes later. */
 const comparedMs = 25 * 60_000;
 
 export class VirtualCluster {
@@ -37,7 +37,7 @@ export class VirtualCluster {
   readonly faults: string[] = [];
   readonly shape: ClusterShape;
   readonly #parts: NodeParts;
-  /** The newest committed one that any node has gone by. */
+  /** The newest committed table that any node has used. */
   table: ShardTable = { version: 0, shards: [] };
   #apartMs = 0;
 
@@ -121,8 +121,8 @@ export class VirtualCluster {
   }
 
   /**
-   * Everybody is there, votes as far as it is to, goes by the newest table and has nothing left to declare, and by that table every shard
-   * has its copies: then one more may be lost.
+   * Waits until every node is up, the voters are complete, every node uses the newest table and has no unlisted data,
+   * and every shard is fully replicated. One more node may then be lost.
    */
   whole(): Promise<void> {
     return this.until('every shard has its copies', () => {
@@ -155,7 +155,7 @@ export class VirtualCluster {
     throw new Error(this.faults[0]);
   }
 
-  /** The first whose replicas have not the same samples up to then. */
+  /** The first shard whose replicas differ up to that time. */
   async differingShard(toMs: number): Promise<number | undefined> {
     for (const [shard, { inSync }] of this.table.shards.entries()) {
       const copies = await Promise.all(inSync.map((id) => this.node(id).copyOf(shard, toMs)));

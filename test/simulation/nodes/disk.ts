@@ -83,7 +83,7 @@ export class VirtualDisk {
     return files;
   }
 
-  /** For the stores of a process: what it asks for when it has ended is not done. */
+  /** The engine for a process' stores. Operations of a process that has ended are not executed. */
   engineOf(process: VirtualProcess): OpenEngine {
     return async (path) => {
       const store = this.#stores.get(path) ?? new MemoryDisk();
@@ -98,7 +98,7 @@ export class VirtualDisk {
     };
   }
 
-  /** For its part in the control group, all of whose writes are synced. */
+  /** The Raft store, all of whose writes are synced. */
   controlOf(process: VirtualProcess): ClusterStorage {
     const [disk, notes] = [this.#control, this.#notes];
     return {

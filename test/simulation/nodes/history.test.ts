@@ -34,6 +34,6 @@ test('nodes lose their disks again and again', async () => {
   await passed(ofThree(4, 2, 'loseDisk'));
 });
 
-test('what an owner without a majority has stored with another one is found when that owner has lost it', async () => {
+test('samples that an owner without a quorum replicated are found after that owner loses its disk', async () => {
   for (const seed of [2, 19]) await passed(ofThree(seed, 3, 'loseAlone'));
 });

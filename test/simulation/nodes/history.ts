@@ -33,9 +33,12 @@ export interface HistoryResult {
 }
 
 const hourMs = 3_600_000;
-/** Of each series there is a past, which is sealed soon: so many samples, an hour apart. */
+/** Each series has old samples that are soon flushed to blocks: this many, an hour apart. */
 const pastSamples = 5;
-/** One shard's samples are of long ago, and so far apart that it has new sealed windows every few seconds, also while it is split. */
+/**
+ * One shard's samples are old and far apart, so that it flushes new blocks every few seconds, also during a
+ * partition.
+ */
 const lapseFromMs = 80 * 24 * hourMs;
 const lapseStepMs = hourMs / 3;
 const allSamples = 'ledger[90d]';
@@ -50,7 +53,7 @@ export function drawHistory(seed: number, rounds = 1): HistoryOptions {
     if (random.below(10) === 0) return [pick(random, clockFaults)];
     const first = pick(random, [...passingInjuries, ...moves, ...losses]);
     if (losses.some((loss) => loss === first) || random.below(2) === 0) return [first];
-    // While shards move they have as many copies as ever, unless one of two nodes is drained.
+    // Shards stay fully replicated while they move, unless one of two nodes is drained.
     const hasCopies = first === 'join' || (first === 'drain' && nodes > 2);
     return [first, hasCopies && random.below(3) === 0 ? 'cutPower' : pick(random, passingInjuries)];
   };
@@ -73,7 +76,10 @@ export function runHistory(options: HistoryOptions): Promise<HistoryResult> {
 class History {
   readonly #cluster: VirtualCluster;
   readonly #ledger = new Ledger();
-  /** Acknowledged by a node without a majority while others may have had one: those can't know of it until they meet again. */
+  /**
+   * Writes acknowledged without a quorum while other nodes may have had one. Those cannot know of them until the
+   * partition heals.
+   */
   readonly #apart: Write[] = [];
   #isOver = false;
   #acknowledged = 0;
@@ -155,7 +161,7 @@ class History {
       if (outcome.firstError !== undefined) cluster.fault(`${node.id} refuses: ${outcome.firstError}`);
       cluster.note(`${node.id} acknowledges write ${write.value}`);
       this.#acknowledged++;
-      // Of two nodes one has a majority by itself when the other has given up its vote.
+      // One of two nodes is a quorum by itself when the other has given up its vote.
       const mayHaveMajority =
         cluster.nodes.length > 2 || cluster.nodes.some((one) => one.cluster?.group()?.voters.length === 1);
       if (mayHaveMajority && node.wasFrozenSince(sentMs)) this.#apart.push(write);
@@ -170,7 +176,7 @@ class History {
     const askedMs = clock.monotonicMs();
     const isRaw = random.below(3) === 0;
     const expr = isRaw ? allSamples : `sum by (instance) (count_over_time(${allSamples}))`;
-    // Of the present it is a small query, read near; of the past one that the owners read.
+    // A query of recent data is small and is read locally; one of old data is executed by the owners.
     const agoMs = random.below(2) * 2 * hourMs;
     const answer = await node
       .query(expr.replace(']', `] @ ${clock.nowMs() / 1000}`), clock.nowMs() - agoMs)

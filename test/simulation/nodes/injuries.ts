@@ -25,7 +25,7 @@ type Injure = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
 /** Too short to be missed, about as long as that takes, or long enough for the others to go on without it. */
 function awhile(cluster: VirtualCluster): Promise<void> {
   const { world } = cluster;
-  // Longer than owners look back in their logs for who has left.
+  // Longer than owners search their WAL to catch up a replica.
   if (world.random.below(10) === 0) return cluster.pause(world.between(35_000, 50_000));
   return cluster.pause(
     world.between(
@@ -110,7 +110,7 @@ const injure: Readonly<Record<Injury, Injure>> = {
     await awhile(cluster);
     cluster.network.mend(node.id);
   },
-  /** Of three with data at least: an owner wakes when who took its place has handed the shards on. */
+  /** Needs three data nodes: an owner wakes after its successor has passed the shards on. */
   oversleep: async (cluster, node) => {
     const { id } = cluster.world.oneOf(cluster.withData.filter((one) => one !== node));
     node.pause();
@@ -138,7 +138,7 @@ const injure: Readonly<Record<Injury, Injure>> = {
     );
     await setMember(cluster, id, 'active');
   },
-  /** One who reaches a single other, and not the leader, goes on with that one, and then loses its disk. */
+  /** A node reaches only one peer, which is not the leader, continues with it, and then loses its disk. */
   loseAlone: async (cluster) => {
     const [node, other] = cluster.nodes.filter((one) => one.cluster?.isLeader() !== true);
     if (node === undefined || other === undefined) return;

@@ -12,7 +12,7 @@ const stepMs = 5 * minuteMs;
 const labelsOf = (i: number): Labels =>
   new LabelsBuilder().set('__name__', 'm').set('job', 'j').set('instance', `i${i}`).labels();
 
-test('the survivor of two hands over what was stored meanwhile, and not what both had sealed before', async () => {
+test('the survivor of two hands off what was stored meanwhile, but not the blocks that both already had', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
     await cluster.start();
@@ -36,7 +36,7 @@ test('the survivor of two hands over what was stored meanwhile, and not what bot
   await cluster.world.runUntil(run());
 });
 
-test('who goes on alone soon after its own start sends the other all that it missed, however long that was', async () => {
+test('a node that continues alone soon after its start sends the other everything that it missed', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8, targets: 12 });
   const run = async (): Promise<void> => {
     await cluster.start();
@@ -56,7 +56,7 @@ test('who goes on alone soon after its own start sends the other all that it mis
   await cluster.world.runUntil(run());
 });
 
-test('who has given up its vote goes on with the other when that has lost its disk', async () => {
+test('a node that gave up its vote continues with the other after that one has lost its disk', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8, targets: 6 });
   const run = async (): Promise<void> => {
     await cluster.start();
@@ -69,7 +69,7 @@ test('who has given up its vote goes on with the other when that has lost its di
     await cluster.pause(10_000);
     assert.deepEqual(voter.cluster?.group()?.voters, [voter.id]);
     voter.loseDisk();
-    // The tables that it has agreed on alone have gone with it.
+    // The tables that it committed alone were lost with its disk.
     cluster.table = { version: 0, shards: [] };
     await Promise.all([resigned.start(), voter.start()]);
     await cluster.whole();
@@ -83,7 +83,7 @@ test('who has given up its vote goes on with the other when that has lost its di
   await cluster.world.runUntil(run());
 });
 
-test('who has given up its vote leaves the lead to a third that has come since', async () => {
+test('a node that gave up its vote leaves leadership to a third node that has joined since', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
     await cluster.start();

@@ -1,6 +1,6 @@
 /**
- * Lines between the workers of different nodes: what is written arrives in its order, a while later. Of a process that ends its peers
- * hear by the end of the line, or, where the machine has lost its power, not at all.
+ * Worker streams between nodes: ordered and delayed. Peers see a process end when its streams close, or not at all if
+ * its machine has lost power.
  */
 import { Duplex } from 'node:stream';
 import { CodedError } from '../../../src/base/index.ts';

@@ -1,6 +1,6 @@
 /**
- * What is sent between nodes takes a while, now and then a long one. As with TCP nothing is lost while both ends live: what can't
- * pass a split arrives when that is over, however late.
+ * Messages between nodes are delayed, sometimes for long. As with TCP, nothing is lost while both ends live: a
+ * message held up by a partition arrives when it heals.
  */
 import type { VirtualProcess, World } from './world.ts';
 

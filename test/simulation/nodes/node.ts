@@ -56,7 +56,7 @@ export interface NodeParts {
   readonly lines: VirtualLines;
   readonly targets: VirtualTargets;
   readonly log: (line: string) => void;
-  /** Hears of the committed tables that the node goes by. */
+  /** Called with each committed table that the node uses. */
   readonly onTable: (table: ShardTable) => void;
 }
 
@@ -83,7 +83,7 @@ export class VirtualNode {
   /** How far the machine's wall clock is ahead. */
   clockOffsetMs = 0;
   #life: Life | undefined;
-  /** When it last had a majority again, on the monotonic clock. */
+  /** When it last regained a quorum, on the monotonic clock. */
   #thawedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ClusterOptions, { workers = 1, engine, ...config }: NodeShape, parts: NodeParts) {
@@ -113,7 +113,7 @@ export class VirtualNode {
     return this.#life?.services;
   }
 
-  /** Whether it has been without a majority at any time since then, on the monotonic clock. */
+  /** Whether it has been without a quorum at any time since then, on the monotonic clock. */
   wasFrozenSince(sinceMs: number): boolean {
     return this.cluster?.isFrozen === true || this.#thawedMs >= sinceMs;
   }
@@ -306,7 +306,7 @@ export class VirtualNode {
     });
   }
 
-  /** All that its own copy of a shard has up to then, stale markers included. */
+  /** Everything in its own replica of a shard up to then, stale markers included. */
   copyOf(shard: number, toMs: number): Promise<readonly SeriesColumns[]> {
     return this.#serve(async ({ workers }) => {
       const envelope = { tableVersion: Number.MAX_SAFE_INTEGER, deadlineMs: askMs };

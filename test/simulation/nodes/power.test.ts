@@ -32,7 +32,7 @@ for (const first of ['node-1', 'node-2', 'node-3']) {
     }));
 }
 
-test('what a replica has lost without knowing it is found by comparing, counted and mended', () =>
+test('anti-entropy finds, counts and repairs what a replica has lost unnoticed', () =>
   survives(async (cluster) => {
     const node = cluster.node('node-2');
     node.cutPower();

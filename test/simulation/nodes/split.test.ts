@@ -45,7 +45,7 @@ class Split {
   readonly #epochs: ReadonlyMap<string, number>[] = [];
   readonly #lastedMs: number;
 
-  /** `lastedMs`: how far back the samples go that come while nobody has a majority. */
+  /** `lastedMs`: how far back the samples reach that are written without a quorum. */
   constructor(seed: number, lastedMs = 0) {
     this.#lastedMs = lastedMs;
     this.#cluster = new VirtualCluster({ seed, nodes: 5, copies: 3, shards });
@@ -72,11 +72,11 @@ class Split {
     }
     for (const instance of instances)
       assert.equal(new Set(this.#epochs.map((of) => of.get(instance))).size, sides.length);
-    // What is old enough is sealed, and the windows of a day joined.
+    // Old samples are flushed to blocks, and the blocks of a day are compacted.
     if (this.#lastedMs > 0) await cluster.pause(10 * 60_000);
     for (const joined of order) {
       for (const node of joined.flatMap((side) => sides[side] ?? [])) cluster.network.mend(node);
-      // Long enough for what was handed over to be joined with what was there.
+      // Long enough for the handed-off blocks to be compacted with the existing ones.
       await cluster.pause(this.#lastedMs > 0 ? 180_000 : 60_000);
     }
     await cluster.whole();
@@ -128,10 +128,10 @@ const orders = {
   'the last two before': [[1, 2], [0]],
 };
 for (const [name, order] of Object.entries(orders)) {
-  test(`what the sides of a split wrote for one time has one value at every node: ${name}`, async () => {
+  test(`conflicting samples from the sides of a partition resolve to one value on every node: ${name}`, async () => {
     for (const seed of [1, 2]) await new Split(seed).run(order);
   });
-  test(`so it has after more than a day, when most of it is sealed and joined: ${name}`, async () => {
+  test(`conflicts also resolve after more than a day, when most samples are in compacted blocks: ${name}`, async () => {
     await new Split(3, 40 * hourMs).run(order);
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Queries over all shards at any node: whom it asks, and what it says is missing, is the product's own choice. Nothing is counted
- * twice, and an answer without a warning has all that was acknowledged a while ago.
+ * Queries over all shards at any node, using the product's own choice of replicas and warnings. Nothing is counted
+ * twice, and a result without a warning has every write that was acknowledged a while ago.
  */
 
 import type { Clock } from '../../../src/base/index.ts';
@@ -25,7 +25,7 @@ interface Answer {
   /** Added up: each has counted for itself. */
   readonly counts: readonly bigint[][];
   readonly isMissing: readonly boolean[];
-  /** Whose data is missing. */
+  /** The nodes whose data is missing. */
   readonly away: ReadonlySet<string>;
 }
 
@@ -48,8 +48,8 @@ export class Answers {
   }
 
   /**
-   * Asks the node for everything. Throws Violation. `isRepaired`: nothing has stood between the nodes for a while, so that what was
-   * acknowledged without a majority is known of, too, by whoever sees all others.
+   * Queries everything at the node. Throws Violation. `isRepaired`: the network has been whole for a while, so a node
+   * that sees all others must also find writes acknowledged without a quorum.
    */
   ask(node: SimNode, isRepaired: boolean): void {
     const answer = this.#answer(node);

@@ -16,7 +16,7 @@ export class Ledger {
   readonly #shards: number;
   readonly #stores = new Map<string, Store>();
   readonly #acknowledged: bigint[];
-  /** Of that: what was acknowledged with a majority. */
+  /** Of those, the writes acknowledged with a quorum. */
   readonly #known: bigint[];
   #agingVersion = 0;
   #lastingVersion = 0;
@@ -38,8 +38,8 @@ export class Ledger {
   }
 
   /**
-   * Whether a node has not applied what others did long ago, though it hears of a majority: its disk is so slow, and messages have so
-   * few entries here, that it never catches up.
+   * Whether a node lags far behind although it has a quorum: its disk is so slow, and messages carry so few entries,
+   * that it never catches up.
    */
   isBehind({ group }: SimNode): boolean {
     return group?.isFrozen === false && (group.state.table?.version ?? 0) < this.#lastingVersion;
@@ -60,7 +60,7 @@ export class Ledger {
     return 1n << BigInt(number);
   }
 
-  /** `alone`: without a majority. Others can only know of that when they reach who did it. */
+  /** `alone`: acknowledged without a quorum. Other nodes learn of that only when they reach this one. */
   acknowledge(shard: number, writes: bigint, alone: boolean): void {
     this.#acknowledged[shard] = this.#of(this.#acknowledged, shard) | writes;
     if (!alone) this.#known[shard] = this.#of(this.#known, shard) | writes;
@@ -75,14 +75,14 @@ export class Ledger {
     this.#aging = [...this.#known];
   }
 
-  /** What no answer may lack of whoever `knowsAll`, or of others. */
+  /** The writes that every result must have, depending on whether the node `knowsAll`. */
   wanted(shard: number, knowsAll: boolean): bigint {
     return this.#of(knowsAll ? this.#acknowledged : this.#lasting, shard);
   }
 
   /**
-   * What was acknowledged without a majority, and all who were in sync then have lost their disks before they told so. Somebody else
-   * may have been sent it by chance. `ids`: who is there.
+   * Writes acknowledged without a quorum whose in-sync replicas all lost their disks before declaring them. Another
+   * node may have them by chance. `ids`: the live nodes.
    */
   lostAlone(shard: number, ids: readonly string[]): bigint {
     const acknowledgedAlone = this.#of(this.#acknowledged, shard) & ~this.#of(this.#known, shard);
@@ -94,7 +94,7 @@ export class Ledger {
     return lost & acknowledgedAlone;
   }
 
-  /** Who has any of these writes. */
+  /** The nodes that have any of these writes. */
   holdersOf(shard: number, writes: bigint): readonly string[] {
     return [...this.#stores]
       .filter(([, { has }]) => (this.#of(has, shard) & writes) !== 0n)
@@ -108,7 +108,7 @@ export class Ledger {
     for (const shard of table.shards.keys()) this.#check(shard);
   }
 
-  /** Each of those in sync has everything, but for what is with holders, or with whoever has yet to say so. */
+  /** Each in-sync replica has every write, except those pending in a handoff or not declared yet. */
   #check(shard: number): void {
     const { inSync = [], holders = [] } = this.#newest?.shards[shard] ?? {};
     let elsewhere = 0n;
@@ -125,7 +125,7 @@ export class Ledger {
     }
   }
 
-  /** What is not level yet between nodes that are there; undefined when all is. */
+  /** Which live replica has not caught up yet; undefined if all have. */
   notLevel(ids: readonly string[]): string | undefined {
     for (const [shard, { replicas, inSync, holders }] of this.#newest?.shards.entries() ?? []) {
       const behind = replicas.find((id) => !inSync.includes(id));

@@ -1,6 +1,7 @@
 /**
- * What owners, followers and holders of shards do, as far as the shard table goes: owners acknowledge writes that all in sync
- * have, take out who does not answer, and catch up who is behind. Copying takes no time; commands may come late and twice.
+ * A model of shard replication, as far as the shard table goes. Owners acknowledge writes that all in-sync replicas
+ * have, remove unresponsive replicas, and catch up those that are behind. Copying takes no time; commands may arrive
+ * late and twice.
  */
 import { type Random, seededRandom } from '../../../src/base/index.ts';
 import { type ControlCommand, encodeCommand } from '../../../src/cluster/control/commands.ts';
@@ -32,7 +33,7 @@ const uncommittedMax = 30;
 interface Ownership {
   readonly epoch: number;
   unacknowledged: bigint;
-  /** Whom it asked to join, with the version of the table that it went by. */
+  /** The replicas that it asked to join, with the table version of each request. */
   readonly joining: Map<string, number>;
 }
 
@@ -86,7 +87,7 @@ export class Replicas {
     });
   }
 
-  /** Of a repaired cluster: who lacks something or can't answer in full; undefined when all is as it should be. */
+  /** For a healed cluster: which node lacks data or cannot serve a complete result; undefined if none. */
   notConverged(): string | undefined {
     const { nodes } = this.#cluster;
     const notLevel = this.ledger.notLevel(nodes.map(({ id }) => id));
@@ -198,7 +199,7 @@ export class Replicas {
     const { has, alone } = this.ledger.storeOf(node.id);
     if (!isProvisional && alone[shard] !== undefined) return;
     const write = this.#writes ? this.ledger.newWrite(shard) : 0n;
-    // Also for what it stored before and acknowledges only now, without those who are away.
+    // Also for earlier writes that it acknowledges only now, without the unreachable replicas.
     if (isProvisional) this.#storesAlone(view, shard, entry.inSync);
     has[shard] = (has[shard] ?? 0n) | write;
     this.#replicate(view, shard, entry, write);
@@ -213,7 +214,7 @@ export class Replicas {
     return ownership;
   }
 
-  /** Whether all that have to have what was not acknowledged so far have it. */
+  /** Whether every required replica has the writes that are not acknowledged yet. */
   #replicate(view: View, shard: number, entry: ShardEntry, writes: bigint): boolean {
     const ownership = this.#ownership(view, shard, entry);
     ownership.unacknowledged |= writes;
@@ -262,8 +263,8 @@ export class Replicas {
     const view = this.#view(receiver);
     const [there, here] = [view?.table.shards[shard], table.shards[shard]];
     if (view === undefined || there?.owner !== node.id || there.epoch !== here?.epoch) return false;
-    // An owner without a majority may lose its disk before it has told what others lack. The product finds that later, too, when it
-    // compares replicas.
+    // An owner without a quorum may lose its disk before it has declared what others lack. The product's anti-entropy
+    // finds that later too.
     if (isProvisional) receiver.setUnlisted(true);
     if (isProvisional || view.isProvisional) this.#storesAlone(view, shard, [node.id, to]);
     const { has } = this.ledger.storeOf(to);
@@ -271,7 +272,7 @@ export class Replicas {
     return !this.#writes || this.#random.below(20) > 0;
   }
 
-  // ---- what was stored without a majority, and what was owned before
+  // ---- data stored without a quorum, and pending handoffs
 
   #storesAlone({ node }: View, shard: number, sharers: readonly string[]): void {
     const { alone } = this.ledger.storeOf(node.id);

@@ -1,4 +1,4 @@
-/** Who scrapes the targets of each shard: whoever owns it by the table that it goes by. In a connected cluster that is one node. */
+/** Checks that each shard's targets have one scraper in a connected cluster: the owner by each node's own table. */
 import type { ShardTable } from '../../../src/cluster/ring/shard_table.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { SimCluster } from '../sim_cluster.ts';
@@ -25,7 +25,7 @@ export class Scrapers {
   look(): void {
     const { nodes, network, queue, options } = this.#cluster;
     const scrapers = Array.from({ length: options.shards }, (): string[] => []);
-    // Without a majority two nodes may differ on who is there, and nobody could tell them who is right.
+    // Without a quorum, two nodes may disagree about which members are up.
     const isConnected = network.isWhole && !nodes.some(({ group }) => group?.isFrozen === true);
     for (const node of isConnected ? nodes : []) {
       if (this.#ledger.isBehind(node)) continue;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { settlementOf } from './settlement.ts';
 
-test('what was stored without a majority is settled by whoever has it, whoever owns the shard by then', () => {
+test('data stored without a quorum is declared by the node that has it, whichever node owns the shard by then', () => {
   const entry = { owner: 'a', epoch: 2, replicas: ['a', 'b', 'c'], inSync: ['a', 'b', 'c'], holders: [] };
   const together = { sharers: ['a', 'b'], version: 7 };
   for (const self of together.sharers) {

@@ -3,7 +3,7 @@ import type { ShardEntry } from '../../../src/cluster/index.ts';
 
 /** A node's memory of a shard while others may not have known what it did. */
 export interface AloneTime {
-  /** Who has all that the node stored meanwhile, itself among them: who was in sync by each provisional table. */
+  /** The nodes that have everything stored meanwhile, this one included: those in sync in every provisional table. */
   readonly sharers: readonly string[];
   /** Of the committed table that was the last to be gone by before. */
   readonly version: number;
@@ -18,9 +18,9 @@ export interface Settlement {
 }
 
 /**
- * What `self`, which stored samples of the shard without a majority, has to have committed now that there is one; undefined
- * when the committed table tells the truth of these samples. It is to be asked with every table, since the owner may change
- * before what it had to say is committed. Whoever is a replica and not in sync leaves, too: its joining may be under way.
+ * What `self`, which stored samples of the shard without a quorum, must commit now that there is one; undefined if
+ * the committed table already accounts for them. Call it with every table, since the owner may change before the
+ * commit. A replica that is not in sync leaves too, because its join may be in flight.
  */
 export function settlementOf(
   { owner, replicas, inSync, holders, lastLeave = 0 }: ShardEntry,

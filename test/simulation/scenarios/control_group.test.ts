@@ -1,4 +1,4 @@
-/** The control group as Ongaro's dissertation tells it, figure by figure, and its birth. */
+/** The Raft group, following Ongaro's dissertation figure by figure, and its bootstrap. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Scenario, without } from './scenario.ts';
@@ -10,7 +10,7 @@ function fiveVoters(): { scenario: Scenario; all: string[]; leader: string } {
   return { scenario, all, leader: scenario.leaderOf(all) };
 }
 
-test('birth: nodes wait for as many as they expect, whoever comes later joins', () => {
+test('bootstrap: nodes wait for the expected number, and later ones join', () => {
   const scenario = new Scenario({ expect: 3 });
   const two = scenario.addNodes(2);
   scenario.tick(60);
@@ -48,7 +48,7 @@ test('figure 3.6: what a deposed leader could not commit gives way to the log of
   scenario.expectWritten(3, all);
 });
 
-test('section 3.4: a minority commits nothing, the majority goes on', () => {
+test('section 3.4: a minority commits nothing, and the quorum continues', () => {
   const { scenario, all, leader } = fiveVoters();
   const few = [leader, ...without(all, leader).slice(0, 1)];
   const many = without(all, ...few);
@@ -69,7 +69,7 @@ test('section 6.2: a leader that nobody can answer steps down', () => {
   assert.notEqual(scenario.leaderOf(others), leader);
 });
 
-test('section 4.2.3: who comes back from a split does not disturb the leader', () => {
+test('section 4.2.3: a node that returns from a partition does not disturb the leader', () => {
   const { scenario, all, leader } = fiveVoters();
   const [lonely = ''] = without(all, leader);
   const term = scenario.node(leader).group?.term;

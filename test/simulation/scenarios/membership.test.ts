@@ -36,14 +36,14 @@ test('a member that stood still for a moment denies that it is dead', () => {
   scenario.expectState('n4', 'alive', all);
 });
 
-test('who leaves is not taken for a failure', () => {
+test('a node that leaves is not treated as failed', () => {
   const { scenario, all } = fiveNodes();
   scenario.leave('n5');
   scenario.tick(3);
   scenario.expectState('n5', 'left', without(all, 'n5'));
 });
 
-test('a split is two clusters of the living, and one again once healed', () => {
+test('a partition makes two sets of live members, and one again once healed', () => {
   const { scenario, all } = fiveNodes();
   scenario.split(['n1', 'n2'], ['n3', 'n4', 'n5']);
   scenario.tick(20);

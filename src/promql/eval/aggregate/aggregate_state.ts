@@ -19,7 +19,7 @@ export interface Group {
   readonly state: GroupState;
 }
 
-/** Lets other events in when it is time to. */
+/** Yields to the event loop when a pause is due. */
 export interface Pacing {
   readonly due: boolean;
   pause(): Promise<void>;

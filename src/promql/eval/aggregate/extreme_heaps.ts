@@ -9,7 +9,7 @@ import type { StepSeries } from '../../types.ts';
 import { cellBytes } from '../column_bytes.ts';
 import { LabelPlace } from '../passing.ts';
 
-/** Room for so many a step at first. */
+/** Initial capacity per step. */
 const roomMin = 4;
 /** A member's number and its value. */
 const placeBytes = 12;
@@ -32,7 +32,7 @@ export class ExtremeHeaps {
   readonly #sizes: Int32Array;
   /** The value at the root, where as many are kept as may be; else anything gets in. */
   readonly #bars: Float64Array;
-  /** So many places a step, of which the first `#sizes` are used: members and their values. */
+  /** Capacity per step, of which the first `#sizes` slots hold members and their values. */
   #room: number;
   #slots: Int32Array;
   #values: Float64Array;
@@ -203,8 +203,8 @@ export class ExtremeHeaps {
 }
 
 /**
- * The first step, `step` or later, whose value is not worse than the bar: one that is NaN, or as good, is to be looked at. Of most
- * series there is none, and what is not present may have any value: nothing else is asked for each.
+ * The first step from `step` on whose value is NaN or not worse than the threshold. Most series have none. Absent
+ * steps may hold any value, and presence is not checked here.
  */
 function nextReached(values: Float64Array, bars: Float64Array, sign: 1 | -1, step: number): number {
   const { length } = bars;

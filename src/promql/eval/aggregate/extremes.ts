@@ -1,7 +1,7 @@
 /**
- * topk and bottomk: of each step the series with the best values, which keep their labels. Ties are broken by label order,
- * so that every placement of the data gives the same answer. The state is what is among the k so far: what is not among the
- * k of a part is not among the k of the whole.
+ * topk and bottomk: the series with the best values at each step, with their labels. Ties are broken by label order,
+ * so the result does not depend on placement. The state is the current top k: a series outside the top k of a part is
+ * outside the top k of the whole.
  */
 
 import type { ByteWriter } from '../../../base/index.ts';
@@ -25,7 +25,7 @@ export class ExtremesState implements GroupState {
   constructor(op: ExtremesOp, { parameter, charge = () => undefined }: Pick<Setup, 'parameter' | 'charge'>) {
     this.#memory = new MemoryScope(charge);
     this.#parameter = parameter;
-    // What is no number is refused elsewhere.
+    // NaN is refused elsewhere.
     const limits = parameter.map((k) => (k >= 1 ? Math.trunc(k) : 0));
     this.#heaps = new ExtremeHeaps(op === 'topk' ? 1 : -1, limits, this.#memory.charge);
   }
@@ -35,7 +35,7 @@ export class ExtremesState implements GroupState {
     this.#heaps.add(series.histograms === undefined ? series : this.#floatsOf(series, series.histograms));
   }
 
-  /** Histograms have no place among floats; that there were some is told where any series could have been picked. */
+  /** Histograms are ignored. That is reported only if any series could have been picked. */
   #floatsOf(
     { labels, values, present, dropName }: StepSeries,
     histograms: NonNullable<StepSeries['histograms']>,

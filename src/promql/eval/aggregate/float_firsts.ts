@@ -1,6 +1,6 @@
 /**
- * Which series of a group is the first, in label order, that has a float at a step. Asked for only where there are
- * histograms too, and told by the way: so series are collected, and looked through when there is a reason.
+ * Finds the first series of a group, in label order, that has a float at each step. Needed only for annotations on
+ * input that also has histograms, so series are collected and searched on demand.
  */
 import { ByteFormatError, type ByteWriter } from '../../../base/index.ts';
 import type { Labels } from '../../../model/index.ts';

@@ -1,7 +1,7 @@
 /**
- * What an aggregation keeps of one group, one element per step: it is fed whole series, joined with the state of other
- * series, and finished into the group's result. The same states serve a query in one place and travel between nodes;
- * every partition of the series, merged in any order, ends in the same result.
+ * The aggregation state of one group, one element per step. It takes whole series, merges with the state of other
+ * series, and finishes into the group's result. Local and distributed queries use the same states, and any
+ * partitioning, merged in any order, gives the same result.
  */
 
 import type { ByteReader, ByteWriter } from '../../../base/index.ts';

@@ -46,7 +46,7 @@ function saidInOrder(list: readonly { readonly name: string; readonly sample: Sa
   return [...said];
 }
 
-test('of mixed input the same is said as when series are added in the order of their labels', async () => {
+test('mixed input gives the same annotations as adding the series in label order', async () => {
   const given = fc.array(
     fc.record({ name: fc.constantFrom('x', 'y'), sample: fc.constantFrom(...samples) }),
     { minLength: 1, maxLength: 6 },

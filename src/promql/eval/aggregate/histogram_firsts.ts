@@ -1,7 +1,6 @@
 /**
- * What Prometheus says of the histograms of a group depends on the order in which it meets them, which is that of their
- * labels. So of each step the first series of a sort is kept: enough to tell what would have been said, in parts that
- * are merged in any order.
+ * Prometheus' annotations for the histograms of a group depend on label order. Keeping the first series of each kind
+ * per step is enough to reproduce them from parts merged in any order.
  */
 import { type FloatHistogram, type Labels, metricNameLabel } from '../../../model/index.ts';
 import type { Finish } from './group_state.ts';
@@ -42,7 +41,10 @@ export class HistogramFirsts {
     this.other = first(otherBefore, sameBounds(before.bounds, after.bounds) ? otherAfter : after.labels);
   }
 
-  /** Says what there is to say of the step; `float` is the first series that has a float there. Returns whether there is a result. */
+  /**
+   * Adds the step's annotations. `float` is the first series with a float at the step. Returns whether the step has a
+   * result.
+   */
   judge(float: Labels | undefined, { expr, annotations }: Finish): boolean {
     const { span } = expr.expr;
     const { exponential, other } = this;
@@ -54,7 +56,7 @@ export class HistogramFirsts {
       exponential === undefined || custom === undefined || isFloatFirst
         ? undefined
         : last(exponential, custom);
-    // Behind a float histograms are not looked at; behind one that does not fit nothing is.
+    // Histograms after a float are ignored, as is everything after an incompatible histogram.
     if (other !== undefined && !isFloatFirst && isBeforeOrAlone(other, misfit)) {
       annotations.info('mismatched custom buckets were reconciled during aggregation', span);
     }

@@ -1,4 +1,4 @@
-/** The histograms of a group: for each step that has any their total, and what has to be said of them. */
+/** The histograms of a group: the total and the annotations of each step. */
 
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../base/index.ts';
 import { type FloatHistogram, HistogramTotal, type Labels } from '../../../model/index.ts';

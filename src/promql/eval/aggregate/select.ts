@@ -1,7 +1,7 @@
 /**
- * Aggregations that pick series by their labels: limitk and limit_ratio. Picked series keep their labels. limitk takes the
- * first in label order, so that every placement of the data gives the same answer. The state is the series that are picked
- * so far: what is not among the k of a part is not among the k of the whole.
+ * limitk and limit_ratio, which pick series by their labels and keep those. limitk takes the first in label order, so
+ * the result does not depend on placement. The state is the series picked so far: a series outside the first k of a
+ * part is outside the first k of the whole.
  */
 import type { ByteWriter } from '../../../base/index.ts';
 import type { Labels } from '../../../model/index.ts';
@@ -17,7 +17,7 @@ export class SelectState implements GroupState {
   readonly #op: SelectOp;
   readonly #parameter: Float64Array;
   #members: StepSeries[] = [];
-  /** Members that are too many may be among them. */
+  /** The members may exceed the limit. */
   #isLoose = false;
 
   constructor(op: SelectOp, { parameter }: Pick<Setup, 'parameter'>) {

@@ -1,7 +1,7 @@
 /**
- * Binary operators one of whose sides passes by, series by series: a vector with a scalar, and the many side of two vectors,
- * each of whose series meets one of the other side at most. That this is so, and that no two results can have the same labels,
- * is seen from the labels that the selector behind the side has found; where it is not so, both sides are computed as a whole.
+ * Binary operators that stream one side series by series: a vector with a scalar, or the "many" side of two vectors
+ * if each of its series matches at most one of the other side. The labels that the side's selector found must show
+ * this, and that no two results have equal labels. Otherwise both sides are evaluated in full.
  */
 import { type Labels, metadataLabels, type SeriesColumns } from '../../../model/index.ts';
 import { ExecutionError } from '../../errors.ts';
@@ -27,7 +27,7 @@ import { defaultMatching, groupByMatch, matchLabels } from './matching.ts';
 import { elementOperator } from './operators.ts';
 import { resultJoin } from './vectors.ts';
 
-/** Whether passBinary may find something to let pass. */
+/** Whether passBinary may be able to stream an operand. */
 export function mayPass(expr: BinaryExpr, { options }: QueryContext): boolean {
   if (isSetOperator(expr.op) || elementOperator(expr.op).kind === 'trim' || options.delayedNameRemoval)
     return false;
@@ -36,7 +36,7 @@ export function mayPass(expr: BinaryExpr, { options }: QueryContext): boolean {
   return !labels.some((name) => metadataLabels.has(name)) && sourceOf(manySide(expr)) !== undefined;
 }
 
-/** The side that may pass: of two vectors the many side, else the one that is a vector. */
+/** The side that may be streamed: the "many" side of two vectors, otherwise the vector. */
 function manySide({ lhs, rhs, matching }: BinaryExpr): Expr {
   if (typeOf(lhs) !== 'vector') return rhs;
   if (typeOf(rhs) !== 'vector') return lhs;
@@ -87,7 +87,7 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
   if (value.type === 'vector') for (const one of value.series) take(one);
 }
 
-/** The side that does not pass. Where both sides fail the failure of the left one is told, as in Prometheus. */
+/** The side that is not streamed. If both sides fail, the left one's error is reported, as in Prometheus. */
 async function knownSide({ lhs }: BinaryExpr, many: Expr, other: Expr, evaluator: Evaluator): Promise<Value> {
   try {
     return await evaluator.evaluate(other);
@@ -106,7 +106,7 @@ function arePlain(found: readonly SeriesColumns[]): boolean {
   );
 }
 
-/** What becomes of a series that passes; nothing without a value at any step. */
+/** Maps a streamed series to its result. Undefined if that has no value at any step. */
 type Pairing = (series: StepSeries) => StepSeries | undefined;
 
 function withScalar(expr: BinaryExpr, scalars: Float64Array): Pairing {
@@ -186,7 +186,7 @@ function matchFinder(
     return (labels) => byValue.get(labels.get(name));
   }
   const reduce = matchLabels(matching);
-  // What a selector finds has metadata, which what is made of it has lost.
+  // The selector's series still have metadata labels, which the expression's have lost.
   const isUnnamed = isNameless && !matching.on;
   return (labels) => groups.get(reduce(isUnnamed ? withoutMetadata(labels) : labels).key())?.[0];
 }

@@ -109,7 +109,7 @@ function braced(labels: Labels): string {
   return `{${parts.join(', ')}}`;
 }
 
-/** What is wrong with matches at the first step at which something is; of one step, what is told first. */
+/** The matching error of the earliest step; within a step, the one that Prometheus reports first. */
 class MatchFailure {
   #step = Number.POSITIVE_INFINITY;
   #error: (() => ExecutionError) | undefined;

@@ -1,4 +1,7 @@
-/** OTLP/JSON objects as protobuf, by the field numbers of opentelemetry-proto, so that tests say a request once. */
+/**
+ * Encodes OTLP/JSON objects as protobuf, by the field numbers of opentelemetry-proto, so that tests write each
+ * request once.
+ */
 import { ProtoWriter } from '../../proto_writer.ts';
 
 type Json = Readonly<Record<string, unknown>>;

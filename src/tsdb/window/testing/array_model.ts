@@ -1,4 +1,4 @@
-/** The slow and obvious set of windows: blocks of rows, looked through whole. */
+/** A naive model of a shard's blocks: lists of rows that are scanned whole. */
 import assert from 'node:assert/strict';
 import {
   CounterResetHint,
@@ -26,7 +26,7 @@ export interface Row {
   readonly epoch?: number;
 }
 
-/** Rows with what decides between them and others; `sequence` Infinity: behind all windows. */
+/** Rows with what decides between them and others; `sequence` Infinity: behind all blocks. */
 export interface Layer {
   readonly epoch: number;
   readonly sequence: number;
@@ -57,7 +57,7 @@ export class ArrayModel {
   /** What stands where several have a row, as one list. */
   rows(layers: readonly Layer[] = this.blocks): Row[] {
     const byPlace = new Map<string, Required<Row>>();
-    // The first of the highest epoch stands; layers of equal rank are given first to last.
+    // The first of the highest epoch wins; layers of equal rank are given first to last.
     const byRank = layers
       .map((layer, i) => ({ ...layer, i }))
       .sort((x, y) => later(x.sequence, y.sequence) || x.i - y.i);
@@ -78,7 +78,7 @@ export class ArrayModel {
     }));
   }
 
-  /** The set has these windows now: what went away was joined to what came, or dropped, or `sealed` came. */
+  /** The set has these blocks now: what went away was joined to what came, or dropped, or `sealed` came. */
   follow(windows: readonly WindowHeader[], sealed: readonly Row[]): { gone: Block[]; hasCome: boolean } {
     const gone = this.blocks.filter(({ id }) => !windows.some((header) => idOf(header) === id));
     const come = windows.filter((header) => !this.blocks.some(({ id }) => id === idOf(header)));
@@ -113,7 +113,7 @@ export function printColumns(columns: readonly SeriesColumns[]): string[] {
   });
 }
 
-/** What a store has that puts in what it is given: the higher epoch stands, and within one the first. */
+/** What a store has that puts in what it is given: the higher epoch wins, and within one the first. */
 export async function printExport(all: AsyncIterable<ExportedSeries>): Promise<string[]> {
   const held = new Map<string, { epoch: number; row: Row }>();
   for await (const { epoch, epochs, labels, times, values, histograms, startTimes } of all) {
@@ -133,7 +133,7 @@ export async function printExport(all: AsyncIterable<ExportedSeries>): Promise<s
   return printRows([...held.values()].map(({ row }) => row));
 }
 
-/** In the order of a window, each series once. */
+/** In the order of a block, each series once. */
 export function seriesOf(rows: readonly Row[]): SealSeries[] {
   const byKey = new Map<string, Row[]>();
   for (const one of rows) {

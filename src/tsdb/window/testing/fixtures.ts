@@ -1,4 +1,4 @@
-/** Sets of windows over a disk in memory, and samples as short text, for tests of sealed windows. */
+/** Sets of blocks over a disk in memory, and samples as short text, for tests of blocks. */
 import { silentLogger } from '../../../base/index.ts';
 import { Labels, type SeriesColumns } from '../../../model/index.ts';
 import { ManualClock } from '../../testing/fixtures.ts';
@@ -56,7 +56,10 @@ export function shown(columns: readonly SeriesColumns[]): string[] {
   );
 }
 
-/** Brings the windows of one set to another as two replicas do, but for those that a deletion applies to; gives the pieces. */
+/**
+ * Brings the blocks of one set to another as two replicas do, but for those that a deletion applies to; gives the
+ * pieces.
+ */
 export async function copyWindows(from: WindowSet, to: WindowSet): Promise<number> {
   let pieces = 0;
   for await (const copy of from.copies(new Set())) {
