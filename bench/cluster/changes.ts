@@ -13,7 +13,7 @@ import { BenchCluster, nodeIdOf } from './support/bench_cluster.ts';
 import { LiveLoad } from './support/live_load.ts';
 
 const nodes = Number(process.env['TORCHRING_BENCH_NODES'] ?? 3);
-const awayMs = 30_000;
+const downMs = 30_000;
 /** Between two changes: owners look half a minute back in their logs for who leaves. */
 const restMs = 35_000;
 /** Clients talk to the first. */
@@ -24,12 +24,12 @@ const victimOf = (cluster: BenchCluster): PeerProcess => cluster.nodes[victim] a
 const changes: Readonly<Record<string, (cluster: BenchCluster) => Promise<void>>> = {
   'killed for 30 s': async (cluster) => {
     await victimOf(cluster).kill();
-    await sleep(awayMs);
+    await sleep(downMs);
     await cluster.revive(victim, 'kept');
     await cluster.settled();
   },
   'frozen for 30 s': async (cluster) => {
-    await victimOf(cluster).freeze(awayMs);
+    await victimOf(cluster).freeze(downMs);
     await cluster.settled();
   },
   'disk lost': async (cluster) => {

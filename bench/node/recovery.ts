@@ -92,10 +92,10 @@ async function untilComplete(running: PeerProcess, { lastTimeMs, targets }: Reco
   for (let attempts = 0; ; attempts++) {
     const response = await fetch(`${running.url}/api/v1/query`, { method: 'POST', body: form });
     const text = await response.text();
-    const answer = JSON.parse(text) as {
+    const reply = JSON.parse(text) as {
       readonly data?: { readonly result: readonly { readonly value: readonly [number, string] }[] };
     };
-    if (Number(answer.data?.result[0]?.value[1] ?? 0) === wanted) return;
+    if (Number(reply.data?.result[0]?.value[1] ?? 0) === wanted) return;
     if (attempts === attemptsMax) throw new Error(`not ${wanted} samples of up: ${text.slice(0, 300)}`);
   }
 }

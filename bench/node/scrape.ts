@@ -114,10 +114,10 @@ async function assertMostlyUp({ url }: PeerProcess): Promise<void> {
   const query = 'sum(avg_over_time(up[30s]))';
   const response = await fetch(`${url}/api/v1/query?${new URLSearchParams({ query })}`);
   const text = await response.text();
-  const answer = JSON.parse(text) as {
+  const reply = JSON.parse(text) as {
     readonly data?: { readonly result: readonly { readonly value: readonly [number, string] }[] };
   };
-  const up = Number(answer.data?.result[0]?.value[1] ?? 0);
+  const up = Number(reply.data?.result[0]?.value[1] ?? 0);
   if (up < targetCount * upShareMin) {
     throw new Error(`${up} of ${targetCount} targets were up: ${text.slice(0, 300)}`);
   }

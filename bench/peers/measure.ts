@@ -104,9 +104,9 @@ export async function send(url: string, body: Uint8Array<ArrayBuffer>): Promise<
 async function assertServes(running: PeerProcess, { targets, lastTimeMs }: Load): Promise<void> {
   const query = new URLSearchParams({ query: 'count(last_over_time(up[1m]))', time: `${lastTimeMs / 1000}` });
   const response = await fetch(`${running.url}/api/v1/query?${query}`);
-  const answer = (await response.json()) as {
+  const reply = (await response.json()) as {
     readonly data?: { readonly result: readonly { readonly value: readonly [number, string] }[] };
   };
-  const count = Number(answer.data?.result[0]?.value[1] ?? 0);
+  const count = Number(reply.data?.result[0]?.value[1] ?? 0);
   if (count !== targets) throw new Error(`${running.url} has ${count} of ${targets} targets after a restart`);
 }

@@ -60,7 +60,7 @@ async function* feed(directory: string, { data, rounds, samples }: EngineLoad): 
   for (let k = 0; k < rounds; k++) spentMs += (await store.appendRound(set)).spentMs;
   yield { what: 'taken in by reference', value: (samples / spentMs) * 1000, unit: 'samples/s' };
   yield* memoryRows(idle, usageOf(process.pid), { series: set.seriesCount, samples });
-  await store.sealAll();
+  await store.flushAllHeads();
   await store.close();
   const cpuSeconds = usageOf(process.pid).cpuSeconds - idle.cpuSeconds;
   yield {

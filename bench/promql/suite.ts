@@ -20,7 +20,7 @@ import { type Peer, prometheus, torchringNode, victoriaMetrics } from '../peers/
 import { type PeerProcess, startProcess } from '../peers/process.ts';
 import { recordRequests } from '../peers/requests.ts';
 import { fromChild } from '../tsdb/support/child.ts';
-import { windowMs } from '../tsdb/support/store.ts';
+import { blockRangeMs } from '../tsdb/support/store.ts';
 import { intervalMs, QuerySet } from '../workload/query_set.ts';
 import type { EngineLoad, EngineOver } from './support/engine_runs.ts';
 import { askInTurn } from './support/http_runs.ts';
@@ -46,7 +46,7 @@ export default async function* suite(): AsyncGenerator<Figure> {
   const targets = Number(process.env['TORCHRING_BENCH_TARGETS'] ?? targetsDefault);
   // A little older than now.
   const newestMs = systemClock.nowMs() - 60_000;
-  const endMs = Math.floor((newestMs - behindWindowMs) / windowMs) * windowMs + behindWindowMs;
+  const endMs = Math.floor((newestMs - behindWindowMs) / blockRangeMs) * blockRangeMs + behindWindowMs;
   const load: EngineLoad = { targets, startMs: endMs - rangeMs - leadMs, rounds, endMs };
   const real = new Map<string, Timed>();
   for await (const { peer, timed } of overHttp(load)) {

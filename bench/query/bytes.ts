@@ -55,9 +55,9 @@ export default async function* bytes(): AsyncGenerator<Figure> {
   const execute = cluster.execute.bind(cluster);
   let sent = 0;
   cluster.execute = async (...request) => {
-    const answers = await execute(...request);
-    for (const answer of answers) sent += answer.length;
-    return answers;
+    const responses = await execute(...request);
+    for (const response of responses) sent += response.length;
+    return responses;
   };
   const coordinator = new Coordinator(engine, cluster, systemClock);
   const range = { startMs: startMs + 300_000, endMs, stepMs: 60_000, instant: false };

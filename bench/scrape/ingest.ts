@@ -58,10 +58,10 @@ function remoteBody(first: number, round: number): Uint8Array {
 
 async function scrapes(): Promise<Pass> {
   const bodies = Array.from({ length: 4 }, (_, round) => exposition(round));
-  const answers = (function* (): Generator<Uint8Array> {
+  const responses = (function* (): Generator<Uint8Array> {
     for (let i = 0; ; i++) yield bodies[i % bodies.length] as Uint8Array;
   })();
-  const [contentType, get] = ['text/plain', (): Uint8Array => answers.next().value as Uint8Array];
+  const [contentType, get] = ['text/plain', (): Uint8Array => responses.next().value as Uint8Array];
   const client = {
     ...clientOf([]),
     get: () => Promise.resolve({ contentType, body: get() }),

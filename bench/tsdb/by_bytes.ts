@@ -11,7 +11,7 @@ import { answer, fromChild, isChild } from './support/child.ts';
 import { atLeast, median } from './support/goal.ts';
 import { chosenSeries } from './support/size.ts';
 import { stopwatch } from './support/stopwatch.ts';
-import { BenchStore, inFolder, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockStartBefore, inFolder } from './support/store.ts';
 
 const goal = 1.5e6;
 const series = chosenSeries(20_000);
@@ -58,7 +58,7 @@ function look({ bytes, ends, table }: Names, refs: Uint32Array): void {
 }
 
 async function* measure(path: string): AsyncGenerator<Figure> {
-  const set = new DataSet({ series, startMs: windowStartBefore((warmUpRounds + rounds) * 15_000) });
+  const set = new DataSet({ series, startMs: blockStartBefore((warmUpRounds + rounds) * 15_000) });
   const store = await BenchStore.open(path);
   const names = new Map<ScrapedTarget, Names>(set.targets.map((target) => [target, namesOf(target)]));
   const appendNamed = async (scrape: Scrape, batch: ScrapeBatch): Promise<void> => {

@@ -9,7 +9,7 @@ import { DataSet } from '../workload/data_set.ts';
 import { answer, childArguments, fromChild, isChild } from './support/child.ts';
 import { atLeast, median } from './support/goal.ts';
 import { chosenSeries, countText } from './support/size.ts';
-import { BenchStore, inFolder, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockStartBefore, inFolder } from './support/store.ts';
 
 const goal = 4e6;
 const warmUpRounds = 20;
@@ -23,7 +23,7 @@ export default async function* byReference(): AsyncGenerator<Figure> {
 }
 
 async function* measure(path: string, series: number): AsyncGenerator<Figure> {
-  const set = new DataSet({ series, startMs: windowStartBefore(durationMs) });
+  const set = new DataSet({ series, startMs: blockStartBefore(durationMs) });
   const store = await BenchStore.open(path);
   const of = `${countText(series)} series, 128 shards`;
   const first = await store.appendRound(set);

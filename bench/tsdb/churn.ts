@@ -10,7 +10,7 @@ import { usageOf } from '../peers/process.ts';
 import { DataSet } from '../workload/data_set.ts';
 import { answer, fromChild, isChild, residentBytes } from './support/child.ts';
 import { chosenSeries } from './support/size.ts';
-import { BenchStore, inFolder, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockStartBefore, inFolder } from './support/store.ts';
 
 const hours = Number(process.env['TORCHRING_BENCH_HOURS'] ?? 24);
 const activeSeries = chosenSeries(100_000);
@@ -27,7 +27,7 @@ export default async function* churn(): AsyncGenerator<Figure> {
 }
 
 async function* measure(path: string): AsyncGenerator<Figure> {
-  const startMs = windowStartBefore(hours * hourMs);
+  const startMs = blockStartBefore(hours * hourMs);
   const set = new DataSet({ series: activeSeries, startMs, intervalMs, podLifeMs });
   const store = await BenchStore.open(path);
   const before = residentBytes();

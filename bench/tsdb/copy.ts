@@ -9,7 +9,7 @@ import { DataSet } from '../workload/data_set.ts';
 import { answer, childArguments, fromChild, isChild } from './support/child.ts';
 import { chosenSeries, countText } from './support/size.ts';
 import { stopwatch } from './support/stopwatch.ts';
-import { BenchStore, inFolder, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockStartBefore, inFolder } from './support/store.ts';
 
 const rounds = 480;
 const samplesPerPiece = 5_000;
@@ -39,7 +39,7 @@ async function* copied(
 }
 
 async function* measure(path: string, series: number): AsyncGenerator<Figure> {
-  const set = new DataSet({ series, startMs: windowStartBefore((rounds + 1) * 15_000) });
+  const set = new DataSet({ series, startMs: blockStartBefore((rounds + 1) * 15_000) });
   const owner = await BenchStore.open(join(path, 'owner'));
   const replica = await BenchStore.open(join(path, 'replica'));
   for (let k = 0; k < rounds; k++) await owner.appendRound(set);

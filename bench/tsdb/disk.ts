@@ -15,11 +15,11 @@ import { recordRequests } from '../peers/requests.ts';
 import { DataSet, type DataSetOptions } from '../workload/data_set.ts';
 import { answer, childArguments, isChild, resultOf } from './support/child.ts';
 import { chosenSeries } from './support/size.ts';
-import { BenchStore, inFolder, windowMs, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockRangeMs, blockStartBefore, inFolder } from './support/store.ts';
 
 const series = chosenSeries(20_000);
-const windows = 2;
-const rounds = (windows * windowMs) / 15_000;
+const blocks = 2;
+const rounds = (blocks * blockRangeMs) / 15_000;
 
 interface Written {
   readonly samples: number;
@@ -27,7 +27,7 @@ interface Written {
 
 export default async function* disk(): AsyncGenerator<Figure> {
   for (const jitterMs of [6, 0]) {
-    const startMs = windowStartBefore((windows + 1) * windowMs);
+    const startMs = blockStartBefore((blocks + 1) * blockRangeMs);
     const options = { series, startMs, jitterMs };
     const of = jitterMs === 0 ? 'exact timestamps' : `timestamps off by 0-${jitterMs} ms`;
     const peerValue = await victoriaBytes(options);
@@ -46,7 +46,7 @@ async function* write(path: string, options: DataSetOptions): AsyncGenerator<Wri
   const store = await BenchStore.open(path);
   let samples = 0;
   for (let k = 0; k < rounds; k++) samples += (await store.appendRound(set)).samples;
-  await store.sealAll();
+  await store.flushAllHeads();
   await store.close();
   yield { samples };
 }

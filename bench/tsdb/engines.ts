@@ -115,11 +115,11 @@ const printLine: Print = (figure, value, unit) => {
 /** The child's part of speed and disk. */
 async function measure(path: string, engineName: EngineName, print: Print): Promise<void> {
   const prepared = [...logWrites(writes, 0)];
-  const logBytes = prepared.flat().reduce((sum, op) => sum + (op.type === 'put' ? op.value.length : 0), 0);
+  const walBytes = prepared.flat().reduce((sum, op) => sum + (op.type === 'put' ? op.value.length : 0), 0);
   const engine = await engineNamed(engineName)(path);
   let startedMs = systemClock.monotonicMs();
   for (const operations of prepared) await engine.write(operations, false);
-  print('append, not synced', logBytes / 1e6 / (elapsedSince(startedMs) / 1000), 'MB/s');
+  print('append, not synced', walBytes / 1e6 / (elapsedSince(startedMs) / 1000), 'MB/s');
   print('longest stall of the thread by a synced write', await longestStall(engine), 'ms');
   startedMs = systemClock.monotonicMs();
   for (const operations of logWrites(syncedWrites, writes)) await engine.write(operations, true);

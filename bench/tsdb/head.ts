@@ -22,7 +22,7 @@ const shards = 128;
 const seriesPerTarget = 500;
 const intervalMs = 15_000;
 const scrapes = 480;
-const windowMs = 2 * 3_600_000;
+const blockRangeMs = 2 * 3_600_000;
 const rawScrapes = 40;
 const startMs = 1_760_000_000_000;
 
@@ -66,7 +66,7 @@ function labelsOf(series: number): Labels {
       namespace: `team-${target % 40}`,
       pod: `service-${target % 90}-${(target * 2654435761).toString(36)}-${Math.floor(metric / 50)}`,
       container: 'app',
-      image: `registry.example.org/team/service-${target % 90}:v1.${target % 7}`,
+      snapshot: `registry.example.org/team/service-${target % 90}:v1.${target % 7}`,
     });
   return Labels.fromRecord({
     ...place,
@@ -233,10 +233,10 @@ function timeSteps(steps: Iterator<unknown>): { longestMs: number; totalMs: numb
 }
 
 /** A cut of many series in one shard, half of which have nothing else. */
-function* sealingFigures(series: number): Generator<Figure> {
+function* flushFigures(series: number): Generator<Figure> {
   const head = newHead();
   const values = Float64Array.of(1, 2);
-  const floorMs = Math.floor(startMs / windowMs) * windowMs;
+  const floorMs = Math.floor(startMs / blockRangeMs) * blockRangeMs;
   for (let i = 0; i < series; i++) {
     const ref = head.ref(0, labelsOf(i));
     head.append(ref, floorMs - 1, values, 0);
@@ -245,9 +245,9 @@ function* sealingFigures(series: number): Generator<Figure> {
   const of = `${series.toLocaleString('en')} series of one shard`;
   const beganMs = systemClock.monotonicMs();
   const cut = head.cut(0, floorMs);
-  cut.windows(windowMs);
+  cut.blocks(blockRangeMs);
   yield { figure: `cut, ${of}`, value: systemClock.monotonicMs() - beganMs, unit: 'ms' };
-  const read = timeSteps(head.window(cut, floorMs - windowMs, floorMs, 0));
+  const read = timeSteps(head.block(cut, floorMs - blockRangeMs, floorMs, 0));
   yield { figure: `sort and read to seal, ${of}`, value: read.totalMs, unit: 'ms' };
   yield { figure: `  longest step, ${of}`, value: read.longestMs, unit: 'ms' };
   const dropped = timeSteps(head.drop(cut));
@@ -281,7 +281,7 @@ export default async function* head(): AsyncGenerator<Figure> {
   yield { figure: `resident per series, ${of}`, value: jittered.residentPerSeries, unit: 'bytes' };
   yield { figure: `  before collection, ${of}`, value: jittered.garbageIncluded, unit: 'bytes' };
   yield { figure: '128 empty shards', value: (await inChild(0, 0)).residentPerSeries, unit: 'bytes' };
-  yield* sealingFigures(most * 5);
+  yield* flushFigures(most * 5);
 }
 
 if (process.argv[1] === import.meta.filename) {

@@ -19,14 +19,14 @@ import {
 } from './support/child.ts';
 import { atMost } from './support/goal.ts';
 import { chosenSeries, countText } from './support/size.ts';
-import { BenchStore, inFolder, shardCount, windowMs, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockRangeMs, blockStartBefore, inFolder, shardCount } from './support/store.ts';
 
 const bytesPerSeriesMax = 1200;
 const emptyBytesMax = 10e6;
 const seriesGoal = 200_000;
 const fewAtOnce = 8;
 /** One scrape less than a window has, as jitter must not lead into the next. */
-const rounds = windowMs / 15_000 - 1;
+const rounds = blockRangeMs / 15_000 - 1;
 
 export default async function* memory(): AsyncGenerator<Figure> {
   const series = chosenSeries(seriesGoal);
@@ -49,7 +49,7 @@ function* residentFigures(before: Usage, mark: string, series: number): Generato
 }
 
 async function* measureFull(path: string, series: number, atOnceMax: number): AsyncGenerator<Figure> {
-  const set = new DataSet({ series, startMs: windowStartBefore(2 * windowMs) });
+  const set = new DataSet({ series, startMs: blockStartBefore(2 * blockRangeMs) });
   const store = await BenchStore.open(path);
   // One scrape more than is appended, so that the columns are there.
   for (const scrape of set.round()) store.batch(scrape);

@@ -10,7 +10,7 @@ import { DataSet } from '../workload/data_set.ts';
 import { answer, childArguments, isChild, resultOf } from './support/child.ts';
 import { atMost } from './support/goal.ts';
 import { chosenSeries } from './support/size.ts';
-import { BenchStore, inFolder, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockStartBefore, inFolder } from './support/store.ts';
 
 const goalMs = 1500;
 const series = chosenSeries(10_000);
@@ -51,7 +51,7 @@ async function write(path: string, end: string): Promise<number> {
 }
 
 async function* writeAll(path: string, end: string): AsyncGenerator<number> {
-  const set = new DataSet({ series, startMs: windowStartBefore(rounds * 15_000) });
+  const set = new DataSet({ series, startMs: blockStartBefore(rounds * 15_000) });
   const store = await BenchStore.open(path);
   let samples = 0;
   for (let k = 0; k < rounds; k++) samples += (await store.appendRound(set)).samples;

@@ -10,7 +10,7 @@ import { DataSet } from '../workload/data_set.ts';
 import { answer, childArguments, fromChild, isChild } from './support/child.ts';
 import { chosenSeries, countText } from './support/size.ts';
 import { type Spent, stopwatch } from './support/stopwatch.ts';
-import { BenchStore, inFolder, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockStartBefore, inFolder } from './support/store.ts';
 
 const warmUpRounds = 20;
 const rounds = 288;
@@ -64,7 +64,7 @@ class Follower {
 }
 
 async function* measure(path: string, series: number): AsyncGenerator<Figure> {
-  const set = new DataSet({ series, startMs: windowStartBefore(durationMs) });
+  const set = new DataSet({ series, startMs: blockStartBefore(durationMs) });
   const owner = await BenchStore.open(join(path, 'owner'));
   const follower = new Follower(owner, await BenchStore.open(join(path, 'replica')));
   const threadMs = { alone: 0, followed: 0, replica: 0 };

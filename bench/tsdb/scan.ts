@@ -10,10 +10,10 @@ import { answer, fromChild, isChild } from './support/child.ts';
 import { atLeast, atMost } from './support/goal.ts';
 import { chosenSeries, countText } from './support/size.ts';
 import { type Spent, stopwatch } from './support/stopwatch.ts';
-import { BenchStore, inFolder, windowMs, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockRangeMs, blockStartBefore, inFolder } from './support/store.ts';
 
 const series = chosenSeries(10_000);
-const windows = 3;
+const blocks = 3;
 const runs = 7;
 const selectMaxMs = 60;
 const scanGoal = 100e6;
@@ -48,30 +48,30 @@ async function best(run: () => Promise<Read>): Promise<Read> {
 }
 
 async function* measure(path: string): AsyncGenerator<Figure> {
-  const startMs = windowStartBefore((windows + 1) * windowMs);
+  const startMs = blockStartBefore((blocks + 1) * blockRangeMs);
   const set = new DataSet({ series, startMs });
   let store = await BenchStore.open(path, 1);
-  for (let k = 0; k < (windows * windowMs) / set.intervalMs; k++) await store.appendRound(set);
-  await store.sealAll();
+  for (let k = 0; k < (blocks * blockRangeMs) / set.intervalMs; k++) await store.appendRound(set);
+  await store.flushAllHeads();
   await store.close();
   store = await BenchStore.open(path, 1);
   const all = [Matcher.create(MatchType.NotEqual, '__name__', '')];
-  const cold = await read(store, all, startMs, startMs + windowMs - 1);
+  const cold = await read(store, all, startMs, startMs + blockRangeMs - 1);
   yield { figure: `${countText(series)} series x 2 h, first time`, value: cold.spentMs, unit: 'ms' };
-  const two = await best(() => read(store, all, startMs, startMs + windowMs - 1));
+  const two = await best(() => read(store, all, startMs, startMs + blockRangeMs - 1));
   yield atMost(selectMaxMs, {
     figure: `${countText(series)} series x 2 h, warm`,
     value: two.spentMs,
     unit: 'ms',
   });
-  const six = await best(() => read(store, all, startMs, startMs + windows * windowMs - 1));
+  const six = await best(() => read(store, all, startMs, startMs + blocks * blockRangeMs - 1));
   const rate = (six.samples / six.spentMs) * 1000;
   const perCpu = (six.samples / six.threadMs) * 1000;
   yield { figure: 'samples of the scan', value: six.samples, unit: 'samples' };
   yield atLeast(scanGoal, { figure: 'scan, warm', value: rate, unit: 'samples/s' });
   yield atLeast(scanGoal, { figure: "scan, by this thread's CPU", value: perCpu, unit: 'samples/s' });
   const one = [Matcher.create(MatchType.Equal, '__name__', 'node_cpu_seconds_total')];
-  const metric = await best(() => read(store, one, startMs, startMs + windowMs - 1));
+  const metric = await best(() => read(store, one, startMs, startMs + blockRangeMs - 1));
   yield { figure: 'one metric x 2 h, warm', value: metric.spentMs, unit: 'ms' };
   await store.close();
 }

@@ -12,12 +12,12 @@ import { answer, childArguments, fromChild, isChild } from './support/child.ts';
 import { atMost } from './support/goal.ts';
 import { chosenSeries, countText } from './support/size.ts';
 import { stopwatch } from './support/stopwatch.ts';
-import { BenchStore, inFolder, shardCount, windowMs, windowStartBefore } from './support/store.ts';
+import { BenchStore, blockRangeMs, blockStartBefore, inFolder, shardCount } from './support/store.ts';
 
 const sliceMaxMs = 20;
 const seriesGoal = 200_000;
 const intervalMs = 240_000;
-const windows = 2;
+const blocks = 2;
 const exportedAtOnce = 10_000;
 
 export default async function* slices(): AsyncGenerator<Figure> {
@@ -77,16 +77,16 @@ class Watch {
 }
 
 async function* measure(path: string, series: number, shards: number): AsyncGenerator<Figure> {
-  const set = new DataSet({ series, startMs: windowStartBefore((windows + 1) * windowMs), intervalMs });
+  const set = new DataSet({ series, startMs: blockStartBefore((blocks + 1) * blockRangeMs), intervalMs });
   const store = await BenchStore.open(path, shards);
   const watch = new Watch();
   const of = `${countText(series)} series in ${shards} shards`;
-  const sealAll = async (): Promise<void> => {
-    for (const shard of store.shards) await shard.sealNow();
+  const flushAllHeads = async (): Promise<void> => {
+    for (const shard of store.shards) await shard.flushHead();
   };
-  for (let window = 1; window <= windows; window++) {
-    for (let k = 0; k < windowMs / intervalMs; k++) await store.appendRound(set);
-    yield* watch.measure(`sealing window ${window}, ${of}`, sealAll);
+  for (let block = 1; block <= blocks; block++) {
+    for (let k = 0; k < blockRangeMs / intervalMs; k++) await store.appendRound(set);
+    yield* watch.measure(`sealing window ${block}, ${of}`, flushAllHeads);
   }
   yield* watch.measure(`maintenance, ${of}`, () => store.directory.maintain());
   yield* watch.measure(`export, ${of}`, async () => {

@@ -12,6 +12,6 @@ export { RuleSources } from './rules/rule_sources.ts';
 export { ScrapeManager } from './scrape/scrape_manager.ts';
 export type { ReportFilter, ReportKind, WorkerMessage } from './worker/messages.ts';
 export { controlName, workerName } from './worker/names.ts';
-export { RemoteDoor } from './worker/remote_door.ts';
+export { RemoteHandler } from './worker/remote_handler.ts';
 export { RemoteStorage } from './worker/remote_storage.ts';
 export { workerProps } from './worker/worker_actor.ts';

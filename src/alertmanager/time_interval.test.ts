@@ -9,7 +9,7 @@ test('a zone keeps its formatter, and only so many zones do', () => {
   assert.notEqual(zoneFormatter('Europe/Berlin'), first);
 });
 
-test('minutes are in the zone\'s local time', () => {
+test("minutes are in the zone's local time", () => {
   const noon = {
     times: [{ startMinute: 12 * 60, endMinute: 12 * 60 + 1 }],
     weekdays: undefined,

@@ -6,7 +6,7 @@ import type { Problem } from '../base/index.ts';
 import type { RemoteBackend } from './remote_backend.ts';
 
 /** The JSON text of a result, made by a worker. `warnings` name the data that it lacks. */
-export interface Answer {
+export interface Reply {
   /** UTF-8 JSON of the API's `data` field. */
   readonly data: Uint8Array;
   readonly warnings: readonly string[];
@@ -200,38 +200,38 @@ export interface ClusterView {
 
 export interface PrometheusBackend {
   /** Rejects with an error whose `errorType` is one of Prometheus' error kinds. */
-  query(expr: string, timeMs: number, options: QueryOptions, signal: AbortSignal): Promise<Answer>;
+  query(expr: string, timeMs: number, options: QueryOptions, signal: AbortSignal): Promise<Reply>;
   queryRange(
     expr: string,
     range: { readonly startMs: number; readonly endMs: number; readonly stepMs: number },
     options: QueryOptions,
     signal: AbortSignal,
-  ): Promise<Answer>;
-  series(request: SelectorsRequest, signal: AbortSignal): Promise<Answer>;
-  labelNames(request: SelectorsRequest, signal: AbortSignal): Promise<Answer>;
-  labelValues(name: string, request: SelectorsRequest, signal: AbortSignal): Promise<Answer>;
+  ): Promise<Reply>;
+  series(request: SelectorsRequest, signal: AbortSignal): Promise<Reply>;
+  labelNames(request: SelectorsRequest, signal: AbortSignal): Promise<Reply>;
+  labelValues(name: string, request: SelectorsRequest, signal: AbortSignal): Promise<Reply>;
   /** Exemplars of all selectors in an expression; without `data` when it has no selector. */
-  exemplars(expr: string, request: Omit<SelectorsRequest, 'selectors'>, signal: AbortSignal): Promise<Answer>;
+  exemplars(expr: string, request: Omit<SelectorsRequest, 'selectors'>, signal: AbortSignal): Promise<Reply>;
   /** An expression laid out over lines, as a JSON string. */
-  formatQuery(expr: string, signal: AbortSignal): Promise<Answer>;
+  formatQuery(expr: string, signal: AbortSignal): Promise<Reply>;
   /** An expression's syntax tree. */
-  parseQuery(expr: string, signal: AbortSignal): Promise<Answer>;
+  parseQuery(expr: string, signal: AbortSignal): Promise<Reply>;
   /** The `data` of /api/v1/targets over all nodes. */
-  targets(filter: TargetsFilter, signal: AbortSignal): Promise<Answer>;
+  targets(filter: TargetsFilter, signal: AbortSignal): Promise<Reply>;
   scrapePools(): readonly string[];
   /** The `data` of /api/v1/metadata: metric → [{type, help, unit}]. */
-  metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Answer>;
+  metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Reply>;
   /** The `data` of /api/v1/targets/metadata. */
-  targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Answer>;
+  targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Reply>;
   /** The `data` of /api/v1/status/tsdb, with at most `limit` entries per list. */
-  tsdbStatus(limit: number, signal: AbortSignal): Promise<Answer>;
+  tsdbStatus(limit: number, signal: AbortSignal): Promise<Reply>;
   /** How many shard workers have replayed their WAL. */
   walReplay(): { readonly min: number; readonly max: number; readonly current: number };
   features(): Readonly<Record<string, Readonly<Record<string, boolean>>>>;
   readonly notifications: LiveNotifications;
   readonly admin: AdminBackend;
-  rules(filter: RulesFilter, signal: AbortSignal): Promise<Answer>;
-  alerts(signal: AbortSignal): Promise<Answer>;
+  rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply>;
+  alerts(signal: AbortSignal): Promise<Reply>;
   /** The text of the running configuration. */
   configText(): string;
   flags(): Readonly<Record<string, string>>;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { encodingFor } from './compression.ts';
-import { answerOf, prometheusServer } from './testing/fake_backend.ts';
+import { prometheusServer, responseOf } from './testing/fake_backend.ts';
 
 test('the first supported encoding that the client lists is used', () => {
   assert.equal(encodingFor('br, gzip;q=0.5, zstd'), 'gzip');
@@ -22,7 +22,7 @@ for (const [what, size, isCompressed] of [
     const server = await prometheusServer();
     context.after(() => server.app.close());
     const data = JSON.stringify('ab'.repeat(size / 2));
-    server.script.answer = async () => answerOf(data, { warnings: ['careful'] });
+    server.script.answer = async () => responseOf(data, { warnings: ['careful'] });
     const url = '/api/v1/query?query=1';
     const headers = { 'accept-encoding': 'gzip' };
     const answer = await server.app.inject({ url, headers });

@@ -4,7 +4,6 @@ export type {
   AdminBackend,
   AlertmanagerBackend,
   AlertsQuery,
-  Answer,
   ClusterAction,
   ClusterMemberView,
   ClusterView,
@@ -19,6 +18,7 @@ export type {
   PrometheusBackend,
   QueryOptions,
   ReloadResult,
+  Reply,
   RulesFilter,
   SelectorsRequest,
   TargetMetadataFilter,
@@ -30,11 +30,11 @@ export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts
 export { type PushgatewayApiOptions, pushgatewayApi } from './pushgateway/plugin.ts';
 export { plainError } from './refusals.ts';
 export type {
-  FederateAnswer,
+  FederateResponse,
   OtlpBody,
-  ReadAnswer,
+  ReadResponse,
   RemoteBackend,
-  WriteAnswer,
   WriteProtocol,
+  WriteResponse,
 } from './remote_backend.ts';
 export { httpServerOptions } from './server_options.ts';

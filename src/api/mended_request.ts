@@ -30,7 +30,7 @@ export function mendedRequest({ code, rawPacket }: ParserError): Buffer | undefi
 }
 
 /** Passes `request` to the server and sends its response to `socket`. */
-export function answerInstead(server: Server, socket: Duplex, request: Buffer): void {
+export function respondInstead(server: Server, socket: Duplex, request: Buffer): void {
   const connection = new Duplex({
     read: () => undefined,
     write: (chunk, encoding, done) => void socket.write(chunk, encoding, done),

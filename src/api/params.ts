@@ -5,7 +5,7 @@
 import type { FastifyRequest } from 'fastify';
 import { errorText } from '../base/index.ts';
 import { parseSecondsOrDuration, parseTimestamp, quoteGo } from '../model/index.ts';
-import type { Answer } from './backend.ts';
+import type { Reply } from './backend.ts';
 import { ApiError, errorTypeOf } from './errors.ts';
 import { type Form, parseForm } from './form.ts';
 
@@ -100,9 +100,9 @@ export function badParam(name: string, reason: string): ApiError {
 }
 
 /** The backend's errors do not know which parameter held the text that it could not read. */
-export async function blaming(parameter: string, answer: Promise<Answer>): Promise<Answer> {
+export async function blaming(parameter: string, response: Promise<Reply>): Promise<Reply> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (errorTypeOf(error) === 'bad_data') throw badParam(parameter, errorText(error));
     throw error;

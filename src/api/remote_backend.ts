@@ -1,6 +1,6 @@
 /** What remote write, OTLP, remote read and federation need from a node. */
 
-export interface WriteAnswer {
+export interface WriteResponse {
   /** 204: all stored. 400: some samples refused permanently. 503: retry later. */
   readonly status: 204 | 400 | 503;
   readonly message?: string;
@@ -18,23 +18,23 @@ export interface OtlpBody {
   readonly isJson: boolean;
 }
 
-export type ReadAnswer =
+export type ReadResponse =
   /** A snappy block. */
   | { readonly type: 'samples'; readonly body: Uint8Array }
   /** Frames, several per piece. They are produced on demand, and no more once the consumer is gone. */
   | { readonly type: 'chunks'; readonly pieces: AsyncIterable<Uint8Array> }
   | { readonly type: 'refused'; readonly status: 400 | 500 | 503; readonly message: string };
 
-export type FederateAnswer =
+export type FederateResponse =
   | { readonly status: 200; readonly body: Uint8Array; readonly contentType: string }
   | { readonly status: 400 | 500 | 503; readonly message: string };
 
 export interface RemoteBackend {
   /** The snappy-compressed body as received. */
-  write(body: Uint8Array, protocol: WriteProtocol, signal: AbortSignal): Promise<WriteAnswer>;
-  otlp(body: OtlpBody, signal: AbortSignal): Promise<WriteAnswer>;
+  write(body: Uint8Array, protocol: WriteProtocol, signal: AbortSignal): Promise<WriteResponse>;
+  otlp(body: OtlpBody, signal: AbortSignal): Promise<WriteResponse>;
   /** The snappy-compressed body as received. */
-  read(body: Uint8Array, signal: AbortSignal): Promise<ReadAnswer>;
+  read(body: Uint8Array, signal: AbortSignal): Promise<ReadResponse>;
   /** `accept`: the header. */
-  federate(selectors: readonly string[], accept: string): Promise<FederateAnswer>;
+  federate(selectors: readonly string[], accept: string): Promise<FederateResponse>;
 }

@@ -1,6 +1,6 @@
 /** Prometheus' response envelope, put around bytes that a worker made without parsing them. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Answer } from './backend.ts';
+import type { Reply } from './backend.ts';
 import { sendParts } from './compression.ts';
 import { errorBody, statusOfError } from './errors.ts';
 import { goJson } from './go_json.ts';
@@ -9,7 +9,7 @@ const encoder = new TextEncoder();
 const head = encoder.encode('{"status":"success","data":');
 
 /** `{"status":"success","data":...}` with warnings and infos where there are any. */
-export async function sendAnswer(reply: FastifyReply, { data, warnings, infos }: Answer): Promise<void> {
+export async function sendResponse(reply: FastifyReply, { data, warnings, infos }: Reply): Promise<void> {
   // Prometheus omits the envelope when there is no data.
   if (data.length === 0) {
     await reply.code(204).send();

@@ -5,7 +5,7 @@
 import type { RequestListener, Server } from 'node:http';
 import { Socket } from 'node:net';
 import type { FastifyServerOptions } from 'fastify';
-import { answerInstead, mendedRequest } from './mended_request.ts';
+import { mendedRequest, respondInstead } from './mended_request.ts';
 
 /** Bytes of request line and headers together; Go's default, and what queries sent by GET need. */
 const headerBytesMax = 1024 * 1024;
@@ -50,7 +50,7 @@ export function httpServerOptions(makeServer: MakeServer = plainServer): Fastify
       // The connection of a request that was already rewritten is not a Socket.
       const isPlain = socket instanceof Socket && !('encrypted' in socket);
       const mended = isPlain ? mendedRequest(error) : undefined;
-      if (mended !== undefined && server !== undefined) return answerInstead(server, socket, mended);
+      if (mended !== undefined && server !== undefined) return respondInstead(server, socket, mended);
       const status = clientErrors[error.code] ?? '400 Bad Request';
       socket.end(
         `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${status}`,

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { RecentSummary } from './recent_summary.ts';
 
-test('the summary has the format of a client library\'s, with quantiles over the latest observations', async () => {
+test("the summary has the format of a client library's, with quantiles over the latest observations", async () => {
   const name = 'interval_length_seconds';
   const registry = new Registry();
   const lengths = new RecentSummary(registry, {

@@ -7,7 +7,7 @@ import { hashSync } from 'bcryptjs';
 import type { FastifyInstance } from 'fastify';
 import { silentLogger } from '../base/index.ts';
 import { listen, WebSettings } from '../web/index.ts';
-import { ApiClient, type AskedNode } from './api_client.ts';
+import { ApiClient, type QueriedNode } from './api_client.ts';
 
 const certificates = join(import.meta.dirname, '../web/testing/tls');
 
@@ -34,7 +34,7 @@ async function serve(context: TestContext) {
   return { address: listener.address, file };
 }
 
-async function ask(node: AskedNode): Promise<unknown> {
+async function ask(node: QueriedNode): Promise<unknown> {
   const client = await ApiClient.open(node);
   try {
     const { status, json } = await client.ask('GET', 'x', 5_000);

@@ -12,7 +12,7 @@ import {
 } from '../http/index.ts';
 
 /** The node that a command calls. */
-export interface AskedNode {
+export interface QueriedNode {
   /** The base URL of its Prometheus API. Credentials in it apply if the file has none. */
   readonly url: string;
   /** The HTTP section of Prometheus' configuration in a file of its own, as promtool takes it. */
@@ -29,7 +29,7 @@ export interface NodeRequest {
   readonly signal?: AbortSignal;
 }
 
-export interface NodeAnswer {
+export interface NodeResponse {
   readonly status: number;
   /** Undefined when the body is no JSON. */
   readonly json: unknown;
@@ -39,7 +39,7 @@ export interface NodeAnswer {
 
 const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
 /** A table of 65,536 shards is some 20 MB. */
-const answerBytesMax = 256 * 1024 * 1024;
+const responseBytesMax = 256 * 1024 * 1024;
 const lineLengthMax = 200;
 
 export class ApiClient {
@@ -54,14 +54,19 @@ export class ApiClient {
   }
 
   /** Rejects if the file, or one that it names, is invalid. The caller closes the client. */
-  static async open({ url, httpConfigFile = '' }: AskedNode): Promise<ApiClient> {
+  static async open({ url, httpConfigFile = '' }: QueriedNode): Promise<ApiClient> {
     const config = httpConfigFile === '' ? httpClient().initial() : read(httpConfigFile);
     const withScheme = /^[^/]+:\d+(\/|$)/.test(url) ? `http://${url}` : url;
     return new ApiClient(withScheme.replace(/\/$/, ''), config, await openDispatcher(config, connections));
   }
 
   /** `form` is the body. Rejects with a message for the user if no response arrives in time. */
-  ask(method: 'GET' | 'POST', path: string, deadlineMs: number, form?: URLSearchParams): Promise<NodeAnswer> {
+  ask(
+    method: 'GET' | 'POST',
+    path: string,
+    deadlineMs: number,
+    form?: URLSearchParams,
+  ): Promise<NodeResponse> {
     const content = { headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: String(form) };
     return this.request({
       method,
@@ -72,7 +77,7 @@ export class ApiClient {
   }
 
   /** Like `ask`, for any path and body. */
-  async request(request: NodeRequest): Promise<NodeAnswer> {
+  async request(request: NodeRequest): Promise<NodeResponse> {
     const { status, body } = await this.exchange(request);
     const text = body.toString('utf8');
     return { status, json: parsed(text), line: text.split('\n', 1)[0]?.slice(0, lineLengthMax) ?? '' };
@@ -81,7 +86,7 @@ export class ApiClient {
   /** Like `request`, for a response of any type. */
   async exchange(asked: NodeRequest): Promise<{ status: number; body: Buffer }> {
     const { path, deadlineMs, signal, headers = {}, ...rest } = asked;
-    const body = new BodyBeginning(answerBytesMax);
+    const body = new BodyBeginning(responseBytesMax);
     const timeout = AbortSignal.timeout(deadlineMs);
     const request = {
       ...rest,

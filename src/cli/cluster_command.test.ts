@@ -114,15 +114,15 @@ interface Outcome {
 /** Runs a command against a node that gives these answers, the last one again and again; a number is a bare status. */
 async function run(
   context: TestContext,
-  answers: readonly unknown[],
+  responses: readonly unknown[],
   asked: (url: string) => ClusterArguments = (url) => ({ action: 'status', json: false, url }),
 ): Promise<Outcome> {
   const requests: string[] = [];
   const server = createServer(({ method, url }, response) => {
     requests.push(`${method} ${url}`);
-    const answer = answers[Math.min(requests.length, answers.length) - 1];
-    if (typeof answer === 'number') response.writeHead(answer).end();
-    else response.end(JSON.stringify(answer));
+    const result = responses[Math.min(requests.length, responses.length) - 1];
+    if (typeof result === 'number') response.writeHead(result).end();
+    else response.end(JSON.stringify(result));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   context.after(() => server.close());
@@ -166,8 +166,8 @@ test('a node is drained, and waited for', async (context) => {
       }),
     }),
   });
-  const answers = [204, draining(2), draining(1), draining(0, 'drained')];
-  const drained = await run(context, answers, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }));
+  const responses = [204, draining(2), draining(1), draining(0, 'drained')];
+  const drained = await run(context, responses, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }));
   assert.deepEqual([drained.code, drained.error], [0, '']);
   assert.deepEqual(drained.requests.slice(0, 2), ['POST /api/v1/cluster/drain?id=b', 'GET /api/v1/cluster']);
   assert.deepEqual(drained.out.split('\n').slice(1), [
@@ -188,17 +188,17 @@ test('a node that is starting, is not Torchring or is down gives exit code 1 and
   assert.deepEqual([starting.code, starting.out], [1, '']);
   assert.equal(starting.error, 'torchring: this node is starting\n');
   assert.match((await run(context, [[]])).error, /is this a Torchring node/);
-  const askAt = (url: string) => run(context, [], () => ({ action: 'status', json: false, url }));
-  const away = await askAt('http://127.0.0.1:2');
+  const requestAt = (url: string) => run(context, [], () => ({ action: 'status', json: false, url }));
+  const away = await requestAt('http://127.0.0.1:2');
   assert.match(away.error, /^torchring: no response from http:\/\/127.0.0.1:2: .*connection refused/);
-  assert.match((await askAt('nonsense')).error, /no response from nonsense: .*scheme/);
+  assert.match((await requestAt('nonsense')).error, /no response from nonsense: .*scheme/);
 });
 
 test('a drain that leaves two voters says that a crash would cost the quorum', async (context) => {
   const drain = async (...remaining: string[]): Promise<string> => {
     const members = [member('b', { status: 'drained' }), ...remaining.map((id) => member(id))];
-    const answers = [204, { data: view({ members }) }];
-    return (await run(context, answers, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }))).out;
+    const responses = [204, { data: view({ members }) }];
+    return (await run(context, responses, (url) => ({ action: 'drain', nodeId: 'b', wait: true, url }))).out;
   };
   assert.match(await drain('a', 'c'), /lose their quorum if either crashes/);
   assert.doesNotMatch(await drain('a', 'c', 'd'), /quorum/);

@@ -2,10 +2,10 @@
 import type { ClusterAction, ClusterView } from '../api/index.ts';
 import { delay, errorText, systemClock } from '../base/index.ts';
 import { statusText as httpStatusText } from '../http/index.ts';
-import { ApiClient, type AskedNode, type NodeAnswer } from './api_client.ts';
+import { ApiClient, type NodeResponse, type QueriedNode } from './api_client.ts';
 import { clusterProblems, count, membersText, shardsText, statusText, timeLeft } from './cluster_report.ts';
 
-export type ClusterArguments = AskedNode &
+export type ClusterArguments = QueriedNode &
   (
     | {
         readonly action: 'status' | 'members' | 'shards';
@@ -36,7 +36,7 @@ export async function runCluster(asked: ClusterArguments, output: ClusterOutput)
   let client: ApiClient | undefined;
   try {
     client = await ApiClient.open(asked);
-    if ('json' in asked) return show(asked.action, asked.json, await askCluster(client), output);
+    if ('json' in asked) return show(asked.action, asked.json, await queryCluster(client), output);
     await change(client, asked.action, asked.nodeId);
     output.out(`${outcomes[asked.action](asked.nodeId)}\n`);
     if (asked.wait) await waitUntilDrained(client, asked.nodeId, output);
@@ -80,7 +80,7 @@ const twoVotersNote =
 /** Prints every change. Rejects if the drain is cancelled. */
 async function waitUntilDrained(client: ApiClient, nodeId: string, output: ClusterOutput): Promise<void> {
   for (let told = ''; ; await delay(systemClock, lookMs)) {
-    const { members, shards, movements } = await askCluster(client);
+    const { members, shards, movements } = await queryCluster(client);
     const member = members.find(({ id }) => id === nodeId);
     if (member?.status === 'drained') {
       if (members.filter(({ status }) => status === 'active').length === 2) output.out(twoVotersNote);
@@ -104,21 +104,21 @@ const named = ({ replicas, inSync, holders }: ClusterView['shards'][number]): re
   ...holders,
 ];
 
-async function askCluster(client: ApiClient): Promise<ClusterView> {
-  const answer = await client.ask('GET', 'cluster', deadlineMs);
-  const { data } = (answer.json ?? {}) as { data?: ClusterView };
+async function queryCluster(client: ApiClient): Promise<ClusterView> {
+  const response = await client.ask('GET', 'cluster', deadlineMs);
+  const { data } = (response.json ?? {}) as { data?: ClusterView };
   if (data?.members !== undefined) return data;
-  throw refusal(answer);
+  throw refusal(response);
 }
 
 async function change(client: ApiClient, action: ClusterAction, nodeId: string): Promise<void> {
   const path = `cluster/${action}?${new URLSearchParams({ id: nodeId })}`;
-  const answer = await client.ask('POST', path, deadlineMs);
-  if (answer.status < 200 || answer.status > 299) throw refusal(answer);
+  const response = await client.ask('POST', path, deadlineMs);
+  if (response.status < 200 || response.status > 299) throw refusal(response);
 }
 
 /** Uses the node's error message if there is one. */
-export function refusal({ status, json, line }: NodeAnswer): Error {
+export function refusal({ status, json, line }: NodeResponse): Error {
   const { error } = (json ?? {}) as { error?: string };
   if (status === 401) return new Error('authentication failed: see --http.config.file');
   return new Error(

@@ -6,13 +6,13 @@ import { parseDuration, parseTimestamp } from '../model/index.ts';
 import { parseSelector } from '../promql/language.ts';
 import type { TransferClient } from '../transfer/index.ts';
 import type { Cli } from './command.ts';
-import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from './options.ts';
+import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from './options.ts';
 import { openTransfer } from './transfer_client.ts';
 
 /** 3000-01-01. A later time is almost certainly in milliseconds. */
 const timeMaxMs = 32_503_680_000_000;
 
-export interface SelectionValues extends AskedNodeValues {
+export interface SelectionValues extends QueriedNodeValues {
   readonly match?: readonly string[];
   readonly start?: number;
   readonly end?: number;
@@ -49,14 +49,14 @@ export function selectionOf({ match = [], start = -Infinity, end = Infinity }: S
 
 /** Sets the exit code to 1 if `work` rejects or resolves with false. */
 export async function withCluster(
-  values: AskedNodeValues,
+  values: QueriedNodeValues,
   cli: Cli,
   work: (client: TransferClient, progress: Progress) => Promise<boolean>,
 ): Promise<void> {
   const progress = new Progress(cli.error, systemClock, process.stderr.isTTY === true);
   let client: TransferClient | undefined;
   try {
-    client = await openTransfer(askedNode(values), (reason) => progress.say(`Retrying: ${reason}`));
+    client = await openTransfer(queriedNode(values), (reason) => progress.say(`Retrying: ${reason}`));
     if (!(await work(client, progress))) cli.setExitCode(1);
   } catch (error) {
     progress.say(`torchring: ${errorText(error)}`);

@@ -1,6 +1,6 @@
 /** Options and argument parsers for use by any command. */
 import { InvalidArgumentError } from 'commander';
-import type { AskedNode } from './api_client.ts';
+import type { QueriedNode } from './api_client.ts';
 
 export const basePortDefault = 9090;
 
@@ -16,12 +16,12 @@ export const httpConfigOption = [
   'HTTP client configuration file (credentials and TLS), as for promtool.',
 ] as const;
 
-export interface AskedNodeValues {
+export interface QueriedNodeValues {
   readonly url: string;
   readonly 'http.config.file'?: string;
 }
 
-export function askedNode({ url, 'http.config.file': httpConfigFile }: AskedNodeValues): AskedNode {
+export function queriedNode({ url, 'http.config.file': httpConfigFile }: QueriedNodeValues): QueriedNode {
   return { url, httpConfigFile };
 }
 

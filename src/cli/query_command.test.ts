@@ -6,13 +6,13 @@ import { type TestContext, test } from 'node:test';
 import { runCli } from './cli.ts';
 
 /** A server that records requests and gives one response; `run` is the command line. */
-async function serve(context: TestContext, answer: object) {
+async function serve(context: TestContext, result: object) {
   const asked: string[] = [];
   const server = createServer(async (request, response) => {
     let body = '';
     for await (const chunk of request) body += String(chunk);
     asked.push(`${request.url} ${body}`);
-    response.end(JSON.stringify(answer));
+    response.end(JSON.stringify(result));
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   context.after(() => server.close());

@@ -1,8 +1,8 @@
 /** `torchring query explain`: has a running node answer a query and shows what its operators did, and where. */
 import { errorText } from '../base/index.ts';
-import { ApiClient, type AskedNode } from './api_client.ts';
+import { ApiClient, type QueriedNode } from './api_client.ts';
 
-export interface ExplainArguments extends AskedNode {
+export interface ExplainArguments extends QueriedNode {
   readonly expr: string;
   /** As the API takes them. With a start it is a range query, which needs an end and a step. */
   readonly start: string | undefined;
@@ -18,7 +18,7 @@ export interface QueryOutput {
 
 const deadlineMs = 300_000;
 
-interface ApiAnswer {
+interface ApiResponse {
   readonly status?: string;
   readonly error?: string;
   readonly data?: { readonly explain?: string };
@@ -38,7 +38,7 @@ export async function explainQuery(asked: ExplainArguments, output: QueryOutput)
   try {
     client = await ApiClient.open(asked);
     const { json } = await client.ask('POST', path, deadlineMs, form);
-    return show((json ?? {}) as ApiAnswer, output);
+    return show((json ?? {}) as ApiResponse, output);
   } catch (error) {
     output.error(`${errorText(error)}\n`);
     return 1;
@@ -47,7 +47,7 @@ export async function explainQuery(asked: ExplainArguments, output: QueryOutput)
   }
 }
 
-function show({ status, error, data, warnings = [], infos = [] }: ApiAnswer, output: QueryOutput): number {
+function show({ status, error, data, warnings = [], infos = [] }: ApiResponse, output: QueryOutput): number {
   if (status !== 'success') {
     output.error(`${error ?? 'the response is not from a Prometheus API'}\n`);
     return 1;

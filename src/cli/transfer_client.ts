@@ -1,14 +1,14 @@
 /** Connects the commands that move samples in bulk to a cluster. */
 import { systemClock } from '../base/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../transfer/index.ts';
-import { ApiClient, type AskedNode } from './api_client.ts';
+import { ApiClient, type QueriedNode } from './api_client.ts';
 
 /**
  * `node.url` may list several nodes, separated by commas; the next is used when one fails. `onRetry` hears why requests
  * are being repeated. Rejects with a message for the user. The client is to be closed.
  */
 export async function openTransfer(
-  node: AskedNode,
+  node: QueriedNode,
   onRetry?: (reason: string) => void,
 ): Promise<TransferClient> {
   const connect = async (url: string): Promise<NodeConnection> => {

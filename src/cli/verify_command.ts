@@ -1,7 +1,7 @@
 /** `torchring cluster verify`: scrubs all nodes at full speed and shows the progress. */
 import type { NodeVerification } from '../api/index.ts';
 import { delay, errorText, systemClock } from '../base/index.ts';
-import { ApiClient, type AskedNode } from './api_client.ts';
+import { ApiClient, type QueriedNode } from './api_client.ts';
 import { type ClusterOutput, refusal } from './cluster_command.ts';
 import { count } from './cluster_report.ts';
 
@@ -13,7 +13,7 @@ const stalledMs = 15 * 60_000;
 
 /** Resolves with the exit code: 3 when damage was found or some data could not be verified. */
 export async function runVerify(
-  asked: AskedNode & { readonly json: boolean },
+  asked: QueriedNode & { readonly json: boolean },
   output: ClusterOutput,
 ): Promise<number> {
   let client: ApiClient | undefined;
@@ -53,9 +53,9 @@ async function follow(client: ApiClient, output: ClusterOutput): Promise<readonl
 }
 
 async function request(client: ApiClient, method: 'GET' | 'POST'): Promise<readonly NodeVerification[]> {
-  const answer = await client.ask(method, 'cluster/verify', requestDeadlineMs);
-  const { data } = (answer.json ?? {}) as { data?: { nodes?: readonly NodeVerification[] } };
-  if (data?.nodes === undefined) throw refusal(answer);
+  const response = await client.ask(method, 'cluster/verify', requestDeadlineMs);
+  const { data } = (response.json ?? {}) as { data?: { nodes?: readonly NodeVerification[] } };
+  if (data?.nodes === undefined) throw refusal(response);
   if (data.nodes.length === 0) throw new Error('the node does not know the members of its cluster yet');
   return data.nodes;
 }

@@ -145,7 +145,7 @@ test('with two replicas, any node can remove a replica from the in-sync set and 
   await Promise.all([stop(a), stop(b)]);
 });
 
-test('three nodes form one Raft group and call each other; a dead node\'s shards move in time, and it rejoins', async () => {
+test("three nodes form one Raft group and call each other; a dead node's shards move in time, and it rejoins", async () => {
   const a = await start({ nodeId: 'a', expect: 3 });
   const seed = { expect: 3, join: [a.advertiseAddress] };
   const b = await start({ nodeId: 'b', ...seed });
@@ -221,8 +221,8 @@ async function callsPass(a: ClusterNode, b: ClusterNode): Promise<void> {
       for (let i = 0; i < 1_000; i++) yield create(ExecuteChunkSchema, { payload: request.payload });
     },
   });
-  const answer = await a.client('b').deliver(create(EnvelopeSchema, { kind: 'hello' }), options);
-  assert.equal(new TextDecoder().decode(answer.payload), 'a hello');
+  const response = await a.client('b').deliver(create(EnvelopeSchema, { kind: 'hello' }), options);
+  assert.equal(new TextDecoder().decode(response.payload), 'a hello');
   const store = async (shard: number, deadlineMs = 60_000): Promise<number | undefined> => {
     const { results } = await a.client('b').store({ writes: [{ shard }] }, { deadlineMs });
     return results[0]?.appended;

@@ -8,7 +8,6 @@ import { type Capability, MemberCapabilities } from './capabilities.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
-import { ControlGroup, type ControlGroupHooks } from './control_group.ts';
 import { DiskReporter } from './disk_reporter.ts';
 import { DiskState, withRoom } from './disk_state.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
@@ -27,8 +26,9 @@ import { PartitionSide } from './partition_side.ts';
 import { PeerAdmission } from './peer_admission.ts';
 import { PlacementReporter } from './placement_reporter.ts';
 import { Proposer } from './proposer.ts';
-import type { Group } from './raft/birth_types.ts';
+import type { Group } from './raft/bootstrap_types.ts';
 import { defaultRaftOptions } from './raft/options.ts';
+import { RaftGroup, type RaftGroupHooks } from './raft_group.ts';
 import type { PlacementRule } from './ring/placement.ts';
 import { provisionalTable } from './ring/provisional.ts';
 import type { ShardTable } from './ring/shard_table.ts';
@@ -60,7 +60,7 @@ interface Parts extends Transport {
   readonly disk: DiskReporter;
   readonly unlisted: UnlistedData;
   readonly membership: Membership;
-  readonly group: ControlGroup;
+  readonly group: RaftGroup;
   readonly proposer: Proposer;
 }
 
@@ -353,8 +353,8 @@ export class ClusterNode {
   }
 
   /** Announces the port on which each store's worker accepts worker streams. */
-  setLinePorts(linePorts: readonly number[]): void {
-    this.#parts?.membership.setMeta({ linePorts });
+  setStreamPorts(streamPorts: readonly number[]): void {
+    this.#parts?.membership.setMeta({ streamPorts });
   }
 
   /** Tells the other members what this node's configuration is now. */
@@ -452,7 +452,7 @@ export class ClusterNode {
     this.diskState.watch(storage);
   }
 
-  #openGroup(storage: ClusterStorage, pool: Calls, unlisted: UnlistedData): Promise<ControlGroup> {
+  #openGroup(storage: ClusterStorage, pool: Calls, unlisted: UnlistedData): Promise<RaftGroup> {
     const { clock, random, log } = this.#deps;
     const { nodeId, expect, join, shards, copies } = this.#options;
     const outbox = new PeerOutbox(pool, (id) => this.#addressOf(id), {
@@ -462,12 +462,12 @@ export class ClusterNode {
     });
     const raft = { ...defaultRaftOptions, ...this.#options.raft };
     const settings = { nodeId, expect, hasSeeds: join.length > 0, shards, copies, raft };
-    return ControlGroup.open(settings, { clock, random, log, storage, outbox, hooks: this.#groupHooks() });
+    return RaftGroup.open(settings, { clock, random, log, storage, outbox, hooks: this.#groupHooks() });
   }
 
-  #groupHooks(): ControlGroupHooks {
+  #groupHooks(): RaftGroupHooks {
     return {
-      onBorn: (groupId) => this.#parts?.membership.setMeta({ groupId }),
+      onBootstrapped: (groupId) => this.#parts?.membership.setMeta({ groupId }),
       onVoters: (voters) => {
         this.#parts?.membership.setMeta({ voter: this.#parts.group.node.isVoter });
         this.#voterChanges.votersChanged(voters);

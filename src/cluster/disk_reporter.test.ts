@@ -13,7 +13,7 @@ async function startFresh(entry: ShardEntry) {
   const log = { ...silentLogger, warn: (text: unknown) => warnings.push(text) } as unknown as Logger;
   const notes = new Set<string>();
   const storage = {
-    loadBirth: async () => undefined,
+    loadBootstrap: async () => undefined,
     setNote: async (note: string) => void notes.add(note),
     hasNote: async (note: string) => notes.has(note),
   } as unknown as ClusterStorage;

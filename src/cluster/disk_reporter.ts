@@ -42,7 +42,7 @@ export class DiskReporter {
     deps: Deps,
   ): Promise<DiskReporter> {
     const { storage, log } = deps;
-    if ((await storage.loadBirth()) === undefined) await storage.setNote('freshDisk', true);
+    if ((await storage.loadBootstrap()) === undefined) await storage.setNote('freshDisk', true);
     if (hasLostPower === true) {
       log.warn(
         'The machine rebooted without a clean shutdown; recovering unsynced samples from other replicas',

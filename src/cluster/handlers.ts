@@ -1,20 +1,20 @@
 /** Handles the calls of peers: the cluster module's own here, the others through registered handlers. */
 import { create } from '@bufbuild/protobuf';
-import { BirthResponseSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
+import { BootstrapResponseSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import type { NodeHandlers } from '../rpc/index.ts';
 import { TransportError, transportErrorCodes } from '../rpc/index.ts';
-import type { ControlGroup } from './control_group.ts';
 import type { Membership } from './membership.ts';
+import type { RaftGroup } from './raft_group.ts';
 import type { UnlistedData } from './unlisted_data.ts';
 import { packetFromWire, responseToWire } from './wire/gossip_codec.ts';
-import { birthFromWire, raftAnswerToWire, raftFromWire } from './wire/raft_codec.ts';
+import { bootstrapFromWire, raftFromWire, raftResponseToWire } from './wire/raft_codec.ts';
 
 /** The calls that other modules handle. */
 export type UpperHandlers = Partial<Pick<NodeHandlers, 'deliver' | 'store' | 'execute'>>;
 
 interface Parts {
   readonly membership: Membership;
-  readonly group: ControlGroup;
+  readonly group: RaftGroup;
   readonly unlisted: UnlistedData;
 }
 
@@ -41,13 +41,13 @@ export function nodeHandlers(targets: HandlerTargets): NodeHandlers {
       const { group, unlisted } = parts();
       const messages = raftFromWire(request);
       unlisted.hear(from, Number(request.unlistedIncarnation));
-      return raftAnswerToWire(group.receive(request.groupId, messages), unlisted.incarnation);
+      return raftResponseToWire(group.receive(request.groupId, messages), unlisted.incarnation);
     },
     birth: async (request) => {
-      parts().group.step({ kind: 'birth', message: birthFromWire(request) });
-      return create(BirthResponseSchema);
+      parts().group.step({ kind: 'bootstrap', message: bootstrapFromWire(request) });
+      return create(BootstrapResponseSchema);
     },
-    propose: async (request) => parts().group.answerProposal(request.command),
+    propose: async (request) => parts().group.respondToProposal(request.command),
     deliver: async (request, context) => upper('deliver')(request, context),
     store: async (request, context) => upper('store')(request, context),
     execute: (request, context) => upper('execute')(request, context),

@@ -9,7 +9,7 @@ export type { UpperHandlers } from './handlers.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';
 export type { ClusterOptions } from './options.ts';
 export { identityOf } from './protocol.ts';
-export type { Group } from './raft/birth_types.ts';
+export type { Group } from './raft/bootstrap_types.ts';
 export { type PlacementRule, placementShard, unsettledMs } from './ring/placement.ts';
 export {
   dataNodes,

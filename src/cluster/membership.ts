@@ -115,10 +115,10 @@ export class Membership {
     const packet = this.#deps.admission.filterGossip(received);
     if (this.#stopped || packet === undefined) return undefined;
     const effects = this.#run({ kind: 'packet', packet });
-    const answer = effects.findIndex(
+    const result = effects.findIndex(
       (effect) => effect.kind === 'send' && effect.address === packet.fromAddress,
     );
-    const [reply] = answer === -1 ? [] : effects.splice(answer, 1);
+    const [reply] = result === -1 ? [] : effects.splice(result, 1);
     this.#carryOut(effects);
     return reply?.kind === 'send' ? reply.packet : undefined;
   }

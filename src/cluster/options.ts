@@ -43,7 +43,7 @@ export interface ClusterOptions {
 
 const shardsMax = 65_536;
 const expectMax = 1_000;
-const copiesMax = 1_000;
+const replicasMax = 1_000;
 
 /** Throws ClusterOptionError. */
 export function checkClusterOptions(options: ClusterOptions, log: Logger): void {
@@ -63,8 +63,8 @@ export function checkClusterOptions(options: ClusterOptions, log: Logger): void 
   if (!Number.isInteger(shards) || shards < 1 || shards > shardsMax) {
     throw new ClusterOptionError(`cluster shards ${shards}: an integer from 1 to ${shardsMax}`);
   }
-  if (!Number.isInteger(copies) || copies < 1 || copies > copiesMax) {
-    throw new ClusterOptionError(`cluster copies ${copies}: an integer from 1 to ${copiesMax}`);
+  if (!Number.isInteger(copies) || copies < 1 || copies > replicasMax) {
+    throw new ClusterOptionError(`cluster copies ${copies}: an integer from 1 to ${replicasMax}`);
   }
   if (expect > 1 && join.length === 0) {
     log.warn({ expect }, 'No --cluster.join address is set; waiting for other nodes to join this one');

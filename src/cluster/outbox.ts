@@ -5,15 +5,15 @@
 import type { Logger } from '../base/index.ts';
 import type { Calls } from '../rpc/index.ts';
 import type { ClusterMetrics } from './metrics.ts';
-import type { BirthMessage } from './raft/birth_types.ts';
+import type { BootstrapMessage } from './raft/bootstrap_types.ts';
 import { nodeOf } from './raft/raft_id.ts';
 import type { RaftMessage } from './raft/types.ts';
 import type { UnlistedData } from './unlisted_data.ts';
-import { birthToWire, raftFromWire, raftToWire } from './wire/raft_codec.ts';
+import { bootstrapToWire, raftFromWire, raftToWire } from './wire/raft_codec.ts';
 
 const callDeadlineMs = 5_000;
 const waitingMax = 256;
-const birthDeadlineMs = 2_000;
+const bootstrapDeadlineMs = 2_000;
 
 type Receive = (message: RaftMessage) => void;
 
@@ -109,11 +109,11 @@ export class PeerOutbox {
   }
 
   /** Bootstrap messages are rare and are retried, so each is a call of its own. */
-  sendBirth(message: BirthMessage): void {
+  sendBootstrap(message: BootstrapMessage): void {
     const address = this.#addressOf(nodeOf(message.to));
     if (address === undefined) return;
     this.#pool
-      .call(address, 'birth', birthToWire(message), { deadlineMs: birthDeadlineMs })
+      .call(address, 'birth', bootstrapToWire(message), { deadlineMs: bootstrapDeadlineMs })
       .catch((error: unknown) => {
         this.#log.debug({ peer: message.to, err: error }, 'Failed to deliver a bootstrap message');
       });

@@ -1,13 +1,13 @@
 /** The metadata that a node announces when it starts. */
 import { capabilities } from './capabilities.ts';
-import type { ControlGroup } from './control_group.ts';
 import type { MemberMeta } from './gossip/types.ts';
 import type { ClusterOptions } from './options.ts';
 import { protocolMax, protocolMin } from './protocol.ts';
+import type { RaftGroup } from './raft_group.ts';
 
 export function ownMeta(
   options: ClusterOptions,
-  { node }: Pick<ControlGroup, 'node'>,
+  { node }: Pick<RaftGroup, 'node'>,
   rest: Pick<MemberMeta, 'advertiseAddress' | 'startedAtMs' | 'hasUnlistedData'>,
 ): MemberMeta {
   const { nodeId, httpAddress, alertmanagerAddress, zone, version, configHash, expect, role } = options;
@@ -27,7 +27,7 @@ export function ownMeta(
     protocolMax,
     capabilities,
     // They open when there are other nodes.
-    linePorts: [],
+    streamPorts: [],
     ...rest,
   };
 }

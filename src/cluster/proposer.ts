@@ -14,11 +14,11 @@ import type { Calls } from '../rpc/index.ts';
 import { TransportError } from '../rpc/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import { encodeCommand } from './control/commands.ts';
-import type { ControlGroup } from './control_group.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import type { ClusterMetrics } from './metrics.ts';
 import { probeQuorum, type QuorumVerdict } from './quorum_probe.ts';
 import { commandBytesMax } from './raft/options.ts';
+import type { RaftGroup } from './raft_group.ts';
 
 const retryMs = 50;
 /** One attempt at a leader that may have died unnoticed. */
@@ -39,14 +39,14 @@ function encodeWithinLimit(command: ControlCommand): Uint8Array {
 
 export class Proposer {
   readonly #selfId: string;
-  readonly #group: ControlGroup;
+  readonly #group: RaftGroup;
   readonly #pool: Calls;
   readonly #addressOf: (id: string) => string | undefined;
   readonly #deps: { clock: Clock; metrics: ClusterMetrics };
 
   constructor(
     selfId: string,
-    group: ControlGroup,
+    group: RaftGroup,
     calls: { pool: Calls; addressOf: (id: string) => string | undefined },
     deps: { clock: Clock; metrics: ClusterMetrics },
   ) {

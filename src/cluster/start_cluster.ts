@@ -10,6 +10,6 @@ import type { ClusterOptions } from './options.ts';
  * `deps.ready` rejects.
  */
 export async function startCluster(options: ClusterOptions, deps: ClusterDeps): Promise<ClusterNode> {
-  const door = await import('./cluster_node.ts');
-  return door.startCluster(options, deps);
+  const listener = await import('./cluster_node.ts');
+  return listener.startCluster(options, deps);
 }

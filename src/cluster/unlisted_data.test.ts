@@ -65,7 +65,7 @@ test('data replicated here by an owner without a quorum is remembered across a r
   assert.deepEqual([world.isWritten, world.told, after.isThere], [false, [true, false], false]);
 });
 
-test('a peer\'s flag on its Raft messages counts until gossip has caught up', async () => {
+test("a peer's flag on its Raft messages counts until gossip has caught up", async () => {
   const world = new World();
   const data = await world.open();
   for (const incarnation of [0, 5, 5, 0]) data.hear('b', incarnation);

@@ -14,7 +14,7 @@ import type { ClusterStorage } from './storage/level_storage.ts';
 const sharedMs = 10_000;
 
 /** A peer that does not respond by then counts as down. */
-const askDeadlineMs = 1_000;
+const requestDeadlineMs = 1_000;
 
 interface Deps {
   readonly clock: Clock;
@@ -129,5 +129,5 @@ export class UnlistedData {
  */
 export async function askToNote(others: readonly Pick<PeerClient, 'store'>[]): Promise<void> {
   const copies = { shards: [], frames: new Uint8Array(), isAlone: true };
-  await Promise.allSettled(others.map((node) => node.store({ copies }, { deadlineMs: askDeadlineMs })));
+  await Promise.allSettled(others.map((node) => node.store({ copies }, { deadlineMs: requestDeadlineMs })));
 }

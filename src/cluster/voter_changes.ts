@@ -4,7 +4,7 @@ import type { ControlCommand } from './control/commands.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import type { Member } from './gossip/types.ts';
 import type { ClusterHooks } from './hooks.ts';
-import type { Group } from './raft/birth_types.ts';
+import type { Group } from './raft/bootstrap_types.ts';
 
 /** How long a stopping node waits for its resignation to be committed. */
 const resignDeadlineMs = 2_000;

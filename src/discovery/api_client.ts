@@ -3,10 +3,10 @@ import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import type { HttpClientConfig } from '../config/index.ts';
 import {
-  type Answer,
   BodyBeginning,
   type HttpConnections,
   openDispatcher,
+  type Reply,
   requestErrorText,
   send,
   shownUrl,
@@ -35,7 +35,7 @@ export interface ApiRequest {
   readonly stream?: () => TakeChunk;
 }
 
-export interface ApiResponse extends Answer {
+export interface ApiResponse extends Reply {
   readonly text: string;
 }
 
@@ -114,7 +114,7 @@ export class ApiClient {
       },
     );
     const received = new BodyBeginning(bodyBytesMax);
-    const answer = await send(
+    const result = await send(
       {
         url,
         signal,
@@ -132,10 +132,10 @@ export class ApiClient {
     );
     if (received.isCut) throw new Error(`the response is larger than ${bodyBytesMax} bytes`);
     const bytes =
-      answer.headers['content-encoding'] === 'gzip'
+      result.headers['content-encoding'] === 'gzip'
         ? await gunzipAsync(received.bytes, { maxOutputLength: bodyBytesMax })
         : received.bytes;
-    return { ...answer, text: bytes.toString() };
+    return { ...result, text: bytes.toString() };
   }
 }
 

@@ -6,10 +6,10 @@ import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import {
-  type Answer,
   BodyBeginning,
   type HttpConnections,
   openDispatcher,
+  type Reply,
   requestErrorText,
   send,
   shownUrl,
@@ -99,16 +99,16 @@ class HttpDiscovery {
     };
     const body = new BodyBeginning(bodyBytesMax);
     const request = { method: 'GET', url, headers, signal, receive: () => body.take } as const;
-    const answer = await send(request, httpClientConfig, this.#connections);
-    if (answer.status !== 200) {
-      throw new HttpDiscoveryError(`server returned HTTP status ${statusText(answer.status)}`);
+    const response = await send(request, httpClientConfig, this.#connections);
+    if (response.status !== 200) {
+      throw new HttpDiscoveryError(`server returned HTTP status ${statusText(response.status)}`);
     }
-    const contentType = String(answer.headers['content-type'] ?? '');
+    const contentType = String(response.headers['content-type'] ?? '');
     if (!jsonType.test(contentType.trim())) {
       throw new HttpDiscoveryError(`unsupported content type ${JSON.stringify(contentType)}`);
     }
     if (body.isCut) throw tooLarge();
-    return this.#groupsOf(await unpacked(body.bytes, answer));
+    return this.#groupsOf(await unpacked(body.bytes, response));
   }
 
   /** Most answers are the one before, and a long list takes a while to read. */
@@ -130,7 +130,7 @@ const gunzipAsync = promisify(gunzip);
 const tooLarge = (): HttpDiscoveryError =>
   new HttpDiscoveryError(`the response is larger than ${bodyBytesMax} bytes`);
 
-async function unpacked(raw: Buffer, { headers }: Answer): Promise<Buffer> {
+async function unpacked(raw: Buffer, { headers }: Reply): Promise<Buffer> {
   if (headers['content-encoding'] !== 'gzip') return raw;
   try {
     return await gunzipAsync(raw, { maxOutputLength: bodyBytesMax });

@@ -102,11 +102,11 @@ async function observe(context: Context, view: ClusterView, options: DrillOption
     const endMs = nowMs();
     tell('Reading all samples back');
     const reads = Math.min(readsPerEndpointMax, Math.ceil(watch.view.members.length / endpoints.all.length));
-    const patience = new AbortController();
+    const timeouts = new AbortController();
     void pause(clock, options.settleMs, AbortSignal.any([options.hurry, watching.signal])).then(() =>
-      patience.abort(),
+      timeouts.abort(),
     );
-    const audit = await reader.audit(reads, patience.signal);
+    const audit = await reader.audit(reads, timeouts.signal);
     const scrapeGap = await gaps.measure(endMs);
     watching.abort();
     await Promise.all(watchers);

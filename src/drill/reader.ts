@@ -81,16 +81,16 @@ export class Reader {
   }
 
   /**
-   * Repeats until every endpoint that responds returns everything, or `patience` is aborted. `reads` is how often each
+   * Repeats until every endpoint that responds returns everything, or `timeouts` is aborted. `reads` is how often each
    * endpoint is queried: a load balancer stands for several nodes.
    */
-  async audit(reads: number, patience: AbortSignal): Promise<Audit> {
+  async audit(reads: number, timeouts: AbortSignal): Promise<Audit> {
     const { clock, tell } = this.#context;
     for (let round = 0; ; round++) {
       const { audit, isSettled } = await this.#auditOnce(reads);
-      if (isSettled || patience.aborted) return audit;
+      if (isSettled || timeouts.aborted) return audit;
       if (round === 0) tell('Not all samples are readable everywhere; waiting for the cluster to recover');
-      await pause(clock, auditPauseMs, patience);
+      await pause(clock, auditPauseMs, timeouts);
     }
   }
 

@@ -120,7 +120,7 @@ test('after a target refuses the certificate over HTTP/2, the next request opens
   }
 });
 
-test('failures use Go\'s error messages', async (context) => {
+test("failures use Go's error messages", async (context) => {
   const server = createPlainServer((request, response) => {
     if (request.url === '/elsewhere') response.writeHead(302, { location: 'ftp://x/' }).end();
     else request.socket.end('garbage\r\n\r\n');
@@ -165,7 +165,7 @@ test('failures use Go\'s error messages', async (context) => {
 
 test('servers that are careless with HTTP are read all the same, with one request each', async (context) => {
   const type = 'Content-Type: text/plain';
-  const answers: Readonly<Record<string, string>> = {
+  const responses: Readonly<Record<string, string>> = {
     '/newlines': `HTTP/1.1 200 OK\n${type}\nContent-Length: 4\n\na 1\n`,
     '/folded': `HTTP/1.1 200 OK\r\n${type}\r\nX-A: b\r\n c\r\nContent-Length: 4\r\n\r\na 1\n`,
     '/interim': `HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n${type}\r\nContent-Length: 4\r\n\r\na 1\n`,
@@ -176,7 +176,7 @@ test('servers that are careless with HTTP are read all the same, with one reques
     socket.on('error', () => socket.destroy());
     socket.once('data', (request) => {
       asked++;
-      socket.end(answers[/^GET (\S+)/.exec(request.toString())?.[1] ?? ''] ?? '');
+      socket.end(responses[/^GET (\S+)/.exec(request.toString())?.[1] ?? ''] ?? '');
     });
   });
   server.listen(0, '127.0.0.1');
@@ -194,9 +194,9 @@ test('servers that are careless with HTTP are read all the same, with one reques
       const body = new BodyBeginning(1000);
       const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
       const request = { method: 'GET', url, headers: {}, receive: () => body.take } as const;
-      const answer = await send({ ...request, signal: AbortSignal.timeout(5_000) }, defaults, opened);
+      const result = await send({ ...request, signal: AbortSignal.timeout(5_000) }, defaults, opened);
       assert.deepEqual(
-        [answer.headers['content-type'], body.bytes.toString()],
+        [result.headers['content-type'], body.bytes.toString()],
         ['text/plain', 'a 1\n'],
         path,
       );

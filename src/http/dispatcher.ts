@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { systemClock } from '../base/index.ts';
 import type { ProxyConfig, TlsConfig } from '../config/index.ts';
 import { Dialer, isForwarded, type ProxyServer } from './dialer.ts';
-import { type Answer, type Connection, type ExchangeOptions, RetryableError } from './exchange.ts';
+import { type Connection, type ExchangeOptions, type Reply, RetryableError } from './exchange.ts';
 import { Http1Connection } from './http1.ts';
 import { Http2Connection } from './http2.ts';
 import { type ProxyRules, proxyFor, proxyRules } from './proxy.ts';
@@ -58,7 +58,7 @@ export class HttpConnections {
   }
 
   /** One request and its response. Changed TLS files take effect; rejects when one can't be read. */
-  async exchange(url: URL, options: ExchangeOptions): Promise<Answer> {
+  async exchange(url: URL, options: ExchangeOptions): Promise<Reply> {
     if (hasTlsFiles(this.#config.tlsConfig)) await this.#reloadTls();
     for (let attempt = 1; ; attempt++) {
       options.signal.throwIfAborted();
@@ -96,7 +96,7 @@ export class HttpConnections {
     return undefined;
   }
 
-  async #exchangeOnNew(url: URL, options: ExchangeOptions): Promise<Answer> {
+  async #exchangeOnNew(url: URL, options: ExchangeOptions): Promise<Reply> {
     const { origin, signal } = options;
     const { idleMs, perOriginMax } = this.#limits;
     const dialer = this.#dialer;
@@ -114,9 +114,9 @@ export class HttpConnections {
     });
     let isKept = false;
     try {
-      const answer = await connection.exchange(url, options);
+      const response = await connection.exchange(url, options);
       isKept = siblings.size <= perOriginMax && dialer === this.#dialer;
-      return answer;
+      return response;
     } finally {
       if (!isKept) connection.retire();
     }

@@ -4,7 +4,7 @@ export const headerBytesMax: number = 1024 * 1024;
 /** This much of an unwanted body is read, to keep the connection usable. */
 const unwantedBytesMax = 128 * 1024;
 
-export interface Answer {
+export interface Reply {
   readonly status: number;
   /** The reason phrase, one character per byte. HTTP/2 has none. */
   readonly reason?: string | undefined;
@@ -22,7 +22,7 @@ export interface ExchangeOptions {
   readonly body: string | Uint8Array | undefined;
   readonly signal: AbortSignal;
   /** Called when the response headers arrive. Returns the consumer of the body, or undefined to discard it. */
-  readonly receive: (answer: Answer) => TakeChunk | undefined;
+  readonly receive: (response: Reply) => TakeChunk | undefined;
 }
 
 export interface Connection {
@@ -32,7 +32,7 @@ export interface Connection {
    * Resolves when the body has been consumed. Rejects with the connection's error, with what `receive` or the
    * consumer threw, or with the signal's reason.
    */
-  exchange(url: URL, options: ExchangeOptions): Promise<Answer>;
+  exchange(url: URL, options: ExchangeOptions): Promise<Reply>;
   /** Closes the connection once the requests in progress have ended. */
   retire(): void;
   destroy(reason: Error): void;
@@ -82,12 +82,12 @@ export class BodyBeginning {
 
 /** Hands a response to the caller as it arrives, and settles once. */
 export class ResponseReader {
-  readonly #outcome = Promise.withResolvers<Answer>();
-  readonly result: Promise<Answer> = this.#outcome.promise;
+  readonly #outcome = Promise.withResolvers<Reply>();
+  readonly result: Promise<Reply> = this.#outcome.promise;
   isSettled = false;
   readonly #options: ExchangeOptions;
   readonly #cancel: () => void;
-  #answer: Answer = { status: 0, headers: {} };
+  #response: Reply = { status: 0, headers: {} };
   #take: TakeChunk | undefined;
   #unwantedBytes = 0;
 
@@ -101,11 +101,11 @@ export class ResponseReader {
 
   readonly #abort = (): void => this.fail(this.#options.signal.reason);
 
-  start(answer: Answer): void {
+  start(response: Reply): void {
     if (this.isSettled) return;
-    this.#answer = answer;
+    this.#response = response;
     try {
-      this.#take = this.#options.receive(answer);
+      this.#take = this.#options.receive(response);
     } catch (error) {
       this.fail(error);
     }
@@ -129,7 +129,7 @@ export class ResponseReader {
 
   end(): void {
     this.#settle();
-    this.#outcome.resolve(this.#answer);
+    this.#outcome.resolve(this.#response);
   }
 
   fail(reason: unknown): void {

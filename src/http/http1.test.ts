@@ -20,8 +20,8 @@ interface Asked {
 /** Sends GET requests, whose responses arrive in the given pieces. */
 async function ask(
   context: TestContext,
-  answers: readonly (readonly string[])[],
-  count: number = answers.length,
+  responses: readonly (readonly string[])[],
+  count: number = responses.length,
 ): Promise<Asked> {
   const requests: string[] = [];
   let connections = 0;
@@ -31,7 +31,7 @@ async function ask(
     socket.on('error', () => socket.destroy());
     socket.on('data', async (request) => {
       requests.push(request.toString());
-      for (const piece of answers[requests.length - 1] ?? []) {
+      for (const piece of responses[requests.length - 1] ?? []) {
         if (piece === 'end') socket.end();
         else await new Promise((resolve) => socket.write(piece, () => setImmediate(resolve)));
       }

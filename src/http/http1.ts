@@ -6,11 +6,11 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ProxyServer } from './dialer.ts';
 import {
-  type Answer,
   type Connection,
   ConnectionClosedError,
   type ExchangeOptions,
   headerBytesMax,
+  type Reply,
   ResponseReader,
   RetryableError,
 } from './exchange.ts';
@@ -69,7 +69,7 @@ export class Http1Connection implements Connection {
     return !this.#isBusy && this.#socket.writable;
   }
 
-  exchange(url: URL, options: ExchangeOptions): Promise<Answer> {
+  exchange(url: URL, options: ExchangeOptions): Promise<Reply> {
     const { method, path, headers, body } = options;
     const request = http.request({
       createConnection: this.#connect,

@@ -2,11 +2,11 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import {
-  type Answer,
   type Connection,
   ConnectionClosedError,
   type ExchangeOptions,
   headerBytesMax,
+  type Reply,
   ResponseReader,
   RetryableError,
 } from './exchange.ts';
@@ -58,7 +58,7 @@ export class Http2Connection implements Connection {
     );
   }
 
-  exchange(url: URL, options: ExchangeOptions): Promise<Answer> {
+  exchange(url: URL, options: ExchangeOptions): Promise<Reply> {
     const stream = this.#open(url, options);
     const mayRepeat = this.#isReused && options.method === 'GET';
     this.#isReused = true;

@@ -1,6 +1,6 @@
 export { Dialer, isForwarded } from './dialer.ts';
 export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
-export { type Answer, BodyBeginning, type TakeChunk } from './exchange.ts';
+export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';
 export { HeadRepair } from './head_repair.ts';
 export { hasSecretHeaders, secretHeaders } from './headers.ts';
 export { proxyRules } from './proxy.ts';

@@ -10,7 +10,7 @@ import { errorText } from '../base/index.ts';
 import { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';
 
 /** Timeout and attempts per server. */
-const systemPatience = { timeout: 2_000, tries: 2 };
+const systemTimeouts = { timeout: 2_000, tries: 2 };
 /** Authoritative results: the name does not exist, or has no address of this family. */
 const certainCodes: ReadonlySet<unknown> = new Set(['ENOTFOUND', 'ENODATA']);
 
@@ -27,9 +27,9 @@ const systemFiles: ResolverFiles = { resolvConf: '/etc/resolv.conf', hosts: '/et
  */
 export function createLookup(
   files: ResolverFiles = systemFiles,
-  patience: typeof systemPatience = systemPatience,
+  timeouts: typeof systemTimeouts = systemTimeouts,
 ): LookupFunction {
-  const names = new Names(files, patience);
+  const names = new Names(files, timeouts);
   return (host, options, callback) => {
     const wanted = Number(String(options.family ?? 0).replace('IPv', ''));
     names.addresses(host).then(
@@ -53,14 +53,14 @@ interface Servers {
 
 class Names {
   readonly #files: ResolverFiles;
-  readonly #patience: typeof systemPatience;
+  readonly #timeouts: typeof systemTimeouts;
   #servers:
     | { readonly text: string; readonly config: ResolverConfig; readonly resolver: Resolver }
     | undefined;
 
-  constructor(files: ResolverFiles, patience: typeof systemPatience) {
+  constructor(files: ResolverFiles, timeouts: typeof systemTimeouts) {
     this.#files = files;
-    this.#patience = patience;
+    this.#timeouts = timeouts;
   }
 
   /** Empty when the name does not exist. Rejects when a server that may have it does not respond. */
@@ -70,15 +70,16 @@ class Names {
     const text = await textOf(this.#files.resolvConf);
     if (text === '') return [];
     // The files may change while a container runs.
-    if (this.#servers?.text !== text) this.#servers = openServers(text, this.#patience);
+    if (this.#servers?.text !== text) this.#servers = openServers(text, this.#timeouts);
     const { config, resolver } = this.#servers;
     let failure: unknown;
     for (const name of candidateNames(host, config)) {
-      const answers = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
-      const found = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+      const responses = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
+      const found = responses.flatMap((response) => (response.status === 'fulfilled' ? response.value : []));
       if (found.length > 0) return found.map(withFamily);
-      for (const answer of answers) {
-        if (answer.status === 'rejected' && !certainCodes.has(answer.reason.code)) failure ??= answer.reason;
+      for (const response of responses) {
+        if (response.status === 'rejected' && !certainCodes.has(response.reason.code))
+          failure ??= response.reason;
       }
     }
     if (failure === undefined) return [];
@@ -91,9 +92,9 @@ const withFamily = (address: string): LookupAddress => ({ address, family: isIP(
 /** Empty when the file is missing. */
 const textOf = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
 
-function openServers(text: string, patience: typeof systemPatience): Servers {
+function openServers(text: string, timeouts: typeof systemTimeouts): Servers {
   const config = parseResolvConf(text);
-  const resolver = new Resolver(patience);
+  const resolver = new Resolver(timeouts);
   if (config.servers.length > 0) resolver.setServers(config.servers);
   return { text, config, resolver };
 }

@@ -16,9 +16,9 @@ interface Asked {
   readonly form: URLSearchParams;
 }
 
-type Answer = (asked: Asked, response: ServerResponse) => void;
+type Reply = (asked: Asked, response: ServerResponse) => void;
 
-async function tokenServer(context: TestContext, answer: Answer): Promise<{ url: string; asked: Asked[] }> {
+async function tokenServer(context: TestContext, result: Reply): Promise<{ url: string; asked: Asked[] }> {
   const asked: Asked[] = [];
   const server = createServer((request, response) => {
     let body = '';
@@ -28,7 +28,7 @@ async function tokenServer(context: TestContext, answer: Answer): Promise<{ url:
     request.on('end', () => {
       const one = { authorization: request.headers.authorization, form: new URLSearchParams(body) };
       asked.push(one);
-      answer(one, response);
+      result(one, response);
     });
   });
   server.listen(0, '127.0.0.1');

@@ -28,7 +28,7 @@ interface Token {
   readonly expiresMs: number;
 }
 
-interface Answer {
+interface Reply {
   readonly status: number;
   readonly reason: string | undefined;
   readonly contentType: string;
@@ -91,15 +91,15 @@ export class TokenSource {
   async #fetch(secret: string, signal: AbortSignal): Promise<Token> {
     const form = this.#form(secret);
     if (this.#config.grantType === jwtBearer) return this.#tokenOf(await this.#post(form, {}, signal));
-    let answer = await this.#ask(form, secret, this.#style ?? 'header', signal);
+    let result = await this.#ask(form, secret, this.#style ?? 'header', signal);
     if (this.#style === undefined) {
-      if (isSuccess(answer)) this.#style = 'header';
+      if (isSuccess(result)) this.#style = 'header';
       else {
-        answer = await this.#ask(form, secret, 'body', signal);
-        if (isSuccess(answer)) this.#style = 'body';
+        result = await this.#ask(form, secret, 'body', signal);
+        if (isSuccess(result)) this.#style = 'body';
       }
     }
-    return this.#tokenOf(answer);
+    return this.#tokenOf(result);
   }
 
   #form(secret: string): URLSearchParams {
@@ -140,12 +140,7 @@ export class TokenSource {
     return `${signed}.${signature}`;
   }
 
-  #ask(
-    form: URLSearchParams,
-    secret: string,
-    style: 'header' | 'body',
-    signal: AbortSignal,
-  ): Promise<Answer> {
+  #ask(form: URLSearchParams, secret: string, style: 'header' | 'body', signal: AbortSignal): Promise<Reply> {
     const id = this.#config.clientId;
     if (style === 'body') {
       const whole = new URLSearchParams(form);
@@ -162,7 +157,7 @@ export class TokenSource {
     form: URLSearchParams,
     headers: Readonly<Record<string, string>>,
     signal: AbortSignal,
-  ): Promise<Answer> {
+  ): Promise<Reply> {
     const url = new URL(this.#config.tokenUrl);
     // Tokens are long-lived, so the connection to their server is not kept.
     const opened = await openDispatcher({ ...this.#config, enableHttp2: true }, connections);
@@ -187,13 +182,13 @@ export class TokenSource {
     }
   }
 
-  #tokenOf(answer: Answer): Token {
-    if (!isSuccess(answer)) {
-      const status = statusText(answer.status, answer.reason);
-      const shown = answer.text.slice(0, shownBytesMax);
-      throw new Error(refusalText(answer) ?? `oauth2: cannot fetch token: ${status}\nResponse: ${shown}`);
+  #tokenOf(result: Reply): Token {
+    if (!isSuccess(result)) {
+      const status = statusText(result.status, result.reason);
+      const shown = result.text.slice(0, shownBytesMax);
+      throw new Error(refusalText(result) ?? `oauth2: cannot fetch token: ${status}\nResponse: ${shown}`);
     }
-    const { access_token, token_type, expires_in } = parsedToken(answer);
+    const { access_token, token_type, expires_in } = parsedToken(result);
     if (typeof access_token !== 'string' || access_token === '') {
       throw new Error('oauth2: server response missing access_token');
     }
@@ -210,9 +205,9 @@ export class TokenSource {
 const formEncoded = (text: string): string => new URLSearchParams([['', text]]).toString().slice(1);
 
 /** The text of a standard error response (RFC 6749, section 5.2). */
-function refusalText(answer: Answer): string | undefined {
+function refusalText(result: Reply): string | undefined {
   try {
-    const { error, error_description, error_uri } = parsedToken(answer);
+    const { error, error_description, error_uri } = parsedToken(result);
     const said = [error, error_description, error_uri].filter(
       (part) => typeof part === 'string' && part !== '',
     );
@@ -225,10 +220,10 @@ function refusalText(answer: Answer): string | undefined {
 }
 
 /** Some servers report an error with status 200. */
-const isSuccess = (answer: Answer): boolean =>
-  answer.status >= 200 && answer.status < 300 && refusalText(answer) === undefined;
+const isSuccess = (result: Reply): boolean =>
+  result.status >= 200 && result.status < 300 && refusalText(result) === undefined;
 
-function parsedToken({ contentType, text }: Answer): Readonly<Record<string, unknown>> {
+function parsedToken({ contentType, text }: Reply): Readonly<Record<string, unknown>> {
   const isForm = /^(application\/x-www-form-urlencoded|text\/plain)\b/i.test(contentType);
   if (isForm && !text.trimStart().startsWith('{'))
     return Object.fromEntries(new URLSearchParams(text.trim()));

@@ -1,7 +1,7 @@
 /** Follows redirects by the rules of Go's HTTP client. */
 import { isIP } from 'node:net';
 import type { HttpConnections } from './dispatcher.ts';
-import type { Answer, ExchangeOptions } from './exchange.ts';
+import type { ExchangeOptions, Reply } from './exchange.ts';
 import { placeAt, placeOf, urlOf } from './request_url.ts';
 
 type Headers = ExchangeOptions['headers'];
@@ -37,30 +37,38 @@ export async function sendAndFollow(
   request: OutgoingRequest,
   connections: HttpConnections,
   options: { readonly followRedirects: boolean; readonly secrets?: Headers | undefined },
-): Promise<Answer> {
+): Promise<Reply> {
   const { signal } = request;
   let { method, body, headers: own } = request;
   let { secrets } = options;
-  const isRedirect = ({ status, headers }: Answer): boolean =>
+  const isRedirect = ({ status, headers }: Reply): boolean =>
     options.followRedirects && redirectStatuses.includes(status) && typeof headers['location'] === 'string';
-  const receive: ExchangeOptions['receive'] = (answer) =>
-    isRedirect(answer) ? undefined : request.receive(answer);
+  const receive: ExchangeOptions['receive'] = (response) =>
+    isRedirect(response) ? undefined : request.receive(response);
   const first = placeOf(request.url);
   for (let place = first, redirects = 0; ; redirects++) {
     const { url, origin, path, credentials } = place;
     const headers = (credentials ?? secrets) === undefined ? own : { ...credentials, ...own, ...secrets };
-    const answer = await connections.exchange(url, { method, origin, path, headers, body, signal, receive });
-    if (!isRedirect(answer)) return answer;
+    const response = await connections.exchange(url, {
+      method,
+      origin,
+      path,
+      headers,
+      body,
+      signal,
+      receive,
+    });
+    if (!isRedirect(response)) return response;
     if (redirects === redirectsMax) throw new Error(`stopped after ${redirectsMax} redirects`);
-    place = placeAt(urlOf(Buffer.from(String(answer.headers['location']), 'latin1').toString(), url));
+    place = placeAt(urlOf(Buffer.from(String(response.headers['location']), 'latin1').toString(), url));
     if (!isHostOrBelow(place.url.hostname, first.url.hostname)) {
       secrets = undefined;
       own = without(own, credentialHeader);
     }
-    if (!repeatStatuses.includes(answer.status)) {
+    if (!repeatStatuses.includes(response.status)) {
       if (request.needsBody === true)
         throw new Error(
-          `HTTP status ${answer.status} redirects to ${place.origin}${place.url.pathname} without the data; check the URL and credentials`,
+          `HTTP status ${response.status} redirects to ${place.origin}${place.url.pathname} without the data; check the URL and credentials`,
         );
       method = 'GET';
       body = undefined;

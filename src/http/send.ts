@@ -1,7 +1,7 @@
 /** Sends one request with the settings of its HTTP section: authentication, custom headers and redirects. */
 import type { HttpClientConfig } from '../config/index.ts';
 import type { HttpConnections } from './dispatcher.ts';
-import type { Answer } from './exchange.ts';
+import type { Reply } from './exchange.ts';
 import { hasSecretHeaders, secretHeaders } from './headers.ts';
 import { type OutgoingRequest, sendAndFollow } from './redirects.ts';
 
@@ -17,7 +17,7 @@ export async function send(
   request: OutgoingRequest,
   config: HttpClientConfig,
   connections: HttpConnections,
-): Promise<Answer> {
+): Promise<Reply> {
   const secrets = hasSecretHeaders(config) ? await secretHeaders(config, request.signal) : undefined;
   return sendAndFollow(request, connections, { followRedirects: config.followRedirects, secrets });
 }

@@ -166,7 +166,7 @@ test("a rule spreads a job's series over shards, those without its labels stay w
   assert.equal(shardOf(8), shardOf(1), 'series that differ only in name live together');
 });
 
-test('references that a sender caches stay valid in the target\'s shard before, during and after a placement rule', () => {
+test("references that a sender caches stay valid in the target's shard before, during and after a placement rule", () => {
   const series = ['', '/a', '/b', '/c'].map((path) =>
     Labels.fromRecord({ __name__: 'm', job: 'big', instance: 'i', path }),
   );

@@ -11,13 +11,13 @@ const appendDeadlineMs = 5_000;
 export class ReceivedWrites {
   readonly #view: ClusterView;
   readonly #hosted: Pick<HostedShards, 'host' | 'isMine'>;
-  readonly #router: Pick<Router, 'withCopies'>;
+  readonly #router: Pick<Router, 'withReplicas'>;
   readonly #received: ReceivedBatches;
 
   constructor(
     view: ClusterView,
     hosted: Pick<HostedShards, 'host' | 'isMine'>,
-    router: Pick<Router, 'withCopies'>,
+    router: Pick<Router, 'withReplicas'>,
     clock: Clock,
   ) {
     this.#view = view;
@@ -47,7 +47,7 @@ export class ReceivedWrites {
     if (!view.owns(shard)) throw notOwnerError(shard, view.self);
     // Ordinary writes count under the ownership that holds now; handed-over data under the one it was written in.
     const underEpoch = bypassOutOfOrder ? epoch : view.sampleEpoch(shard);
-    return this.#router.withCopies(shard, one.isPromised, () =>
+    return this.#router.withReplicas(shard, one.isPromised, () =>
       actor.ask(
         (replyTo) => ({ type: 'append', batch, epoch: underEpoch, bypassOutOfOrder, isRepeated, replyTo }),
         appendDeadlineMs,
@@ -59,7 +59,7 @@ export class ReceivedWrites {
    * The same for a sender that has a quorum. It fails if this owner has no quorum, or loses it while waiting for
    * replicas.
    */
-  async appendForMajority(one: ShardBatch): Promise<AppendOutcome> {
+  async appendWithQuorum(one: ShardBatch): Promise<AppendOutcome> {
     this.#assertCommitted();
     const outcome = await this.append(one);
     this.#assertCommitted();

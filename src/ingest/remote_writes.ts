@@ -52,21 +52,21 @@ export class RemoteWrites {
       this.#limited = 0;
       this.#decoders.clear();
     }
-    let answer = remoteWriteOutcome(decoded, outcome);
+    let response = remoteWriteOutcome(decoded, outcome);
     const { exemplarsOutOfOrder } = outcome;
     // Only protocol 2 reports exemplars to the sender.
-    if (protocol === 2 && answer.status === 204 && exemplarsOutOfOrder > 0) {
-      answer = {
-        ...answer,
+    if (protocol === 2 && response.status === 204 && exemplarsOutOfOrder > 0) {
+      response = {
+        ...response,
         status: 400,
         message: `out of order exemplar (${exemplarsOutOfOrder} were refused)`,
       };
     }
     const labels = { protocol: String(protocol) };
-    this.#metrics.samples.inc(labels, answer.samplesWritten + answer.histogramsWritten);
-    this.#metrics.refused.inc(labels, answer.refused);
+    this.#metrics.samples.inc(labels, response.samplesWritten + response.histogramsWritten);
+    this.#metrics.refused.inc(labels, response.refused);
     this.#metrics.invalidLabels.inc(decoded.rejected);
-    return answer;
+    return response;
   }
 
   #decoder(protocol: RemoteWriteRequest['protocol'], zeroSamples: boolean): Decoder {

@@ -77,7 +77,7 @@ function isRepeated(route: Route | undefined): boolean | undefined {
 
 const shardOf = (instance: string): number => placementShard(Labels.fromRecord({ instance }), shards);
 
-test('samples go to their shard\'s owner: local ones to its actor, others over the peer channel', async () => {
+test("samples go to their shard's owner: local ones to its actor, others over the peer channel", async () => {
   const world = new World();
   const instances = ['i0', 'i1', 'i2', 'i3', 'i4', 'i5'];
   const mine = shardOf('i0');

@@ -185,7 +185,7 @@ export class Router {
         if (this.#view.owns(shard) && this.#hosted.isMine(shard)) {
           return await this.#writeHere(shard, batch, options, attempts);
         }
-        return await this.#writeAway(shard, batch, options, attempts);
+        return await this.#writeRemote(shard, batch, options, attempts);
       } catch (error) {
         if (!isPassing(error)) throw error;
         // The next attempt includes the series' labels.
@@ -222,7 +222,7 @@ export class Router {
         attemptDeadlineMs,
       );
     try {
-      return await this.withCopies(shard, options.isPromised === true, append);
+      return await this.withReplicas(shard, options.isPromised === true, append);
     } catch (error) {
       if (!isReturned(error)) attempts.isHeld = true;
       throw error;
@@ -234,17 +234,17 @@ export class Router {
    * former owner replicates to no one. For an acknowledged write, rejects with `too_few_copies` unless enough
    * replicas are in sync both before and after, since a replica that timed out meanwhile lacks the samples.
    */
-  async withCopies<T>(shard: number, isPromised: boolean, append: () => Promise<T>): Promise<T> {
-    if (isPromised) this.#view.requireCopies(shard, this.#minInSync);
+  async withReplicas<T>(shard: number, isPromised: boolean, append: () => Promise<T>): Promise<T> {
+    if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);
     const epoch = this.#view.table.shards[shard]?.epoch;
     const outcome = await append();
     if (!this.#view.owns(shard) || this.#view.table.shards[shard]?.epoch !== epoch)
       throw notOwnerError(shard, this.#view.self);
-    if (isPromised) this.#view.requireCopies(shard, this.#minInSync);
+    if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);
     return outcome;
   }
 
-  async #writeAway(
+  async #writeRemote(
     shard: number,
     batch: WriteBatch,
     { handOverEpoch, isPromised = false }: RouteOptions,
@@ -275,7 +275,7 @@ const finalCodes: readonly string[] = [
   'store_failed',
   'store_closed',
   actorErrorCodes.unknownShard,
-  actorErrorCodes.tooFewCopies,
+  actorErrorCodes.tooFewReplicas,
 ];
 
 /** Ownership and reachability errors are transient; store errors and bugs are not. */
@@ -289,7 +289,7 @@ function isUnknownStream(error: unknown): boolean {
 
 /** Whether the shard's actor certainly did not take the batch. After any other error it still may. */
 function isReturned(error: unknown): boolean {
-  const codes: readonly string[] = ['mailbox_full', actorErrorCodes.tooFewCopies];
+  const codes: readonly string[] = ['mailbox_full', actorErrorCodes.tooFewReplicas];
   return error instanceof CodedError && codes.includes(error.code);
 }
 

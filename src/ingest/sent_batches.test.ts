@@ -78,7 +78,7 @@ test('an owner that does not know a series reference reports it, and gets the la
   assert.throws(() => owner.read(shard, bytes), isUnknown, 'one of the former stream that comes late');
 });
 
-test('a store\'s reference is not confused with the reference on the wire', () => {
+test("a store's reference is not confused with the reference on the wire", () => {
   const sent = new SentBatches(1, clock);
   const received = new ReceivedBatches(clock);
   const next = steady(['a', 'b']);

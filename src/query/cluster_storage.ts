@@ -48,19 +48,19 @@ export class HoldersStorage implements Storage {
     const payload = (tableVersion: number): Uint8Array =>
       encodeSelect({ tableVersion, deadlineMs: timeoutMs, tellsShards }, asked, memoryMax, isEssential);
     const send = { kind: ExecuteKind.Select, payload, text: textOf(request) };
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       this.#sets.map((at) => {
         const { near, far } = this.#attempt.split([at]);
         const own = Promise.all(near.map((here) => this.#attempt.selectNear(here, asked, signal)));
         return Promise.all([own, this.#attempt.ask(far, send, signal)]);
       }),
     );
-    const payloads = answers.flatMap(([, far]) => far);
+    const payloads = responses.flatMap(([, far]) => far);
     // Each node enforced the limit only on its own part. A payload is about as large as its decoded columns.
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     if (memoryMax > 0 && bytes > memoryMax) throw new MemoryLimitError(memoryMax);
     request.charge?.(bytes);
-    return mergeSeries(answers.flatMap(([own, far]) => [...own, ...far.map(decodeSeries)]));
+    return mergeSeries(responses.flatMap(([own, far]) => [...own, ...far.map(decodeSeries)]));
   }
 
   /** Groups of a few shards, if all are whole in this thread. Each group checks that the table has not changed. */

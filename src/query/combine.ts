@@ -3,34 +3,34 @@
  * each group once from each.
  */
 import { decodePartial, encodePartial, mergePartials, type PartialAggregate } from '../promql/index.ts';
-import { errorAnswer, okAnswer, openAnswer, type Unreadable } from './answer.ts';
+import { errorResponse, okResponse, openResponse, type Unreadable } from './response.ts';
 import type { ShardRead } from './shard_reads.ts';
 
 type Pacing = Parameters<typeof mergePartials>[2];
 
 /** Reports the first of several failures. Rejects with what `pacing` throws. */
-export async function combineAnswers(
-  answers: readonly Uint8Array[],
+export async function combineResponses(
+  responses: readonly Uint8Array[],
   pacing: Pacing,
 ): Promise<Uint8Array<ArrayBuffer>> {
   let merged: PartialAggregate | undefined;
   let unreadable: Unreadable | undefined;
   let reads: readonly ShardRead[] | undefined;
-  for (const answer of answers) {
+  for (const response of responses) {
     let partial: PartialAggregate;
     try {
-      const opened = openAnswer(answer);
+      const opened = openResponse(response);
       partial = decodePartial(opened.payload, merged);
       unreadable = joined(unreadable, opened.unreadable);
       if (opened.reads !== undefined) reads = [...(reads ?? []), ...opened.reads];
     } catch (error) {
-      return errorAnswer(error);
+      return errorResponse(error);
     }
     merged = merged === undefined ? partial : await mergePartials(merged, partial, pacing);
     if (pacing.due) await pacing.pause();
   }
   if (merged === undefined) throw new RangeError('there is no answer to combine');
-  return okAnswer(encodePartial(merged), unreadable, reads);
+  return okResponse(encodePartial(merged), unreadable, reads);
 }
 
 function joined(a: Unreadable | undefined, b: Unreadable | undefined): Unreadable | undefined {

@@ -5,7 +5,7 @@ import { Labels, type SeriesColumns } from '../model/index.ts';
 import { QueryError, type QueryResult } from '../promql/index.ts';
 import { GivenStorage } from '../promql/testing/storage.ts';
 import { type CoordinatedQuery, type CoordinatedResult, Coordinator } from './coordinator.ts';
-import { IncompleteAnswerError, StaleTableError } from './errors.ts';
+import { IncompleteResultError, StaleTableError } from './errors.ts';
 import {
   type Holders,
   MemoryCluster,
@@ -139,10 +139,10 @@ for (const [nodes, workers] of [
       if (seed % 2 === 0) cluster.nearNode = 'n0';
       cluster.combines = seed > 2;
       for (const [i, expr] of queries.entries()) {
-        const answer = await coordinate(cluster, expr);
-        assert.deepEqual(answer.warnings, [], expr);
-        assert.equal(answer.isUnsettled, false);
-        assertSame(answer, expected[i] as QueryResult, `seed ${seed}: ${expr}`);
+        const response = await coordinate(cluster, expr);
+        assert.deepEqual(response.warnings, [], expr);
+        assert.equal(response.isUnsettled, false);
+        assertSame(response, expected[i] as QueryResult, `seed ${seed}: ${expr}`);
       }
     }
   });
@@ -161,8 +161,8 @@ test('series that lie in two shards since their rules have changed count once, a
     if (seed % 2 === 0) cluster.nearNode = 'n0';
     const expected = await Promise.all(whole(series));
     for (const [i, expr] of queries.entries()) {
-      const answer = await coordinate(cluster, expr);
-      assertSame(answer, expected[i] as QueryResult, `seed ${seed}: ${expr}`);
+      const response = await coordinate(cluster, expr);
+      assertSame(response, expected[i] as QueryResult, `seed ${seed}: ${expr}`);
     }
     const isPushed = async (expr: string): Promise<boolean> => {
       cluster.calls.length = 0;
@@ -217,8 +217,8 @@ const threeNodes = (): Holders[] => [
   shard(['b', []]),
 ];
 
-function total(answer: QueryResult): number | undefined {
-  return answer.value.type === 'vector' ? answer.value.values[0] : undefined;
+function total(response: QueryResult): number | undefined {
+  return response.value.type === 'vector' ? response.value.values[0] : undefined;
 }
 
 test('aggregations are sent to where whole shards lie, one call per node, and no raw series come back', async () => {
@@ -291,9 +291,9 @@ test('a node that has to leave shards out says which, and the rest is answered',
       cluster.nearNode = near;
       cluster.combines = true;
       cluster.unreadable.set('b', { shards: [3], reason: 'page 7 is damaged' });
-      const answer = await coordinate(cluster, expr, { range: at });
-      assert.equal(answer.isUnsettled, true);
-      assert.deepEqual(answer.warnings, [
+      const response = await coordinate(cluster, expr, { range: at });
+      assert.equal(response.isUnsettled, true);
+      assert.deepEqual(response.warnings, [
         'incomplete answer: node b cannot read its disk (page 7 is damaged); its data for shard 3 is missing',
       ]);
     }
@@ -304,11 +304,14 @@ test('a node that fails mid-query is named in a warning with its shards, and the
   for (const expr of ['sum(m)', 'm + 0']) {
     const cluster = new MemoryCluster(threeNodes());
     cluster.failing.set('b', new CodedError('transport_unavailable', 'connection refused'));
-    const answer = await coordinate(cluster, expr, { range: at });
-    assert.equal(answer.value.type === 'vector' && answer.value.values.reduce((sum, one) => sum + one, 0), 2);
-    assert.equal(answer.isUnsettled, true);
-    assert.equal(answer.warnings.length, 1);
-    assert.match(answer.warnings[0] as string, /node b did not answer .*shards 1, 3 is missing/);
+    const response = await coordinate(cluster, expr, { range: at });
+    assert.equal(
+      response.value.type === 'vector' && response.value.values.reduce((sum, one) => sum + one, 0),
+      2,
+    );
+    assert.equal(response.isUnsettled, true);
+    assert.equal(response.warnings.length, 1);
+    assert.match(response.warnings[0] as string, /node b did not answer .*shards 1, 3 is missing/);
   }
 });
 
@@ -316,10 +319,10 @@ test('a node that is down is named, and the present owner decides whether recent
   for (const isSettled of [true, false]) {
     const cluster = new MemoryCluster(threeNodes());
     cluster.away.set('c', { isSettled });
-    const answer = await coordinate(cluster, 'sum(m)', { range: at });
-    assert.equal(total(answer), 2);
-    assert.match(answer.warnings[0] as string, /node c is down; its data for shard 2 is missing/);
-    assert.equal(answer.isUnsettled, !isSettled);
+    const response = await coordinate(cluster, 'sum(m)', { range: at });
+    assert.equal(total(response), 2);
+    assert.match(response.warnings[0] as string, /node c is down; its data for shard 2 is missing/);
+    assert.equal(response.isUnsettled, !isSettled);
   }
 });
 
@@ -328,7 +331,7 @@ test('partial_response=false makes an incomplete answer an error that can be tri
   cluster.away.set('c', { isSettled: true });
   await assert.rejects(
     coordinate(cluster, 'sum(m)', { range: at, partialResponse: false }),
-    (error) => error instanceof IncompleteAnswerError && error.errorType === 'unavailable',
+    (error) => error instanceof IncompleteResultError && error.errorType === 'unavailable',
   );
 });
 
@@ -345,9 +348,9 @@ test('when the table moves under a query it is asked again by the new one, and n
       // The series of a have moved to c while the nodes are being asked.
       cluster.move([shard(['c', [one as SeriesColumns]]), ...threeNodes().slice(1)]);
     };
-    const answer = await coordinate(cluster, expr, { range: at });
-    assert.equal(total(answer), 3, expr);
-    assert.deepEqual(answer.warnings, []);
+    const response = await coordinate(cluster, expr, { range: at });
+    assert.equal(total(response), 3, expr);
+    assert.deepEqual(response.warnings, []);
   }
 });
 
@@ -405,8 +408,8 @@ test('a selector for one target reads only its shard, and is complete while othe
   ] as const) {
     const cluster = new MemoryCluster(threeNodes());
     cluster.away.set('c', { isSettled: false });
-    const answer = await coordinate(cluster, expr, { range: at, partialResponse: false });
-    assert.equal(total(answer), 1);
+    const response = await coordinate(cluster, expr, { range: at, partialResponse: false });
+    assert.equal(total(response), 1);
     assert.deepEqual([...new Set(cluster.calls)], [`b ${kind} 1`]);
   }
   for (const expr of [
@@ -427,9 +430,9 @@ test('raw series of shards on the move are asked for again by the new table too'
   cluster.onExecute = () => {
     if (moves++ === 0) cluster.move([shard(['b', series])]);
   };
-  const answer = await coordinate(cluster, 'sum(m)', { range: at });
-  assert.equal(total(answer), 1);
-  assert.deepEqual(answer.warnings, []);
+  const response = await coordinate(cluster, 'sum(m)', { range: at });
+  assert.equal(total(response), 1);
+  assert.deepEqual(response.warnings, []);
 });
 
 test('a node that failed an attempt which was given up is no gap of the answer', async () => {
@@ -440,9 +443,9 @@ test('a node that failed an attempt which was given up is no gap of the answer',
     if (nodeId !== 'c' || moves++ > 0) return;
     cluster.move([shard(['c', [one as SeriesColumns]]), ...threeNodes().slice(1)]);
   };
-  const answer = await coordinate(cluster, 'sum(m)', { range: at, partialResponse: false });
-  assert.equal(total(answer), 3);
-  assert.equal(answer.isUnsettled, false);
+  const response = await coordinate(cluster, 'sum(m)', { range: at, partialResponse: false });
+  assert.equal(total(response), 3);
+  assert.equal(response.isUnsettled, false);
 });
 
 test('a table that never comes to rest ends the query as something to try again', async () => {
@@ -487,16 +490,16 @@ test('an explained query tells what each node did for it', async () => {
   ]);
 });
 
-test('nodes do not send more than the query\'s memory limit', async () => {
+test("nodes do not send more than the query's memory limit", async () => {
   const series = dataset(seededRandom(3));
   const shards = series.map((one, i): Holders => new Map([[`n${i % 3}`, [one]]]));
   const cluster = new MemoryCluster(shards);
   const execute = cluster.execute.bind(cluster);
   let sent = 0;
   cluster.execute = async (...request) => {
-    const answers = await execute(...request);
-    for (const { length } of answers) sent += length;
-    return answers;
+    const responses = await execute(...request);
+    for (const { length } of responses) sent += length;
+    return responses;
   };
   const raw = 'sort(temperature)';
   const limited = (memoryMax: number): Promise<unknown> =>

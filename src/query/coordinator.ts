@@ -27,7 +27,7 @@ import {
 } from '../promql/index.ts';
 import { BroadcastRefusedError, throwForPlan, withBroadcastSides } from './broadcast_sides.ts';
 import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
-import { IncompleteAnswerError, StaleTableError } from './errors.ts';
+import { IncompleteResultError, StaleTableError } from './errors.ts';
 import { type ExternalSeries, withExternal } from './external_series.ts';
 import { type Attempt, FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
@@ -48,7 +48,7 @@ export interface CoordinatedQuery {
   readonly limits: EngineLimits;
   /** The step of subqueries that name none: the global evaluation interval. */
   readonly subqueryStepMs: number;
-  /** False turns an answer that lacks data into IncompleteAnswerError. */
+  /** False turns an answer that lacks data into IncompleteResultError. */
   readonly partialResponse: boolean;
   /** Counts the samples of each step. Default false. */
   readonly countsSteps?: boolean;
@@ -78,7 +78,7 @@ export class Coordinator {
     this.#clock = clock;
   }
 
-  /** Rejects with QueryError (parse, limits, time), what `Replicas.assignment` throws, IncompleteAnswerError, or the signal's reason. */
+  /** Rejects with QueryError (parse, limits, time), what `Replicas.assignment` throws, IncompleteResultError, or the signal's reason. */
   async run(query: CoordinatedQuery, signal: AbortSignal): Promise<CoordinatedResult> {
     // Checked first, so that the engine does not wrap it as an error of the expression.
     this.#replicas.assignment();
@@ -158,7 +158,7 @@ export class Coordinator {
     };
     const result = await evaluate(plan.expr, signal).catch((error: unknown) => throwForPlan(error, plan));
     const gapWarnings = gaps.warnings();
-    if (gapWarnings.length > 0 && !query.partialResponse) throw new IncompleteAnswerError(gapWarnings);
+    if (gapWarnings.length > 0 && !query.partialResponse) throw new IncompleteResultError(gapWarnings);
     return {
       value: result.value,
       infos: result.infos,

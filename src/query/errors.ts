@@ -14,8 +14,8 @@ export class StaleTableError extends CodedError {
 }
 
 /** The answer lacks data and the caller asked for all or nothing. */
-export class IncompleteAnswerError extends CodedError {
-  override readonly name = 'IncompleteAnswerError';
+export class IncompleteResultError extends CodedError {
+  override readonly name = 'IncompleteResultError';
   readonly errorType = 'unavailable';
 
   constructor(warnings: readonly string[]) {
@@ -24,7 +24,7 @@ export class IncompleteAnswerError extends CodedError {
 }
 
 /** A node did not respond and other replicas have some of its shards, so the work is retried at once without it. */
-export class ReplicaAwayError extends StaleTableError {
+export class ReplicaUnreachableError extends StaleTableError {
   constructor(version: number) {
     super(version, version);
   }

@@ -3,7 +3,7 @@
  * them and they are few: a store holds a bounded number.
  */
 import { formatFloat, type Labels } from '../model/index.ts';
-import { askAll, lookupDeadlineMs } from './lookup.ts';
+import { lookupDeadlineMs, queryAll } from './lookup.ts';
 import { ExecuteKind, encodeLookup, type LookupRequest } from './payload.ts';
 import type { Replicas } from './replicas.ts';
 
@@ -49,7 +49,7 @@ export async function findExemplars(
 ): Promise<{ readonly series: readonly ExemplarSeriesJson[]; readonly warnings: readonly string[] }> {
   const payload = (tableVersion: number): Uint8Array =>
     encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, 'exemplars', request);
-  const { payloads, warnings } = await askAll(replicas, ExecuteKind.Exemplars, payload, signal);
+  const { payloads, warnings } = await queryAll(replicas, ExecuteKind.Exemplars, payload, signal);
   const byLabels = new Map<string, ExemplarSeriesJson>();
   for (const bytes of payloads) {
     for (const series of JSON.parse(new TextDecoder().decode(bytes)) as ExemplarSeriesJson[]) {

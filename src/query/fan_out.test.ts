@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CodedError } from '../base/index.ts';
-import { okAnswer } from './answer.ts';
 import { FanOut } from './fan_out.ts';
 import { Gaps } from './missing.ts';
 import type { Assignment, NodeSet, Replicas, ShardsAt } from './replicas.ts';
+import { okResponse } from './response.ts';
 
 /** Each shard with its complete replicas. The first one that is not silent responds, or else the first. */
 class Copies implements Replicas {
@@ -31,7 +31,7 @@ class Copies implements Replicas {
   async execute({ nodeId, shards }: ShardsAt): Promise<Uint8Array[]> {
     this.asked.push(`${nodeId} ${shards}`);
     if (this.#dead.has(nodeId)) throw new CodedError('unavailable', 'gone');
-    return [okAnswer(Uint8Array.from(shards))];
+    return [okResponse(Uint8Array.from(shards))];
   }
 
   async newerTable(): Promise<void> {}
@@ -46,7 +46,7 @@ async function ask(copies: Copies): Promise<{ shards: number[]; warnings: string
   return { shards: payloads.flatMap((payload) => [...payload]).sort(), warnings: gaps.warnings() };
 }
 
-test('a silent node\'s shards are read from other replicas, also when the next one is silent too', async () => {
+test("a silent node's shards are read from other replicas, also when the next one is silent too", async () => {
   const copies = new Copies([['a', 'b', 'c'], ['c']], ['a', 'b']);
   assert.deepEqual(await ask(copies), { shards: [0, 1], warnings: [] });
   assert.deepEqual(copies.asked, ['a 0', 'c 1', 'b 0', 'c 1', 'c 0,1']);
@@ -95,9 +95,9 @@ test('shards that a nearby replica cannot read are read from the others', async 
     }
 
     override async execute(at: ShardsAt): Promise<Uint8Array[]> {
-      const [answer = new Uint8Array()] = await super.execute(at);
+      const [response = new Uint8Array()] = await super.execute(at);
       const damaged = { shards: [1], reason: 'window_damaged' };
-      return [at.nodeId === 'b' ? okAnswer(Uint8Array.of(0), damaged) : answer];
+      return [at.nodeId === 'b' ? okResponse(Uint8Array.of(0), damaged) : response];
     }
   }
   const copies = new Near(

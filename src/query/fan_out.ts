@@ -5,12 +5,12 @@
 import { CodedError, errorText } from '../base/index.ts';
 import type { Matcher, SeriesColumns } from '../model/index.ts';
 import { QueryError, type SampleStats, type SelectRequest, type Storage } from '../promql/index.ts';
-import { openAnswer, type Unreadable } from './answer.ts';
-import { ReplicaAwayError, StaleTableError } from './errors.ts';
+import { ReplicaUnreachableError, StaleTableError } from './errors.ts';
 import { Gaps, lostSamplesReason } from './missing.ts';
 import type { NodeCalls } from './node_calls.ts';
 import { narrowed, pinnedShards } from './pinned.ts';
 import type { Assignment, OpenShards, Replicas, ShardsAt } from './replicas.ts';
+import { openResponse, type Unreadable } from './response.ts';
 import type { ShardReads } from './shard_reads.ts';
 
 /** How often a query follows a moving table before it gives up. */
@@ -91,7 +91,7 @@ export class FanOut {
         return done;
       } catch (error) {
         // Each retry excludes one more node, so the loop ends.
-        if (error instanceof ReplicaAwayError) continue;
+        if (error instanceof ReplicaUnreachableError) continue;
         if (!(error instanceof StaleTableError) || moves++ === tableMovesMax) throw error;
         await this.#replicas.newerTable(assignment.tableVersion, signal);
       }
@@ -214,11 +214,13 @@ export class Attempt {
   async ask(sets: readonly ShardsAt[], request: FanOutRequest, signal: AbortSignal): Promise<Uint8Array[]> {
     if (sets.length === 0) return [];
     const payload = request.payload(this.assignment.tableVersion);
-    const answers = await Promise.all(sets.map((at) => this.#askNode(at, request, payload, signal)));
-    return answers.flat();
+    const responses = await Promise.all(
+      sets.map((at) => this.#requestFromNode(at, request, payload, signal)),
+    );
+    return responses.flat();
   }
 
-  async #askNode(
+  async #requestFromNode(
     at: ShardsAt,
     request: Omit<FanOutRequest, 'payload'>,
     payload: Uint8Array,
@@ -231,10 +233,10 @@ export class Attempt {
     }
     try {
       const done = this.calls?.begin(at, request.kind, request.text ?? request.kind);
-      const answers = await this.#replicas.execute(at, request.kind, payload, signal);
-      done?.(answers);
-      return answers.map((answer) => {
-        const { payload, unreadable } = openAnswer(answer);
+      const responses = await this.#replicas.execute(at, request.kind, payload, signal);
+      done?.(responses);
+      return responses.map((response) => {
+        const { payload, unreadable } = openResponse(response);
         if (unreadable !== undefined) this.#addUnreadable(at, unreadable);
         return payload;
       });
@@ -242,7 +244,7 @@ export class Attempt {
       this.#throwFinal(error, signal);
       const hasOthers = this.#replicas.avoid?.(at, this.#silent) === true;
       this.#silent.set(at.nodeId, silenceOf(error));
-      if (hasOthers) throw new ReplicaAwayError(this.assignment.tableVersion);
+      if (hasOthers) throw new ReplicaUnreachableError(this.assignment.tableVersion);
       this.#addFailed(at, error, signal);
       return [];
     }

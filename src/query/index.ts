@@ -1,10 +1,9 @@
-export { errorAnswer, okAnswer, openAnswer, type Unreadable } from './answer.ts';
-export { askPastChanges } from './cache/ask_changes.ts';
 export { isCacheable } from './cache/cacheable.ts';
 export { RangeCache } from './cache/range_cache.ts';
-export { combineAnswers } from './combine.ts';
+export { requestPastChanges } from './cache/request_changes.ts';
+export { combineResponses } from './combine.ts';
 export { type CoordinatedQuery, type CoordinatedResult, Coordinator } from './coordinator.ts';
-export { IncompleteAnswerError, StaleTableError } from './errors.ts';
+export { IncompleteResultError, StaleTableError } from './errors.ts';
 export { execute, type LocalShards } from './executor.ts';
 export { type ExemplarSeries, type ExemplarSeriesJson, findExemplars } from './exemplars.ts';
 export { type ExternalSeries, type ExternalSources, withExternalLabels } from './external_series.ts';
@@ -17,15 +16,16 @@ export { pinnedShards } from './pinned.ts';
 export { type BatchedQuery, runBatch } from './query_batch.ts';
 export type {
   Assignment,
-  AwayShards,
   NearReplicas,
   NodeSet,
   OpenShards,
   Replicas,
   SeriesPlacement,
   ShardsAt,
+  UnreachableShards,
 } from './replicas.ts';
 export { decodeBatch, encodeBatch, isBatch } from './request_batches.ts';
+export { errorResponse, okResponse, openResponse, type Unreadable } from './response.ts';
 export { type ShardRead, ShardReads } from './shard_reads.ts';
 export { retentionWarnings, type UnevenRetention } from './uneven_retention.ts';
 export { plannedReads } from './whole_selections.ts';

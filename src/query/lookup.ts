@@ -36,7 +36,7 @@ function cut<T>(
 
 export const lookupDeadlineMs = 30_000;
 
-export async function askAll(
+export async function queryAll(
   replicas: Replicas,
   kind: string,
   payload: (tableVersion: number) => Uint8Array,
@@ -58,7 +58,7 @@ export async function findSeries(
 ): Promise<LookupResult<Labels>> {
   const payload = (tableVersion: number): Uint8Array =>
     encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, 'series', withOneMore(request));
-  const { payloads, warnings } = await askAll(replicas, ExecuteKind.Series, payload, signal);
+  const { payloads, warnings } = await queryAll(replicas, ExecuteKind.Series, payload, signal);
   const byKey = new Map<string, Labels>();
   for (const labels of payloads.flatMap(decodeLabelSets)) byKey.set(labels.key(), labels);
   const sorted = [...byKey.values()].sort((a, b) => a.compare(b));

@@ -2,9 +2,9 @@
 import type { Clock } from '../base/index.ts';
 import { compareBytes } from '../model/index.ts';
 import { decodePartial, type SampleStats } from '../promql/index.ts';
-import { type Opened, openAnswer } from './answer.ts';
 import { ExecuteKind } from './payload.ts';
 import type { ShardsAt } from './replicas.ts';
+import { type Opened, openResponse } from './response.ts';
 import { linesOf, type ShardRead, ShardReads } from './shard_reads.ts';
 
 const textMax = 80;
@@ -43,16 +43,16 @@ export class NodeCalls {
   }
 
   /** Starts timing one request for `text`. Call the result with the responses. */
-  begin(at: ShardsAt, kind: string, text: string): (answers: readonly Uint8Array[]) => void {
+  begin(at: ShardsAt, kind: string, text: string): (responses: readonly Uint8Array[]) => void {
     const startMs = this.#clock.monotonicMs();
-    return (answers) => {
+    return (responses) => {
       const ms = rounded(this.#clock.monotonicMs() - startMs);
-      const opened = answers.map(openAnswer);
+      const opened = responses.map(openResponse);
       const stats = kind === ExecuteKind.Partial ? opened.map(statsOf) : undefined;
       const reads = opened.flatMap((one) => one.reads ?? []);
       this.#calls.push({
         ...callOf(at, text, reads, stats),
-        bytes: sum(answers, ({ length }) => length),
+        bytes: sum(responses, ({ length }) => length),
         ms,
       });
     };

@@ -57,7 +57,7 @@ export async function findAbsent(
     return toBinary(ExecutePayloadSchema, create(ExecutePayloadSchema, message));
   };
   const gaps = new Gaps();
-  const answers = await new FanOut(replicas, gaps).underOneTable(signal, [], async (attempt) => {
+  const responses = await new FanOut(replicas, gaps).underOneTable(signal, [], async (attempt) => {
     const { near, far } = attempt.split([...attempt.assignment.whole, ...attempt.assignment.scattered]);
     const here = near.map((at) => {
       const opened = attempt.open(at);
@@ -72,5 +72,5 @@ export async function findAbsent(
       await Promise.all([attempt.ask(far, { kind: ExecuteKind.Presence, payload }, signal), ...here])
     ).flat();
   });
-  return request.selectors.map((_, i) => gaps.isEmpty && answers.every((present) => present[i] === 0));
+  return request.selectors.map((_, i) => gaps.isEmpty && responses.every((present) => present[i] === 0));
 }

@@ -5,7 +5,7 @@
 
 import type { Matcher, PastChangeList } from '../model/index.ts';
 import type { Storage } from '../promql/index.ts';
-import type { Unreadable } from './answer.ts';
+import type { Unreadable } from './response.ts';
 import type { UnevenRetention } from './uneven_retention.ts';
 
 /** Each gives the first `limit` in order at most; 0: all, in no order. */
@@ -25,7 +25,7 @@ export interface ShardsAt {
   readonly shards: readonly number[];
 }
 
-export interface AwayShards extends ShardsAt {
+export interface UnreachableShards extends ShardsAt {
   /**
    * True when the shards' present owner has had time to collect new samples. Only the past is missing then, so rules
    * can be evaluated.
@@ -43,7 +43,7 @@ export interface Assignment {
    */
   readonly scattered: readonly ShardsAt[];
   /** Shards for which a node with data is down. */
-  readonly missing: readonly AwayShards[];
+  readonly missing: readonly UnreachableShards[];
   /** There is no quorum: other nodes may use a newer table and store data that this one does not list. */
   readonly isFrozen?: boolean;
   /** Chosen to involve few nodes in a small query. Other replicas may be able to read what these cannot. */

@@ -3,9 +3,9 @@
  * begins no protobuf message, a version, and then blocks.
  */
 import { ByteReader, ByteWriter } from '../base/index.ts';
-import { openAnswer } from './answer.ts';
 import { ExecuteKind } from './payload.ts';
 import type { Replicas, ShardsAt } from './replicas.ts';
+import { openResponse } from './response.ts';
 
 const batchByte = 0;
 const version = 1;
@@ -54,8 +54,8 @@ export function batching(execute: Execute, nextTurn: () => Promise<void>, signal
       open.delete(key);
     }
     const answers = await execute(at, ExecuteKind.Batch, encodeBatch(payloads), signal);
-    return answers.map((answer) => {
-      const parts = decodeBatch(openAnswer(answer).payload);
+    return answers.map((response) => {
+      const parts = decodeBatch(openResponse(response).payload);
       if (parts.length !== payloads.length) throw new RangeError('a batch was answered in part');
       return parts;
     });

@@ -4,16 +4,16 @@ import type { Engine, Storage } from '../promql/index.ts';
 import {
   decodeBatch,
   encodeBatch,
-  errorAnswer,
+  errorResponse,
   execute,
   isBatch,
-  okAnswer,
+  okResponse,
   ShardReads,
   StaleTableError,
 } from '../query/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
-import { lineQueryMs, noTableError, type ShardsRequest } from '../shards/index.ts';
+import { noTableError, type ShardsRequest, streamQueryMs } from '../shards/index.ts';
 
 /** More would hold up the samples that go the same way. */
 const lineBytesMax = 1 << 20;
@@ -47,7 +47,7 @@ export class Executions {
     const abort = new AbortController();
     this.#running.set(id, abort);
     this.#run(request, deadlineMs, abort)
-      .then((answer) => replyTo.ok(answer, [answer.buffer]))
+      .then((response) => replyTo.ok(response, [response.buffer]))
       .catch((error: unknown) =>
         this.#deps.log.error({ err: errorText(error) }, 'an execution gave no answer'),
       )
@@ -59,18 +59,21 @@ export class Executions {
   }
 
   /** For the worker at the other end of a line. Rejects when the answer is not for a line: too large, or too late. */
-  async answerLine(request: ShardsRequest): Promise<Uint8Array> {
+  async respondOnStream(request: ShardsRequest): Promise<Uint8Array> {
     const abort = new AbortController();
-    const answer = await this.#run(request, lineQueryMs, abort);
+    const response = await this.#run(request, streamQueryMs, abort);
     abort.signal.throwIfAborted();
-    if (answer.length <= lineBytesMax) return answer;
-    throw new CodedError('too_large', `a result of ${answer.length} bytes is too large for a worker stream`);
+    if (response.length <= lineBytesMax) return response;
+    throw new CodedError(
+      'too_large',
+      `a result of ${response.length} bytes is too large for a worker stream`,
+    );
   }
 
   /** Errors are encoded in the result. */
   #run(request: ShardsRequest, deadlineMs: number, abort: AbortController): Promise<Uint8Array<ArrayBuffer>> {
     return isBatch(request.payload)
-      ? this.#runBatch(request, deadlineMs, abort).catch(errorAnswer)
+      ? this.#runBatch(request, deadlineMs, abort).catch(errorResponse)
       : this.#runOne(request, deadlineMs, abort);
   }
 
@@ -83,15 +86,15 @@ export class Executions {
     const { clock } = this.#deps;
     const endMs = clock.monotonicMs() + deadlineMs;
     const pace = new Pace(clock, abort.signal, true);
-    const answers: Uint8Array[] = [];
+    const responses: Uint8Array[] = [];
     for (const part of decodeBatch(payload)) {
       if (pace.due) await pace.pause();
       const leftMs = endMs - clock.monotonicMs();
       if (leftMs <= 0) abort.abort(tooLong());
       abort.signal.throwIfAborted();
-      answers.push(await this.#runOne({ shards, payload: part }, leftMs, abort));
+      responses.push(await this.#runOne({ shards, payload: part }, leftMs, abort));
     }
-    return okAnswer(encodeBatch(answers));
+    return okResponse(encodeBatch(responses));
   }
 
   async #runOne(
@@ -127,10 +130,10 @@ export class Executions {
       const part = await execute(payload, context, abort.signal);
       // The shards were not read at one instant, so a series that moved to another shard may have been seen in both.
       if (view.placedSince !== placedSince) throw new StaleTableError(table.version, view.table.version);
-      return okAnswer(part, own.unreadable, reads?.list);
+      return okResponse(part, own.unreadable, reads?.list);
     } catch (error) {
       if (!(error instanceof CodedError)) log.error({ err: errorText(error) }, 'an execution failed');
-      return errorAnswer(error);
+      return errorResponse(error);
     } finally {
       timer.cancel();
     }

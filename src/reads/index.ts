@@ -2,12 +2,12 @@ export { Executions } from './executions.ts';
 export { federate } from './federation.ts';
 export { Lookups } from './lookups.ts';
 export type {
-  AnswerMessage,
   BatchMessage,
   BatchSpec,
   LookupSpec,
   QueryLimits,
   QuerySpec,
+  ResponseMessage,
   SelectMessage,
   SelectSpec,
   VectorMessage,

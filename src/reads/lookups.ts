@@ -11,12 +11,12 @@ import {
   findExemplars,
   findSeries,
   findStrings,
-  IncompleteAnswerError,
+  IncompleteResultError,
   type Replicas,
   retentionWarnings,
   withExternalLabels,
 } from '../query/index.ts';
-import type { AnswerMessage, LookupSpec } from './messages.ts';
+import type { LookupSpec, ResponseMessage } from './messages.ts';
 import type { AskingQuery } from './remote_replicas.ts';
 
 const deadlineMs = 30_000;
@@ -47,13 +47,13 @@ export class Lookups {
   }
 
   /** Rejects with QueryError on a selector or expression that can't be read. No `data`: nothing to tell. */
-  async answer(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+  async answer(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
     const [text = ''] = spec.selectors;
     switch (spec.what) {
       case 'format':
-        return answerOf(JSON.stringify(prettyExpr(this.#engine.parse(text))));
+        return responseOf(JSON.stringify(prettyExpr(this.#engine.parse(text))));
       case 'tree':
-        return answerOf(JSON.stringify(exprToJson(this.#engine.parse(text))));
+        return responseOf(JSON.stringify(exprToJson(this.#engine.parse(text))));
       case 'valueCounts':
         return this.#valueCounts(spec, signal);
       case 'exemplars':
@@ -64,7 +64,7 @@ export class Lookups {
   }
 
   /** How many values labels have, and their bytes. */
-  async #valueCounts(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+  async #valueCounts(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
     const { selectors, fromMs, toMs } = spec;
     const counts: object[] = [];
     const warnings = new Set<string>();
@@ -78,13 +78,13 @@ export class Lookups {
     };
     for (let from = 0; from < selectors.length; from += labelsAtOnce)
       counts.push(...(await Promise.all(selectors.slice(from, from + labelsAtOnce).map(count))));
-    return { ...answerOf(JSON.stringify(counts)), warnings: [...warnings] };
+    return { ...responseOf(JSON.stringify(counts)), warnings: [...warnings] };
   }
 
-  async #exemplars(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+  async #exemplars(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
     const { selectors, fromMs, toMs } = spec;
     const anyOf = selectorsOf(this.#engine.parse(selectors[0] ?? '')).map(({ matchers }) => matchers);
-    if (anyOf.length === 0) return answerOf('');
+    if (anyOf.length === 0) return responseOf('');
     const request = { anyOf, fromMs, toMs };
     const { series, warnings } = await findExemplars(this.#replicasFor(deadlineMs, spec), request, signal);
     return {
@@ -94,7 +94,7 @@ export class Lookups {
     };
   }
 
-  async #lookup(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+  async #lookup(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
     const { fromMs, toMs, limit, label } = spec;
     const anyOf = spec.selectors.map((text) => parseSelector(text));
     const request = { anyOf, fromMs, toMs, limit };
@@ -157,15 +157,15 @@ function joined(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   return whole;
 }
 
-/** Throws IncompleteAnswerError if partial responses are not allowed. */
+/** Throws IncompleteResultError if partial responses are not allowed. */
 function warningsOf(
   found: { readonly warnings: readonly string[]; readonly isCut?: boolean },
   { partialResponse }: LookupSpec,
 ): string[] {
-  if (partialResponse === false && found.warnings.length > 0) throw new IncompleteAnswerError(found.warnings);
+  if (partialResponse === false && found.warnings.length > 0) throw new IncompleteResultError(found.warnings);
   return found.isCut ? [...found.warnings, truncated] : [...found.warnings];
 }
 
-function answerOf(data: string): AnswerMessage {
+function responseOf(data: string): ResponseMessage {
   return { data: encoder.encode(data), warnings: [], infos: [] };
 }

@@ -38,7 +38,7 @@ export interface QuerySpec {
 }
 
 /** A result ready for the HTTP API. */
-export interface AnswerMessage {
+export interface ResponseMessage {
   /** UTF-8 JSON of the `data` field. */
   readonly data: Uint8Array<ArrayBuffer>;
   readonly warnings: readonly string[];

@@ -4,7 +4,6 @@ import type { Clock } from '../base/index.ts';
 import { Matcher, MatchType, metricNameLabel } from '../model/index.ts';
 import { type Engine, ExecutionError, type QueryValue, selectorsOf } from '../promql/index.ts';
 import {
-  askPastChanges,
   type CoordinatedResult,
   Coordinator,
   type ExternalSeries,
@@ -13,22 +12,23 @@ import {
   plannedReads,
   type RangeCache,
   type Replicas,
+  requestPastChanges,
   retentionWarnings,
   runBatch,
   selectSeries,
 } from '../query/index.ts';
-import { answerJson } from './answer_json.ts';
 import type {
-  AnswerMessage,
   BatchMessage,
   BatchSpec,
   QuerySpec,
+  ResponseMessage,
   SelectMessage,
   SelectSpec,
   VectorMessage,
 } from './messages.ts';
 import { statsJson } from './query_stats.ts';
 import type { AskingQuery } from './remote_replicas.ts';
+import { responseJson } from './response_json.ts';
 
 /** Until the configuration is known: Prometheus' default evaluation interval. */
 const subqueryStepMsDefault = 60_000;
@@ -59,8 +59,8 @@ export class Queries {
     this.#subqueryStepMs = stepMs;
   }
 
-  /** Rejects with QueryError or IncompleteAnswerError. */
-  async answer(spec: QuerySpec, signal: AbortSignal): Promise<AnswerMessage> {
+  /** Rejects with QueryError or IncompleteResultError. */
+  async answer(spec: QuerySpec, signal: AbortSignal): Promise<ResponseMessage> {
     const result = await this.#run(spec, signal);
     const { stats, infos, explain, nodes } = result;
     const { value, isCut } = limited(result.value, spec.seriesMax);
@@ -71,7 +71,7 @@ export class Queries {
       ...(explain === undefined ? {} : { explain }),
     };
     const bytesMax = spec.limits.memoryMax ?? Number.POSITIVE_INFINITY;
-    const data = await answerJson({ value }, spec.instant, more, {
+    const data = await responseJson({ value }, spec.instant, more, {
       clock: this.#clock,
       signal,
       bytesMax,
@@ -154,7 +154,7 @@ export class Queries {
     const { isNear = false } = replicas.assignment(undefined, selections);
     return this.#cache.run(
       { key: `${isNear} ${lookbackMs} ${subqueryStepMs} ${expr}`, startMs, endMs, stepMs },
-      () => askPastChanges(replicas, selections, timeoutMs, signal),
+      () => requestPastChanges(replicas, selections, timeoutMs, signal),
       evaluate,
     );
   }

@@ -12,7 +12,7 @@ import {
   type ReadQuery,
   type ReadRequest,
   RemoteRequestError,
-  SampledAnswer,
+  SampledResponse,
 } from '../remote/index.ts';
 import type { RemoteReadPart, RemoteReadSpec, RemoteReadStart } from '../shards/index.ts';
 
@@ -99,9 +99,9 @@ export class RemoteReads {
   }
 
   async #samples(request: ReadRequest, spec: RemoteReadSpec, signal: AbortSignal): Promise<RemoteReadStart> {
-    const answer = new SampledAnswer(spec);
-    for (const query of request.queries) answer.add(await this.#select(query, signal));
-    return { type: 'samples', body: answer.finish() };
+    const response = new SampledResponse(spec);
+    for (const query of request.queries) response.add(await this.#select(query, signal));
+    return { type: 'samples', body: response.finish() };
   }
 
   async *#frames(

@@ -172,14 +172,14 @@ export class RemoteReplicas implements Replicas {
       kind,
       payload,
       deadlineMs: this.#deadlineMs,
-      isReplaceable: this.#view.hasCopies(nodeId, shards, noNodes),
+      isReplaceable: this.#view.hasReplicas(nodeId, shards, noNodes),
       traceparent: this.#query.traceparent,
     };
-    const answers = await peers.execute(execution, { isSmall: this.#isNear, signal });
+    const responses = await peers.execute(execution, { isSmall: this.#isNear, signal });
     const isLittle = (this.#isNear && kind !== ExecuteKind.Batch) || kind === ExecuteKind.PastChanges;
     if (isLittle && at.nodeId !== this.#view.self)
       this.#view.notePace(at.nodeId, clock.monotonicMs() - startMs);
-    return answers;
+    return responses;
   }
 
   avoid({ nodeId, shards }: ShardsAt, silent: NodeSet): boolean {

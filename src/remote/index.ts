@@ -17,7 +17,7 @@ export {
   type ReadRequest,
   type ReadResponseType,
 } from './read/request.ts';
-export { SampledAnswer } from './read/samples.ts';
+export { SampledResponse } from './read/samples.ts';
 export * from './settings.ts';
 export { snappyUncompress } from './snappy.ts';
 export { snappyCompress } from './snappy_compress.ts';

@@ -1,11 +1,11 @@
 /** POST requests to one remote storage URL, with its headers, credentials and timeout. */
 import type { Clock } from '../base/index.ts';
 import {
-  type Answer,
   createAwsSigner,
   type HttpConnections,
   type OutgoingRequest,
   openDispatcher,
+  type Reply,
   requestErrorText,
   send,
 } from '../http/index.ts';
@@ -52,7 +52,7 @@ export class Endpoint {
     headers: Headers,
     receive: OutgoingRequest['receive'],
     signal: AbortSignal,
-  ): Promise<Answer> {
+  ): Promise<Reply> {
     signal.throwIfAborted();
     const { url, remoteTimeoutMs, httpClientConfig } = this.#config;
     const abort = new AbortController();

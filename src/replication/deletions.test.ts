@@ -16,7 +16,7 @@ class World {
   readonly entries = new Map<string, KeyedEntry>();
   readonly made: string[] = [];
   readonly #path = mkdtempSync(join(tmpdir(), 'torchring-deletions-'));
-  isLevel = false;
+  isCaughtUp = false;
   isFull = false;
   hooks: ClusterHooks = {};
 
@@ -25,7 +25,7 @@ class World {
   }
 
   start(): Deletions {
-    this.isLevel = false;
+    this.isCaughtUp = false;
     const deletions = new Deletions({
       cluster: {
         keyed: () => ({ get: (key) => this.entries.get(key), entries: () => this.entries.values() }),
@@ -41,8 +41,8 @@ class World {
         if (this.isFull) throw new CodedError('window_tombstones_full', 'too many deletions');
         this.made.push(selectors.join());
       },
-      onLevel: () => {
-        this.isLevel = true;
+      onCaughtUp: () => {
+        this.isCaughtUp = true;
       },
       dataPath: this.#path,
       clock: this.scheduler.clock,
@@ -74,16 +74,16 @@ test('a node applies the deletions it missed exactly once, before it counts as c
   world.isFull = true;
   const second = world.start();
   await world.table();
-  assert.deepEqual([second.isBehind, world.isLevel], [true, false]);
+  assert.deepEqual([second.isBehind, world.isCaughtUp], [true, false]);
   world.isFull = false;
   await world.scheduler.runFor(3_000);
-  assert.deepEqual([second.isBehind, world.isLevel], [false, true]);
+  assert.deepEqual([second.isBehind, world.isCaughtUp], [false, true]);
   assert.deepEqual(world.made, ['gone', 'missed']);
   second.stop();
 
   world.start();
   await world.table();
-  assert.equal(world.isLevel, true);
+  assert.equal(world.isCaughtUp, true);
   assert.deepEqual(world.made, ['gone', 'missed']);
   assert.equal(world.scheduler.clock.pending, 0);
 });

@@ -23,7 +23,7 @@ interface Parts {
   /** Deletes locally. Rejects if that failed in part. */
   readonly perform: (deletion: Deletion) => Promise<void>;
   /** Called when no missed deletion is left. */
-  readonly onLevel: () => void;
+  readonly onCaughtUp: () => void;
   readonly dataPath: string;
   readonly clock: Clock;
   readonly log: Logger;
@@ -98,10 +98,10 @@ export class Deletions {
       const { deletion } = JSON.parse(decoder.decode(payload)) as { readonly deletion: Deletion };
       return this.make(key, deletion);
     });
-    if (made.length === 0) this.#setLevel();
+    if (made.length === 0) this.#setCaughtUp();
     else
       Promise.all(made).then(
-        () => this.#setLevel(),
+        () => this.#setCaughtUp(),
         (error: unknown) => {
           this.#parts.log.warn({ err: errorText(error) }, 'Failed to apply missed deletions; retrying');
           this.#retry = this.#parts.clock.after(retryMs, () => this.#check());
@@ -109,10 +109,10 @@ export class Deletions {
       );
   }
 
-  #setLevel(): void {
+  #setCaughtUp(): void {
     if (!this.#isBehind) return;
     this.#isBehind = false;
-    this.#parts.onLevel();
+    this.#parts.onCaughtUp();
   }
 
   /** Drops the keys that the Raft group has forgotten. */

@@ -7,11 +7,11 @@ import { TestInbox, VirtualClock } from '../runtime/testing/index.ts';
 import type { ShardMessage } from '../shards/index.ts';
 import { ClusterView } from '../shards/index.ts';
 import {
+  type BlockCopy,
   emptyOutcome,
   openStoreDirectory,
   type PassOn,
   type ShardStore,
-  type WindowCopy,
 } from '../tsdb/index.ts';
 import { batchOf, type Row, storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
@@ -61,10 +61,10 @@ class World {
   series = 1;
   readonly #store = {
     stats: () => ({ series: this.series }),
-    hasWindow: async (head: Uint8Array) => `${Buffer.from(head)}` === 'known',
-    receiveWindow: async (head: Uint8Array, passOn?: PassOn) => {
+    hasBlock: async (head: Uint8Array) => `${Buffer.from(head)}` === 'known',
+    receiveBlock: async (head: Uint8Array, passOn?: PassOn) => {
       if (`${Buffer.from(head)}` === 'known') return undefined;
-      return { put: async () => undefined, end: () => passOn?.({ head } as WindowCopy) };
+      return { put: async () => undefined, end: () => passOn?.({ head } as BlockCopy) };
     },
   } as unknown as ShardStore;
   /** Blocks that were forwarded to other replicas. */
@@ -244,17 +244,17 @@ test('the owner accepts handed-off blocks from one node at a time, once all awai
   world.table({ owner: 'b', epoch: 3 });
   assert.equal(await take('window', 7, 'a'), 'stale');
   world.table({ owner: 'b', replicas: ['b'], inSync: ['b'], holders: ['a', 'c'] });
-  assert.equal(await take('window', 7, 'known'), 'hasWindow');
+  assert.equal(await take('window', 7, 'known'), 'hasBlock');
   assert.equal(await take('window', 7, 'b'), 'ok');
   assert.equal(await take('window', 8, 'c'), 'failed', 'another has its turn');
-  assert.equal(await take('piece', 8, 'c'), 'noWindow');
+  assert.equal(await take('piece', 8, 'c'), 'noBlock');
   assert.equal(await take('piece', 7, 'b'), 'ok');
   assert.deepEqual(world.passed, []);
   assert.equal(await take('windowEnd', 7, 'b'), 'ok');
   assert.deepEqual(world.passed, ['b to be stored', 'b stored']);
   assert.equal(await take('window', 8, 'c'), 'ok');
   world.isPassedOn = false;
-  assert.equal(await take('windowEnd', 8, 'c'), 'noWindow');
+  assert.equal(await take('windowEnd', 8, 'c'), 'noBlock');
   assert.equal(await take('window', 9, 'd'), 'ok');
   assert.equal(await take('window', 7, 'e'), 'failed');
   world.clock.advance(10_000);

@@ -6,9 +6,9 @@ import { type Clock, CodedError, errorText, type Logger } from '../base/index.ts
 import { decodeWriteBatch, type WriteBatch } from '../model/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { type AppendOutcome, ReplicaBatches, type ShardStore } from '../tsdb/index.ts';
-import { ArrivingWindows } from './arriving_windows.ts';
-import { decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame, windowKinds } from './frames.ts';
-import { areHandedOver, HandedWindows } from './handed_windows.ts';
+import { ArrivingBlocks } from './arriving_blocks.ts';
+import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
+import { areHandedOver, HandedBlocks } from './handed_blocks.ts';
 import type { Replication } from './replication.ts';
 
 /** A second less than the owner waits: what it does not hear in time it sends again, and everything that went with it. */
@@ -41,8 +41,8 @@ export class FollowedShards {
   readonly #hosted: Pick<HostedShards, 'host' | 'isMine'>;
   readonly #deps: Deps;
   readonly #streams = new Map<number, Stream>();
-  readonly #windows: ArrivingWindows;
-  readonly #handed: HandedWindows;
+  readonly #blocks: ArrivingBlocks;
+  readonly #handed: HandedBlocks;
   /**
    * Shards with appends, or blocks, under way for which nobody waits any more: what is sent again would only make it
    * worse.
@@ -54,9 +54,9 @@ export class FollowedShards {
     this.#hosted = hosted;
     this.#deps = deps;
     const onFailure = (shard: number, error: unknown): void => this.#warn(shard, error);
-    this.#windows = new ArrivingWindows(deps.clock, 0, onFailure);
+    this.#blocks = new ArrivingBlocks(deps.clock, 0, onFailure);
     const passOn = deps.replication.passOn.bind(deps.replication);
-    this.#handed = new HandedWindows(view, hosted, { clock: deps.clock, passOn, onFailure });
+    this.#handed = new HandedBlocks(view, hosted, { clock: deps.clock, passOn, onFailure });
   }
 
   /**
@@ -82,7 +82,7 @@ export class FollowedShards {
     const isHandedOver = areHandedOver(frames);
     if (!isHandedOver && frames.some((frame) => this.#isStale(frame))) return 'stale';
     // Records need not wait for a block that comes beside them.
-    const way = `${shard} ${isHandedOver || frames.every(({ kind }) => windowKinds.has(kind))}`;
+    const way = `${shard} ${isHandedOver || frames.every(({ kind }) => blockKinds.has(kind))}`;
     if (this.#clogged.has(way)) return 'failed';
     try {
       return await this.#inTime(way, isHandedOver ? this.#handed.take(frames) : this.#store(shard, frames));
@@ -95,13 +95,13 @@ export class FollowedShards {
   async #store(shard: number, frames: readonly ReplicaFrame[]): Promise<FrameStatus> {
     const { actor, store } = await this.#hosted.host(shard);
     const appends: Promise<AppendOutcome>[] = [];
-    let window: FrameStatus = 'ok';
+    let block: FrameStatus = 'ok';
     let isUnknown = false;
     try {
       for (const frame of frames) {
-        if (windowKinds.has(frame.kind)) {
+        if (blockKinds.has(frame.kind)) {
           // Of one that came twice the last says how it stands.
-          window = await this.#windows.take(frame, store);
+          block = await this.#blocks.take(frame, store);
           continue;
         }
         const append = this.#batchOf(frame);
@@ -122,7 +122,7 @@ export class FollowedShards {
       const outcomes = await Promise.all(appends);
       this.#forgetGoneSeries(shard, store);
       // There was no room for some: they are not here.
-      return outcomes.some(({ limited }) => limited > 0) ? 'failed' : window;
+      return outcomes.some(({ limited }) => limited > 0) ? 'failed' : block;
     } finally {
       // What came before a frame that could not be read is sent again, whatever became of it.
       for (const append of appends) append.catch(() => undefined);

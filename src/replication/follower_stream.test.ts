@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Labels, WriteBatchBuilder } from '../model/index.ts';
 import { VirtualClock } from '../runtime/testing/index.ts';
-import type { ExportedBatch, WindowCopy } from '../tsdb/index.ts';
+import type { BlockCopy, ExportedBatch } from '../tsdb/index.ts';
 import { FollowerStream } from './follower_stream.ts';
 import type { ReplicaFrame } from './frames.ts';
 import { nothingCopied } from './missed_records.ts';
@@ -19,7 +19,7 @@ class World {
   readonly clock = new VirtualClock();
   readonly #waiting: { frame: ReplicaFrame; done: (delivery: Delivery) => void }[] = [];
   readonly settled: string[] = [];
-  exported: () => Iterable<ExportedBatch | WindowCopy> = () => [batch(1), batch(2)];
+  exported: () => Iterable<ExportedBatch | BlockCopy> = () => [batch(1), batch(2)];
   #streams = 0;
   readonly stream: FollowerStream;
 
@@ -77,11 +77,11 @@ test('definitions come first, and who waits for a record waits for all before it
   const sent = await world.answer((frame) => (isOf('a')(frame) ? 'failed' : 'ok'));
   assert.deepEqual(sent, ['begin1', 'definitions1', 'a1', 'b1']);
   assert.deepEqual(world.settled, []);
-  assert.ok(!world.stream.isLevel);
+  assert.ok(!world.stream.isCaughtUp);
   world.clock.advance(200);
   await world.answer('ok');
   assert.deepEqual(world.settled, ['a', 'b']);
-  assert.ok(world.stream.isLevel);
+  assert.ok(world.stream.isCaughtUp);
 });
 
 test('a replica that does not know the stream is told again what numbers mean, once', async () => {
@@ -132,7 +132,7 @@ test('an export during which something is lost, or that fails, leaves the replic
   await world.answer('ok');
   const isCopied = world.stream.export({ ...nothingCopied });
   await turn();
-  assert.ok(!world.stream.isLevel);
+  assert.ok(!world.stream.isCaughtUp);
   world.record('a', false);
   await world.answer((frame) => (isOf('a')(frame) ? 'lost' : 'ok'));
   await world.answer('ok');
@@ -145,7 +145,7 @@ test('an export during which something is lost, or that fails, leaves the replic
   assert.ok(world.stream.needsExport);
   world.exported = () => [];
   assert.ok(await world.stream.export({ ...nothingCopied }));
-  assert.ok(world.stream.isLevel);
+  assert.ok(world.stream.isCaughtUp);
 });
 
 test('a change of owner tells who waits, and nothing is sent again', async () => {
@@ -174,7 +174,7 @@ test('a piece of a shard that a busy replica could not store is sent again by it
 
 test('blocks are sent as they are, those that are there already only by name', async () => {
   const world = new World(false);
-  const window = (name: string): WindowCopy => ({
+  const block = (name: string): BlockCopy => ({
     head: Buffer.from(name),
     samples: 10,
     async *pieces() {
@@ -182,14 +182,14 @@ test('blocks are sent as they are, those that are there already only by name', a
       yield Buffer.from(`${name}2`);
     },
   });
-  world.exported = () => [window('a'), window('b'), batch(1)];
+  world.exported = () => [block('a'), block('b'), batch(1)];
   await world.answer('ok');
   const copied = { ...nothingCopied };
   const isCopied = world.stream.export(copied);
   await turn();
-  const answers: readonly Delivery[] = ['hasWindow', 'ok', 'ok', 'failed', 'ok', 'hasWindow', 'ok'];
+  const responses: readonly Delivery[] = ['hasBlock', 'ok', 'ok', 'failed', 'ok', 'hasBlock', 'ok'];
   const sent: string[] = [];
-  for (const answer of answers) {
+  for (const answer of responses) {
     sent.push(...(await world.answer(answer)));
     world.clock.advance(200);
     await turn();
@@ -214,7 +214,7 @@ test('a replica that lost a block on its way gets it from the beginning', async 
   const isCopied = world.stream.export({ ...nothingCopied });
   await turn();
   await world.answer('ok');
-  assert.deepEqual(await world.answer('noWindow'), ['piece2']);
+  assert.deepEqual(await world.answer('noBlock'), ['piece2']);
   assert.equal(await isCopied, false);
   assert.ok(world.stream.needsExport);
 });

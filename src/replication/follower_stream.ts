@@ -4,11 +4,11 @@
  */
 import { assert, type Clock } from '../base/index.ts';
 import { encodeWriteBatch } from '../model/index.ts';
-import type { ExportedBatch, ShardStore, WindowCopy } from '../tsdb/index.ts';
+import type { BlockCopy, ExportedBatch, ShardStore } from '../tsdb/index.ts';
 import type { ReplicaFrame } from './frames.ts';
 import { type Copied, type LoggedRecord, MissedRecords } from './missed_records.ts';
 import type { Delivery, PeerLink } from './peer_link.ts';
-import { sendPatiently, sendWindow } from './sent_windows.ts';
+import { sendBlock, sendPatiently } from './sent_blocks.ts';
 
 /** Of a piece of a shard: what a busy replica, too, stores before its time is up. */
 const exportSamples = 5_000;
@@ -88,7 +88,7 @@ export class FollowerStream {
   }
 
   /** Whether the replica has everything that the owner has. */
-  get isLevel(): boolean {
+  get isCaughtUp(): boolean {
     return this.#isComplete && this.#open === 0;
   }
 
@@ -214,7 +214,7 @@ export class FollowerStream {
     if (!this.#isBegun) this.#beginAnew();
     for await (const part of this.#options.store.copy(exportSamples)) {
       const delivery =
-        'head' in part ? await this.#copyWindow(part, copied) : await this.#copyBatch(part, copied);
+        'head' in part ? await this.#copyBlock(part, copied) : await this.#copyBatch(part, copied);
       if (delivery !== 'ok' || this.#isClosed) return false;
     }
     copied.wholeShards++;
@@ -231,9 +231,9 @@ export class FollowerStream {
   }
 
   /** A copy that ended early goes on where it was: blocks that are there are not sent again. */
-  async #copyWindow(copy: WindowCopy, copied: Copied): Promise<Delivery> {
+  async #copyBlock(copy: BlockCopy, copied: Copied): Promise<Delivery> {
     const stream = this.#options.nextStream();
-    const delivery = await sendWindow(copy, {
+    const delivery = await sendBlock(copy, {
       deliver: (kind, bytes) => this.#deliverPiece({ kind, bytes, dataEpoch: 0, stream }),
       leave: async (bytes) => {
         await this.#options.leave(0, bytes);
@@ -241,7 +241,7 @@ export class FollowerStream {
       },
     });
     if (delivery === 'ok') copied.samples += copy.samples;
-    return delivery === 'hasWindow' ? 'ok' : delivery;
+    return delivery === 'hasBlock' ? 'ok' : delivery;
   }
 
   /** The replica has something else, or lacks what did not go through the WAL: it gets everything anew. */

@@ -19,7 +19,7 @@ const frameKinds = [
 type FrameKind = (typeof frameKinds)[number];
 
 /** Frames that a block comes in. */
-export const windowKinds: ReadonlySet<FrameKind> = new Set(['window', 'piece', 'windowEnd']);
+export const blockKinds: ReadonlySet<FrameKind> = new Set(['window', 'piece', 'windowEnd']);
 
 export interface ReplicaFrame {
   readonly shard: number;
@@ -40,17 +40,17 @@ export interface ReplicaFrame {
 }
 
 /** The index is the wire value. */
-const frameStatuses = ['ok', 'unknownStream', 'stale', 'failed', 'hasWindow', 'noWindow'] as const;
+const frameStatuses = ['ok', 'unknownStream', 'stale', 'failed', 'hasBlock', 'noBlock'] as const;
 
 /**
  * `ok`: all frames of the shard are stored. `unknownStream`: restart the stream; stored data stays. `stale`: the
- * sender no longer owns the shard, or the receiver is not a replica. `failed`: retry later. `hasWindow`: all is
- * stored, and the block was already there. `noWindow`: all else is stored; the block has to be sent from the start.
+ * sender no longer owns the shard, or the receiver is not a replica. `failed`: retry later. `hasBlock`: all is
+ * stored, and the block was already there. `noBlock`: all else is stored; the block has to be sent from the start.
  */
 export type FrameStatus = (typeof frameStatuses)[number];
 
 /** Statuses that concern only blocks. */
-const windowStatuses: ReadonlySet<FrameStatus> = new Set(['hasWindow', 'noWindow']);
+const blockStatuses: ReadonlySet<FrameStatus> = new Set(['hasBlock', 'noBlock']);
 
 const formatVersion = 1;
 
@@ -115,13 +115,13 @@ export function decodeStatuses(bytes: Uint8Array): Map<number, FrameStatus> {
 /** Whether a response from encodeStatuses reports stored data for any shard. */
 export function hasStored(statuses: Uint8Array): boolean {
   return [...decodeStatuses(statuses).values()].some(
-    (status) => status === 'ok' || windowStatuses.has(status),
+    (status) => status === 'ok' || blockStatuses.has(status),
   );
 }
 
 /** The status of one frame, given the status of its shard. */
 export function statusOf({ kind }: ReplicaFrame, status: FrameStatus): FrameStatus {
-  return windowStatuses.has(status) && !windowKinds.has(kind) ? 'ok' : status;
+  return blockStatuses.has(status) && !blockKinds.has(kind) ? 'ok' : status;
 }
 
 function named<T>(names: readonly T[], number: number): T {

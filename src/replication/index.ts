@@ -1,9 +1,9 @@
-export { Comparisons } from './comparisons.ts';
+export { AntiEntropy } from './anti_entropy.ts';
 export { type Deletion, Deletions } from './deletions.ts';
 export { compareKind } from './digest.ts';
 export { FollowedShards } from './followed_shards.ts';
 export { hasStored } from './frames.ts';
-export { HandOver } from './hand_over.ts';
+export { Handoff } from './handoff.ts';
 export { MoveBudget } from './move_budget.ts';
 export { type MoveReport, Moves } from './moves.ts';
 export type { DiskMessage } from './repair/messages.ts';

@@ -7,9 +7,9 @@ import { Registry } from 'prom-client';
 import { silentLogger, systemClock } from '../base/index.ts';
 import { decodeWriteBatch, Labels, WriteBatchBuilder } from '../model/index.ts';
 import { openStoreDirectory, ReplicaBatches, type ShardStore, StoreError } from '../tsdb/index.ts';
-import { ArrivingWindows } from './arriving_windows.ts';
+import { ArrivingBlocks } from './arriving_blocks.ts';
 import { FollowerStream } from './follower_stream.ts';
-import { type FrameStatus, type ReplicaFrame, windowKinds } from './frames.ts';
+import { blockKinds, type FrameStatus, type ReplicaFrame } from './frames.ts';
 import { nothingCopied } from './missed_records.ts';
 import type { Delivery } from './peer_link.ts';
 
@@ -22,7 +22,7 @@ class Replica {
   #batches = new ReplicaBatches();
   #stream = 0;
   #last: Promise<unknown> = Promise.resolve();
-  readonly #windows = new ArrivingWindows(systemClock, 0, (_, error) => assert.ifError(error));
+  readonly #blocks = new ArrivingBlocks(systemClock, 0, (_, error) => assert.ifError(error));
   readonly kinds: string[] = [];
   /** Called before a record is stored. */
   onRecord: () => void = () => undefined;
@@ -47,7 +47,7 @@ class Replica {
       this.#batches = new ReplicaBatches();
       return 'ok';
     }
-    if (windowKinds.has(kind)) return this.#windows.take(frame, this.#store);
+    if (blockKinds.has(kind)) return this.#blocks.take(frame, this.#store);
     const nowMs = this.#store.stats().maxTimeMs;
     if (kind === 'batch') {
       await this.#store.append(decodeWriteBatch(bytes), { epoch: dataEpoch, nowMs, bypassOutOfOrder: true });
@@ -140,7 +140,7 @@ test('a replica that was down gets the records it missed, in order, and then tho
   await appended;
   await scrape(owner, 140);
   await replica.settled();
-  assert.ok(stream.isLevel);
+  assert.ok(stream.isCaughtUp);
   assert.equal(copied.resumedShards, 1);
   assert.equal(copied.records, 20);
   assert.deepEqual(new Set(replica.kinds), new Set(['begin', 'definitions', 'record']));
@@ -160,13 +160,13 @@ test('who waits for a replica that is behind is answered when it is caught up ag
     owner.setReplicator((record) => stream.record(record, true));
     const first = scrape(owner, isWhole ? 3 : 1);
     if (isWhole) since = undefined;
-    const isLevel = isWhole
+    const isCaughtUp = isWhole
       ? stream.export({ ...nothingCopied })
       : stream.resume(since ?? 0, () => undefined, { ...nothingCopied });
     const second = scrape(owner, isWhole ? 4 : 2);
-    assert.equal(await isLevel, true);
+    assert.equal(await isCaughtUp, true);
     await Promise.all([first, second]);
-    assert.ok(stream.isLevel);
+    assert.ok(stream.isCaughtUp);
     assert.equal(stream.waitingMs, 0);
   }
   assert.equal(await countOf(store), 5 * 3);
@@ -175,7 +175,7 @@ test('who waits for a replica that is behind is answered when it is caught up ag
 test('what is gone from the WAL can not be resumed, and is exported', async (context) => {
   const [owner, store] = await openStores(context);
   for (let second = 0; second < 100; second++) await scrape(owner, second);
-  await owner.sealNow();
+  await owner.flushHead();
   const replica = new Replica(store);
   let since: number | undefined = 0;
   const stream = streamTo(replica, owner, () => since);

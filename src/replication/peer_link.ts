@@ -16,7 +16,7 @@ const retryMs = 200;
  * apart. Much shorter than the owner's own WAL delay, or a killed owner would return with samples that no replica
  * has.
  */
-const patienceMs = 50;
+const waitMaxMs = 50;
 
 export interface LinkDeps {
   readonly clock: Clock;
@@ -124,7 +124,7 @@ export class PeerLink {
         timer.cancel();
         resolve();
       };
-      const timer = this.#deps.clock.after(patienceMs, end);
+      const timer = this.#deps.clock.after(waitMaxMs, end);
       this.#hurry = end;
     });
   }
@@ -143,8 +143,8 @@ export class PeerLink {
     const frames = batch.map(({ frame }) => frame);
     const statuses = new Map<number, FrameStatus>();
     try {
-      for (const answer of await this.#deps.call(frames)) {
-        for (const [shard, status] of decodeStatuses(answer)) statuses.set(shard, status);
+      for (const response of await this.#deps.call(frames)) {
+        for (const [shard, status] of decodeStatuses(response)) statuses.set(shard, status);
       }
       this.#isReachable = true;
     } catch (error) {

@@ -17,19 +17,19 @@ import { proposalErrorCodes, type ShardEntry, type ShardTable } from '../cluster
 import type { ActorRef } from '../runtime/index.ts';
 import type { ClusterView, ControlMessage, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, notOwnerError, tableValidMs } from '../shards/index.ts';
-import type { ShardStore, WindowCopy } from '../tsdb/index.ts';
+import type { BlockCopy, ShardStore } from '../tsdb/index.ts';
 import { Absences } from './absences.ts';
 import { FollowerStream } from './follower_stream.ts';
+import { FormerReplicaFences } from './former_replica_fences.ts';
 import type { ReplicaFrame } from './frames.ts';
 import { encodeFrames } from './frames.ts';
 import { assertReplicable, assertTableFollows } from './invariants.ts';
 import { registerReplicationMetrics } from './metrics.ts';
 import { type Copied, nothingCopied } from './missed_records.ts';
 import type { Moves } from './moves.ts';
-import { Partings } from './partings.ts';
-import { Patience } from './patience.ts';
 import { PeerLink } from './peer_link.ts';
-import { bringWindow } from './sent_windows.ts';
+import { ReplicaTimeouts } from './replica_timeouts.ts';
+import { fetchBlock } from './sent_blocks.ts';
 
 const watchMs = 250;
 const changeDeadlineMs = 10_000;
@@ -100,8 +100,8 @@ export class Replication {
   readonly #changing = new Set<string>();
   /** Nodes to which everything is being sent. */
   readonly #exporting = new Set<string>();
-  readonly #patience = new Patience();
-  readonly #partings: Partings;
+  readonly #timeouts = new ReplicaTimeouts();
+  readonly #formerReplicas: FormerReplicaFences;
   /** The committed one that was followed last. */
   #table: ShardTable | undefined;
   /** When each node was last asked to join. */
@@ -120,16 +120,18 @@ export class Replication {
     this.#deps = deps;
     this.#life = deps.random.below(2 ** 31);
     this.#absences = new Absences(view, hosted, deps.clock);
-    this.#partings = new Partings(deps.clock, (node, frame, done) => this.#linkTo(node).send(frame, done));
+    this.#formerReplicas = new FormerReplicaFences(deps.clock, (node, frame, done) =>
+      this.#linkTo(node).send(frame, done),
+    );
     registerReplicationMetrics(deps.registry, {
       records: () => this.#records,
       copiedShards: () => this.#copiedShards,
       waitingBytes: () => [...this.#links.values()].reduce((sum, { waitingBytes }) => sum + waitingBytes, 0),
-      lateReplicas: () => this.#countLate(),
+      lateReplicas: () => this.#countOutOfOrder(),
     });
   }
 
-  #countLate(): number {
+  #countOutOfOrder(): number {
     let late = 0;
     for (const [shard, { followers }] of this.#owned)
       for (const node of followers.keys()) if (!this.#isInSync(shard, node)) late++;
@@ -150,7 +152,7 @@ export class Replication {
     }
     this.#table = this.#view.isProvisional ? undefined : this.#view.table;
     for (const [node, link] of this.#links) {
-      if (this.#streamsTo(node).length === 0 && !this.#partings.has(node)) {
+      if (this.#streamsTo(node).length === 0 && !this.#formerReplicas.has(node)) {
         link.close();
         this.#links.delete(node);
         this.#joinedMs.delete(node);
@@ -160,7 +162,7 @@ export class Replication {
   }
 
   /** Whether none of those whom the table has in sync lacks something. */
-  get isTruthful(): boolean {
+  get isInSyncSetAccurate(): boolean {
     for (const [shard, { followers }] of this.#owned) {
       for (const [node, stream] of followers)
         if (stream.needsExport && this.#isInSync(shard, node)) return false;
@@ -192,7 +194,7 @@ export class Replication {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#absences.stop();
-    this.#partings.stop();
+    this.#formerReplicas.stop();
     for (const link of this.#links.values()) link.close();
   }
 
@@ -225,7 +227,7 @@ export class Replication {
     const gone = (before?.inSync ?? []).filter(
       (node) => node !== self && !others.includes(node) && this.#view.isLive(node),
     );
-    if (gone.length > 0) this.#partings.begin(shard, entry.epoch, gone);
+    if (gone.length > 0) this.#formerReplicas.begin(shard, entry.epoch, gone);
   }
 
   #reconcileShard(shard: number): void {
@@ -234,7 +236,7 @@ export class Replication {
     const known = this.#owned.get(shard);
     const { self } = this.#view;
     const nodes = entry?.owner === self ? othersOf(entry, self) : [];
-    const isAlone = nodes.length === 0 && this.#partings.of(shard) === undefined;
+    const isAlone = nodes.length === 0 && this.#formerReplicas.of(shard) === undefined;
     if (known !== undefined && (isAlone || known.epoch !== entry?.epoch || entry.owner !== self)) {
       this.#owned.delete(shard);
       known.store.setReplicator(undefined);
@@ -312,8 +314,8 @@ export class Replication {
    * store's, and rejects when one of them does not take it now; and once more when it `isStored`, for those who were
    * not awaited before. Others get it with everything else.
    */
-  async passOn(shard: number, copy: WindowCopy, isStored: boolean): Promise<void> {
-    await this.#partings.of(shard);
+  async passOn(shard: number, copy: BlockCopy, isStored: boolean): Promise<void> {
+    await this.#formerReplicas.of(shard);
     const owned = this.#owned.get(shard);
     if (owned === undefined) return;
     const { clock, moves } = this.#deps;
@@ -324,8 +326,8 @@ export class Replication {
         this.#deps.peers.replicate(node, frames, encodeFrames);
       const leave = (bytes: number): Promise<void> => moves.leave(shard, node, 0, bytes);
       const options = { call, clock, leave, isOver: () => !isAwaited() };
-      const delivery = isAwaited() ? await bringWindow(copy, frame, options) : 'lost';
-      if (delivery === 'ok' || delivery === 'hasWindow') return;
+      const delivery = isAwaited() ? await fetchBlock(copy, frame, options) : 'lost';
+      if (delivery === 'ok' || delivery === 'hasBlock') return;
       if (isStored) stream.distrust();
       else if (isAwaited())
         throw new CodedError(actorErrorCodes.unavailable, `${node} did not accept a block: ${delivery}`);
@@ -347,7 +349,7 @@ export class Replication {
     if (!this.#isStopped) assertReplicable(shard, entry, this.#view.self, owned);
     const inSync = entry?.inSync ?? [];
     const { followers, joining, leaving } = owned;
-    const parted = this.#partings.of(shard);
+    const parted = this.#formerReplicas.of(shard);
     const awaited: Promise<void>[] = parted === undefined ? [] : [parted];
     this.#records += followers.size;
     for (const [node, stream] of followers) {
@@ -402,9 +404,9 @@ export class Replication {
     const awaited = streams.filter(isAwaited);
     // What one shard waits for in vain the others will, too: they leave together.
     const nowMs = this.#deps.clock.monotonicMs();
-    const limitMs = this.#patience.limitMs(node, nowMs);
+    const limitMs = this.#timeouts.limitMs(node, nowMs);
     const isLate = awaited.some(({ stream }) => stream.waitingMs > limitMs);
-    if (isLate) this.#patience.noteLate(node, nowMs);
+    if (isLate) this.#timeouts.noteLate(node, nowMs);
     const leaving = isLate
       ? awaited
       : awaited.filter(({ owned, stream }) => stream.needsExport || owned.joining.get(node)?.isUnsure);
@@ -426,7 +428,7 @@ export class Replication {
     const nowMs = this.#deps.clock.monotonicMs();
     const lastMs = this.#joinedMs.get(node) ?? Number.NEGATIVE_INFINITY;
     if (this.#exporting.has(node) && nowMs - lastMs < joinPauseMs) return;
-    const level = streams.filter((each) => each.stream.isLevel && this.#mayJoin(each, node));
+    const level = streams.filter((each) => each.stream.isCaughtUp && this.#mayJoin(each, node));
     if (level.length === 0) return;
     this.#joinedMs.set(node, nowMs);
     this.#change(node, true, level);

@@ -1,6 +1,4 @@
 export { advertisedAddress, formatHostPort, parseHostPort, resolveAddresses } from './address.ts';
-export { chunksOf, packed } from './answer_chunks.ts';
-export { askNode, askUnlessSilent } from './ask_node.ts';
 export {
   ClusterFormatError,
   ClusterOptionError,
@@ -13,12 +11,14 @@ export type { CallContext, NodeHandlers } from './grpc/grpc_service.ts';
 export { NodeServer } from './grpc/server.ts';
 export { loadCredentials } from './grpc/tls.ts';
 export { type ClusterIdentity, clusterIdMismatch } from './identity.ts';
-export type { DoorDeps, DoorOptions } from './lines/door.ts';
-export { Line, type Serve } from './lines/line.ts';
-export { type OpenedDoor, openDoor } from './lines/open_door.ts';
 export { LinkSpeed } from './link_speed.ts';
+export { requestFromNode, requestUnlessSilent } from './node_requests.ts';
 export { PeerClient } from './peer_client.ts';
+export { chunksOf, packed } from './response_chunks.ts';
 export { withSignsOfLife } from './signs_of_life.ts';
+export type { StreamListenerDeps, StreamListenerOptions } from './streams/listener.ts';
+export { type OpenedListener, openListener } from './streams/open_listener.ts';
+export { type Serve, WorkerStream } from './streams/worker_stream.ts';
 export { LogThrottle } from './throttled_log.ts';
 export type { ClusterTlsFiles } from './tls_files.ts';
 export { addressInCertificate } from './tls_names.ts';

@@ -77,9 +77,9 @@ export async function queryVector(
   expr: string,
   context: EvaluationContext,
 ): Promise<readonly VectorSample[]> {
-  const answer = await context.query(expr, context.timeMs - context.queryOffsetMs, context.signal);
-  if (answer.incomplete && context.partialData === 'hold') throw new PartialDataError(answer.warnings);
-  return answer.vector;
+  const response = await context.query(expr, context.timeMs - context.queryOffsetMs, context.signal);
+  if (response.incomplete && context.partialData === 'hold') throw new PartialDataError(response.warnings);
+  return response.vector;
 }
 
 export class AlertingRule {

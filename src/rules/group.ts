@@ -28,7 +28,7 @@ import type {
   GroupQueryFunc,
   PartialDataPolicy,
   PostedAlert,
-  QueryAnswer,
+  QueryResponse,
   SeriesReader,
   VectorSample,
 } from './types.ts';
@@ -317,7 +317,7 @@ export class RuleGroup {
   /** The first query of an evaluation is the rule's own; later ones come from its templates. */
   #ruleContext(
     index: number,
-    batched: QueryAnswer | undefined,
+    batched: QueryResponse | undefined,
     slotMs: number,
     signal: AbortSignal,
   ): EvaluationContext {

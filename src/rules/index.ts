@@ -32,7 +32,7 @@ export type {
   BatchQueryFunc,
   PartialDataPolicy,
   PostedAlert,
-  QueryAnswer,
+  QueryResponse,
   RuleHealth,
   SeriesReader,
   VectorSample,

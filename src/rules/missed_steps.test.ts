@@ -27,8 +27,8 @@ function recording(policy = 'hold', series: SeriesColumns[] = []) {
     {},
     { shared, readSeries: async () => ({ series, incomplete: false }) },
   );
-  return async (timeMs: number, answer: object = {}): Promise<string[]> => {
-    world.answers.set('up', { ...complete, ...answer });
+  return async (timeMs: number, response: object = {}): Promise<string[]> => {
+    world.answers.set('up', { ...complete, ...response });
     return (await world.at(group, timeMs)).map((line) => line.slice(line.indexOf('@') + 1));
   };
 }

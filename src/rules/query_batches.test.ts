@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RuleConfig } from './config.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
-import type { BatchQueryFunc, QueryAnswer } from './types.ts';
+import type { BatchQueryFunc, QueryResponse } from './types.ts';
 
 /** An expression is the name of the metric that it reads; `any` has no name, and `large` reads many samples. */
-function answerTo(expr: string): QueryAnswer {
+function responseTo(expr: string): QueryResponse {
   const samplesRead = expr === 'large' ? 1e6 : Number(expr !== 'none');
   const read = { samplesRead, metricsRead: expr === 'any' ? undefined : [expr] };
   return {
@@ -19,7 +19,7 @@ function answerTo(expr: string): QueryAnswer {
 /** Returns a function that evaluates the next slot and lists its requests and writes. */
 function setUp(
   rules: readonly Partial<RuleConfig>[],
-  inBatch: (expr: string) => QueryAnswer | undefined = answerTo,
+  inBatch: (expr: string) => QueryResponse | undefined = responseTo,
 ) {
   const world = new RuleWorld();
   let events: string[] = [];
@@ -27,9 +27,9 @@ function setUp(
     events.push(`[${queries.map(({ expr, wasEmpty }) => `${expr}${wasEmpty ? '?' : ''}`).join(' ')}]`);
     return queries.map(({ expr }) => inBatch(expr));
   };
-  const query = async (expr: string): Promise<QueryAnswer> => {
+  const query = async (expr: string): Promise<QueryResponse> => {
     events.push(expr);
-    return answerTo(expr);
+    return responseTo(expr);
   };
   const append = async (): Promise<void> => void events.push('write');
   const group = world.group(groupConfig(rules.map(ruleConfig)), {}, { query, queryBatch, append });
@@ -55,12 +55,12 @@ test('rules share a request from their second evaluation on, and still see what 
   assert.equal(await next(), '[a none?] write [r] write [ALERTS] write [any b] write write large write');
 });
 
-test('queries that a batch did not evaluate run alone, as do templates\' queries', async () => {
+test("queries that a batch did not evaluate run alone, as do templates' queries", async () => {
   const rules = [
     { alert: 'A', expr: 'a', annotations: { text: '{{ query "a" | len }}' } },
     { alert: 'B', expr: 'b' },
   ];
-  const some = setUp(rules, (expr) => (expr === 'b' ? undefined : answerTo(expr)));
+  const some = setUp(rules, (expr) => (expr === 'b' ? undefined : responseTo(expr)));
   await some.next();
   assert.equal(await some.next(), '[a b] a write b write');
   const none = setUp(rules, () => assert.fail('the worker is restarting'));
@@ -69,7 +69,7 @@ test('queries that a batch did not evaluate run alone, as do templates\' queries
 });
 
 test('an incomplete answer from a batch holds the rule', async () => {
-  const incomplete = { ...answerTo('none'), incomplete: true };
+  const incomplete = { ...responseTo('none'), incomplete: true };
   const { group, next } = setUp([{ alert: 'A', expr: 'a' }], () => incomplete);
   await next();
   assert.equal(await next(), '[a]');

@@ -7,7 +7,7 @@ import type { Clock } from '../base/index.ts';
 import { alertsForStateMetric, alertsMetric } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import type { Rule } from './rule.ts';
-import type { BatchQueryFunc, QueryAnswer } from './types.ts';
+import type { BatchQueryFunc, QueryResponse } from './types.ts';
 
 const rulesMax = 64;
 /** Of all queries of a batch at their last evaluation: tens of milliseconds of work at most. */
@@ -20,8 +20,8 @@ interface Known {
   samples: number | undefined;
 }
 
-export interface BatchedAnswer {
-  readonly answer: QueryAnswer | undefined;
+export interface BatchedResponse {
+  readonly answer: QueryResponse | undefined;
   /** The rule's share of the time that its batch took. */
   readonly durationMs: number;
 }
@@ -35,7 +35,7 @@ export class QueryBatches {
   readonly #clock: Clock;
   /** By the index of the rule, as are the answers. */
   readonly #known: (Known | undefined)[] = [];
-  readonly #answers = new Map<number, BatchedAnswer>();
+  readonly #responses = new Map<number, BatchedResponse>();
 
   constructor(group: RuleGroupConfig, rules: readonly Rule[], query: BatchQueryFunc, clock: Clock) {
     this.#group = group;
@@ -45,19 +45,19 @@ export class QueryBatches {
   }
 
   /** Call for every rule in order, once the rules before it have written their results. Rejects only when aborted. */
-  async take(index: number, timeMs: number, signal: AbortSignal): Promise<BatchedAnswer | undefined> {
+  async take(index: number, timeMs: number, signal: AbortSignal): Promise<BatchedResponse | undefined> {
     // An evaluation that was aborted may have left answers for another time.
-    if (index === 0) this.#answers.clear();
-    if (!this.#answers.has(index)) await this.#fetch(index, timeMs, signal);
-    const batched = this.#answers.get(index);
-    this.#answers.delete(index);
+    if (index === 0) this.#responses.clear();
+    if (!this.#responses.has(index)) await this.#fetch(index, timeMs, signal);
+    const batched = this.#responses.get(index);
+    this.#responses.delete(index);
     const known = this.#known[index];
     if (known !== undefined) known.samples = undefined;
     return batched;
   }
 
   /** Notes the answer that a rule got, from a batch or alone. */
-  answered(index: number, { samplesRead, metricsRead }: QueryAnswer): void {
+  answered(index: number, { samplesRead, metricsRead }: QueryResponse): void {
     const known = this.#known[index];
     if (known === undefined) this.#known[index] = { metrics: metricsRead, samples: samplesRead };
     else known.samples = samplesRead;
@@ -67,10 +67,10 @@ export class QueryBatches {
     const queries = this.#batchFrom(first);
     if (queries.length === 0) return;
     const startMs = this.#clock.monotonicMs();
-    const answers = await this.#query(queries, timeMs, signal, this.#group).catch(() => []);
+    const responses = await this.#query(queries, timeMs, signal, this.#group).catch(() => []);
     signal.throwIfAborted();
     const durationMs = (this.#clock.monotonicMs() - startMs) / queries.length;
-    for (const i of queries.keys()) this.#answers.set(first + i, { answer: answers[i], durationMs });
+    for (const i of queries.keys()) this.#responses.set(first + i, { answer: responses[i], durationMs });
   }
 
   #batchFrom(first: number): Parameters<BatchQueryFunc>[0] {

@@ -68,14 +68,14 @@ export async function restoreForState(
   // Waiting out `for` is shorter than the grace period.
   if (forMs < options.gracePeriodMs) return { retry: false };
   try {
-    const answer = await readSeries(stateMatchers(rule), nowMs - options.outageToleranceMs, nowMs, signal);
-    const byKey = new Map(answer.series.map((series) => [series.labels.withoutMetricName().key(), series]));
+    const response = await readSeries(stateMatchers(rule), nowMs - options.outageToleranceMs, nowMs, signal);
+    const byKey = new Map(response.series.map((series) => [series.labels.withoutMetricName().key(), series]));
     for (const alert of rule.alerts) {
       const series = byKey.get(alert.labels.key());
       if (series === undefined || alert.state === 'firing') continue;
       alert.activeAtMs = restoredActiveAtMs(series, forMs, nowMs, options.gracePeriodMs) ?? alert.activeAtMs;
     }
-    return { retry: answer.incomplete };
+    return { retry: response.incomplete };
   } catch (error) {
     signal.throwIfAborted();
     return { retry: false, error };

@@ -8,7 +8,7 @@ export interface VectorSample {
   readonly histogram?: FloatHistogram;
 }
 
-export interface QueryAnswer {
+export interface QueryResponse {
   readonly vector: readonly VectorSample[];
   /** Some data that the query needs could not be read. */
   readonly incomplete: boolean;
@@ -22,7 +22,7 @@ export interface QueryAnswer {
 }
 
 /** An instant query at `timeMs`; a scalar result is a vector of one element without labels. */
-export type QueryFunc = (expr: string, timeMs: number, signal: AbortSignal) => Promise<QueryAnswer>;
+export type QueryFunc = (expr: string, timeMs: number, signal: AbortSignal) => Promise<QueryResponse>;
 
 /** The same, with the group that runs the query. */
 export type GroupQueryFunc = (
@@ -30,7 +30,7 @@ export type GroupQueryFunc = (
   timeMs: number,
   signal: AbortSignal,
   group: { readonly file: string; readonly name: string },
-) => Promise<QueryAnswer>;
+) => Promise<QueryResponse>;
 
 /** Several small queries at once. An answer is undefined where its query has to run alone. */
 export type BatchQueryFunc = (
@@ -39,7 +39,7 @@ export type BatchQueryFunc = (
   timeMs: number,
   signal: AbortSignal,
   group: Parameters<GroupQueryFunc>[3],
-) => Promise<readonly (QueryAnswer | undefined)[]>;
+) => Promise<readonly (QueryResponse | undefined)[]>;
 
 /** Writes rule results; rejects when they were not accepted. */
 export type Appender = (batch: WriteBatch) => Promise<void>;

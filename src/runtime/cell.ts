@@ -45,7 +45,7 @@ const Phase = { Starting: 0, Running: 1, Ending: 2, BackingOff: 3, Stopped: 4 } 
 type Phase = (typeof Phase)[keyof typeof Phase];
 
 /** Where messages go that a stopping actor doesn't handle. */
-export type HandOver<M> = (message: M, slot: AskSlot | undefined) => void;
+export type Handoff<M> = (message: M, slot: AskSlot | undefined) => void;
 
 export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured {
   readonly path: string;
@@ -71,7 +71,7 @@ export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured 
   #children: Children<Cell<never>> | undefined = undefined;
   #afterStopped: (() => void) | undefined = undefined;
   #listeners: Set<() => void> | undefined = undefined;
-  #handOver: HandOver<M> | undefined = undefined;
+  #handOver: Handoff<M> | undefined = undefined;
   #backoffTimer: Timer | undefined = undefined;
   #stopTimer: Timer | undefined = undefined;
   #turnMessages = 16;
@@ -441,7 +441,7 @@ export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured 
    * Stops the actor; resolves when it has stopped, at the latest after its stop deadline. `drain`: what is in the
    * mailbox is handled first. `discard`: it goes to `handOver`, or to dead letters.
    */
-  stop(mode: 'drain' | 'discard' = 'drain', handOver?: HandOver<M>): Promise<void> {
+  stop(mode: 'drain' | 'discard' = 'drain', handOver?: Handoff<M>): Promise<void> {
     if (this.#phase === Phase.Stopped) return Promise.resolve();
     const stopped = new Promise<void>((resolve) => this.onStopped(resolve));
     if (this.#stopRequested !== 'discard') this.#stopRequested = mode;

@@ -9,8 +9,8 @@ import { batchLines, clientOf, loopOver, scrapeConfig } from './testing/fixtures
 
 const openMetrics = 'application/openmetrics-text; version=1.0.0';
 
-const loopOf = (answers: (string | Error)[], contentType?: string): Promise<ScrapeLoop> =>
-  loopOver('h:1', scrapeConfig(), { client: clientOf(answers, contentType) });
+const loopOf = (responses: (string | Error)[], contentType?: string): Promise<ScrapeLoop> =>
+  loopOver('h:1', scrapeConfig(), { client: clientOf(responses, contentType) });
 
 /** Writes references as a store does: one per label set, for ever. */
 class Store {
@@ -98,10 +98,10 @@ test('whatever a target exposes, a reference never goes to another series', asyn
   const body = fc.array(line, { maxLength: 8 }).map((lines) => lines.map((text) => `${text} 1\n`).join(''));
   const bodies = fc.array(fc.oneof(body, fc.constant('broken{\n')), { minLength: 1, maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(bodies, fc.array(fc.boolean()), async (answers, given) => {
-      const loop = await loopOf(answers);
+    fc.asyncProperty(bodies, fc.array(fc.boolean()), async (responses, given) => {
+      const loop = await loopOf(responses);
       const store = new Store();
-      for (let i = 0; i < answers.length; i++) {
+      for (let i = 0; i < responses.length; i++) {
         const { batch } = await loop.scrape(i);
         store.append(batch);
         if (given[i] === true) loop.release(batch);

@@ -35,13 +35,13 @@ const registry = (): { registry: Registry; count: (name: string) => Promise<numb
 };
 
 const loopOf = (
-  answers: (string | Uint8Array)[],
+  responses: (string | Uint8Array)[],
   changes: Partial<ScrapeConfig> = {},
   contentType = protobuf,
   own: Registry = new Registry(),
 ): Promise<ScrapeLoop> =>
   loopOver('h:1', scrapeConfig({ scrapeNativeHistograms: true, ...changes }), {
-    client: clientOf(answers, contentType),
+    client: clientOf(responses, contentType),
     metrics: createScrapeMetrics(own),
   });
 

@@ -5,9 +5,9 @@
 import { type Clock, errorText, type Timer } from '../base/index.ts';
 import type { HttpClientConfig } from '../config/index.ts';
 import {
-  type Answer,
   type HttpConnections,
   openDispatcher,
+  type Reply,
   requestErrorText,
   send,
   statusText,
@@ -31,7 +31,7 @@ export interface HttpGet {
   readonly signal?: AbortSignal;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly contentType: string;
   readonly body: Uint8Array;
   /** Gives the body's memory back; nobody may read it afterwards. To be called also when the body is no good. */
@@ -41,7 +41,7 @@ export interface HttpAnswer {
 /** One per job: connections and credentials are shared by its targets. */
 export interface HttpClient {
   /** Resolves on status 200; otherwise rejects with a ScrapeError that names the URL or the status. */
-  get(get: HttpGet): Promise<HttpAnswer>;
+  get(get: HttpGet): Promise<HttpResponse>;
   close(): Promise<void>;
 }
 
@@ -145,27 +145,27 @@ async function fetchBody(
   opened: HttpConnections,
   room: BodyRoom,
   deadline: Deadline,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   const { url, headers, bodyBytesMax, bodyBytesExpected = 0 } = get;
   const { signal } = deadline;
   const received = new ReceivedBody(room.received, bodyBytesMax);
-  const receive = ({ status, headers: told }: Answer): TakeChunk | undefined => {
+  const receive = ({ status, headers: told }: Reply): TakeChunk | undefined => {
     deadline.isAnswered = true;
     received.announce(String(told['content-length'] ?? ''));
     return status === 200 ? received.take : undefined;
   };
   try {
-    const answer = await send({ method: 'GET', url, headers, signal, receive }, config, opened);
-    if (answer.status !== 200) {
+    const response = await send({ method: 'GET', url, headers, signal, receive }, config, opened);
+    if (response.status !== 200) {
       throw new ScrapeError(
         'http_status',
-        `server returned HTTP status ${statusText(answer.status, answer.reason)}`,
+        `server returned HTTP status ${statusText(response.status, response.reason)}`,
       );
     }
-    const encoding = String(answer.headers['content-encoding'] ?? '');
+    const encoding = String(response.headers['content-encoding'] ?? '');
     const options = { encoding, bytesExpected: bodyBytesExpected, signal };
     const { bytes: body, release } = await unpackBody(received, options, room);
-    return { body, release, contentType: [answer.headers['content-type']].flat()[0] ?? '' };
+    return { body, release, contentType: [response.headers['content-type']].flat()[0] ?? '' };
   } catch (error) {
     received.release();
     throw error;

@@ -4,15 +4,16 @@ import { type Clock, systemClock } from '../base/index.ts';
 import { Labels, setStaleNaN } from '../model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
-import type { HttpAnswer } from './http_client.ts';
+import type { HttpResponse } from './http_client.ts';
 import type { ScrapeLoop, ScrapeResult } from './loop.ts';
 import { batchLines, clientOf, dropMetric, loopOver, scrapeConfig } from './testing/fixtures.ts';
 
 const loopOf = (
-  answers: (string | Uint8Array | Error)[],
+  responses: (string | Uint8Array | Error)[],
   changes: Partial<ScrapeConfig> = {},
   contentType?: string,
-): Promise<ScrapeLoop> => loopOver('h:1', scrapeConfig(changes), { client: clientOf(answers, contentType) });
+): Promise<ScrapeLoop> =>
+  loopOver('h:1', scrapeConfig(changes), { client: clientOf(responses, contentType) });
 
 /** The samples without report series and without the target's labels. */
 const samples = (result: ScrapeResult): string[] =>
@@ -73,8 +74,8 @@ test('a failed scrape keeps nothing, marks everything that the last good one hel
     ['a 2\nc 1\nbroken{\n', /^expected label name, got "\\n" \("INVALID"\) while parsing: "broken{\\n"$/],
     [new ScrapeError('timeout', 'context deadline exceeded'), /deadline/],
   ];
-  for (const [answer, reason] of failures) {
-    const loop = await loopOf(['a 1\nb 1\n', answer, 'a 1\nb 1\n']);
+  for (const [response, reason] of failures) {
+    const loop = await loopOf(['a 1\nb 1\n', response, 'a 1\nb 1\n']);
     await loop.scrape(1000);
     const failed = await loop.scrape(2000);
     assert.deepEqual(samples(failed), ['a stale @2000', 'b stale @2000']);
@@ -228,22 +229,22 @@ test('the end of a target marks its series and the report, also what a predecess
 
 test('what is well written in one format is judged anew in another, as the same series', async () => {
   const body = 'a{x="1", y="2"} 1\nb 1\n';
-  const answers = [
+  const responses = [
     { body, contentType: 'text/plain' },
     { body: `${body}# EOF\n`, contentType: 'application/openmetrics-text' },
     { body: 'b 1\n# EOF\n', contentType: 'application/openmetrics-text' },
     { body, contentType: 'text/plain' },
   ];
-  const get = async (): Promise<HttpAnswer> => {
-    const answer = answers.shift();
-    assert.ok(answer);
-    return { contentType: answer.contentType, body: new TextEncoder().encode(answer.body) };
+  const get = async (): Promise<HttpResponse> => {
+    const response = responses.shift();
+    assert.ok(response);
+    return { contentType: response.contentType, body: new TextEncoder().encode(response.body) };
   };
   const loop = await loopOver('h:1', scrapeConfig(), { client: { ...clientOf([]), get } });
   const added: (number | undefined)[] = [];
   const errors: string[] = [];
-  while (answers.length > 0) {
-    const result = await loop.scrape(1000 * (4 - answers.length));
+  while (responses.length > 0) {
+    const result = await loop.scrape(1000 * (4 - responses.length));
     added.push(report(result).series_added);
     errors.push(result.lastError);
   }

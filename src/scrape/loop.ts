@@ -22,7 +22,7 @@ import { OpenMetricsReader } from './exposition/openmetrics.ts';
 import { ProtobufReader } from './exposition/protobuf.ts';
 import type { ExpositionOptions, ExpositionReader, ExpositionSink } from './exposition/sink.ts';
 import { TextReader } from './exposition/text.ts';
-import type { HttpAnswer, HttpClient } from './http_client.ts';
+import type { HttpClient, HttpResponse } from './http_client.ts';
 import { MetadataStore } from './metadata.ts';
 import type { ScrapeMetrics } from './metrics.ts';
 import type { Relabeler } from './relabel.ts';
@@ -166,23 +166,23 @@ export class ScrapeLoop {
     const startedAtMs = this.#deps.clock.monotonicMs();
     this.#observeInterval(startedAtMs);
     try {
-      const answer = await this.#get(signal);
-      if (!(answer instanceof ScrapeError)) {
+      const response = await this.#get(signal);
+      if (!(response instanceof ScrapeError)) {
         try {
-          return await this.#take(answer, timestampMs, startedAtMs, signal);
+          return await this.#take(response, timestampMs, startedAtMs, signal);
         } finally {
-          answer.release?.();
+          response.release?.();
         }
       }
-      const bodyBytes = answer.code === 'body_size_limit' ? -1 : 0;
-      this.#deps.logFailure?.(this.target.url, answer.message);
-      return this.#failed(this.#collector(timestampMs), timestampMs, startedAtMs, bodyBytes, answer);
+      const bodyBytes = response.code === 'body_size_limit' ? -1 : 0;
+      this.#deps.logFailure?.(this.target.url, response.message);
+      return this.#failed(this.#collector(timestampMs), timestampMs, startedAtMs, bodyBytes, response);
     } finally {
       this.#isScraping = false;
     }
   }
 
-  async #get(signal: AbortSignal | undefined): Promise<HttpAnswer | ScrapeError> {
+  async #get(signal: AbortSignal | undefined): Promise<HttpResponse | ScrapeError> {
     try {
       return await this.#deps.client.get({
         url: this.target.url,
@@ -248,7 +248,7 @@ export class ScrapeLoop {
   }
 
   async #take(
-    { body, contentType }: HttpAnswer,
+    { body, contentType }: HttpResponse,
     timestampMs: number,
     startedAtMs: number,
     signal: AbortSignal | undefined,

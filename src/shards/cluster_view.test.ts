@@ -98,7 +98,7 @@ test('an older table is ignored, but the membership that comes with it is not', 
   assert.equal(view.isLive('b'), false);
 });
 
-test('a former in-sync replica\'s shard is released, unless the table was made without a quorum', () => {
+test("a former in-sync replica's shard is released, unless the table was made without a quorum", () => {
   const { view } = world();
   const both = { ...entry('b', 1), replicas: ['b', 'a'], inSync: ['b', 'a'] };
   const live = ['a', 'b', 'c'];

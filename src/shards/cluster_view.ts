@@ -6,7 +6,7 @@ import { type Clock, CodedError, type Timer } from '../base/index.ts';
 import { type Capability, emptyTable, type ShardTable, sampleEpoch } from '../cluster/index.ts';
 import { type Assignment, type NodeSet, StaleTableError } from '../query/index.ts';
 import { actorErrorCodes } from './errors.ts';
-import type { ClusterState, Doors } from './messages.ts';
+import type { ClusterState, StreamListeners } from './messages.ts';
 import { NodePaces } from './node_paces.ts';
 import { assignmentOf, isListed, isSameOwnership, shardsMoved } from './table_view.ts';
 
@@ -76,10 +76,10 @@ export class ClusterView {
   }
 
   /** Whether a live node other than `nodeId`, and not `silent`, is a complete replica of any of these shards. */
-  hasCopies(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
+  hasReplicas(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
     const { live, table } = this.#state;
-    const canAnswer = (node: string): boolean => node !== nodeId && live.includes(node) && !silent.has(node);
-    return shards.some((shard) => table.shards[shard]?.inSync.some(canAnswer) === true);
+    const canRespond = (node: string): boolean => node !== nodeId && live.includes(node) && !silent.has(node);
+    return shards.some((shard) => table.shards[shard]?.inSync.some(canRespond) === true);
   }
 
   /**
@@ -87,7 +87,7 @@ export class ClusterView {
    * any of them.
    */
   avoid(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
-    if (!this.hasCopies(nodeId, shards, silent)) return false;
+    if (!this.hasReplicas(nodeId, shards, silent)) return false;
     this.#leaveAlone(nodeId, avoidMs);
     return true;
   }
@@ -125,7 +125,7 @@ export class ClusterView {
       nowMs - (this.#ownedSinceMs[shard] ?? nowMs) >= this.#settleMs;
     const near = isNear ? { near: this.self } : {};
     const assignment = assignmentOf(table, { live: living, avoided, isSettled, unlisted, ...near });
-    return { ...assignment, isFrozen: !this.hasMajority, isNear };
+    return { ...assignment, isFrozen: !this.hasQuorum, isNear };
   }
 
   isLive(nodeId: string): boolean {
@@ -152,12 +152,12 @@ export class ClusterView {
   }
 
   /** The ports on which a node's workers listen. */
-  doorsOf(nodeId: string): Doors | undefined {
-    return this.#state.doors?.get(nodeId);
+  listenersOf(nodeId: string): StreamListeners | undefined {
+    return this.#state.listeners?.get(nodeId);
   }
 
   /** Whether this node has a quorum and uses the committed table. */
-  get hasMajority(): boolean {
+  get hasQuorum(): boolean {
     return this.#state.isFrozen !== true && !this.isProvisional;
   }
 
@@ -192,11 +192,11 @@ export class ClusterView {
   }
 
   /** Throws CodedError `too_few_copies` if the shard has fewer in-sync replicas than `copies`. */
-  requireCopies(shard: number, copies: number): void {
+  requireReplicas(shard: number, copies: number): void {
     const { inSync = [] } = this.table.shards[shard] ?? {};
     if (inSync.length >= copies) return;
     const text = `shard ${shard} has ${inSync.length} in-sync replicas, but --cluster.min-insync requires ${copies}`;
-    throw new CodedError(actorErrorCodes.tooFewCopies, text);
+    throw new CodedError(actorErrorCodes.tooFewReplicas, text);
   }
 
   owns(shard: number): boolean {

@@ -6,7 +6,7 @@ export const actorErrorCodes = {
   /** No node owns the shard that could be reached before the deadline: the client should try again. */
   unavailable: 'shard_unavailable',
   /** Too few replicas are in sync to acknowledge a write: the client should retry later. */
-  tooFewCopies: 'too_few_copies',
+  tooFewReplicas: 'too_few_copies',
   /** More queries run or wait than the limit allows. */
   tooManyQueries: 'too_many_queries',
   /** A message names a shard that this cluster does not have. */

@@ -4,7 +4,7 @@ import type { ReplyTo } from '../runtime/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 
 /** The listeners of a node's workers: for each store, the port of the worker that has it. */
-export interface Doors {
+export interface StreamListeners {
   readonly host: string;
   readonly ports: readonly number[];
 }
@@ -23,7 +23,7 @@ export interface ClusterState {
   /** By member: a number that changes when it loses its disk, no later than the table does. */
   readonly disks?: ReadonlyMap<string, number>;
   /** Of other nodes, as far as they have any. */
-  readonly doors?: ReadonlyMap<string, Doors>;
+  readonly listeners?: ReadonlyMap<string, StreamListeners>;
   /** The capabilities that every member is known to have. */
   readonly capabilities?: readonly Capability[];
   /** There is no quorum. */
@@ -116,7 +116,7 @@ export type ControlMessage =
     }
   /** The worker with these stores listens on this port. */
   | {
-      readonly type: 'doorOpened';
+      readonly type: 'listenerOpened';
       readonly stores: readonly number[];
       readonly port: number;
       readonly replyTo: ReplyTo<void>;

@@ -8,7 +8,7 @@ import type { ShardEntry } from '../cluster/index.ts';
 export function nearReaders(
   shards: readonly ShardEntry[],
   self: string,
-  canBeAsked: (node: string) => boolean,
+  canBeQueried: (node: string) => boolean,
 ): readonly (string | undefined)[] {
   const readers = new Array<string | undefined>(shards.length).fill(undefined);
   /** The remaining shards that each node could read. */
@@ -16,7 +16,8 @@ export function nearReaders(
   for (const [shard, { inSync }] of shards.entries()) {
     if (inSync.includes(self)) readers[shard] = self;
     else
-      for (const node of inSync.filter(canBeAsked)) open.set(node, (open.get(node) ?? new Set()).add(shard));
+      for (const node of inSync.filter(canBeQueried))
+        open.set(node, (open.get(node) ?? new Set()).add(shard));
   }
   while (open.size > 0) {
     const [reader, own] = [...open].reduce((best, one) => (isBetter(one, best, self) ? one : best));

@@ -13,7 +13,13 @@ import {
   type Registry,
   type Timer,
 } from '../base/index.ts';
-import { type DoorOptions, Line, type OpenedDoor, openDoor, type Serve } from '../rpc/index.ts';
+import {
+  type OpenedListener,
+  openListener,
+  type Serve,
+  type StreamListenerOptions,
+  WorkerStream,
+} from '../rpc/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import type { ControlMessage } from './messages.ts';
@@ -34,12 +40,12 @@ interface Deps {
   readonly stores: readonly number[];
   readonly serve: Serve;
   /** In place of a listener and connections. */
-  readonly openDoor?: typeof openDoor | undefined;
+  readonly openListener?: typeof openListener | undefined;
 }
 
 /** What the worker at the other end of a line has of some shards. */
-export interface LineShare {
-  readonly line: Line;
+export interface StreamShare {
+  readonly line: WorkerStream;
   readonly shards: readonly number[];
 }
 
@@ -64,18 +70,18 @@ function portOf(ports: readonly number[], shard: number): number {
 export class Neighbours {
   readonly #view: ClusterView;
   /** Undefined: this worker has no lines. */
-  readonly #options: DoorOptions | undefined;
+  readonly #options: StreamListenerOptions | undefined;
   readonly #deps: Deps;
   /** By node and port. */
-  readonly #lines = new Map<string, Map<number, Line>>();
+  readonly #lines = new Map<string, Map<number, WorkerStream>>();
   readonly #dialled = new Map<string, Dialled>();
   readonly #parted = new WeakMap<readonly number[], PartedShards>();
-  #door: OpenedDoor | undefined;
+  #listener: OpenedListener | undefined;
   #isOpening = false;
   #isStopped = false;
   #retry: Timer | undefined;
 
-  constructor(view: ClusterView, options: DoorOptions | undefined, deps: Deps) {
+  constructor(view: ClusterView, options: StreamListenerOptions | undefined, deps: Deps) {
     this.#view = view;
     this.#options = options;
     this.#deps = deps;
@@ -91,10 +97,10 @@ export class Neighbours {
   }
 
   /** The line to the worker of that node which has the shard, if it is to be used now. */
-  lineTo(nodeId: string, shard: number): Line | undefined {
+  streamTo(nodeId: string, shard: number): WorkerStream | undefined {
     const lines = this.#lines.get(nodeId);
-    if (lines === undefined || !this.#view.hasMajority) return undefined;
-    const { ports = [] } = this.#view.doorsOf(nodeId) ?? {};
+    if (lines === undefined || !this.#view.hasQuorum) return undefined;
+    const { ports = [] } = this.#view.listenersOf(nodeId) ?? {};
     return lines.get(portOf(ports, shard));
   }
 
@@ -102,17 +108,17 @@ export class Neighbours {
    * The lines to the workers of that node which have the shards, each with its own. Undefined where one is missing. Queries ask with
    * the same lists as long as no table comes: what of a list belongs to whom is found out once.
    */
-  linesTo(nodeId: string, shards: readonly number[]): readonly LineShare[] | undefined {
+  streamsTo(nodeId: string, shards: readonly number[]): readonly StreamShare[] | undefined {
     const lines = this.#lines.get(nodeId);
-    const ports = this.#view.doorsOf(nodeId)?.ports;
-    if (lines === undefined || ports === undefined || !this.#view.hasMajority) return undefined;
+    const ports = this.#view.listenersOf(nodeId)?.ports;
+    if (lines === undefined || ports === undefined || !this.#view.hasQuorum) return undefined;
     let parted = this.#parted.get(shards);
     if (parted?.ports !== ports) {
       const byPort = Map.groupBy(shards, (shard) => portOf(ports, shard));
       parted = { ports, byPort: [...byPort] };
       this.#parted.set(shards, parted);
     }
-    const shares: LineShare[] = [];
+    const shares: StreamShare[] = [];
     for (const [port, own] of parted.byPort) {
       const line = lines.get(port);
       if (line === undefined) return undefined;
@@ -124,12 +130,12 @@ export class Neighbours {
   /** Follows the members; to be called when they have changed. */
   reconcile(): void {
     if (this.#options === undefined || this.#isStopped || !this.#view.hasOthers) return;
-    if (this.#door === undefined) {
+    if (this.#listener === undefined) {
       if (!this.#isOpening) void this.#open(this.#options);
       return;
     }
     for (const [nodeId, lines] of this.#lines) {
-      const ports = this.#view.doorsOf(nodeId)?.ports ?? [];
+      const ports = this.#view.listenersOf(nodeId)?.ports ?? [];
       for (const [port, line] of lines) {
         const isGone = !this.#view.isLive(nodeId) || (ports.length > 0 && !ports.includes(port));
         if (isGone) line.end('the worker is gone');
@@ -138,10 +144,10 @@ export class Neighbours {
     for (const key of this.#dialled.keys())
       if (!this.#view.isLive(key.slice(0, key.lastIndexOf(' ')))) this.#dialled.delete(key);
     for (const nodeId of this.#view.live) {
-      const doors = nodeId > this.#view.self ? this.#view.doorsOf(nodeId) : undefined;
-      for (const port of new Set(doors?.ports)) {
+      const listeners = nodeId > this.#view.self ? this.#view.listenersOf(nodeId) : undefined;
+      for (const port of new Set(listeners?.ports)) {
         const isNew = port !== 0 && this.#lines.get(nodeId)?.has(port) !== true;
-        if (isNew) void this.#dial(this.#door, nodeId, doors?.host ?? '', port);
+        if (isNew) void this.#dial(this.#listener, nodeId, listeners?.host ?? '', port);
       }
     }
   }
@@ -151,27 +157,30 @@ export class Neighbours {
     this.#retry?.cancel();
     for (const lines of this.#lines.values())
       for (const line of lines.values()) line.end('this worker is stopping');
-    this.#door?.close();
+    this.#listener?.close();
   }
 
-  async #open(options: DoorOptions): Promise<void> {
-    const { clock, log, control, stores, openDoor: open = openDoor } = this.#deps;
+  async #open(options: StreamListenerOptions): Promise<void> {
+    const { clock, log, control, stores, openListener: open = openListener } = this.#deps;
     this.#isOpening = true;
-    let door: OpenedDoor | undefined;
+    let listener: OpenedListener | undefined;
     try {
-      door = await open(options, {
+      listener = await open(options, {
         ...{ clock, log },
         clusterId: () => this.#view.clusterId,
         onCaller: ({ nodeId, port }, stream) => this.#connected(nodeId, port, stream),
       });
-      const { port } = door;
+      const { port } = listener;
       Problems.of(this.#deps.registry).clear(noListener);
-      await control.ask<void>((replyTo) => ({ type: 'doorOpened', stores, port, replyTo }), tellDeadlineMs);
-      if (this.#isStopped) door.close();
-      else this.#door = door;
+      await control.ask<void>(
+        (replyTo) => ({ type: 'listenerOpened', stores, port, replyTo }),
+        tellDeadlineMs,
+      );
+      if (this.#isStopped) listener.close();
+      else this.#listener = listener;
       this.reconcile();
     } catch (error) {
-      door?.close();
+      listener?.close();
       log.warn(
         { err: errorText(error) },
         'Failed to listen for worker streams; using the cluster port instead',
@@ -184,7 +193,7 @@ export class Neighbours {
     }
   }
 
-  async #dial(door: OpenedDoor, nodeId: string, host: string, port: number): Promise<void> {
+  async #dial(listener: OpenedListener, nodeId: string, host: string, port: number): Promise<void> {
     const { clock, log } = this.#deps;
     const key = `${nodeId} ${port}`;
     const dialled = this.#dialled.get(key) ?? { attempts: 0, isTrying: false, notBeforeMs: 0 };
@@ -194,7 +203,7 @@ export class Neighbours {
     this.#dialled.set(key, dialled);
     dialled.isTrying = true;
     try {
-      this.#connected(nodeId, port, await door.dial({ host, port }));
+      this.#connected(nodeId, port, await listener.dial({ host, port }));
       this.#dialled.delete(key);
     } catch (error) {
       log.debug(
@@ -229,9 +238,9 @@ export class Neighbours {
       return;
     }
     const { clock, serve } = this.#deps;
-    const lines = this.#lines.get(nodeId) ?? new Map<number, Line>();
+    const lines = this.#lines.get(nodeId) ?? new Map<number, WorkerStream>();
     this.#lines.set(nodeId, lines);
-    const line: Line = new Line(stream, {
+    const line: WorkerStream = new WorkerStream(stream, {
       ...{ peer: nodeId, clock, serve },
       onEnd: () => {
         if (lines.get(port) !== line) return;

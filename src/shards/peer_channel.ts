@@ -6,22 +6,22 @@ import { randomUUID } from 'node:crypto';
 import type { Clock } from '../base/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
+import type { ControlMessage } from './messages.ts';
+import type { Neighbours } from './neighbours.ts';
 import {
   decodeOutcome,
   encodeShardBatch,
   encodeShardsRequest,
-  lineKinds,
-  lineQueryMs,
   type ShardBatch,
-} from './line_messages.ts';
-import type { ControlMessage } from './messages.ts';
-import type { Neighbours } from './neighbours.ts';
+  streamKinds,
+  streamQueryMs,
+} from './stream_messages.ts';
 
 const storeDeadlineMs = 5_000;
 /** The time that the control thread may take beyond the peer's own deadline. */
 const marginMs = 500;
 
-type WorkerStreams = Pick<Neighbours, 'lineTo' | 'linesTo'>;
+type WorkerStreams = Pick<Neighbours, 'streamTo' | 'streamsTo'>;
 type Execution = Omit<Extract<ControlMessage, { type: 'fetch' }>, 'type' | 'id' | 'replyTo'>;
 
 export class PeerChannel {
@@ -37,9 +37,9 @@ export class PeerChannel {
 
   /** Appends at the shard's owner. The batch is copied before this returns. After a rejection it may still be stored. */
   async append(owner: string, write: ShardBatch): Promise<AppendOutcome> {
-    const stream = this.#streams?.lineTo(owner, write.shard);
+    const stream = this.#streams?.streamTo(owner, write.shard);
     if (stream !== undefined)
-      return decodeOutcome(await stream.ask(lineKinds.append, encodeShardBatch(write)));
+      return decodeOutcome(await stream.ask(streamKinds.append, encodeShardBatch(write)));
     const batch = write.batch.slice();
     return this.#control.ask<AppendOutcome>(
       (replyTo) => ({ type: 'route', ...write, batch, deadlineMs: storeDeadlineMs, replyTo }),
@@ -57,10 +57,10 @@ export class PeerChannel {
     frames: readonly Frame[],
     encode: (frames: readonly Frame[]) => Uint8Array,
   ): Promise<readonly Uint8Array[]> {
-    const byStream = Map.groupBy(frames, ({ shard }) => this.#streams?.lineTo(nodeId, shard));
+    const byStream = Map.groupBy(frames, ({ shard }) => this.#streams?.streamTo(nodeId, shard));
     const responses = Array.from(byStream, async ([stream, group]): Promise<readonly Uint8Array[]> => {
       const payload = encode(group);
-      if (stream !== undefined) return [await stream.ask(lineKinds.copies, payload)];
+      if (stream !== undefined) return [await stream.ask(streamKinds.copies, payload)];
       const shards = [...new Set(group.map(({ shard }) => shard))];
       const message = { nodeId, shards, frames: payload.slice(), deadlineMs: storeDeadlineMs };
       return this.#control.ask(
@@ -84,13 +84,13 @@ export class PeerChannel {
 
   /** Undefined when a stream is missing, fails or is slow: a read can safely be repeated on the other path. */
   async #executeOverStreams({ nodeId, shards, payload }: Execution): Promise<Uint8Array[] | undefined> {
-    const shares = this.#streams?.linesTo(nodeId, shards);
+    const shares = this.#streams?.streamsTo(nodeId, shards);
     if (shares === undefined) return undefined;
     const results = shares.map((share) =>
-      share.line.ask(lineKinds.execute, encodeShardsRequest({ shards: share.shards, payload })),
+      share.line.ask(streamKinds.execute, encodeShardsRequest({ shards: share.shards, payload })),
     );
     const timeout = Promise.withResolvers<undefined>();
-    const timer = this.#clock.after(lineQueryMs, () => timeout.resolve(undefined));
+    const timer = this.#clock.after(streamQueryMs, () => timeout.resolve(undefined));
     try {
       return await Promise.race([Promise.all(results), timeout.promise]);
     } catch {

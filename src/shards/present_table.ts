@@ -17,7 +17,7 @@ const refreshMs = 400;
 /** Longer than it takes to elect a leader, or to know that there is none. */
 const waitMsMax = 6_000;
 const askMs = 3_000;
-const askAgainMs = 20;
+const requestRetryMs = 20;
 
 export class PresentTable {
   readonly #table: AgreedTable;
@@ -53,7 +53,7 @@ export class PresentTable {
     await asked;
     while (this.#knownMs < sinceMs && !this.#table.isFrozen && this.#clock.monotonicMs() < endMs) {
       // The check may fail at once, repeatedly.
-      await delay(this.#clock, askAgainMs);
+      await delay(this.#clock, requestRetryMs);
       await this.#ask();
     }
   }

@@ -3,7 +3,7 @@
  * node must hand off. Pure; recomputed when either changes.
  */
 import { readersOf, type ShardEntry, type ShardTable } from '../cluster/index.ts';
-import type { Assignment, AwayShards, ShardsAt } from '../query/index.ts';
+import type { Assignment, ShardsAt, UnreachableShards } from '../query/index.ts';
 import { nearReaders } from './near_readers.ts';
 
 /** A query may use a table that was confirmed current this long ago. */
@@ -42,8 +42,8 @@ export interface ReadableMembers {
  */
 export function assignmentOf(table: ShardTable, members: ReadableMembers): Assignment {
   const { live, avoided, isSettled, unlisted = [], near } = members;
-  const canBeAsked = (node: string): boolean => live.has(node) && avoided?.has(node) !== true;
-  const preferred = near === undefined ? [] : nearReaders(table.shards, near, canBeAsked);
+  const canBeQueried = (node: string): boolean => live.has(node) && avoided?.has(node) !== true;
+  const preferred = near === undefined ? [] : nearReaders(table.shards, near, canBeQueried);
   const whole = new ShardsByNode();
   const scattered = { first: new ShardsByNode(), others: new ShardsByNode() };
   const past = new ShardsByNode();
@@ -62,7 +62,7 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
     (more.length === 0 ? whole : scattered.first).add(first, shard);
     for (const holder of more) scattered.others.add(holder, shard);
   });
-  const missing: AwayShards[] = [
+  const missing: UnreachableShards[] = [
     ...past.list().map((at) => ({ ...at, isSettled: true })),
     ...present.list().map((at) => ({ ...at, isSettled: false })),
   ];

@@ -83,7 +83,7 @@ async function openWorld(context: TestContext) {
 test('a long range is summed from its blocks, which are read only the first time', async (context) => {
   const world = await openWorld(context);
   for (let step = 0; step < steps; step++) await world.write(step, [step, step === 7 ? 'stale' : 1]);
-  await world.store.sealNow();
+  await world.store.flushHead();
   assert.deepEqual(await world.compare('sum_over_time(m[1d])', nowMs), { '{i="0"}': 630, '{i="1"}': 35 });
   assert.deepEqual(world.seen, { summed: 1, chargedBytes: 2 * steps * 8, heldBytes: 0 });
   assert.deepEqual(await world.compare('avg_over_time(m[2d])', nowMs), { '{i="0"}': 17.5, '{i="1"}': 1 });
@@ -101,24 +101,24 @@ test('totals give the same results as samples, whatever is written out of order 
       random.below(25) === 0 ? unusual : pick([undefined, 'stale', 1, random.below(99) - 9] as const);
     const world = await openWorld(context);
     const ask = async () => {
-      const window = `m${pick(['', '{i!="1"}'])}[${(1 + random.below(steps)) * stepMs + pick([0, 1])}ms]`;
-      const call = `${pick(['sum', 'avg', 'count', 'max'])}_over_time(${window}${pick(['', '', ' offset 1h'])})`;
+      const block = `m${pick(['', '{i!="1"}'])}[${(1 + random.below(steps)) * stepMs + pick([0, 1])}ms]`;
+      const call = `${pick(['sum', 'avg', 'count', 'max'])}_over_time(${block}${pick(['', '', ' offset 1h'])})`;
       const expr = pick([
         call,
         `${call} > 1`,
         `sum(${call})`,
-        `${call} / min_over_time(${window})`,
+        `${call} / min_over_time(${block})`,
         `sum_over_time(${call}[${pick([1, 3])}h:1h])`,
       ]);
       await world.compare(expr, nowMs - random.below(9) * stepMs, `with seed ${seed}`);
     };
     for (let step = 0; step < steps; step++) {
       await world.write(step, [value(), value(), value()]);
-      if (step === 24) await world.store.sealNow();
+      if (step === 24) await world.store.flushHead();
     }
     const changes = [
       () => world.write(random.below(steps), [value(), 5], pick([1, 3])),
-      () => world.store.sealNow(),
+      () => world.store.flushHead(),
       () => {
         const fromMs = random.below(steps) * stepMs;
         return world.store.delete([Matcher.create(MatchType.Equal, 'i', '1')], fromMs, fromMs + stepMs);
@@ -136,14 +136,14 @@ test('totals give the same results as samples, whatever is written out of order 
 test('blocks whose sums are exact one by one, but not together, are read sample by sample', async (context) => {
   const world = await openWorld(context);
   for (const [i, value] of [2 ** 53 - 1, 2, -(2 ** 53 - 1)].entries()) await world.write(i * 12, [value]);
-  await world.store.sealNow();
+  await world.store.flushHead();
   assert.deepEqual(await world.compare('sum_over_time(m[1d])', nowMs), { '{i="0"}': 2 });
 });
 
 test('selectors share one read, which has totals only if all of them can use those', async (context) => {
   const world = await openWorld(context);
   for (let step = 0; step < steps; step++) await world.write(step, [2]);
-  await world.store.sealNow();
+  await world.store.flushHead();
   const oneRead = steps * 8;
   for (const [i, expr] of [
     'sum_over_time(m[1d]) / max_over_time(m[1d])',
@@ -159,7 +159,7 @@ test('selectors share one read, which has totals only if all of them can use tho
 test('samples that are summed do not stay in the memory of the query', async (context) => {
   const { store, write } = await openWorld(context);
   for (let step = 0; step < steps; step++) await write(step, [2]);
-  await store.sealNow();
+  await store.flushHead();
   const memory = new PartMemory();
   const [total] = await store.select([], 0, nowMs, 'totals', memory);
   assert.equal(total?.summedSamples, steps);

@@ -10,7 +10,7 @@ import type { SpanExporter } from './tracer.ts';
 
 const timeoutMsDefault = 10_000;
 const connections = { perOriginMax: 2, idleMs: 30_000, connectTimeoutMs: 10_000 };
-const answerBytesMax = 1_000;
+const responseBytesMax = 1_000;
 const grpcPath = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
 
 export function openExporter(config: TracingConfig): Promise<SpanExporter> {
@@ -24,7 +24,7 @@ async function openHttp(config: TracingConfig): Promise<SpanExporter> {
   const isPacked = config.compression === 'gzip';
   return {
     async send(bytes) {
-      const answer = new BodyBeginning(answerBytesMax);
+      const response = new BodyBeginning(responseBytesMax);
       const request = {
         method: 'POST',
         url,
@@ -35,10 +35,10 @@ async function openHttp(config: TracingConfig): Promise<SpanExporter> {
         },
         body: isPacked ? await promisify(gzip)(bytes) : bytes,
         signal: AbortSignal.timeout(config.timeoutMs || timeoutMsDefault),
-        receive: () => answer.take,
+        receive: () => response.take,
       } as const;
       const { status } = await send(request, section, dispatcher);
-      if (status >= 300) throw new Error(`HTTP status ${status}: ${answer.bytes.toString()}`);
+      if (status >= 300) throw new Error(`HTTP status ${status}: ${response.bytes.toString()}`);
     },
     close: () => void dispatcher.destroy(),
   };

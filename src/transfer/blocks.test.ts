@@ -141,11 +141,11 @@ test('stored series are read in groups from any position, and compared sample by
     if (i % 3 === 2) await writer.flush();
   }
   for (const { copy } of blocks) {
-    const intake = await store.receiveWindow(copy.head);
+    const intake = await store.receiveBlock(copy.head);
     for await (const piece of copy.pieces()) await intake?.put(piece);
     await intake?.end();
   }
-  assert.ok(store.stats().windows < 32);
+  assert.ok(store.stats().blocks < 32);
   for (const series of all) await writer.add(series);
   await writer.flush();
   const expected = await shown((blocks.at(-1) as PortableBlock).series(pausing));
@@ -189,15 +189,15 @@ test('an imported block leaves the floor alone, and is taken again after a delet
   const series = seriesOf({ a: 'b' }, [nowMs - 2]);
   const span = { startMs: nowMs - dayMs / 12, lengthMs: dayMs / 12 };
   const { copy } = new PortableBlock((await encodeBlock(span, [series], pausing)) ?? new Uint8Array());
-  const intake = await store.receiveWindow(copy.head);
+  const intake = await store.receiveBlock(copy.head);
   for await (const piece of copy.pieces()) await intake?.put(piece);
   await intake?.end();
   const batch = new WriteBatchBuilder();
   batch.add(series.labels, nowMs - 1, 1);
   assert.equal((await store.append(batch.finish(), { epoch: 1, nowMs })).appended, 1);
-  assert.equal(await store.hasWindow(copy.head), true);
+  assert.equal(await store.hasBlock(copy.head), true);
   await store.delete([Matcher.create('=', 'a', 'b')], 0, nowMs);
-  assert.equal(await store.hasWindow(copy.head), false);
+  assert.equal(await store.hasBlock(copy.head), false);
   assert.deepEqual(
     store.extents().map(({ content }) => content),
     [undefined],

@@ -1,7 +1,7 @@
 /** How samples are divided into blocks: by shard, by time and by size. */
 import { placementShard, type ShardTable } from '../cluster/index.ts';
 import type { Labels, SeriesColumns } from '../model/index.ts';
-import { type BlockSpan, joinedWindowMs, windowMs } from '../tsdb/index.ts';
+import { type BlockSpan, blockRangeMs, compactedBlockRangeMs } from '../tsdb/index.ts';
 
 /** The decoded size of a block's series, as `decodedBytes` counts it: about two million float samples. */
 export const decodedBlockBytes: number = 32 << 20;
@@ -23,9 +23,10 @@ export function decodedBytes({ labels, timestamps, histograms, startTimes }: Ser
 
 /** The range of the block that compaction leaves for this time: a day once that is over, and two hours until then. */
 export function spanAt(timeMs: number, nowMs: number): BlockSpan {
-  const dayMs = timeMs - (timeMs % joinedWindowMs);
-  if (dayMs + joinedWindowMs + windowMs <= nowMs) return { startMs: dayMs, lengthMs: joinedWindowMs };
-  return { startMs: timeMs - (timeMs % windowMs), lengthMs: windowMs };
+  const dayMs = timeMs - (timeMs % compactedBlockRangeMs);
+  if (dayMs + compactedBlockRangeMs + blockRangeMs <= nowMs)
+    return { startMs: dayMs, lengthMs: compactedBlockRangeMs };
+  return { startMs: timeMs - (timeMs % blockRangeMs), lengthMs: blockRangeMs };
 }
 
 export function shardFinder(shards: number, placement: ShardTable['placement']): (labels: Labels) => number {

@@ -21,7 +21,7 @@ export interface ClusterApiOptions {
   /** Hears why requests are being repeated, at most every ten seconds. */
   readonly onRetry?: ((reason: string) => void) | undefined;
   /** How long one request is repeated. Default: three minutes. */
-  readonly patienceMs?: number | undefined;
+  readonly waitMaxMs?: number | undefined;
 }
 
 const pauseMsMax = 2_000;
@@ -48,8 +48,8 @@ export class ClusterApi {
 
   /** Resolves with the body of a successful response. The request must be safe to repeat. */
   async call(request: Omit<ApiRequest, 'deadlineMs'>): Promise<Uint8Array> {
-    const { clock, onRetry, patienceMs = 180_000 } = this.#options;
-    const untilMs = clock.monotonicMs() + patienceMs;
+    const { clock, onRetry, waitMaxMs = 180_000 } = this.#options;
+    const untilMs = clock.monotonicMs() + waitMaxMs;
     for (let attempt = 1; ; attempt++) {
       const node = this.#current;
       const outcome = await this.#attempt(this.#nodes[node] as NodeConnection, request);
@@ -57,7 +57,7 @@ export class ClusterApi {
       // An address that has never worked is more likely wrong than restarting.
       if (!this.#hasResponded && attempt >= this.#nodes.length) throw new Error(outcome);
       const nowMs = clock.monotonicMs();
-      if (nowMs >= untilMs) throw new Error(`${outcome} (retried for ${patienceMs / 1000} s)`);
+      if (nowMs >= untilMs) throw new Error(`${outcome} (retried for ${waitMaxMs / 1000} s)`);
       if (attempt > 1 && nowMs - this.#reportedMs >= reportEveryMs) {
         this.#reportedMs = nowMs;
         onRetry?.(outcome);

@@ -4,7 +4,13 @@ import { errorText } from '../base/index.ts';
 import { Labels, type Matcher, type SeriesColumns } from '../model/index.ts';
 import { parseSelector } from '../promql/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
-import { encodeBlock, joinedWindowMs, type Pausing, type ShardStore, windowMs } from '../tsdb/index.ts';
+import {
+  blockRangeMs,
+  compactedBlockRangeMs,
+  encodeBlock,
+  type Pausing,
+  type ShardStore,
+} from '../tsdb/index.ts';
 import { decodedBlockBytes, decodedBytes, spanAt } from './blocks.ts';
 import {
   badRequest,
@@ -49,7 +55,7 @@ export class ShardReads {
   #assertComplete(shard: number, range: TimeRange): number {
     const { self, table, assignment } = this.#view;
     const entry = table.shards[shard];
-    if (!this.#view.hasMajority) throw unavailable('the cluster has no quorum');
+    if (!this.#view.hasQuorum) throw unavailable('the cluster has no quorum');
     if (entry?.inSync.includes(self) !== true) throw unavailable(`shard ${shard} is not in sync here`);
     const down = assignment.missing.find(({ shards }) => shards.includes(shard));
     if (down !== undefined) throw unavailable(`node ${down.nodeId} has data of shard ${shard} and is down`);
@@ -92,11 +98,11 @@ function matchersOf({ selectors = [] }: Selection): (readonly Matcher[])[] {
 
 /** Throws unless the range lies within one day, which bounds the size of a series. */
 function spanOf({ fromMs, toMs }: TimeRange): { startMs: number; lengthMs: number } {
-  const isOneDay = Math.floor(fromMs / joinedWindowMs) === Math.floor(toMs / joinedWindowMs);
+  const isOneDay = Math.floor(fromMs / compactedBlockRangeMs) === Math.floor(toMs / compactedBlockRangeMs);
   if (fromMs < 0 || toMs < fromMs || !isOneDay)
     throw badRequest('the time range must lie within one UTC day');
-  const startMs = fromMs - (fromMs % windowMs);
-  return { startMs, lengthMs: toMs - (toMs % windowMs) + windowMs - startMs };
+  const startMs = fromMs - (fromMs % blockRangeMs);
+  return { startMs, lengthMs: toMs - (toMs % blockRangeMs) + blockRangeMs - startMs };
 }
 
 async function count(store: ShardStore, selection: Selection, pausing: Pausing): Promise<number> {

@@ -4,7 +4,7 @@ import type { Router } from '../ingest/index.ts';
 import type { SeriesColumns } from '../model/index.ts';
 import type { Replication } from '../replication/index.ts';
 import { type ClusterView, type HostedShards, notOwnerError } from '../shards/index.ts';
-import { futureToleranceMs, type Pausing, PortableBlock, windowMs } from '../tsdb/index.ts';
+import { blockRangeMs, futureToleranceMs, type Pausing, PortableBlock } from '../tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
 import { badRequest, type Responses, type ShardRequest, unavailable } from './protocol.ts';
 import { compareWithStored } from './stored_series.ts';
@@ -14,7 +14,7 @@ type WriteRequest = Extract<ShardRequest, { type: 'write' }>;
 export interface WriteDeps {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
-  readonly router: Pick<Router, 'withCopies'>;
+  readonly router: Pick<Router, 'withReplicas'>;
   readonly replication: Pick<Replication, 'passOn'>;
 }
 
@@ -43,7 +43,7 @@ export class ShardWrites {
     const { placedSince } = view;
     if (request.placedSince > placedSince) throw unavailable('the placement rules have not arrived yet');
     const assertReady = (): void => {
-      if (!view.hasMajority) throw unavailable('the cluster has no quorum');
+      if (!view.hasQuorum) throw unavailable('the cluster has no quorum');
       if (view.placedSince !== placedSince) throw unavailable('the placement rules have changed');
       if (mode !== 'check' && !view.owns(shard)) throw notOwnerError(shard, view.self);
       if (view.table.shards[shard]?.inSync.includes(view.self) !== true)
@@ -60,7 +60,7 @@ export class ShardWrites {
     };
     assertReady();
     try {
-      return await (mode === 'check' ? compareAndStore() : router.withCopies(shard, true, compareAndStore));
+      return await (mode === 'check' ? compareAndStore() : router.withReplicas(shard, true, compareAndStore));
     } catch (error) {
       if (error instanceof Misplaced) return { added: 0, present: 0, conflicting: 0, isMisplaced: true };
       throw error;
@@ -90,7 +90,7 @@ export class ShardWrites {
       throw unavailable(`shard ${shard} has a pending handoff`);
     const { store } = await hosted.host(shard);
     await replication.passOn(shard, copy, false);
-    const intake = await store.receiveWindow(copy.head);
+    const intake = await store.receiveBlock(copy.head);
     if (intake !== undefined) {
       for await (const piece of copy.pieces()) await intake.put(piece);
       await intake.end();
@@ -108,7 +108,7 @@ function openBlock(bytes: Uint8Array, nowMs: number): PortableBlock {
   }
   const { startMs, lengthMs, maxTimeMs } = block.header;
   // Compaction would rewrite a long block of the current day with every flush of the head.
-  if (maxTimeMs > nowMs + futureToleranceMs || (lengthMs > windowMs && startMs + lengthMs > nowMs))
+  if (maxTimeMs > nowMs + futureToleranceMs || (lengthMs > blockRangeMs && startMs + lengthMs > nowMs))
     throw unavailable("the block reaches into the future by this node's clock");
   return block;
 }

@@ -221,7 +221,7 @@ test('the metrics follow what is held, and closing takes it out', async () => {
   assert.equal(await value('prometheus_tsdb_head_series'), 2);
   assert.equal(await value('prometheus_tsdb_head_samples_appended_total'), 2);
   assert.equal(await value('prometheus_tsdb_out_of_order_samples_total'), 1);
-  assert.equal(await value('torchring_tsdb_log_bytes'), shard.stats().logBytes);
+  assert.equal(await value('torchring_tsdb_log_bytes'), shard.stats().walBytes);
   await directory.close();
   assert.equal(await value('prometheus_tsdb_head_series'), 0);
   assert.equal(await value('torchring_tsdb_log_bytes'), 0);

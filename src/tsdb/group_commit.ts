@@ -11,16 +11,16 @@ import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts
 import type { KeyOperation, KeyRange } from './engine.ts';
 import { StoreError, storeErrorCodes } from './errors.ts';
 import { FramePool } from './frame_pool.ts';
-import { storeKey } from './log/keys.ts';
 import type { TsdbMetrics } from './metrics.ts';
 import type { ReopenableEngine } from './reopenable_engine.ts';
+import { storeKey } from './wal/keys.ts';
 
 /** `always`: on disk before it is acknowledged. `interval`: at most a second later. `os`: when the system likes. */
 export type FsyncPolicy = 'always' | 'interval' | 'os';
 
 const syncIntervalMs = 1000;
 /** How long a write that may wait does so for others to go with. */
-const patienceMs = 250;
+const waitMaxMs = 250;
 /** Bytes that may wait for the disk before appends are refused. */
 const pendingBytesMax = 256 << 20;
 /** Written bytes that are kept until a sync; with more, the sync comes early. */
@@ -75,7 +75,7 @@ export class GroupCommit {
   #pendingBytes = 0;
   #running: Promise<void> | undefined;
   /** Set while all that is queued may wait. */
-  #patience: Timer | undefined;
+  #timeouts: Timer | undefined;
   /** Work that is done but may not be on the disk yet; under the policy `os` nobody asks for it. */
   #unsynced: Work[] = [];
   /** Works that were ever unsynced; `#unsynced` holds the last of them. */
@@ -149,7 +149,7 @@ export class GroupCommit {
     const error = failure(cause);
     this.#refusal = error;
     this.#syncTimer?.cancel();
-    this.#patience?.cancel();
+    this.#timeouts?.cancel();
     this.#trouble?.timer?.cancel();
     this.#deps.log.error(
       { err: cause, store: this.#deps.path },
@@ -164,7 +164,7 @@ export class GroupCommit {
     this.#refusal ??= new StoreError(storeErrorCodes.closed, 'the store is closed');
     this.#syncTimer?.cancel();
     this.#trouble?.timer?.cancel();
-    if (this.#patience !== undefined) this.#begin();
+    if (this.#timeouts !== undefined) this.#begin();
     await this.#running;
     await this.#retrying;
     if (this.#trouble !== undefined) await this.#closeInTrouble(this.#trouble);
@@ -179,14 +179,14 @@ export class GroupCommit {
       this.#queue.push({ work, resolve, reject });
       this.#pendingBytes += workBytes(work);
       if (error !== undefined) reject(error);
-      else if (mayWait) this.#patience ??= this.#deps.clock.after(patienceMs, () => this.#begin());
+      else if (mayWait) this.#timeouts ??= this.#deps.clock.after(waitMaxMs, () => this.#begin());
       else this.#begin();
     });
   }
 
   #begin(): void {
-    this.#patience?.cancel();
-    this.#patience = undefined;
+    this.#timeouts?.cancel();
+    this.#timeouts = undefined;
     this.#running ??= this.#run();
   }
 
@@ -285,8 +285,8 @@ export class GroupCommit {
     const { fsync, clock } = this.#deps;
     if (fsync === 'always' || works.some((work) => work.kind === 'operations' && work.sync)) return true;
     if (fsync === 'os') return false;
-    const isLate = clock.monotonicMs() - this.#lastSyncMs >= syncIntervalMs;
-    return isLate || this.#unsyncedBytes + bytesOf(works) > unsyncedBytesMax;
+    const isOutOfOrder = clock.monotonicMs() - this.#lastSyncMs >= syncIntervalMs;
+    return isOutOfOrder || this.#unsyncedBytes + bytesOf(works) > unsyncedBytesMax;
   }
 
   #armSync(): void {

@@ -1,3 +1,13 @@
+export type { BlockCopy, BlockIntake } from './block/block_copy.ts';
+export { blockRangeMs, compactedBlockRangeMs } from './block/limits.ts';
+export { compareMetricFirst, sortInSlices } from './block/order.ts';
+export {
+  type BlockSpan,
+  encodeBlock,
+  mergeColumns,
+  type Pausing,
+  PortableBlock,
+} from './block/portable_block.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
 export type {
   EngineCapabilities,
@@ -16,7 +26,6 @@ export type { CheckScope } from './integrity/store_check.ts';
 export type { StoreFiles } from './integrity/store_files.ts';
 export { StoreIntegrity } from './integrity/store_integrity.ts';
 export type { LabelQuery } from './label_query.ts';
-export type { NewSeries, SampleParts } from './log/record.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';
@@ -40,13 +49,4 @@ export {
   type StoreSettings,
 } from './shard/store_directory.ts';
 export { type AppendOutcome, emptyOutcome, SampleVerdict } from './shard/verdicts.ts';
-export { joinedWindowMs, windowMs } from './window/limits.ts';
-export { compareMetricFirst, sortInSlices } from './window/order.ts';
-export {
-  type BlockSpan,
-  encodeBlock,
-  mergeColumns,
-  type Pausing,
-  PortableBlock,
-} from './window/portable_block.ts';
-export type { WindowCopy, WindowIntake } from './window/window_copy.ts';
+export type { NewSeries, SampleParts } from './wal/record.ts';

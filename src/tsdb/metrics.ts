@@ -12,14 +12,14 @@ export interface TsdbMetrics {
   readonly outOfBounds: Counter<'type'>;
   readonly tooOld: Counter<'type'>;
   readonly limited: Counter;
-  readonly logBytes: Gauge;
-  readonly logRecords: Counter;
+  readonly walBytes: Gauge;
+  readonly walRecords: Counter;
   readonly logCorruptions: Counter;
   readonly failedWrites: Counter;
   readonly failingStores: Gauge;
   readonly replaySeconds: Counter;
   readonly commitSeconds: Histogram;
-  readonly imageSeconds: Histogram;
+  readonly snapshotSeconds: Histogram;
 }
 
 export function tsdbMetrics(registry: Registry): TsdbMetrics {
@@ -43,8 +43,8 @@ export function tsdbMetrics(registry: Registry): TsdbMetrics {
       'torchring_tsdb_limited_samples_total',
       'Samples refused because the shard has too many series.',
     ),
-    logBytes: gauge('torchring_tsdb_log_bytes', 'Size of the WAL before compression, in bytes.'),
-    logRecords: counter('torchring_tsdb_log_records_total', 'Records appended to the WAL.'),
+    walBytes: gauge('torchring_tsdb_log_bytes', 'Size of the WAL before compression, in bytes.'),
+    walRecords: counter('torchring_tsdb_log_records_total', 'Records appended to the WAL.'),
     logCorruptions: counter('prometheus_tsdb_wal_corruptions_total', 'WAL corruptions detected.'),
     failedWrites: counter('torchring_tsdb_failed_writes_total', 'Failed disk writes, including retries.'),
     failingStores: gauge(
@@ -57,7 +57,7 @@ export function tsdbMetrics(registry: Registry): TsdbMetrics {
       'Duration of a WAL group commit.',
       [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5],
     ),
-    imageSeconds: histogram(
+    snapshotSeconds: histogram(
       'torchring_tsdb_head_image_seconds',
       'Duration of writing a head snapshot.',
       [0.001, 0.005, 0.02, 0.1, 0.5, 2, 10],

@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { seededRandom } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import { openLevelEngine } from './level_engine.ts';
-import { storeKey } from './log/keys.ts';
 import { openStoreDirectory } from './shard/store_directory.ts';
 import { storeOptions, withFolder } from './testing/fixtures.ts';
+import { storeKey } from './wal/keys.ts';
 
 test('a store of an unknown version is left alone', () =>
   withFolder(async (path) => {
@@ -36,7 +36,7 @@ test('what was sealed gives its place in the log back to the disk', () =>
       const values = Float64Array.from(series, () => random.below(100) / 10);
       await shard.append({ series, refs, timestamps, values }, { epoch: 1, nowMs: k * 1000 });
     }
-    await shard.sealNow();
+    await shard.flushHead();
     await directory.maintain();
     await directory.close();
     let bytes = 0;

@@ -5,13 +5,13 @@ import type { Server, Socket } from 'node:net';
 
 /** How a request begins, as far as Go looks at it. */
 const requestStarts: readonly string[] = ['GET /', 'HEAD ', 'POST ', 'PUT /', 'OPTIO'];
-const answer = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n';
+const response = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n';
 
 /**
  * Inspects the first bytes of each connection before the server's listeners get it. Call after all listeners are
  * added. A client that sends nothing for `silentMsMax` is disconnected.
  */
-export function answerPlainClients(server: Server, silentMsMax: number): void {
+export function respondToPlainClients(server: Server, silentMsMax: number): void {
   const accept = server.listeners('connection');
   server.removeAllListeners('connection');
   server.on('connection', (socket: Socket) => {
@@ -23,7 +23,7 @@ export function answerPlainClients(server: Server, silentMsMax: number): void {
       // It was closed before it said anything.
       if (beginning === null) return hangUp();
       if (requestStarts.includes(beginning.toString('latin1', 0, 5))) {
-        socket.end(answer);
+        socket.end(response);
         return;
       }
       socket.setTimeout(0);

@@ -20,7 +20,7 @@ const log = createLogger({ level: 'error', format: 'logfmt' });
 const hashOf = (password: string): string => hashSync(password, 4);
 const defaults: ServerLimits = { readTimeoutMs: 60_000, connectionsMax: 100 };
 
-interface Answer {
+interface Reply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
@@ -51,7 +51,7 @@ async function serve(context: TestContext, config: string, limits: Partial<Serve
   return { folder, write, settings, port: Number(listener.address.split(':').at(-1)) };
 }
 
-function ask(port: number, options: RequestOptions & { readonly isTls?: boolean } = {}): Promise<Answer> {
+function ask(port: number, options: RequestOptions & { readonly isTls?: boolean } = {}): Promise<Reply> {
   const { isTls = false, ...rest } = options;
   const send = isTls ? httpsRequest : httpRequest;
   return new Promise((resolve, reject) => {
@@ -151,8 +151,8 @@ for (const [type, more, nobody, unknown, known] of [
   test(`client certificates: ${type} ${more}`, async (context) => {
     const { port } = await serve(context, tls(`, client_auth_type: ${type}${more}`));
     const isLetIn = async (own: RequestOptions): Promise<boolean> => {
-      const answer = ask(port, { isTls: true, ca: pem('ca.pem'), ...own });
-      return answer.then(
+      const result = ask(port, { isTls: true, ca: pem('ca.pem'), ...own });
+      return result.then(
         ({ body }) => body === 'fine',
         () => false,
       );

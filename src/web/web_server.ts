@@ -11,7 +11,7 @@ import type { FastifyInstance } from 'fastify';
 import { plainError } from '../api/index.ts';
 import { CodedError, errorText, type Logger } from '../base/index.ts';
 import { PasswordCheck } from './password_check.ts';
-import { answerPlainClients } from './plain_clients.ts';
+import { respondToPlainClients } from './plain_clients.ts';
 import { type LoadedWebConfig, loadWebConfig, type WebTls } from './web_config.ts';
 
 export interface ServerLimits {
@@ -109,7 +109,7 @@ export function webServer(settings: WebSettings, limits: ServerLimits, handle: R
   else server = process.getBuiltinModule('node:https').createServer({ ...timeouts, ...tls.context }, handle);
   if (tls !== undefined) {
     keepTlsCurrent(server, settings);
-    answerPlainClients(server, readTimeoutMs);
+    respondToPlainClients(server, readTimeoutMs);
   }
   server.maxConnections = connectionsMax;
   server.setTimeout(Math.max(readTimeoutMs, silentMsMin));

@@ -10,7 +10,7 @@ import { Child, freePorts } from '../scenario/child.ts';
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const portsPerNode = 3;
 /** Longer than a node waits for news of a leader that has died, and no more: what does not answer is asked again. */
-const askDeadlineMs = 2_000;
+const requestDeadlineMs = 2_000;
 
 export class LoopbackNode extends Child {
   readonly url: string;
@@ -24,7 +24,7 @@ export class LoopbackNode extends Child {
   async view(): Promise<ClusterView | undefined> {
     try {
       const response = await fetch(`${this.url}/api/v1/cluster`, {
-        signal: AbortSignal.timeout(askDeadlineMs),
+        signal: AbortSignal.timeout(requestDeadlineMs),
       });
       return ((await response.json()) as { data?: ClusterView }).data;
     } catch {

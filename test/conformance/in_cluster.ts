@@ -6,7 +6,7 @@
 import { CodedError, errorText } from '../../src/base/index.ts';
 import { type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
 import type { EvaluationRange } from '../../src/promql/index.ts';
-import { type ApiAnswer, difference, engineAnswer } from '../peers/compare.ts';
+import { type ApiResponse, difference, engineResponse } from '../peers/compare.ts';
 import { VirtualCluster } from '../simulation/nodes/cluster.ts';
 import type { VirtualNode } from '../simulation/nodes/node.ts';
 import { checkCase, type Verdict } from './check_case.ts';
@@ -18,7 +18,7 @@ interface Case {
   readonly command: EvalCommand;
   verdict: Verdict;
   /** An instant also as a range around it. */
-  readonly forms: readonly { readonly range: EvaluationRange; readonly expected: ApiAnswer }[];
+  readonly forms: readonly { readonly range: EvaluationRange; readonly expected: ApiResponse }[];
 }
 
 const minuteMs = 60_000;
@@ -34,7 +34,7 @@ export async function runScriptInCluster(text: string): Promise<CaseOutcome[]> {
     for (const command of commands) {
       const forms = rangesOf(command).map(async (range) => ({
         range,
-        expected: await engineAnswer(engine, storage, command.query, range),
+        expected: await engineResponse(engine, storage, command.query, range),
       }));
       cases.push({
         command,
@@ -75,7 +75,7 @@ async function batchOf(storage: MemoryStorage): Promise<WriteBatch> {
 
 async function runCases(cluster: VirtualCluster, batch: WriteBatch, cases: readonly Case[]): Promise<void> {
   const { world, nodes } = cluster;
-  const askAll = async (when: string, withinMs: number): Promise<void> => {
+  const queryAll = async (when: string, withinMs: number): Promise<void> => {
     const asked = cases.map(async (one) => {
       await cluster.pause(world.between(0, withinMs));
       const reason = await differenceAt(
@@ -90,13 +90,13 @@ async function runCases(cluster: VirtualCluster, batch: WriteBatch, cases: reado
   const { appended, firstError } = await world.oneOf(nodes).ingest(batch);
   if (appended !== batch.refs.length)
     throw new Error(`not all series of a script were stored: ${firstError}`);
-  await askAll(nodes.length === 1 ? 'at one node' : 'at five nodes', 0);
+  await queryAll(nodes.length === 1 ? 'at one node' : 'at five nodes', 0);
   if (nodes.length === 1) return;
   const victim = world.oneOf(nodes);
   await cluster.add('node').start();
-  await askAll('while a node joins', joinMs);
+  await queryAll('while a node joins', joinMs);
   victim.kill();
-  await askAll('while a node is killed', failoverMs);
+  await queryAll('while a node is killed', failoverMs);
 }
 
 async function differenceAt(node: VirtualNode, { command, forms }: Case): Promise<string | undefined> {
@@ -109,12 +109,12 @@ async function differenceAt(node: VirtualNode, { command, forms }: Case): Promis
   return undefined;
 }
 
-function failureOf(error: unknown): ApiAnswer {
+function failureOf(error: unknown): ApiResponse {
   if (error instanceof CodedError) return { status: 'error', errorType: error.code, error: error.message };
   return { status: 'error', errorType: 'internal', error: errorText(error) };
 }
 
-const notesInOrder = ({ warnings = [], infos = [], ...answer }: ApiAnswer): ApiAnswer => ({
+const notesInOrder = ({ warnings = [], infos = [], ...answer }: ApiResponse): ApiResponse => ({
   ...answer,
   warnings: warnings.toSorted(),
   infos: infos.toSorted(),

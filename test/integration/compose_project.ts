@@ -15,7 +15,7 @@ import {
 } from 'testcontainers';
 import { type ClusterView, cluster } from '../scenario/api.ts';
 import { freePorts } from '../scenario/child.ts';
-import { eventually, patienceMs } from './wait.ts';
+import { eventually, waitMaxMs } from './wait.ts';
 
 export const root: string = fileURLToPath(new URL('../../', import.meta.url));
 const prebuiltImage = process.env['TORCHRING_IMAGE'];
@@ -98,7 +98,7 @@ export class ComposeProject {
       .withAutoCleanup(false)
       .withDefaultWaitStrategy(Wait.forSuccessfulCommand('true'))
       .withWaitStrategy('proxy-1', Wait.forHealthCheck())
-      .withStartupTimeout(patienceMs)
+      .withStartupTimeout(waitMaxMs)
       .up();
   }
 

@@ -7,7 +7,7 @@ import type { Series } from '../replication/client.ts';
 import { query } from '../scenario/api.ts';
 import { type ComposeProject, image, root } from './compose_project.ts';
 import type { Observations } from './observer.ts';
-import { eventually, patienceMs } from './wait.ts';
+import { eventually, waitMaxMs } from './wait.ts';
 import { Writer } from './writer.ts';
 
 export const targetNames: readonly string[] = Array.from({ length: 20 }, (_, index) => `target-${index}`);
@@ -78,7 +78,7 @@ export class Experiment {
 
   async #observer(path: string): Promise<Response> {
     const url = await this.#project.urlOf('observer-1', 8080);
-    return fetch(`${url}/${path}`, { signal: AbortSignal.timeout(patienceMs) });
+    return fetch(`${url}/${path}`, { signal: AbortSignal.timeout(waitMaxMs) });
   }
 
   async observations(): Promise<Observations> {

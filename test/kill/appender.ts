@@ -34,7 +34,7 @@ const directory = await openStoreDirectory(path, {
   retentionMs: storeRetentionMs,
   outOfOrderWindowMs,
   // Whatever is killed has an image of its head.
-  imageSamplesMin: 100,
+  snapshotSamplesMin: 100,
   fsync: fsync as FsyncPolicy,
   log: silentLogger,
   registry: new Registry(),

@@ -20,19 +20,19 @@ const stepMs = 60_000;
 /** Steps between two deletions of what one series has. */
 export const deletionEvery = 700;
 /** Every so many steps one series has what it left out, too late. */
-const lateEvery = 10;
-const lateSteps = 5;
+const outOfOrderEvery = 10;
+const outOfOrderSteps = 5;
 const plainSeries = 18;
 
 const labelsOf = (series: string): Labels => Labels.fromRecord({ __name__: 'kill', series });
-const late: Labels = labelsOf('late');
+const outOfOrder: Labels = labelsOf('late');
 const histogram: Labels = labelsOf('histogram');
 const doomed: Labels = labelsOf('doomed');
 const allSeries: readonly Labels[] = [
   ...Array.from({ length: plainSeries }, (_, i) => labelsOf(`${i}`)),
   histogram,
   doomed,
-  late,
+  outOfOrder,
 ];
 export const doomedMatchers: readonly Matcher[] = [Matcher.create(MatchType.Equal, 'series', 'doomed')];
 
@@ -62,18 +62,18 @@ function histogramOf(step: number): FloatHistogram {
 }
 
 /** The steps of which the batch has a sample of the series that is late, in the order of the batch. */
-function lateStepsOf(step: number): number[] {
-  if (step % lateEvery !== 0) return [];
-  return [step, ...Array.from({ length: lateSteps }, (_, i) => step - lateSteps + i)].filter(
+function outOfOrderStepsOf(step: number): number[] {
+  if (step % outOfOrderEvery !== 0) return [];
+  return [step, ...Array.from({ length: outOfOrderSteps }, (_, i) => step - outOfOrderSteps + i)].filter(
     (one) => one > 0,
   );
 }
 
 /** One sample of each of the shard's series; of the late one several, now and then. */
 export function batchFor(shard: number, step: number, storeRefs: Int32Array): WriteBatch {
-  const lateAt = allSeries.length - 1;
-  const refs = [...Array(lateAt).keys(), ...lateStepsOf(step).map(() => lateAt)];
-  const steps = [...Array(lateAt).fill(step), ...lateStepsOf(step)] as number[];
+  const outOfOrderAt = allSeries.length - 1;
+  const refs = [...Array(outOfOrderAt).keys(), ...outOfOrderStepsOf(step).map(() => outOfOrderAt)];
+  const steps = [...Array(outOfOrderAt).fill(step), ...outOfOrderStepsOf(step)] as number[];
   return {
     series: allSeries,
     refs: Uint32Array.from(refs),
@@ -127,13 +127,14 @@ function seriesFault(
   const steps = [...(found?.timestamps ?? [])].map(stepOf);
   const isThere = new Set(steps);
   for (let step = 1; step <= newest; step++) {
-    if (name === 'late' && !isLateStep(step, newest)) continue;
+    if (name === 'late' && !isOutOfOrderStep(step, newest)) continue;
     if (name === 'doomed' && step <= known.deletionAsked) continue;
     if (!isThere.has(step)) return `step ${step} of ${newest} is missing`;
   }
   for (const [i, step] of steps.entries()) {
     if (step < 1 || step > newest || found?.timestamps[i] !== timeOf(step)) return `a sample of step ${step}`;
-    if (name === 'late' && !isLateStep(step, newest)) return `a sample of step ${step}, which never was`;
+    if (name === 'late' && !isOutOfOrderStep(step, newest))
+      return `a sample of step ${step}, which never was`;
     if (name === 'doomed' && step <= known.deletionDone) return `step ${step} was deleted`;
     const histogramThere = found?.histograms?.[i] ?? null;
     if (name === 'histogram') {
@@ -145,7 +146,7 @@ function seriesFault(
   return undefined;
 }
 
-function isLateStep(step: number, newest: number): boolean {
-  const carrier = Math.ceil(step / lateEvery) * lateEvery;
-  return carrier <= newest && carrier - step <= lateSteps;
+function isOutOfOrderStep(step: number, newest: number): boolean {
+  const carrier = Math.ceil(step / outOfOrderEvery) * outOfOrderEvery;
+  return carrier <= newest && carrier - step <= outOfOrderSteps;
 }

@@ -48,7 +48,7 @@ export interface KillResult {
   /** Of which kills hit a process that had acknowledged something. */
   readonly killedWhileWriting: number;
   /** Windows that were there when a store was opened again, over all rounds. */
-  readonly windowsSeen: number;
+  readonly blocksSeen: number;
 }
 
 type Knowledge = ReadonlyMap<number, ShardKnowledge>;
@@ -57,9 +57,9 @@ type Knowledge = ReadonlyMap<number, ShardKnowledge>;
 export async function killRounds({ rounds, engine, random, report }: KillOptions): Promise<KillResult> {
   let acknowledgedSamples = 0;
   let killedWhileWriting = 0;
-  let windowsSeen = 0;
+  let blocksSeen = 0;
   // A slow machine writes too little to reach a flush. It gets a few more rounds, each twice as long.
-  const isDue = (round: number): boolean => round < rounds + (windowsSeen === 0 ? extraRoundsMax : 0);
+  const isDue = (round: number): boolean => round < rounds + (blocksSeen === 0 ? extraRoundsMax : 0);
   for (let round = 0; isDue(round); ) {
     const path = await mkdtemp(join(tmpdir(), 'torchring-kill-'));
     const known: Knowledge = nothingKnown();
@@ -69,7 +69,7 @@ export async function killRounds({ rounds, engine, random, report }: KillOptions
         const before = total(known);
         const writingMs = writingDelayMaxMs * 2 ** Math.max(0, round + 1 - rounds);
         await killOnce([path, engine, fsync], random, known, writingMs);
-        windowsSeen += await check(path, engine, known, `round ${round + 1}, ${fsync}`);
+        blocksSeen += await check(path, engine, known, `round ${round + 1}, ${fsync}`);
         const gained = total(known) - before;
         if (gained > 0) killedWhileWriting++;
         acknowledgedSamples += gained * seriesPerShard;
@@ -79,7 +79,7 @@ export async function killRounds({ rounds, engine, random, report }: KillOptions
       await rm(path, { recursive: true, force: true });
     }
   }
-  return { acknowledgedSamples, killedWhileWriting, windowsSeen };
+  return { acknowledgedSamples, killedWhileWriting, blocksSeen };
 }
 
 function nothingKnown(): Knowledge {
@@ -130,7 +130,7 @@ async function check(path: string, engine: EngineName, known: Knowledge, round: 
     openEngine: engineNamed(engine),
   });
   try {
-    let windows = 0;
+    let blocks = 0;
     for (const [number, shardKnown] of known) {
       const shard = await directory.openShard(number);
       const columns = await shard.select([], 0, Number.MAX_SAFE_INTEGER);
@@ -138,9 +138,9 @@ async function check(path: string, engine: EngineName, known: Knowledge, round: 
       if (fault !== undefined) throw new Error(`${round}, shard ${number}: ${fault}`);
       // What was logged and not acknowledged in time is there too, and must stay.
       shardKnown.acknowledged = stepOf(shard.stats().maxTimeMs);
-      windows += shard.stats().windows;
+      blocks += shard.stats().blocks;
     }
-    return windows;
+    return blocks;
   } finally {
     await directory.close();
   }

@@ -198,7 +198,7 @@ class Member implements Peers {
     this.#cluster.foundData(this.self, found);
   }
 
-  doorOpened(): Promise<void> {
+  listenerOpened(): Promise<void> {
     return Promise.resolve();
   }
 

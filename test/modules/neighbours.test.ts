@@ -10,10 +10,10 @@ import { CodedError, seededRandom, silentLogger, systemClock } from '../../src/b
 import type { ShardTable } from '../../src/cluster/index.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { startWorker } from '../../src/node/index.ts';
-import type { AnswerMessage } from '../../src/reads/index.ts';
+import type { ResponseMessage } from '../../src/reads/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/runtime/index.ts';
-import type { Doors } from '../../src/shards/messages.ts';
+import type { StreamListeners } from '../../src/shards/messages.ts';
 import type { RemoteWriteOutcome } from '../../src/shards/remote_messages.ts';
 
 const layout = { shards: 8, stores: 2, workers: 1 };
@@ -48,7 +48,7 @@ class Node implements Peers {
       {
         ...{ nodeId, clusterName: 'c', version: '0', dataPath, layout, storage, limits, features: {} },
         fsync: 'os',
-        door: { identity, host: '127.0.0.1' },
+        listener: { identity, host: '127.0.0.1' },
       },
       channel.port2,
       { clock: systemClock, random: seededRandom(2), log: silentLogger },
@@ -66,7 +66,7 @@ class Node implements Peers {
     return this.shown;
   }
 
-  async doorOpened(stores: readonly number[], port: number): Promise<void> {
+  async listenerOpened(stores: readonly number[], port: number): Promise<void> {
     this.ports = stores.map(() => port);
   }
 
@@ -105,11 +105,11 @@ class Node implements Peers {
       ...{ expr: 'count(m)', startMs: timeMs, endMs: timeMs, stepMs: 1, instant: true },
       ...{ limits, partialResponse: true, seriesMax: 0, explains },
     };
-    const answer = await this.worker.ask<AnswerMessage>(
+    const response = await this.worker.ask<ResponseMessage>(
       (replyTo) => ({ type: 'query', id: timeMs, spec, replyTo }),
       5_000,
     );
-    return new TextDecoder().decode(answer.data);
+    return new TextDecoder().decode(response.data);
   }
 }
 
@@ -126,14 +126,14 @@ function tell(
     const inSync = isAlone ? [owner] : live;
     return { owner, epoch: version, replicas: inSync, inSync, holders: [] };
   });
-  const doors = new Map(
-    nodes.map(({ self, ports }): [string, Doors] => [self, { host: '127.0.0.1', ports }]),
+  const listeners = new Map(
+    nodes.map(({ self, ports }): [string, StreamListeners] => [self, { host: '127.0.0.1', ports }]),
   );
   for (const node of nodes) {
     node.shown = { version, shards };
     node.worker.tell({
       type: 'cluster',
-      state: { self: node.self, table: node.shown, live, doors, isFrozen },
+      state: { self: node.self, table: node.shown, live, listeners, isFrozen },
     });
   }
 }

@@ -86,8 +86,8 @@ test('a collector gets traces over gRPC', async () => {
   server.addService(
     { export: method },
     {
-      export: (call: { request: Buffer }, answer: (error: null, bytes: Uint8Array) => void) => {
-        answer(null, new Uint8Array(0));
+      export: (call: { request: Buffer }, result: (error: null, bytes: Uint8Array) => void) => {
+        result(null, new Uint8Array(0));
         received.resolve(fromBinary(TraceExportSchema, call.request));
       },
     },

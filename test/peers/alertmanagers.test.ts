@@ -93,8 +93,8 @@ interface ReceivedAlert {
 
 /** The alerts that an external Alertmanager has received from a server. */
 async function received(port: number): Promise<string | undefined> {
-  const answer = await fetch(`http://127.0.0.1:${port}/am/api/v2/alerts`);
-  const alerts = (await answer.json()) as ReceivedAlert[];
+  const response = await fetch(`http://127.0.0.1:${port}/am/api/v2/alerts`);
+  const alerts = (await response.json()) as ReceivedAlert[];
   return alerts.length === 0
     ? undefined
     : JSON.stringify(alerts.map(({ labels, annotations }) => [labels, annotations]));

@@ -141,8 +141,8 @@ scrape_configs: [{job_name: switches, static_configs: [{targets: ["127.0.0.1:${p
       assert.fail(`${error}\nreal:\n${seen[0]}\nours:\n${seen.slice(1).join('\n--\n')}`);
     });
   await until('the recording rule has a value everywhere', 60_000, async () => {
-    const answers = await Promise.all(all.map(({ url }) => api(url, 'query', { query: 'job:level:sum' })));
-    return answers.every(({ data }) => (data as { result: unknown[] }).result.length === 1)
+    const responses = await Promise.all(all.map(({ url }) => api(url, 'query', { query: 'job:level:sum' })));
+    return responses.every(({ data }) => (data as { result: unknown[] }).result.length === 1)
       ? true
       : undefined;
   });
@@ -183,10 +183,10 @@ scrape_configs: [{job_name: switches, static_configs: [{targets: ["127.0.0.1:${p
       query: 'ALERTS_FOR_STATE{alertname="Switched",name="a"}',
       time: String(startSeconds + 8),
     };
-    const [expected, ...answers] = await Promise.all(all.map(({ url }) => api(url, 'query', forState)));
+    const [expected, ...responses] = await Promise.all(all.map(({ url }) => api(url, 'query', forState)));
     const levelOf = (data: unknown): number =>
       Number((data as { result: { value: [number, string] }[] }).result[0]?.value[1]);
-    for (const { data } of answers) {
+    for (const { data } of responses) {
       assert.ok(Math.abs(levelOf(data) - levelOf(expected?.data)) <= toleranceSeconds);
     }
   });

@@ -9,7 +9,7 @@ const requestTimeoutMs = 20_000;
 /** What is left of numbers that cancel each other out depends on the order of summing. */
 const noiseFloor = 1e-8;
 
-export interface ApiAnswer {
+export interface ApiResponse {
   readonly status: string;
   readonly data?: unknown;
   readonly errorType?: string;
@@ -55,20 +55,20 @@ export async function api(
   url: string,
   path: string,
   parameters: Readonly<Record<string, string>> = {},
-): Promise<ApiAnswer> {
+): Promise<ApiResponse> {
   const response = await fetch(`${url}/api/v1/${path}?${new URLSearchParams(parameters)}`, {
     signal: AbortSignal.timeout(requestTimeoutMs),
   });
-  return (await response.json()) as ApiAnswer;
+  return (await response.json()) as ApiResponse;
 }
 
 /** The API response of a single engine over all data. */
-export async function engineAnswer(
+export async function engineResponse(
   engine: Engine,
   storage: Storage,
   query: string,
   range: EvaluationRange,
-): Promise<ApiAnswer> {
+): Promise<ApiResponse> {
   try {
     const result = await engine.evaluate(query, range, { storage }, new AbortController().signal);
     const data: unknown = JSON.parse(resultToJson(result, range.instant));
@@ -138,12 +138,16 @@ export interface CompareOptions {
 }
 
 /** The first difference between two answers of query or query_range, as a sentence; undefined when they agree. */
-export function difference(ours: ApiAnswer, real: ApiAnswer, options: CompareOptions): string | undefined {
+export function difference(
+  ours: ApiResponse,
+  real: ApiResponse,
+  options: CompareOptions,
+): string | undefined {
   if (ours.status !== real.status || ours.errorType !== real.errorType || ours.error !== real.error) {
     return `ours ${ours.status} ${ours.errorType ?? ''} ${ours.error ?? ''}; real ${real.status} ${real.errorType ?? ''} ${real.error ?? ''}`;
   }
   if (real.status !== 'success') return undefined;
-  const notes = (answer: ApiAnswer): string => JSON.stringify([answer.warnings ?? [], answer.infos ?? []]);
+  const notes = (reply: ApiResponse): string => JSON.stringify([reply.warnings ?? [], reply.infos ?? []]);
   const [a, b] = [ours.data, real.data] as { resultType: string; result: unknown }[];
   if (a?.resultType !== b?.resultType) return `types: ours ${a?.resultType}, real ${b?.resultType}`;
   if (b?.resultType === 'vector' || b?.resultType === 'matrix') {

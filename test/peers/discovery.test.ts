@@ -42,7 +42,7 @@ async function discoveredTargets({ url }: Program): Promise<string[]> {
 }
 
 test('targets of files and of HTTP', { skip: skipWithoutPeers, timeout: testTimeoutMs }, async (context) => {
-  let answer: { status: number; type: string; body: string } = {
+  let result: { status: number; type: string; body: string } = {
     status: 200,
     type: 'application/json',
     body: JSON.stringify([
@@ -54,7 +54,7 @@ test('targets of files and of HTTP', { skip: skipWithoutPeers, timeout: testTime
     ]),
   };
   const server = createServer((_, response) => {
-    response.writeHead(answer.status, { 'content-type': answer.type }).end(answer.body);
+    response.writeHead(result.status, { 'content-type': result.type }).end(result.body);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   context.after(() => {
@@ -101,7 +101,7 @@ scrape_configs:
 
   // One file is replaced, one deleted, one fixed, one broken and one added. The server fails, so its last targets
   // stay.
-  answer = { ...answer, status: 503 };
+  result = { ...result, status: 503 };
   put('a.json', '[{"targets": ["f1:1"]}]');
   put('b.yml', 'nonsense: [');
   put('c.yaml', '- targets: [f5:5]\n');
@@ -109,11 +109,11 @@ scrape_configs:
   await sameTargets(peer, node, 'f7:7');
 
   rmSync(join(files, 'b.yml'));
-  answer = { ...answer, status: 200, type: 'text/plain' };
+  result = { ...result, status: 200, type: 'text/plain' };
   put('d.json', '[{"targets": ["f8:8"]}]');
   await sameTargets(peer, node, 'f8:8');
 
-  answer = { status: 200, type: 'application/json; charset=utf-8', body: '[{"targets": ["h9:9"]}]' };
+  result = { status: 200, type: 'application/json; charset=utf-8', body: '[{"targets": ["h9:9"]}]' };
   await sameTargets(peer, node, 'h9:9');
   assert.deepEqual(await discoveredTargets(node), await discoveredTargets(peer));
 });

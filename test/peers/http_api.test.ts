@@ -8,7 +8,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type RawAnswer, type RawRequest, rawHttp } from '../../src/api/testing/raw_http.ts';
+import { type RawRequest, type RawResponse, rawHttp } from '../../src/api/testing/raw_http.ts';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
 import { requests } from './http_api_requests.ts';
@@ -63,19 +63,19 @@ function comparable(value: unknown): unknown {
 /** Lists whose order is left open: by their texts. */
 const unordered = /\/api\/v1\/(series|targets\/metadata)/;
 
-function shown({ path, method = 'GET' }: RawRequest, answer: RawAnswer): unknown {
-  const kept = headers.map((name) => [name, answer.headers.get(name)]);
-  let body: unknown = answer.body;
-  if (answer.headers.get('content-type') === 'application/json' && answer.body !== '') {
-    body = comparable(JSON.parse(answer.body));
+function shown({ path, method = 'GET' }: RawRequest, result: RawResponse): unknown {
+  const kept = headers.map((name) => [name, result.headers.get(name)]);
+  let body: unknown = result.body;
+  if (result.headers.get('content-type') === 'application/json' && result.body !== '') {
+    body = comparable(JSON.parse(result.body));
     const { data } = body as { data?: unknown };
     if (unordered.test(path) && Array.isArray(data)) {
       body = { ...(body as object), data: data.map((one) => JSON.stringify(one)).sort() };
     }
   }
   // Go sends no content type for an empty body.
-  if (method === 'HEAD') return { status: answer.status };
-  return { status: answer.status, headers: Object.fromEntries(kept), body };
+  if (method === 'HEAD') return { status: result.status };
+  return { status: result.status, headers: Object.fromEntries(kept), body };
 }
 
 /** Known differences, with their reasons. */
@@ -142,7 +142,7 @@ test('status, headers and JSON are those of the real Prometheus', {
   for (const request of requests) {
     const [theirs, ours] = await Promise.all(ports.map((at) => rawHttp(at, request)));
     assert.ok(theirs && ours);
-    const texts = [ours, theirs].map((answer) => JSON.stringify(shown(request, answer)));
+    const texts = [ours, theirs].map((result) => JSON.stringify(shown(request, result)));
     const name = `${request.method ?? 'GET'} ${request.path}`;
     if (texts[0] === texts[1] || isEqual(shown(request, ours), shown(request, theirs))) continue;
     if (excuses.some(([known]) => known.test(request.path))) continue;

@@ -36,7 +36,7 @@ export interface Program {
   stop(signal?: NodeJS.Signals): Promise<void>;
 }
 
-async function answers(url: string, child: ChildProcess, log: () => string): Promise<void> {
+async function responses(url: string, child: ChildProcess, log: () => string): Promise<void> {
   await until(`${url} answers`, startDeadlineMs, async () => {
     if (child.exitCode !== null) return false;
     const response = await fetch(url, { signal: AbortSignal.timeout(1000) });
@@ -56,7 +56,7 @@ async function run(
   const address = `127.0.0.1:${options.port}`;
   const log = (): string => readFileSync(options.logFile, 'utf8').slice(-2000);
   context.after(() => endProcess(child, 'SIGKILL'));
-  await answers(`http://${address}${options.readyPath}`, child, log);
+  await responses(`http://${address}${options.readyPath}`, child, log);
   return { url: `http://${address}`, address, log, stop: (signal = 'SIGKILL') => endProcess(child, signal) };
 }
 

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { seededRandom } from '../../src/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { until } from '../scenario/api.ts';
-import { type ApiAnswer, api, difference, type LabelRecord, labelText } from './compare.ts';
+import { type ApiResponse, api, difference, type LabelRecord, labelText } from './compare.ts';
 import { type PeerNode, startCluster, startReal, testDirectory } from './programs.ts';
 import { orderedQueries, queries } from './queries.ts';
 import { randomQuery } from './random_query.ts';
@@ -91,12 +91,12 @@ scrape_configs:
     for (const [path, times] of requests) {
       const parameters = { query, ...times };
       const ordered = path === 'query_range' || orderedQueries.includes(query);
-      const [expected, ...answers] = await Promise.all(
+      const [expected, ...responses] = await Promise.all(
         [real, ...nodes].map(({ url }) => api(url, path, parameters)),
       );
-      for (const [index, answer] of answers.entries()) {
+      for (const [index, reply] of responses.entries()) {
         assert.ok(expected);
-        const text = difference(answer, expected, { tolerance: 1e-9, ordered });
+        const text = difference(reply, expected, { tolerance: 1e-9, ordered });
         if (text === undefined || newerThanPeer.some((known) => known.test(text))) continue;
         found.push(`node-${index + 1} ${path} ${JSON.stringify(parameters)}: ${text}`);
       }
@@ -107,21 +107,21 @@ scrape_configs:
     const query = randomQuery(random, 1 + (drawn % 3));
     const [path, times] = requests[drawn % requests.length] as (typeof requests)[number];
     const node = nodes[drawn % nodes.length] as PeerNode;
-    const [answer, expected] = await Promise.all(
+    const [reply, expected] = await Promise.all(
       [node, real].map(async ({ url }) => withoutNotes(await api(url, path, { query, ...times }))),
     );
-    assert.ok(answer && expected);
-    const text = difference(answer, expected, { tolerance: 1e-8, ordered: path === 'query_range' });
+    assert.ok(reply && expected);
+    const text = difference(reply, expected, { tolerance: 1e-8, ordered: path === 'query_range' });
     if (text === undefined || newerThanPeer.some((known) => known.test(text))) continue;
     found.push(`${node.id} ${path} ${query}: ${text}`);
   }
   for (const [path, parameters] of lookups(endSeconds)) {
-    const [expected, ...answers] = await Promise.all(
+    const [expected, ...responses] = await Promise.all(
       [real, ...nodes].map(({ url }) => lookUp(url, path, parameters)),
     );
-    for (const [index, answer] of answers.entries()) {
-      if (answer !== expected)
-        found.push(`node-${index + 1} ${path}?${parameters}: ${answer}, not ${expected}`);
+    for (const [index, reply] of responses.entries()) {
+      if (reply !== expected)
+        found.push(`node-${index + 1} ${path}?${parameters}: ${reply}, not ${expected}`);
     }
   }
   assert.deepEqual(found, []);
@@ -131,7 +131,7 @@ scrape_configs:
  * Random queries are compared by their values and by whether they fail, not by the wording: Torchring has the
  * annotations and positions of releases after 3.5.
  */
-function withoutNotes({ status, errorType, data }: ApiAnswer): ApiAnswer {
+function withoutNotes({ status, errorType, data }: ApiResponse): ApiResponse {
   return { status, ...(errorType === undefined ? {} : { errorType }), data };
 }
 

@@ -25,7 +25,7 @@ type Histogram = MessageInitShape<typeof HistogramSchema>;
 
 const stepMs = 10_000n;
 const steps = 30;
-const answerBytesMax = 1 << 26;
+const responseBytesMax = 1 << 26;
 
 const values = [0, 1, -1, Number.NaN, Number.POSITIVE_INFINITY, 1_234_567, 1e-5, 0.1, 1e21, 5e-324];
 
@@ -139,7 +139,7 @@ async function readSamples(url: string, queries: Query[]): Promise<string[]> {
   const request = toBinary(ReadRequestSchema, create(ReadRequestSchema, { queries }));
   const response = await fetch(`${url}/api/v1/read`, { method: 'POST', body: snappyCompress(request) });
   assert.equal(response.status, 200);
-  const body = snappyUncompress(new Uint8Array(await response.arrayBuffer()), answerBytesMax);
+  const body = snappyUncompress(new Uint8Array(await response.arrayBuffer()), responseBytesMax);
   const { results } = fromBinary(ReadResponseSchema, body);
   // The real one doesn't sort what it doesn't stream.
   return results.flatMap(({ timeseries }, i) => timeseries.map((series) => `${i} ${jsonOf(series)}`)).sort();
@@ -254,10 +254,10 @@ interface Labelled {
   readonly metric: Record<string, string>;
 }
 
-function withoutExternal<A extends { readonly data?: unknown }>(answer: A): A {
-  for (const { metric } of (answer.data as { result?: Labelled[] } | undefined)?.result ?? []) {
+function withoutExternal<A extends { readonly data?: unknown }>(reply: A): A {
+  for (const { metric } of (reply.data as { result?: Labelled[] } | undefined)?.result ?? []) {
     if (metric['cluster'] === 'c1') delete metric['cluster'];
     delete metric['zone'];
   }
-  return answer;
+  return reply;
 }

@@ -81,10 +81,12 @@ scrape_configs:
     }).catch(() => assert.fail(`${node.id}: ${found}`));
   }
   const counts = { query: 'sum by (job, instance) (count_over_time(up[1m]))', time: String(endSeconds) };
-  const [count, ...answers] = await Promise.all([real, ...nodes].map(({ url }) => api(url, 'query', counts)));
+  const [count, ...responses] = await Promise.all(
+    [real, ...nodes].map(({ url }) => api(url, 'query', counts)),
+  );
   const byJob = (data: unknown): string[] =>
     (data as { result: { metric: LabelRecord; value: unknown }[] }).result
       .map(({ metric, value }) => `${labelText(metric)} ${JSON.stringify(value)}`)
       .sort();
-  for (const answer of answers) assert.deepEqual(byJob(answer.data), byJob(count?.data));
+  for (const response of responses) assert.deepEqual(byJob(response.data), byJob(count?.data));
 });

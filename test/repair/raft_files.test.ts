@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { Problems, Registry, silentLogger, systemClock } from '../../src/base/index.ts';
-import type { BirthRecord } from '../../src/cluster/raft/birth_types.ts';
+import type { BootstrapRecord } from '../../src/cluster/raft/bootstrap_types.ts';
 import type { StoredRaft } from '../../src/cluster/raft/types.ts';
 import { openClusterStorage } from '../../src/cluster/storage/recovery.ts';
 import { cutOff, flipBit, largestFile } from './damage.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'torchring-recovery-'));
 after(() => rmSync(root, { recursive: true }));
-const birth = { selfId: 'a#1', group: { groupId: 'g', voters: ['a#1'] }, promise: undefined };
+const bootstrap = { selfId: 'a#1', group: { groupId: 'g', voters: ['a#1'] }, promise: undefined };
 const entryCount = 20;
 
 const damages: Record<string, (path: string) => void> = {
@@ -25,11 +25,11 @@ const damages: Record<string, (path: string) => void> = {
 async function reopened(
   voters: string[],
   damage: (path: string) => void,
-): Promise<StoredRaft & { birth: BirthRecord | undefined; problems: string[] }> {
+): Promise<StoredRaft & { bootstrap: BootstrapRecord | undefined; problems: string[] }> {
   const path = join(mkdtempSync(join(root, 'node-')), 'control');
   const deps = { clock: systemClock, log: silentLogger };
   const storage = await openClusterStorage(path, { ...deps, registry: new Registry() });
-  await storage.saveBirth(birth);
+  await storage.saveBootstrap(bootstrap);
   for (let index = 1; index <= entryCount; index++) {
     const entry = { index, term: 3, command: new Uint8Array(8_000).fill(index) };
     await storage.persist({
@@ -41,7 +41,7 @@ async function reopened(
   damage(path);
   const registry = new Registry();
   const again = await openClusterStorage(path, { ...deps, registry });
-  const found = { ...(await again.load()), birth: await again.loadBirth() };
+  const found = { ...(await again.load()), bootstrap: await again.loadBootstrap() };
   await again.close();
   return {
     ...found,
@@ -53,21 +53,21 @@ async function reopened(
 
 test('an intact log is left alone', async () => {
   const found = await reopened(['a#1', 'b#1'], () => undefined);
-  assert.deepEqual([found.birth, found.entries.length, found.problems], [birth, entryCount, []]);
+  assert.deepEqual([found.bootstrap, found.entries.length, found.problems], [bootstrap, entryCount, []]);
 });
 
 for (const [name, damage] of Object.entries(damages)) {
   test(`after ${name}, a node with peers keeps its group and gives up its Raft id`, async () => {
     const found = await reopened(['a#1', 'b#1'], damage);
-    assert.deepEqual(found.birth, { ...birth, selfId: '', group: { groupId: 'g', voters: [] } });
+    assert.deepEqual(found.bootstrap, { ...bootstrap, selfId: '', group: { groupId: 'g', voters: [] } });
     assert.deepEqual([found.entries, found.problems], [[], ['raft_log_quarantined']]);
   });
 
   test(`after ${name}, a single node keeps the readable entries`, async () => {
     const found = await reopened(['a#1'], damage);
     assert.deepEqual(
-      [found.birth, found.hardState.term, found.problems],
-      [birth, 3, ['raft_log_quarantined']],
+      [found.bootstrap, found.hardState.term, found.problems],
+      [bootstrap, 3, ['raft_log_quarantined']],
     );
     assert.ok(found.entries.length >= 15, `${found.entries.length} entries`);
   });

@@ -8,11 +8,11 @@ import { seededRandom } from '../../src/base/index.ts';
 import { type EngineName, engineNamed, engineNames } from '../../src/tsdb/engines.ts';
 import { DiskStoreFiles } from '../../src/tsdb/integrity/disk_store_files.ts';
 import { StoreIntegrity } from '../../src/tsdb/integrity/store_integrity.ts';
-import { recordKey } from '../../src/tsdb/log/keys.ts';
 import type { ShardStore } from '../../src/tsdb/shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from '../../src/tsdb/shard/store_directory.ts';
 import { batchOf, ManualClock, type Row, storeOptions } from '../../src/tsdb/testing/fixtures.ts';
 import { testedEngines } from '../../src/tsdb/testing/tested_engines.ts';
+import { recordKey } from '../../src/tsdb/wal/keys.ts';
 import { cutOff, flipBit, largestFile, overwrite } from './damage.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'torchring-integrity-'));
@@ -31,7 +31,7 @@ interface Opened {
 
 /** Opens the store, and once more if a scrub finds damage, as a worker does. */
 async function open(path: string, engine: EngineName, clock = new ManualClock(nowMs)): Promise<Opened> {
-  const options = storeOptions({ clock, openEngine: engineNamed(engine), imageSamplesMin: Infinity });
+  const options = storeOptions({ clock, openEngine: engineNamed(engine), snapshotSamplesMin: Infinity });
   const integrity = new StoreIntegrity(new DiskStoreFiles(path, engine), { ...options, clock });
   const directory = await integrity.retryAfterRepair(() =>
     openStoreDirectory(path, { ...options, integrity }),
@@ -59,7 +59,7 @@ async function populate(engine: EngineName): Promise<void> {
       );
       await shard.append(batchOf(...rows), { epoch: 1, nowMs });
     }
-    if (half === 0) await shard.sealNow().then(() => directory.maintain());
+    if (half === 0) await shard.flushHead().then(() => directory.maintain());
     await directory.close();
   }
 }

@@ -7,7 +7,7 @@ export interface Series {
   readonly values: readonly (readonly [number, string])[];
 }
 
-interface Answer {
+interface Reply {
   readonly status: string;
   readonly error?: string;
   readonly warnings?: readonly string[];
@@ -38,12 +38,12 @@ export async function write(url: string, batch: WriteBatch): Promise<number | un
   }
 }
 
-async function get(url: string, query: string, timeMs: number = Date.now()): Promise<Answer> {
+async function get(url: string, query: string, timeMs: number = Date.now()): Promise<Reply> {
   const time = String(timeMs / 1000);
   const response = await fetch(`${url}/api/v1/query?${new URLSearchParams({ query, time })}`, {
     signal: AbortSignal.timeout(queryDeadlineMs),
   });
-  return (await response.json()) as Answer;
+  return (await response.json()) as Reply;
 }
 
 /** Every sample of a selector since `fromMs`, as stored; a text says why the answer is none, or not complete by its own words. */
@@ -56,8 +56,8 @@ export async function samplesSince(
   const toMs = Date.now() + 1_000;
   const seconds = Math.ceil((toMs - fromMs) / 1000) + 1;
   try {
-    const answer = await get(url, `${selector}[${seconds}s]`, toMs);
-    return answer.warnings?.join('; ') ?? answer.data?.result ?? answer.error ?? 'no answer';
+    const reply = await get(url, `${selector}[${seconds}s]`, toMs);
+    return reply.warnings?.join('; ') ?? reply.data?.result ?? reply.error ?? 'no answer';
   } catch (error) {
     return String(error);
   }

@@ -36,9 +36,9 @@ function writeTo({ id, url }: ProcessNode): Promise<boolean> {
 /** An answer that claims to be complete has to be. */
 async function read({ url }: ProcessNode): Promise<'complete' | string> {
   const expected = ledger.expected(undefined);
-  const answer = await samplesSince(url, 'ledger', startMs);
-  if (typeof answer === 'string') return answer;
-  assert.deepEqual(ledger.faults(answer, expected), []);
+  const response = await samplesSince(url, 'ledger', startMs);
+  if (typeof response === 'string') return response;
+  assert.deepEqual(ledger.faults(response, expected), []);
   return 'complete';
 }
 

@@ -74,10 +74,10 @@ export class Ledger {
   }
 
   /** What is wrong with an answer, in words; empty when all that was expected is there, once, and nothing that was never written. */
-  faults(answer: readonly Series[], expected: ReadonlyMap<string, ReadonlySet<number>>): string[] {
+  faults(response: readonly Series[], expected: ReadonlyMap<string, ReadonlySet<number>>): string[] {
     const faults: string[] = [];
     const seen = new Map<string, Set<number>>();
-    for (const { metric, values } of answer) {
+    for (const { metric, values } of response) {
       const instance = metric['instance'] ?? '';
       if (seen.has(instance)) faults.push(`${instance} is there twice`);
       const times = new Set<number>();

@@ -130,10 +130,10 @@ class Torture {
   /** Why there was no complete answer; undefined when there was, and then it was right or is a fault. */
   async #check({ id, url }: ProcessNode): Promise<string | undefined> {
     const expected = this.#ledger.expected(this.#apart?.by === id ? undefined : this.#apart);
-    const answer = await samplesSince(url, 'ledger', this.#startMs);
-    if (typeof answer === 'string') return `${id}: ${answer}`;
+    const response = await samplesSince(url, 'ledger', this.#startMs);
+    if (typeof response === 'string') return `${id}: ${response}`;
     this.#complete++;
-    const faults = this.#ledger.faults(answer, expected);
+    const faults = this.#ledger.faults(response, expected);
     for (const fault of faults) this.#faults.push(`${new Date().toISOString()} ${id}: ${fault}`);
     return undefined;
   }
@@ -169,7 +169,7 @@ class Torture {
 
   async #injure(node: ProcessNode, injury: Injury): Promise<void> {
     // Half of the time nobody notices that it was away.
-    const awayMs = this.#random.below(2) === 0 ? 0 : this.#random.below(10_000);
+    const downMs = this.#random.below(2) === 0 ? 0 : this.#random.below(10_000);
     // For about as long as it takes to be missed, or for long enough that the others go on without it.
     const silentMs = this.#random.below(2) === 0 ? 1_000 + this.#random.below(15_000) : 30_000;
     switch (injury) {
@@ -185,7 +185,7 @@ class Torture {
       case 'loseDisk':
         await node.kill();
         if (injury === 'loseDisk') node.loseDisk();
-        await this.#pause(awayMs);
+        await this.#pause(downMs);
         return node.start();
       case 'drain':
         await this.#drain(node);
@@ -249,9 +249,9 @@ class Torture {
   async #scrapeGap(sinceMs: number): Promise<Gap> {
     const [node] = this.#withData;
     const series = await until('the scrapes of this round', wholeMs, async () => {
-      const answer = await samplesSince(node?.url ?? '', 'up{job="spread"}', sinceMs);
-      if (typeof answer === 'string') throw new Error(answer);
-      return answer;
+      const response = await samplesSince(node?.url ?? '', 'up{job="spread"}', sinceMs);
+      if (typeof response === 'string') throw new Error(response);
+      return response;
     });
     return longestGap(series);
   }

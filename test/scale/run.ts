@@ -12,7 +12,7 @@ const { values } = parseArgs({
 });
 
 await scaleOut({
-  birthNodes: Number(values.nodes),
+  bootstrapNodes: Number(values.nodes),
   newcomers: Number(values.newcomers),
   samples: Number(values.samples),
   kills: values.kills,

@@ -4,7 +4,7 @@ import { scaleOut } from './scale_out.ts';
 
 test('moves of shards survive the death of whoever gets and of whoever sends them', async (context) => {
   await scaleOut({
-    birthNodes: 3,
+    bootstrapNodes: 3,
     newcomers: 1,
     samples: 60_000,
     kills: true,

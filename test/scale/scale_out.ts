@@ -10,7 +10,7 @@ import { cluster as clusterView, query, until } from '../scenario/api.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 
 export interface ScaleOptions {
-  readonly birthNodes: number;
+  readonly bootstrapNodes: number;
   readonly newcomers: number;
   /** Written before anything moves. */
   readonly samples: number;
@@ -119,8 +119,8 @@ class ScaleOut {
   /** All samples that there are, before anything moves. */
   async #stored(): Promise<number> {
     return until('the number of samples', changeMs, async () => {
-      const answer = await query(this.#next().url, storedExpr);
-      return answer.status === 'success' ? Number(answer.data.result[0]?.value[1]) : undefined;
+      const response = await query(this.#next().url, storedExpr);
+      return response.status === 'success' ? Number(response.data.result[0]?.value[1]) : undefined;
     });
   }
 
@@ -159,10 +159,10 @@ class ScaleOut {
   /** Why there was no complete answer; undefined when there was, and then it was right or is a fault. */
   async #check({ id, url }: ProcessNode): Promise<string | undefined> {
     const expected = this.#ledger.expected(undefined);
-    const answer = await samplesSince(url, 'ledger', this.#startMs);
-    if (typeof answer === 'string') return `${id}: ${answer}`;
+    const response = await samplesSince(url, 'ledger', this.#startMs);
+    if (typeof response === 'string') return `${id}: ${response}`;
     this.#complete++;
-    this.#faults.push(...this.#ledger.faults(answer, expected).map((fault) => `${id}: ${fault}`));
+    this.#faults.push(...this.#ledger.faults(response, expected).map((fault) => `${id}: ${fault}`));
     return undefined;
   }
 
@@ -171,9 +171,9 @@ class ScaleOut {
       await until(`a complete answer at ${node.id}`, changeMs, async () => {
         const reason = await this.#check(node);
         if (reason !== undefined) throw new Error(reason);
-        const answer = await query(node.url, 'sum(count_over_time(preloaded[2h]))');
-        if (answer.status !== 'success' || answer.warnings !== undefined) return undefined;
-        const count = Number(answer.data.result[0]?.value[1]);
+        const response = await query(node.url, 'sum(count_over_time(preloaded[2h]))');
+        if (response.status !== 'success' || response.warnings !== undefined) return undefined;
+        const count = Number(response.data.result[0]?.value[1]);
         const expected = Math.ceil(this.#options.samples / samplesPerWrite) * samplesPerWrite;
         if (count !== expected) this.#faults.push(`${node.id} has ${count} of ${expected} samples`);
         return true;
@@ -246,9 +246,9 @@ function preloaded(instance: number, endMs: number): WriteBatch {
 
 /** Rejects, with the nodes' last words, when anything is not as promised. */
 export async function scaleOut(options: ScaleOptions): Promise<void> {
-  const { birthNodes, newcomers, kills } = options;
+  const { bootstrapNodes, newcomers, kills } = options;
   const flags = kills ? slowly : [];
-  const cluster = await ProcessCluster.start(birthNodes + newcomers, birthNodes, { flags });
+  const cluster = await ProcessCluster.start(bootstrapNodes + newcomers, bootstrapNodes, { flags });
   try {
     await new ScaleOut(cluster, options).run();
   } catch (error) {

@@ -8,7 +8,7 @@ export interface VectorSample {
   readonly value: readonly [number, string];
 }
 
-export interface QueryAnswer {
+export interface QueryResponse {
   readonly status: string;
   readonly errorType?: string;
   readonly error?: string;
@@ -69,17 +69,17 @@ async function getJson<T>(url: string): Promise<T> {
   return (await response.json()) as T;
 }
 
-export function query(base: string, expr: string, atSeconds?: number): Promise<QueryAnswer> {
+export function query(base: string, expr: string, atSeconds?: number): Promise<QueryResponse> {
   const parameters = new URLSearchParams({ query: expr });
   if (atSeconds !== undefined) parameters.set('time', String(atSeconds));
   return getJson(`${base}/api/v1/query?${parameters}`);
 }
 
 export async function targets(base: string): Promise<readonly TargetView[]> {
-  const answer = await getJson<{ data: { activeTargets: TargetView[] } }>(
+  const reply = await getJson<{ data: { activeTargets: TargetView[] } }>(
     `${base}/api/v1/targets?state=active`,
   );
-  return answer.data.activeTargets;
+  return reply.data.activeTargets;
 }
 
 export async function cluster(base: string): Promise<ClusterView> {

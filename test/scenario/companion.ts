@@ -29,7 +29,7 @@ function exposition(): string {
   ].join('\n');
 }
 
-async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function result(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const path = request.url ?? '/';
   if (path === '/metrics') {
     response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(exposition());
@@ -49,7 +49,7 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
 }
 
 const server = createServer((request, response) => {
-  answer(request, response).catch((error: unknown) => response.writeHead(500).end(String(error)));
+  result(request, response).catch((error: unknown) => response.writeHead(500).end(String(error)));
 });
 server.listen(port, host, () => process.stdout.write('companion is listening\n'));
 process.on('SIGTERM', () => process.exit(0));

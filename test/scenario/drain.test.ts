@@ -19,9 +19,9 @@ after(() => cluster.close());
 
 /** Scrapes of the last minutes before `atSeconds`; undefined while the answer is not complete. */
 async function scrapes(url: string, atSeconds: number): Promise<number | undefined> {
-  const answer = await query(url, 'sum(count_over_time(up{job="spread"}[5m]))', atSeconds);
-  if (answer.status !== 'success' || answer.warnings !== undefined) return undefined;
-  return Number(answer.data.result[0]?.value[1] ?? 0);
+  const response = await query(url, 'sum(count_over_time(up{job="spread"}[5m]))', atSeconds);
+  if (response.status !== 'success' || response.warnings !== undefined) return undefined;
+  return Number(response.data.result[0]?.value[1] ?? 0);
 }
 
 async function ask(url: string, action: string, id: string): Promise<number> {
@@ -34,9 +34,9 @@ test('a drained node leaves nothing behind', async (context) => {
     assert.ok(first !== undefined && second !== undefined && last !== undefined);
     await until('all targets are scraped, by every node', startMs, async () => {
       const { members } = await clusterView(first.url);
-      const answer = await query(first.url, 'count(up{job="spread"})');
+      const response = await query(first.url, 'count(up{job="spread"})');
       const isSpread = members.length === 3 && members.every(({ shards }) => shards > 0);
-      return isSpread && Number(answer.data.result[0]?.value[1]) === spreadTargets ? true : undefined;
+      return isSpread && Number(response.data.result[0]?.value[1]) === spreadTargets ? true : undefined;
     });
     const atSeconds = Date.now() / 1000 - 1;
     const count = await until('a complete answer', drainMs, () => scrapes(first.url, atSeconds));

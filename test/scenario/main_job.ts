@@ -3,7 +3,7 @@
  * take over, it comes back with its data, and every incident is paged exactly once although the leader dies between.
  */
 import assert from 'node:assert/strict';
-import { cluster, type QueryAnswer, query, type Received, targets, until } from './api.ts';
+import { cluster, type QueryResponse, query, type Received, targets, until } from './api.ts';
 
 export interface ScenarioNode {
   readonly id: string;
@@ -90,11 +90,11 @@ const takeOverMs = 15_000;
 const secondsSince = (sinceMs: number): string => ((Date.now() - sinceMs) / 1000).toFixed(1);
 const secondsAgo = (seconds: number): number => Math.floor(Date.now() / 1000) - seconds;
 
-async function everyAnswer(
+async function everyResponse(
   nodes: readonly ScenarioNode[],
   expr: string,
   atSeconds: number,
-): Promise<QueryAnswer[]> {
+): Promise<QueryResponse[]> {
   return Promise.all(nodes.map((node) => query(node.url, expr, atSeconds)));
 }
 
@@ -130,19 +130,19 @@ export async function allCopied({ nodes }: ScenarioCluster, withinMs = 60_000): 
   });
 }
 
-export async function sameAnswerEverywhere({ nodes }: ScenarioCluster): Promise<void> {
+export async function sameResponseEverywhere({ nodes }: ScenarioCluster): Promise<void> {
   const expr = 'sum by (job) (rate(process_cpu_seconds_total[1m]))';
   // A little in the past, so that no scrape lands between the three questions.
   const atSeconds = await until('a rate', 30_000, async () => {
     const at = secondsAgo(2);
-    const answer = await query(nodes[0]?.url ?? '', expr, at);
-    return answer.data.result.length > 0 ? at : undefined;
+    const response = await query(nodes[0]?.url ?? '', expr, at);
+    return response.data.result.length > 0 ? at : undefined;
   });
-  const answers = await everyAnswer(nodes, expr, atSeconds);
-  assert.ok((answers[0]?.data.result.length ?? 0) > 0);
-  for (const answer of answers) {
-    assert.deepEqual(answer.data, answers[0]?.data);
-    assert.equal(answer.warnings, undefined);
+  const responses = await everyResponse(nodes, expr, atSeconds);
+  assert.ok((responses[0]?.data.result.length ?? 0) > 0);
+  for (const response of responses) {
+    assert.deepEqual(response.data, responses[0]?.data);
+    assert.equal(response.warnings, undefined);
   }
 }
 
@@ -171,7 +171,7 @@ export async function pagedOnce(
 interface Since {
   readonly expr: string;
   readonly atSeconds: number;
-  readonly before: QueryAnswer;
+  readonly before: QueryResponse;
 }
 
 /** Kills the leader; the others answer at once as before, scrape everything, and page nobody again. */
@@ -187,8 +187,12 @@ export async function leaderDies(
   assert.ok(lost > 0, 'the leader has targets to lose');
   await leader.kill();
   const killedAtMs = Date.now();
-  for (const answer of await everyAnswer(others, since.expr, since.atSeconds)) {
-    assert.deepEqual([answer.data, answer.warnings], [since.before.data, undefined], 'others have copies');
+  for (const response of await everyResponse(others, since.expr, since.atSeconds)) {
+    assert.deepEqual(
+      [response.data, response.warnings],
+      [since.before.data, undefined],
+      'others have copies',
+    );
   }
   await until('every target scraped by a living node', takeOverMs, async () => {
     const active = await targets(url);
@@ -198,9 +202,9 @@ export async function leaderDies(
     return isTakenOver && active.length === targetCount(scenario) ? true : undefined;
   });
   say(`the ${lost} targets of the leader were scraped again ${secondsSince(killedAtMs)} s after the kill`);
-  const answer = await query(url, 'count(up)');
-  assert.equal(answer.status, 'success');
-  assert.equal(answer.warnings, undefined, 'another node has a copy of all that the leader had');
+  const response = await query(url, 'count(up)');
+  assert.equal(response.status, 'success');
+  assert.equal(response.warnings, undefined, 'another node has a copy of all that the leader had');
   await until('a new leader', takeOverMs, async () => {
     const views = await Promise.all(others.map((node) => cluster(node.url)));
     const names = new Set(views.map((view) => view.leader));
@@ -217,12 +221,12 @@ export async function nodeComesBack(
 ): Promise<void> {
   await node.start();
   await until('no warning any more', 60_000, async () => {
-    const answers = await everyAnswer(scenario.nodes, since.expr, since.atSeconds);
-    const isWhole = answers.every(({ status, warnings }) => status === 'success' && warnings === undefined);
+    const responses = await everyResponse(scenario.nodes, since.expr, since.atSeconds);
+    const isWhole = responses.every(({ status, warnings }) => status === 'success' && warnings === undefined);
     return isWhole ? true : undefined;
   });
-  for (const answer of await everyAnswer(scenario.nodes, since.expr, since.atSeconds)) {
-    assert.deepEqual(answer.data, since.before.data, `data from before the kill, at every node`);
+  for (const response of await everyResponse(scenario.nodes, since.expr, since.atSeconds)) {
+    assert.deepEqual(response.data, since.before.data, `data from before the kill, at every node`);
   }
 }
 
@@ -233,7 +237,7 @@ export async function runMainJob(scenario: ScenarioCluster, say: (text: string) 
   const startedAtMs = Date.now();
   await untilUp(scenario);
   say(`the cluster was up ${secondsSince(startedAtMs)} s after its start`);
-  await sameAnswerEverywhere(scenario);
+  await sameResponseEverywhere(scenario);
   await pagedOnce(scenario, scenario.nodes, first);
 
   const expr = 'count_over_time(companion_answer[1h])';

@@ -51,9 +51,9 @@ after(async () => {
 
 /** What the node says of an expression, 0 for nothing; undefined when it says itself that it can't answer, or not completely. */
 async function valueAt({ url }: LoopbackNode, expr: string, atSeconds?: number): Promise<number | undefined> {
-  const answer = await query(url, expr, atSeconds);
-  if (answer.status !== 'success' || answer.warnings !== undefined) return undefined;
-  return Number(answer.data.result[0]?.value[1] ?? 0);
+  const reply = await query(url, expr, atSeconds);
+  if (reply.status !== 'success' || reply.warnings !== undefined) return undefined;
+  return Number(reply.data.result[0]?.value[1] ?? 0);
 }
 
 /**
@@ -72,7 +72,7 @@ const expressions = (): readonly string[] => [
 
 /** Asks all nodes side by side, again and again, until `isDone`; every answer has to be right. Returns how many there were. */
 async function rightUntil(what: string, isDone: () => Promise<boolean>): Promise<number> {
-  let answers = 0;
+  let responses = 0;
   let isOver = false;
   const ask = async (node: LoopbackNode): Promise<void> => {
     for (let i = 0; !isOver; i++) {
@@ -80,14 +80,14 @@ async function rightUntil(what: string, isDone: () => Promise<boolean>): Promise
       const value = await valueAt(node, expr);
       if (value === undefined) continue;
       assert.equal(value, seriesCount, `${expr} at ${node.name}, until ${what}`);
-      answers++;
+      responses++;
     }
   };
   const done = until(what, settleMs, async () => (await isDone()) || undefined).finally(() => {
     isOver = true;
   });
   await Promise.all([done, ...cluster.nodes.map(ask)]);
-  return answers;
+  return responses;
 }
 
 const reload = ({ pid }: LoopbackNode): void => {

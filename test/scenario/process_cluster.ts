@@ -16,7 +16,7 @@ const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const companion = fileURLToPath(new URL('./companion.ts', import.meta.url));
 
 /** Nodes that a cluster is born with, if not told otherwise. */
-const birthNodesDefault = 3;
+const bootstrapNodesDefault = 3;
 const portsPerNode = 3;
 const exporterCount = 2;
 /** Generous: the machine may be busy. */
@@ -147,21 +147,21 @@ export class ProcessCluster implements ScenarioCluster {
   readonly exporters: readonly ProcessExporter[];
   readonly #hookAddress: string;
 
-  readonly #birthNodes: number;
+  readonly #bootstrapNodes: number;
   readonly #options: ProcessClusterOptions;
   readonly #places: NodePlaces;
 
-  /** With room for `nodesMax` nodes; `birthNodes` of them start at once. */
+  /** With room for `nodesMax` nodes; `bootstrapNodes` of them start at once. */
   static async start(
     nodesMax: number,
-    birthNodes: number = birthNodesDefault,
+    bootstrapNodes: number = bootstrapNodesDefault,
     options: ProcessClusterOptions = {},
   ): Promise<ProcessCluster> {
     const ports = await freePorts(nodesMax * portsPerNode + exporterCount + 1);
-    const cluster = new ProcessCluster(ports, birthNodes, options);
+    const cluster = new ProcessCluster(ports, bootstrapNodes, options);
     try {
       await cluster.#startCompanions();
-      for (let i = 0; i < birthNodes; i++) cluster.addNode();
+      for (let i = 0; i < bootstrapNodes; i++) cluster.addNode();
     } catch (cause) {
       const text = `the cluster did not start: ${String(cause)}\n${cluster.logs()}`;
       await cluster.close();
@@ -170,8 +170,8 @@ export class ProcessCluster implements ScenarioCluster {
     return cluster;
   }
 
-  private constructor(ports: readonly number[], birthNodes: number, options: ProcessClusterOptions) {
-    this.#birthNodes = birthNodes;
+  private constructor(ports: readonly number[], bootstrapNodes: number, options: ProcessClusterOptions) {
+    this.#bootstrapNodes = bootstrapNodes;
     this.#options = options;
     this.#places = options.places ?? loopback;
     const { hostAddress } = this.#places;
@@ -198,7 +198,10 @@ export class ProcessCluster implements ScenarioCluster {
   }
 
   #writeConfig(): void {
-    const selfTargets = Array.from({ length: this.#birthNodes }, (_, index) => this.#addressesOf(index)[0]);
+    const selfTargets = Array.from(
+      { length: this.#bootstrapNodes },
+      (_, index) => this.#addressesOf(index)[0],
+    );
     const instances = this.exporters.map(({ instance }) => instance);
     const config = scenarioConfig(instances, selfTargets, this.#hookAddress);
     writeFileSync(join(this.#path, 'prometheus.yml'), config.prometheus);
@@ -256,11 +259,11 @@ export class ProcessCluster implements ScenarioCluster {
   }
 
   #nodeArguments(index: number, id: string, data: string): string[] {
-    const seeds = Array.from({ length: this.#birthNodes }, (_, seed) => seed).filter(
+    const seeds = Array.from({ length: this.#bootstrapNodes }, (_, seed) => seed).filter(
       (seed) => seed !== index,
     );
     const [web, alertmanager, peers] = this.#addressesOf(index);
-    const isWitness = this.#options.hasWitness === true && index === this.#birthNodes - 1;
+    const isWitness = this.#options.hasWitness === true && index === this.#bootstrapNodes - 1;
     return [
       `--node.id=${id}`,
       `--config.file=${join(this.#configPath(id), 'prometheus.yml')}`,
@@ -270,7 +273,7 @@ export class ProcessCluster implements ScenarioCluster {
       `--alertmanager.listen-address=${alertmanager}`,
       `--cluster.listen-address=${peers}`,
       '--cluster.name=scenario',
-      `--cluster.expect=${this.#birthNodes}`,
+      `--cluster.expect=${this.#bootstrapNodes}`,
       ...seeds.map((seed) => `--cluster.join=${this.#addressesOf(seed)[2]}`),
       '--web.enable-remote-write-receiver',
       ...(isWitness ? ['--cluster.role=witness'] : []),

@@ -77,11 +77,11 @@ let pushedCount = 0;
 
 /** Undefined when the node says itself that it can't answer yet, or not completely. */
 async function countAt(node: ScenarioNode): Promise<number | undefined> {
-  const answer = await query(node.url, pushedExpr, pushedAtSeconds);
-  if (answer.errorType === 'unavailable') return undefined;
-  assert.equal(answer.status, 'success', answer.error);
-  if (answer.warnings !== undefined) return undefined;
-  return Number(answer.data.result[0]?.value[1] ?? '0');
+  const reply = await query(node.url, pushedExpr, pushedAtSeconds);
+  if (reply.errorType === 'unavailable') return undefined;
+  assert.equal(reply.status, 'success', reply.error);
+  if (reply.warnings !== undefined) return undefined;
+  return Number(reply.data.result[0]?.value[1] ?? '0');
 }
 
 /** Waits until every node answers without a warning; an answer that lacks data must say so at any time. */

@@ -12,7 +12,7 @@ const nodeCount = 3;
 const deadlineMs = 60_000;
 /** What the query makes each node use, and what a node that rests may use within the window. */
 const busySeconds = 0.5;
-const windowMs = 1000;
+const blockRangeMs = 1000;
 const idleSeconds = 0.2;
 /** What a node may use until it has stopped: each of its workers ends the series that it is at, and one or two more. */
 const stoppingSeconds = 4;
@@ -66,7 +66,7 @@ async function atWork(count: number, nodes: readonly PeerNode[], before: readonl
 async function allRest(nodes: readonly PeerNode[]): Promise<void> {
   await until('rest at every node', deadlineMs, async () => {
     const before = await Promise.all(nodes.map(cpuSeconds));
-    await new Promise((resolve) => setTimeout(resolve, windowMs));
+    await new Promise((resolve) => setTimeout(resolve, blockRangeMs));
     const after = await Promise.all(nodes.map(cpuSeconds));
     return after.every((cpu, i) => cpu - (before[i] as number) < idleSeconds) ? true : undefined;
   });

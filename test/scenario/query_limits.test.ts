@@ -45,7 +45,7 @@ async function start(context: TestContext, flags: readonly string[]): Promise<Wo
   return { url, directory, config };
 }
 
-interface Answer {
+interface Reply {
   readonly code: number;
   readonly error?: string;
   readonly errorType?: string;
@@ -60,12 +60,12 @@ interface Answer {
   };
 }
 
-async function ask(url: string, query: string, more: Record<string, string> = {}): Promise<Answer> {
+async function ask(url: string, query: string, more: Record<string, string> = {}): Promise<Reply> {
   const time = String(startMs / 1000 + 1200);
   const path = more['step'] === undefined ? 'query' : 'query_range';
   const body = new URLSearchParams({ query, ...(path === 'query' ? { time } : {}), ...more });
   const response = await fetch(`${url}/api/v1/${path}`, { method: 'POST', body });
-  return { ...((await response.json()) as Omit<Answer, 'code'>), code: response.status };
+  return { ...((await response.json()) as Omit<Reply, 'code'>), code: response.status };
 }
 
 const range = {

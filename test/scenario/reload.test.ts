@@ -90,13 +90,13 @@ async function metric(url: string, name: string): Promise<number> {
 
 async function matrix(url: string, expr: string): Promise<Record<string, [number, string][]>> {
   const now = Date.now() / 1000;
-  const answer = (await (
+  const reply = (await (
     await fetch(`${url}/api/v1/query?query=${encodeURIComponent(expr)}&time=${now}`)
   ).json()) as {
     data: { result: { metric: Record<string, string>; values: [number, string][] }[] };
   };
   return Object.fromEntries(
-    answer.data.result.map(({ metric: labels, values }) => [labels['path'] ?? '', values]),
+    reply.data.result.map(({ metric: labels, values }) => [labels['path'] ?? '', values]),
   );
 }
 
@@ -132,10 +132,10 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
   write(jobs(address, { path: 'stays' }, { path: 'changes', interval: 2000 }));
   process.kill(node.pid ?? 0, 'SIGHUP');
   await until('the changed interval', 10_000, async () => {
-    const answer = (await (await fetch(`${url}/api/v1/targets`)).json()) as {
+    const reply = (await (await fetch(`${url}/api/v1/targets`)).json()) as {
       data: { activeTargets: { scrapePool: string; scrapeInterval: string }[] };
     };
-    const pools = answer.data.activeTargets.map(
+    const pools = reply.data.activeTargets.map(
       ({ scrapePool, scrapeInterval }) => `${scrapePool} ${scrapeInterval}`,
     );
     return pools.sort().join() === 'changes 2s,stays 500ms' ? true : undefined;

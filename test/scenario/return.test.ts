@@ -39,9 +39,9 @@ function sent(nodes: readonly ProcessNode[], field: string): number {
 
 /** Undefined when the answer says that it lacks something. */
 async function scrapes({ url }: ProcessNode, atSeconds: number): Promise<number | undefined> {
-  const answer = await query(url, 'sum(count_over_time(up{job="spread"}[10m]))', atSeconds);
-  if (answer.status !== 'success' || answer.warnings !== undefined) return undefined;
-  return Number(answer.data.result[0]?.value[1] ?? 0);
+  const response = await query(url, 'sum(count_over_time(up{job="spread"}[10m]))', atSeconds);
+  if (response.status !== 'success' || response.warnings !== undefined) return undefined;
+  return Number(response.data.result[0]?.value[1] ?? 0);
 }
 
 test('a node that was away for seconds is level again without a shard being copied', async (context) => {

@@ -22,8 +22,8 @@ after(() => cluster.close());
 
 /** Targets with a sample that is newer. */
 async function freshTargets(url: string, sinceSeconds: number): Promise<number> {
-  const answer = await query(url, `count(timestamp(up{job="spread"}) > ${sinceSeconds})`);
-  return Number(answer.data?.result[0]?.value[1] ?? 0);
+  const response = await query(url, `count(timestamp(up{job="spread"}) > ${sinceSeconds})`);
+  return Number(response.data?.result[0]?.value[1] ?? 0);
 }
 
 /** How many targets had been scraped shortly before, and whether the answer claims to know of all. */
@@ -31,18 +31,18 @@ async function scrapedAlone(
   url: string,
   atSeconds: number,
 ): Promise<{ readonly targets: number; readonly isComplete: boolean }> {
-  const answer = await query(url, 'count(count_over_time(up{job="spread"}[3s]))', atSeconds).catch(
+  const response = await query(url, 'count(count_over_time(up{job="spread"}[3s]))', atSeconds).catch(
     () => undefined,
   );
-  const targets = Number(answer?.data?.result[0]?.value[1] ?? 0);
-  return { targets, isComplete: answer?.status === 'success' && answer.warnings === undefined };
+  const targets = Number(response?.data?.result[0]?.value[1] ?? 0);
+  return { targets, isComplete: response?.status === 'success' && response.warnings === undefined };
 }
 
 /** Undefined when the answer says that it lacks something. */
 async function scrapes(url: string, atSeconds: number): Promise<number | undefined> {
-  const answer = await query(url, 'sum(count_over_time(up{job="spread"}[5m]))', atSeconds);
-  if (answer.status !== 'success' || answer.warnings !== undefined) return undefined;
-  return Number(answer.data.result[0]?.value[1] ?? 0);
+  const response = await query(url, 'sum(count_over_time(up{job="spread"}[5m]))', atSeconds);
+  if (response.status !== 'success' || response.warnings !== undefined) return undefined;
+  return Number(response.data.result[0]?.value[1] ?? 0);
 }
 
 /** Who wants no half answer gets none. */
@@ -100,8 +100,8 @@ test('the survivor of two takes over everything, and gives it back', async (cont
     // What was scraped alone has to be in the answers of both, or they say that they lack something.
     const backMs = performance.now();
     await until('equal and complete answers at both', returnMs, async () => {
-      const answers = await Promise.all([first, second].map(({ url }) => scrapedAlone(url, aloneSeconds)));
-      for (const { targets, isComplete } of answers) if (isComplete) assert.equal(targets, spreadTargets);
+      const responses = await Promise.all([first, second].map(({ url }) => scrapedAlone(url, aloneSeconds)));
+      for (const { targets, isComplete } of responses) if (isComplete) assert.equal(targets, spreadTargets);
       const { leader, members } = await clusterView(first.url);
       if (leader === null || members.some(({ shards }) => shards === 0)) return undefined;
       const [one, other] = await Promise.all([first, second].map(({ url }) => scrapes(url, aloneSeconds)));

@@ -22,7 +22,7 @@ export class Nemesis {
     crashLeader: () => this.#crash(this.#leader()),
     crashAll: () => this.#crashAll(),
     split: () => this.#split(false),
-    oneWaySplit: () => this.#split(true),
+    oneWayPartition: () => this.#split(true),
     bridge: () => this.#bridge(),
     isolateLeader: () => this.#isolate(this.#leader()),
     slowNetwork: () => this.#slowNetwork(this.#anyNode()),
@@ -46,7 +46,7 @@ export class Nemesis {
   }
 
   start(): void {
-    if (this.#cluster.options.splitAtBirth) this.#split(false);
+    if (this.#cluster.options.partitionAtBootstrap) this.#split(false);
     this.#next();
   }
 
@@ -150,12 +150,12 @@ export class Nemesis {
   /** Only once all other nodes know the group, and while one of them could be elected without this disk. */
   #canLoseDisk(node: SimNode): boolean {
     const others = this.#cluster.nodes.filter((other) => other !== node);
-    if (others.some(({ disk }) => disk.birth?.group === undefined)) return false;
+    if (others.some(({ disk }) => disk.bootstrap?.group === undefined)) return false;
     if (!this.#canLoseUnderWay(node, others)) return false;
     return others.some(({ disk }) => {
-      const { voters } = new RaftLog(disk.load(), disk.birth?.group?.voters ?? []).config;
-      const isVoter = (other: SimNode): boolean => voters.includes(other.disk.birth?.selfId ?? '');
-      if (!voters.includes(disk.birth?.selfId ?? '')) return false;
+      const { voters } = new RaftLog(disk.load(), disk.bootstrap?.group?.voters ?? []).config;
+      const isVoter = (other: SimNode): boolean => voters.includes(other.disk.bootstrap?.selfId ?? '');
+      if (!voters.includes(disk.bootstrap?.selfId ?? '')) return false;
       const votes = others.filter((other) => isVoter(other) && disk.isUpToDateWith(other.disk)).length;
       return votes >= quorumOf(voters.length) || (voters.length === 2 && this.#canInherit(disk, node));
     });
@@ -168,7 +168,7 @@ export class Nemesis {
   #canLoseUnderWay(node: SimNode, others: readonly SimNode[]): boolean {
     return this.#cluster.nodes.every(({ group }) => {
       const voters = group?.role === 'leader' ? (group.raft?.log.config.voters ?? []) : [];
-      const left = others.filter(({ disk }) => voters.includes(disk.birth?.selfId ?? '')).length;
+      const left = others.filter(({ disk }) => voters.includes(disk.bootstrap?.selfId ?? '')).length;
       return (
         voters.length === 0 || left >= quorumOf(voters.length) || this.#canInherit(others[0]?.disk, node)
       );

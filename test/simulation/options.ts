@@ -7,7 +7,7 @@ export const faultKinds = [
   'crashLeader',
   'crashAll',
   'split',
-  'oneWaySplit',
+  'oneWayPartition',
   'bridge',
   'isolateLeader',
   'slowNetwork',
@@ -49,7 +49,7 @@ export interface SimulationOptions {
   readonly crashAfterVoteProbability: number;
   /** How often a leader dies before the others have its first entry: so logs come to end in many terms. */
   readonly crashAfterElectionProbability: number;
-  readonly splitAtBirth: boolean;
+  readonly partitionAtBootstrap: boolean;
   /** A node that lost its disk has a new id, as long as the operator did not fix the old one. */
   readonly wipedKeepsId: boolean;
   readonly proposeEveryMs: number;
@@ -96,7 +96,7 @@ export function drawOptions(seed: number, safetyMs?: number): SimulationOptions 
     startSpreadMs: rarely(0.5, () => between(0, 10_000)),
     crashAfterVoteProbability: rarely(0.5, () => random.next() * 0.5),
     crashAfterElectionProbability: rarely(0.5, () => random.next() * 0.8),
-    splitAtBirth: chance(0.3),
+    partitionAtBootstrap: chance(0.3),
     wipedKeepsId: chance(0.5),
     // With few writes, a node that was cut off for a while can still be elected.
     proposeEveryMs: chance(0.3) ? 20_000 : between(20, 400),
@@ -131,7 +131,7 @@ export function calmOptions(nodes: number): SimulationOptions {
     startSpreadMs: 0,
     crashAfterVoteProbability: 0,
     crashAfterElectionProbability: 0,
-    splitAtBirth: false,
+    partitionAtBootstrap: false,
     wipedKeepsId: false,
     proposeEveryMs: Infinity,
     entriesPerMessageMax: 512,

@@ -25,7 +25,7 @@ const minuteMs = 60_000;
 const aheadMsMax = 10 * minuteMs;
 const keptMs = 60 * minuteMs;
 /** The length of a block; blocks are dropped whole. */
-const windowMs = 24 * 60 * minuteMs;
+const blockRangeMs = 24 * 60 * minuteMs;
 
 const configurations: readonly (readonly PlacementRule[])[] = [
   [],
@@ -74,7 +74,7 @@ class World {
 
   pass(timeMs: number): void {
     this.#nowMs += timeMs;
-    const oldestMs = this.#nowMs - keptMs - windowMs;
+    const oldestMs = this.#nowMs - keptMs - blockRangeMs;
     for (const store of this.#stores) {
       for (const [key, times] of store)
         store.set(

@@ -8,10 +8,10 @@ import { leaderAppendOnly } from './checkers/leader_append_only.ts';
 import { leaderCompleteness } from './checkers/leader_completeness.ts';
 import { linearizableReads } from './checkers/linearizable_reads.ts';
 import { logMatching } from './checkers/log_matching.ts';
-import { majorityCommits } from './checkers/majority_commits.ts';
 import { nobodyForgotten } from './checkers/nobody_forgotten.ts';
 import { oneGroup } from './checkers/one_group.ts';
 import { oneLease } from './checkers/one_lease.ts';
+import { quorumCommits } from './checkers/quorum_commits.ts';
 import { stateMachineSafety } from './checkers/state_machine_safety.ts';
 import { tableVersions } from './checkers/table_versions.ts';
 import { uniqueEpochs } from './checkers/unique_epochs.ts';
@@ -45,7 +45,7 @@ export class SimCluster {
     logMatching(),
     leaderCompleteness(),
     stateMachineSafety(),
-    majorityCommits(),
+    quorumCommits(),
     lastingCommits(),
     oneLease(),
     linearizableReads(),

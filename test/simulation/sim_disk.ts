@@ -3,7 +3,7 @@
  * or, torn, none. The broken variant forgets terms and votes: the canary.
  */
 import { assert } from '../../src/base/index.ts';
-import type { BirthRecord } from '../../src/cluster/raft/birth_types.ts';
+import type { BootstrapRecord } from '../../src/cluster/raft/bootstrap_types.ts';
 import {
   type Entry,
   emptyRaft,
@@ -15,7 +15,7 @@ import {
 
 export class SimDisk {
   readonly #forgetful: boolean;
-  #birth: BirthRecord | undefined;
+  #bootstrap: BootstrapRecord | undefined;
   #hardState: HardState = emptyRaft.hardState;
   #snapshot: Snapshot | undefined;
   #entries: Entry[] = [];
@@ -24,8 +24,8 @@ export class SimDisk {
     this.#forgetful = forgetful;
   }
 
-  get birth(): BirthRecord | undefined {
-    return this.#birth;
+  get bootstrap(): BootstrapRecord | undefined {
+    return this.#bootstrap;
   }
   get snapshotIndex(): number {
     return this.#snapshot?.lastIndex ?? 0;
@@ -54,8 +54,8 @@ export class SimDisk {
     return { hardState: this.#hardState, snapshot: this.#snapshot, entries: [...this.#entries] };
   }
 
-  saveBirth(record: BirthRecord): void {
-    this.#birth = record;
+  saveBootstrap(record: BootstrapRecord): void {
+    this.#bootstrap = record;
   }
 
   persist({ hardState, snapshot, truncateFrom, entries }: Persist): void {

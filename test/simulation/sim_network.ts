@@ -1,7 +1,7 @@
 /** A network that delays, loses, duplicates, reorders and cuts, all by the seed. Hosts are numbers. */
 import type { Random } from '../../src/base/index.ts';
 import type { GossipPacket } from '../../src/cluster/gossip/types.ts';
-import type { BirthMessage } from '../../src/cluster/raft/birth_types.ts';
+import type { BootstrapMessage } from '../../src/cluster/raft/bootstrap_types.ts';
 import type { RaftMessage } from '../../src/cluster/raft/types.ts';
 import type { EventQueue } from './event_queue.ts';
 import type { SimulationOptions } from './options.ts';
@@ -9,7 +9,7 @@ import type { SimulationOptions } from './options.ts';
 export type SimMessage =
   | { readonly kind: 'gossip'; readonly packet: GossipPacket }
   | { readonly kind: 'raft'; readonly groupId: string; readonly message: RaftMessage }
-  | { readonly kind: 'birth'; readonly message: BirthMessage };
+  | { readonly kind: 'bootstrap'; readonly message: BootstrapMessage };
 
 /** Who is there to receive. */
 export interface Receivers {

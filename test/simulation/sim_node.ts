@@ -130,7 +130,11 @@ export class SimNode {
       copies,
       decode: decodeOnce,
     };
-    const group = new GroupNode(settings, { birth: this.#disk.birth, raft: this.#disk.load() }, random);
+    const group = new GroupNode(
+      settings,
+      { bootstrap: this.#disk.bootstrap, raft: this.#disk.load() },
+      random,
+    );
     const gossip = new GossipNode(this.#meta(group), defaultGossipOptions, this.clockMs, random);
     this.#lives++;
     this.#life = { gossip, group, busy: false, pausedUntilMs: 0 };
@@ -211,7 +215,7 @@ export class SimNode {
       protocolMin: 1,
       protocolMax: 1,
       hasUnlistedData: this.#hasUnlistedData,
-      linePorts: [],
+      streamPorts: [],
       capabilities: [],
     };
   }
@@ -287,7 +291,7 @@ export class SimNode {
       const lost = this.#life !== life && random.below(2) === 0;
       if (lost || disk !== this.#disk || lives !== this.#lives) return;
       if (effect.kind === 'persist') disk.persist(effect.persist);
-      else disk.saveBirth(effect.record);
+      else disk.saveBootstrap(effect.record);
       this.#world.observe(this, effect);
       if (this.#life === life) done();
     });
@@ -303,8 +307,11 @@ export class SimNode {
           message: effect.message,
         });
         break;
-      case 'sendBirth':
-        this.#world.send(this.host, hostOf(effect.message.to), { kind: 'birth', message: effect.message });
+      case 'sendBootstrap':
+        this.#world.send(this.host, hostOf(effect.message.to), {
+          kind: 'bootstrap',
+          message: effect.message,
+        });
         break;
       case 'born':
         this.#stepGossip(life, { kind: 'meta', changes: { groupId: effect.group.groupId } });

@@ -8,7 +8,7 @@ import { RuleManager } from '../../src/actors/index.ts';
 import { seededRandom, silentLogger } from '../../src/base/index.ts';
 import type { ShardTable } from '../../src/cluster/index.ts';
 import { Labels } from '../../src/model/index.ts';
-import type { QueryAnswer, RuleGroupOptions } from '../../src/rules/index.ts';
+import type { QueryResponse, RuleGroupOptions } from '../../src/rules/index.ts';
 import { groupConfig, ruleConfig } from '../../src/rules/testing/world.ts';
 import { NodeLink } from '../../src/runtime/index.ts';
 import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../src/runtime/testing/index.ts';
@@ -146,7 +146,7 @@ class RuleWorld {
   }
 
   /** A process that crashed gets no answer and so does nothing more. */
-  async #evaluate(life: Life, expr: string, timeMs: number): Promise<QueryAnswer> {
+  async #evaluate(life: Life, expr: string, timeMs: number): Promise<QueryResponse> {
     const { clock, random } = this.#scheduler;
     const wait = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
     if (!life.alive) await new Promise(() => undefined);

@@ -2,7 +2,7 @@
  * The rules of tidiness, each a function from the parsed tree to findings. In the sense of TigerBeetle's tidy.zig:
  * what a reviewer would say every time is said by a check, with the name of what to use instead.
  */
-import { injectedTimeFolders, pureFolders, reachable, roomOf, sideDoors } from './rooms.ts';
+import { extraEntryPoints, injectedTimeFolders, moduleOf, pureFolders, reachable } from './modules.ts';
 import type { SourceFile } from './source.ts';
 
 export interface Finding {
@@ -25,37 +25,41 @@ const inFolders = (path: string, folders: readonly string[]): boolean =>
 export function checkArrows(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
   for (const file of files) {
-    const room = roomOf(file.path);
-    if (room === undefined) continue;
-    const allowed = reachable(room);
+    const module = moduleOf(file.path);
+    if (module === undefined) continue;
+    const allowed = reachable(module);
     for (const { target, line } of file.imports) {
       if (target === undefined || !target.endsWith('.ts')) continue;
-      const targetRoom = roomOf(target);
-      if (targetRoom === room) {
-        if (target === `${room}/index.ts` && !isTest(file.path)) {
-          findings.push({ path: file.path, line, message: `imports its own room's index; import the file` });
+      const targetModule = moduleOf(target);
+      if (targetModule === module) {
+        if (target === `${module}/index.ts` && !isTest(file.path)) {
+          findings.push({
+            path: file.path,
+            line,
+            message: `imports its own module's index; import the file`,
+          });
         }
         continue;
       }
-      if (targetRoom === undefined) {
+      if (targetModule === undefined) {
         if (!isTest(file.path))
-          findings.push({ path: file.path, line, message: `imports ${target}, which is in no room` });
-      } else if (!allowed.has(targetRoom)) {
+          findings.push({ path: file.path, line, message: `imports ${target}, which is in no module` });
+      } else if (!allowed.has(targetModule)) {
         findings.push({
           path: file.path,
           line,
-          message: `${room} may not import ${targetRoom} (test/tidy/rooms.ts)`,
+          message: `${module} may not import ${targetModule} (test/tidy/modules.ts)`,
         });
       } else if (
-        target !== `${targetRoom}/index.ts` &&
-        !sideDoors.includes(target) &&
-        targetRoom !== 'proto/gen' &&
+        target !== `${targetModule}/index.ts` &&
+        !extraEntryPoints.includes(target) &&
+        targetModule !== 'proto/gen' &&
         !target.includes('/testing/')
       ) {
         findings.push({
           path: file.path,
           line,
-          message: `reaches into ${targetRoom}; import ${targetRoom}/index.ts`,
+          message: `reaches into ${targetModule}; import ${targetModule}/index.ts`,
         });
       } else if (target.includes('/testing/') && !isTest(file.path)) {
         findings.push({ path: file.path, line, message: `product code imports a test suite: ${target}` });
@@ -185,7 +189,7 @@ export function checkIndexes(files: readonly SourceFile[]): Finding[] {
   return files
     .filter(
       ({ path, onlyReexports }) =>
-        (/^src\/[a-z]+\/index\.ts$/.test(path) || sideDoors.includes(path)) && !onlyReexports,
+        (/^src\/[a-z]+\/index\.ts$/.test(path) || extraEntryPoints.includes(path)) && !onlyReexports,
     )
     .map((file) => ({ path: file.path, line: 1, message: 'a door of a room holds re-exports only' }));
 }

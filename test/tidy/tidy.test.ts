@@ -40,7 +40,7 @@ test("reaching past another room's index is found, and so is importing one's own
     'src/model/x.ts',
     `import { Labels } from './index.ts';\nexport const a = Labels;\n`,
   );
-  assert.match(messages(checkArrows([own]))[0] ?? '', /own room's index/);
+  assert.match(messages(checkArrows([own]))[0] ?? '', /own module's index/);
 });
 
 test('an import cycle is found, a cycle of types is not one', () => {

@@ -72,7 +72,7 @@ async function addState(url: string) {
 }
 
 /** Raw samples, and results that depend on their order and on histograms' resets. */
-async function answers(url: string, timeMs: number) {
+async function responses(url: string, timeMs: number) {
   const range = `start=${(nowMs - 72 * hourMs) / 1000}&end=${nowMs / 1000}&step=1800`;
   const ranged = [
     'rate(m2[1h])',
@@ -102,7 +102,7 @@ test('backup and restore', async (context) => {
   // The Pushgateway keeps writing, but nothing older than its newest sample.
   const newest = await query(three[0].url, 'timestamp(push_time_seconds)');
   const beforeMs = Math.round(Number(newest.data.result[0]?.value[1]) * 1000);
-  const expected = await answers(three[1].url, beforeMs);
+  const expected = await responses(three[1].url, beforeMs);
   const directory = join(testDirectory(context), 'backups');
   const two = (await startAdminCluster(context, 2, flags)) as [PeerNode, PeerNode];
   const to = `--url=${two[0].url}`;
@@ -116,7 +116,7 @@ test('backup and restore', async (context) => {
   await context.test('three nodes are restored into two, once', async () => {
     assert.match(await run(['backup', directory, from]), /^Created backup .* 2 silences, 1 pushed group\n/);
     assert.match(await run(['restore', directory, to]), /Restored 2 silences\nRestored 1 pushed group\n/);
-    assert.deepEqual(await answers(two[1].url, beforeMs), expected);
+    assert.deepEqual(await responses(two[1].url, beforeMs), expected);
     assert.deepEqual(
       differing(await bitsOf(readAll(await connect(context, two))), await bitsOf(history)),
       [],
@@ -145,9 +145,9 @@ test('backup and restore', async (context) => {
       await run(['backup', ...words, from], { env });
       assert.match(await run(['backup', ...words, from, '--keep=1'], { env }), /Deleted 1 older backup /);
       await deleteSeries(two[0].url, '{job=~".%2B"}');
-      assert.notDeepEqual(await answers(two[1].url, beforeMs), expected);
+      assert.notDeepEqual(await responses(two[1].url, beforeMs), expected);
       await run(['restore', ...words, to], { env });
-      assert.deepEqual(await answers(two[1].url, beforeMs), expected);
+      assert.deepEqual(await responses(two[1].url, beforeMs), expected);
       const wrong = { code: 1, env: { ...env, AWS_SECRET_ACCESS_KEY: 'wrong' } };
       assert.match(await run(['backup', 'list', ...words], wrong), /HTTP 403 SignatureDoesNotMatch/);
     },
@@ -166,7 +166,7 @@ test('backup and restore', async (context) => {
       assert.ok(backups[2].samples < backups[1].samples - 9_000);
       const restored = await run(['restore', directory, from, `--backup=${backups[0].name}`, '--match=m2']);
       assert.match(restored, /Restored 9,792 samples\n$/);
-      assert.deepEqual(await answers(three[1].url, beforeMs), expected);
+      assert.deepEqual(await responses(three[1].url, beforeMs), expected);
     },
   );
 
@@ -199,7 +199,7 @@ test('backup and restore', async (context) => {
       assert.match(damaged, new RegExp(`Restored [\\d,]{6} samples.*${file.slice(-64)} does not match`, 's'));
       assert.match(await run(['backup', directory, from, '--full', '--keep=1']), /Deleted 1 older backup /);
       await run(['restore', directory, `--url=${one.url}`]);
-      assert.deepEqual(await answers(one.url, beforeMs), expected);
+      assert.deepEqual(await responses(one.url, beforeMs), expected);
     },
   );
 });

@@ -32,7 +32,7 @@ function rewritingProxy(port: number): Server {
     const path = url.startsWith('/tools/metrics/') ? url.replace('/tools/metrics', '/prom') : '/not-proxied';
     const upstream = request(
       { host: '127.0.0.1', port, path, method, headers, rejectUnauthorized: false },
-      (answer) => answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+      (result) => result.pipe(response.writeHead(result.statusCode ?? 502, result.headers)),
     );
     incoming.pipe(upstream).on('error', () => response.destroy());
   });

@@ -51,9 +51,9 @@ export function batchOf(fromStep: number, toStep: number): WriteBatch {
 /** Compares every sample of the first `count` steps. */
 export async function assertSamples(node: TestNode, count: number): Promise<void> {
   const read = async (selector: string): Promise<unknown> => {
-    const answer = await query(node.url, `${selector}[1d]`, secondsAt(count));
-    assert.deepEqual([answer.error, answer.warnings], [undefined, undefined]);
-    return answer.data.result;
+    const response = await query(node.url, `${selector}[1d]`, secondsAt(count));
+    assert.deepEqual([response.error, response.warnings], [undefined, undefined]);
+    return response.data.result;
   };
   for (const instance of range(0, instances)) {
     const kept = range(0, count).filter((step) => instance > 0 || step < deleted.from || step > deleted.to);

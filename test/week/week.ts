@@ -108,12 +108,12 @@ class WeekNode {
   async value(expr: string, timeMs: number): Promise<number> {
     const query = new URLSearchParams({ query: expr, time: String(timeMs / 1000) });
     const response = await fetch(`${this.url}/api/v1/query?${query}`);
-    const answer = (await response.json()) as {
+    const reply = (await response.json()) as {
       data?: { result?: { value?: [number, string] }[] };
       warnings?: string[];
     };
-    if (answer.warnings !== undefined) throw new Error(`${expr}: ${answer.warnings.join('; ')}`);
-    return Number(answer.data?.result?.[0]?.value?.[1]);
+    if (reply.warnings !== undefined) throw new Error(`${expr}: ${reply.warnings.join('; ')}`);
+    return Number(reply.data?.result?.[0]?.value?.[1]);
   }
 }
 
@@ -144,7 +144,7 @@ function requestOf(
 }
 
 /** Compares counts and sums of every day of some series, and the number of series at every noon. */
-async function wrongAnswers(node: WeekNode, plan: WeekPlan, startMs: number): Promise<string[]> {
+async function wrongResponses(node: WeekNode, plan: WeekPlan, startMs: number): Promise<string[]> {
   const wrong: string[] = [];
   const check = async (expr: string, timeMs: number, expected: number): Promise<void> => {
     const got = await node.value(expr, timeMs);
@@ -192,10 +192,10 @@ export async function runWeek(directory: string, plan: WeekPlan): Promise<WeekOu
       plan.onProgress(`${(n * intervalMs) / dayMs} days written, ${megabytes} MB resident`);
     }
     const writeSeconds = (performance.now() - startedMs) / 1000;
-    const wrong = await wrongAnswers(node, plan, startMs);
+    const wrong = await wrongResponses(node, plan, startMs);
     await node.stop();
     const restartMs = await node.start();
-    for (const one of await wrongAnswers(node, plan, startMs)) wrong.push(`after the restart: ${one}`);
+    for (const one of await wrongResponses(node, plan, startMs)) wrong.push(`after the restart: ${one}`);
     const samples = scrapes * plan.series;
     return {
       samples,

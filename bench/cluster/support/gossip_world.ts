@@ -70,7 +70,7 @@ const metaOf = (index: number, startedAtMs: number): MemberMeta => ({
   protocolMin: 1,
   protocolMax: 1,
   hasUnlistedData: false,
-  linePorts: [],
+  streamPorts: [],
   capabilities: [],
 });
 

@@ -8,9 +8,9 @@ import { DataSet } from '../../workload/data_set.ts';
 const pastRounds = 720;
 const intervalMs = 3_000;
 const pauseMs = 1_000;
-const patienceMs = 60_000;
+const waitMaxMs = 60_000;
 
-interface Answer {
+interface Reply {
   readonly data: { readonly result: readonly { readonly value: readonly [number, string] }[] };
   readonly warnings?: readonly string[];
 }
@@ -90,7 +90,7 @@ export class LiveLoad {
   }
 
   async #write(body: Uint8Array<ArrayBuffer>): Promise<void> {
-    for (const endMs = Date.now() + patienceMs; ; await sleep(pauseMs)) {
+    for (const endMs = Date.now() + waitMaxMs; ; await sleep(pauseMs)) {
       try {
         return await send(`${this.#url}/api/v1/write`, body);
       } catch (error) {
@@ -106,10 +106,10 @@ export class LiveLoad {
   }
 }
 
-async function ask(url: string, query: string, timeMs: number): Promise<Answer> {
+async function ask(url: string, query: string, timeMs: number): Promise<Reply> {
   const response = await fetch(
     `${url}/api/v1/query?${new URLSearchParams({ query, time: `${timeMs / 1000}` })}`,
   );
   if (!response.ok) throw new Error(`${url}: ${query}: ${await response.text()}`);
-  return (await response.json()) as Answer;
+  return (await response.json()) as Reply;
 }

@@ -16,11 +16,11 @@ export const shardCount = 128;
 const epoch = 1;
 const retentionMs = 30 * 86_400_000;
 /** Windows are cut at multiples of two hours. */
-export const windowMs: number = 7_200_000;
+export const blockRangeMs: number = 7_200_000;
 
 /** A multiple of two hours, so that data from there on fills whole windows; all of it lies before now. */
-export function windowStartBefore(durationMs: number): number {
-  return Math.floor((systemClock.nowMs() - durationMs) / windowMs) * windowMs;
+export function blockStartBefore(durationMs: number): number {
+  return Math.floor((systemClock.nowMs() - durationMs) / blockRangeMs) * blockRangeMs;
 }
 
 /** Runs with a folder that is gone afterwards. */
@@ -86,8 +86,8 @@ export class BenchStore {
   }
 
   /** Seals everything, the newest window too, and lets go of what is then not needed any more. */
-  async sealAll(): Promise<void> {
-    for (const shard of this.shards) await shard.sealNow();
+  async flushAllHeads(): Promise<void> {
+    for (const shard of this.shards) await shard.flushHead();
     await this.directory.maintain();
   }
 

@@ -48,7 +48,7 @@ class World {
   readonly sent: NotifyRequest[] = [];
   readonly registry = new Registry();
   /** The outcomes of the next proposals; the last one repeats. */
-  hasMajority = true;
+  hasQuorum = true;
   /** When set, notifications wait for it. */
   receiver: Promise<NotifyFailure | undefined> | undefined;
   leader: ActorRef<AlertLeaderMessage> | undefined;
@@ -80,7 +80,7 @@ class World {
   }
 
   async #commit(record: NotificationRecord, log: NotificationLog): Promise<void> {
-    if (!this.hasMajority) throw new CodedError('no_leader', 'no majority');
+    if (!this.hasQuorum) throw new CodedError('no_leader', 'no majority');
     const entry = entryFor(record, log);
     if (entry !== undefined) this.committed.set(entry.key, entry);
   }
@@ -174,7 +174,7 @@ test('without a quorum it notifies or holds notifications, as configured', async
     ['hold', 0],
   ] as const) {
     const world = new World();
-    world.hasMajority = false;
+    world.hasQuorum = false;
     world.elect({ onQuorumLoss });
     await world.fire('a');
     await world.run(30_000);
@@ -186,12 +186,12 @@ test('without a quorum it notifies or holds notifications, as configured', async
 
 test('an outcome that could not be committed is committed when the quorum returns', async () => {
   const world = new World();
-  world.hasMajority = false;
+  world.hasQuorum = false;
   world.elect();
   await world.fire('a');
   await world.run(30_000);
   assert.equal(world.committed.size, 0);
-  world.hasMajority = true;
+  world.hasQuorum = true;
   await world.run(10_000);
   assert.equal(world.committed.size, 1);
   await world.depose();

@@ -34,7 +34,7 @@ export interface Peers {
   /** Asks the Raft group to add a replica to the in-sync set, or to remove it. Rejects unless committed. */
   changeInSync(change: SyncChange): Promise<void>;
   /** Announces the port on which the worker with these stores accepts worker streams. */
-  doorOpened(stores: readonly number[], port: number): Promise<void>;
+  listenerOpened(stores: readonly number[], port: number): Promise<void>;
   /**
    * Reports to the Raft group that this node's data of the shards has reached their owners. Rejects unless committed.
    */
@@ -83,8 +83,8 @@ class ControlBehavior implements Behavior<ControlMessage> {
       case 'mayMove':
         settle(this.#moves.take(message.bytes, message.copies), message.replyTo);
         break;
-      case 'doorOpened':
-        settle(this.#peers.doorOpened(message.stores, message.port), message.replyTo);
+      case 'listenerOpened':
+        settle(this.#peers.listenerOpened(message.stores, message.port), message.replyTo);
         break;
       case 'handedOver':
         settle(this.#peers.handedOver(message.shards, message.epochs), message.replyTo);
@@ -141,8 +141,8 @@ class ControlBehavior implements Behavior<ControlMessage> {
 /** Smaller buffers are copied as fast as they are transferred. */
 const movedBytesMin = 64 << 10;
 
-const largeBuffers = (answers: readonly Uint8Array[]): ArrayBuffer[] =>
-  answers.flatMap(({ buffer, byteLength }) =>
+const largeBuffers = (responses: readonly Uint8Array[]): ArrayBuffer[] =>
+  responses.flatMap(({ buffer, byteLength }) =>
     buffer instanceof ArrayBuffer && byteLength >= movedBytesMin && byteLength === buffer.byteLength
       ? buffer
       : [],

@@ -22,7 +22,7 @@ import { targetGroup } from './group_messages.ts';
 import { MachineTargets } from './machine_targets.ts';
 import {
   type Cursor,
-  type FollowAnswer,
+  type FollowResponse,
   holdMs,
   type SharedDiscoveryMessage,
   sharedDiscoveryProps,
@@ -116,11 +116,11 @@ export class SharedDiscoveries {
     while (!signal.aborted) {
       standIn.arm();
       try {
-        const answer = await this.#ask(key, known, cursor, signal);
+        const response = await this.#ask(key, known, cursor, signal);
         standIn.relieve();
-        if (answer.version === '') continue;
-        const { version, delta } = answer;
-        const groups = delta === undefined ? answer.groups : receiver.receive(delta);
+        if (response.version === '') continue;
+        const { version, delta } = response;
+        const groups = delta === undefined ? response.groups : receiver.receive(delta);
         cursor = delta !== undefined && delta.end < delta.total ? { version, offset: delta.end } : noTransfer;
         if (groups === undefined) continue;
         known = version;
@@ -139,13 +139,13 @@ export class SharedDiscoveries {
   }
 
   /** Rejects at once when the signal is aborted. */
-  #ask(key: string, known: string, cursor: Cursor, signal: AbortSignal): Promise<FollowAnswer> {
+  #ask(key: string, known: string, cursor: Cursor, signal: AbortSignal): Promise<FollowResponse> {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => reject(signal.reason);
       signal.addEventListener('abort', onAbort, { once: true });
       this.#virtual
         .ref(key)
-        .ask<FollowAnswer>((replyTo) => ({ type: 'follow', known, cursor, replyTo }), followDeadlineMs)
+        .ask<FollowResponse>((replyTo) => ({ type: 'follow', known, cursor, replyTo }), followDeadlineMs)
         .then(resolve, reject)
         .finally(() => signal.removeEventListener('abort', onAbort));
     });

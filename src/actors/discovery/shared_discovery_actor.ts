@@ -19,7 +19,7 @@ const idleMs = 3 * holdMs;
 /** A follower that is further behind gets the whole list again. */
 const versionsKept = 8;
 
-export interface FollowAnswer {
+export interface FollowResponse {
   /** The version of the targets; empty if nothing has changed. */
   readonly version: string;
   readonly groups: readonly GroupMessage[];
@@ -39,7 +39,7 @@ interface Follow {
   readonly known: string;
   /** Release 0.1.0 neither sends nor reads this, and exchanges whole lists. */
   readonly cursor?: Cursor;
-  readonly replyTo: ReplyTo<FollowAnswer>;
+  readonly replyTo: ReplyTo<FollowResponse>;
 }
 
 export type SharedDiscoveryMessage =
@@ -54,7 +54,7 @@ interface Waiting extends Follow {
   readonly sinceMs: number;
 }
 
-const noNews: FollowAnswer = { version: '', groups: [] };
+const noNews: FollowResponse = { version: '', groups: [] };
 
 class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   /** Undefined: this node is not configured for it, or not yet. */
@@ -63,7 +63,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   readonly #life: string;
   readonly #versions = new Map<string, readonly GroupMessage[]>();
   #count = 0;
-  #current: FollowAnswer | undefined;
+  #current: FollowResponse | undefined;
   #waiting: Waiting[] = [];
 
   constructor(discovery: Discovery | undefined, life: string) {
@@ -108,7 +108,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
     this.#waiting = [];
   }
 
-  #answer({ known, cursor }: Follow, current: FollowAnswer): FollowAnswer {
+  #answer({ known, cursor }: Follow, current: FollowResponse): FollowResponse {
     if (cursor === undefined) return current;
     const base = this.#versions.get(known) ?? [];
     const resumed = this.#versions.get(cursor.version);

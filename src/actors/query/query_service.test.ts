@@ -3,7 +3,7 @@ import test from 'node:test';
 import { Registry } from 'prom-client';
 import { CodedError } from '../../base/index.ts';
 import { QueryError } from '../../promql/index.ts';
-import type { AnswerMessage, QuerySpec } from '../../reads/index.ts';
+import type { QuerySpec, ResponseMessage } from '../../reads/index.ts';
 import { QueryMetrics } from '../../reads/index.ts';
 import { TestInbox, VirtualClock } from '../../runtime/testing/index.ts';
 import { LocalWorkers } from '../control/local_workers.ts';
@@ -20,7 +20,7 @@ const spec: QuerySpec = {
   partialResponse: true,
   seriesMax: 0,
 };
-const answer: AnswerMessage = { data: new Uint8Array(1), warnings: [], infos: [] };
+const response: ResponseMessage = { data: new Uint8Array(1), warnings: [], infos: [] };
 const never = new AbortController().signal;
 type Query = Extract<WorkerMessage, { type: 'query' }>;
 
@@ -61,7 +61,7 @@ test('a limited number of queries run at a time, and the others start in order o
   const [first, second, ...more] = await world.queries();
   assert.equal(more.length, 0);
   assert.equal(world.service.running, 2);
-  second?.replyTo.ok(answer);
+  second?.replyTo.ok(response);
   assert.deepEqual(
     (await world.queries()).map((query) => query.spec.expr),
     ['q3'],
@@ -79,7 +79,7 @@ test('every slot in the queue is released, however a query ends', async () => {
   for (let i = 0; i < 5; i++) {
     const done = world.service.query(spec, never, {});
     const [query] = await world.queries();
-    if (i % 2 === 0) query?.replyTo.ok(answer);
+    if (i % 2 === 0) query?.replyTo.ok(response);
     else query?.replyTo.fail(new Error('failed'));
     await done.catch(() => undefined);
   }
@@ -136,11 +136,11 @@ test('time in the queue counts towards the timeout', async () => {
   const [query] = await world.queries();
   world.clock.advance(1_000);
   await assert.rejects(late, (error) => error instanceof QueryError && error.errorType === 'timeout');
-  query?.replyTo.ok(answer);
+  query?.replyTo.ok(response);
   await first;
   const [next] = await world.queries();
   assert.equal(next?.spec.limits.timeoutMs, 4_000);
-  next?.replyTo.ok(answer);
+  next?.replyTo.ok(response);
   await patient;
   assert.equal(world.clock.pending, 0);
 });
@@ -164,7 +164,7 @@ test('a finished query is counted and reported with its statistics and queue tim
   world.clock.advance(250);
   const samples = { totalSamples: 7, peakSamples: 3, peakShared: 0, series: 1, workMs: 1 };
   const timings = { preparation: 0.1, evaluation: 0.2, sorting: 0.05 };
-  query?.replyTo.ok({ ...answer, stats: { samples, timings } });
+  query?.replyTo.ok({ ...response, stats: { samples, timings } });
   await first;
   const [late] = await world.queries();
   assert.equal(late?.spec.queueSeconds, 0.25);
@@ -193,7 +193,7 @@ test("a rule's query starts while users' queries take every slot", async () => {
   assert.ok(first?.type === 'query' && second?.type === 'vector' && more.length === 0);
   second.replyTo.ok({ samples: [], warnings: [], isUnsettled: false });
   await rule;
-  first.replyTo.ok(answer);
-  (await world.queries())[0]?.replyTo.ok(answer);
+  first.replyTo.ok(response);
+  (await world.queries())[0]?.replyTo.ok(response);
   await Promise.all(users);
 });

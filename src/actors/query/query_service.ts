@@ -6,12 +6,12 @@ import { type Clock, CodedError, errorText, Gate } from '../../base/index.ts';
 import type { QueryStats } from '../../promql/index.ts';
 import { QueryCanceledError, QueryTimeoutError } from '../../promql/language.ts';
 import type {
-  AnswerMessage,
   BatchMessage,
   BatchSpec,
   LookupSpec,
   QueryMetrics,
   QuerySpec,
+  ResponseMessage,
   VectorMessage,
 } from '../../reads/index.ts';
 import { type StatsJson, statsJson } from '../../reads/index.ts';
@@ -97,11 +97,11 @@ export class QueryService {
     return this.#gate.inside + this.#ruleGate.inside;
   }
 
-  query(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<AnswerMessage> {
+  query(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<ResponseMessage> {
     // The worker that may have some of the query's steps cached.
     const worker = spec.instant ? undefined : () => this.#workers.nextFor(spec.expr);
     return this.#recorded(spec, origin, (turn, traced) => {
-      const ask: Ask<AnswerMessage> = (id, left) => (replyTo) => ({
+      const ask: Ask<ResponseMessage> = (id, left) => (replyTo) => ({
         type: 'query',
         id,
         spec: within(traced, left),
@@ -172,7 +172,7 @@ export class QueryService {
     }
   }
 
-  lookup(spec: LookupSpec, signal: AbortSignal): Promise<AnswerMessage> {
+  lookup(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
     const turn = { queueSeconds: 0 };
     return this.#run(this.#gate, lookupTimeoutMs, signal, turn, (id, { isTableOld }) => (replyTo) => ({
       type: 'lookup',

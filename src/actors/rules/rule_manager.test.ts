@@ -6,7 +6,7 @@ import { isStaleNaN, Labels, type WriteBatch } from '../../model/index.ts';
 import {
   createRuleMetrics,
   type PostedAlert,
-  type QueryAnswer,
+  type QueryResponse,
   type RuleGroupConfig,
   type RuleGroupOptions,
 } from '../../rules/index.ts';
@@ -55,7 +55,7 @@ class World {
     const link = new NodeLink(system, this.#network.transport(id), id);
     const [evaluated, written, alerts]: [string[], string[], PostedAlert[]] = [[], [], []];
     const groups = {
-      query: async (expr: string): Promise<QueryAnswer> => {
+      query: async (expr: string): Promise<QueryResponse> => {
         evaluated.push(expr);
         this.running++;
         this.runningMax = Math.max(this.runningMax, this.running);

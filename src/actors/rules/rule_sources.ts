@@ -10,16 +10,16 @@ import {
   type WriteBatch,
 } from '../../model/index.ts';
 import type { QueryLimits, QuerySpec, SelectMessage, VectorMessage } from '../../reads/index.ts';
-import type { BatchQueryFunc, QueryAnswer, SeriesReader } from '../../rules/index.ts';
+import type { BatchQueryFunc, QueryResponse, SeriesReader } from '../../rules/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { QueryService } from '../query/query_service.ts';
 
 const appendDeadlineMs = 20_000;
 const readDeadlineMs = 35_000;
 
-const emptyAnswer: QueryAnswer = { vector: [], warnings: [], incomplete: false, samplesRead: 0 };
+const emptyResponse: QueryResponse = { vector: [], warnings: [], incomplete: false, samplesRead: 0 };
 
-function answerOf({ samples, warnings, isUnsettled, stats, metrics }: VectorMessage): QueryAnswer {
+function responseOf({ samples, warnings, isUnsettled, stats, metrics }: VectorMessage): QueryResponse {
   const vector = samples.map(({ labels, value, histogram }) => ({
     labels: fromFlat(labels),
     value,
@@ -49,8 +49,8 @@ export class RuleSources {
     timeMs: number,
     signal: AbortSignal,
     { file, name }: { readonly file: string; readonly name: string },
-  ): Promise<QueryAnswer> {
-    return answerOf(
+  ): Promise<QueryResponse> {
+    return responseOf(
       await this.#queries.vector({ ...this.#specAt(timeMs), expr }, signal, { ruleGroup: { file, name } }),
     );
   }
@@ -60,7 +60,7 @@ export class RuleSources {
     const outcomes = await this.#queries.vectors(spec, signal, { ruleGroup: { file, name } });
     return outcomes.map((outcome) => {
       if (outcome === 'failed') return undefined;
-      return outcome === 'empty' ? emptyAnswer : answerOf(outcome);
+      return outcome === 'empty' ? emptyResponse : responseOf(outcome);
     });
   };
 

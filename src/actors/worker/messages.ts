@@ -7,11 +7,11 @@ import type { IngestOutcome } from '../../ingest/index.ts';
 import type { LabelsFlat } from '../../model/index.ts';
 import type { UnevenRetention } from '../../query/index.ts';
 import type {
-  AnswerMessage,
   BatchMessage,
   BatchSpec,
   LookupSpec,
   QuerySpec,
+  ResponseMessage,
   SelectMessage,
   SelectSpec,
   VectorMessage,
@@ -129,7 +129,7 @@ export type WorkerMessage =
       readonly type: 'query';
       readonly id: number;
       readonly spec: QuerySpec;
-      readonly replyTo: ReplyTo<AnswerMessage>;
+      readonly replyTo: ReplyTo<ResponseMessage>;
     }
   | {
       readonly type: 'vector';
@@ -147,7 +147,7 @@ export type WorkerMessage =
       readonly type: 'lookup';
       readonly id: number;
       readonly spec: LookupSpec;
-      readonly replyTo: ReplyTo<AnswerMessage>;
+      readonly replyTo: ReplyTo<ResponseMessage>;
     }
   | { readonly type: 'select'; readonly spec: SelectSpec; readonly replyTo: ReplyTo<SelectMessage> }
   | { readonly type: 'cancel'; readonly id: number }

@@ -6,19 +6,19 @@
 import { CodedError, errorText, type Logger, type NodeClock, Pace, type Registry } from '../../base/index.ts';
 import type { IngestOutcome, ReceivedWrites, Router } from '../../ingest/index.ts';
 import { decodeWriteBatch } from '../../model/index.ts';
-import { combineAnswers } from '../../query/index.ts';
+import { combineResponses } from '../../query/index.ts';
 import type {
-  AnswerMessage,
   Executions,
   Lookups,
   Queries,
+  ResponseMessage,
   SelectMessage,
   SelectSpec,
 } from '../../reads/index.ts';
 import type {
-  Comparisons,
+  AntiEntropy,
   FollowedShards,
-  HandOver,
+  Handoff,
   Moves,
   Repair,
   Replication,
@@ -31,7 +31,7 @@ import { WorkerTransfers } from '../../transfer/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind, ScrapeSettings, WorkerMessage } from './messages.ts';
-import type { RemoteDoor } from './remote_door.ts';
+import type { RemoteHandler } from './remote_handler.ts';
 import type { RemoteStorage } from './remote_storage.ts';
 import { reportOf } from './reports.ts';
 
@@ -45,14 +45,14 @@ export interface WorkerParts {
   readonly router: Router;
   readonly received: ReceivedWrites;
   readonly neighbours: Neighbours;
-  readonly remote: RemoteDoor;
+  readonly remote: RemoteHandler;
   readonly remoteStorage: RemoteStorage;
-  readonly handOver: HandOver;
+  readonly handOver: Handoff;
   readonly moves: Moves;
   readonly repair: Repair;
   readonly replication: Replication;
   readonly followed: FollowedShards;
-  readonly comparisons: Comparisons;
+  readonly antiEntropy: AntiEntropy;
   readonly scrapes: ScrapeManager;
   readonly queries: Queries;
   readonly lookups: Lookups;
@@ -89,7 +89,7 @@ class WorkerBehavior implements Behavior<Message> {
         settle(this.#parts.followed.take(message.payload), message.replyTo);
         break;
       case 'compare':
-        settle(this.#parts.comparisons.answer(message.payload), message.replyTo);
+        settle(this.#parts.antiEntropy.answer(message.payload), message.replyTo);
         break;
       case 'declare':
         settle(this.#declare(message), message.replyTo);
@@ -236,7 +236,7 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   async #declare({ version, timesShared }: Extract<WorkerMessage, { type: 'declare' }>): Promise<void> {
-    if (!this.#parts.replication.isTruthful) {
+    if (!this.#parts.replication.isInSyncSetAccurate) {
       throw new CodedError(actorErrorCodes.unavailable, 'the in-sync replica set is out of date');
     }
     await this.#parts.handOver.declareAll(version, timesShared);
@@ -258,7 +258,7 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   #combine(answers: readonly Uint8Array[]): Promise<Uint8Array<ArrayBuffer>> {
-    return combineAnswers(answers, new Pace(this.#parts.clock, new AbortController().signal));
+    return combineResponses(answers, new Pace(this.#parts.clock, new AbortController().signal));
   }
 
   #query<R>(
@@ -295,7 +295,7 @@ class WorkerBehavior implements Behavior<Message> {
   }
 }
 
-const buffersOf = ({ data }: AnswerMessage): ArrayBuffer[] => [data.buffer];
+const buffersOf = ({ data }: ResponseMessage): ArrayBuffer[] => [data.buffer];
 
 export function workerProps(parts: WorkerParts): ActorProps<WorkerMessage> {
   return {

@@ -10,10 +10,10 @@ import {
 } from '../../http/index.ts';
 
 /** How much of a response body goes into an error message. */
-const answerBytesMax = 1024;
+const responseBytesMax = 1024;
 const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
 
-export interface PostAnswer {
+export interface PostResponse {
   readonly status: number;
   readonly contentType: string;
   /** The beginning of the body. */
@@ -27,9 +27,9 @@ export interface PostClient {
     body: string,
     headers: Readonly<Record<string, string>>,
     signal: AbortSignal,
-  ): Promise<PostAnswer>;
+  ): Promise<PostResponse>;
   /** Like `post` with any method; reads at most `bytesMax` of the response. */
-  request(request: Omit<OutgoingRequest, 'receive'>, bytesMax: number): Promise<PostAnswer>;
+  request(request: Omit<OutgoingRequest, 'receive'>, bytesMax: number): Promise<PostResponse>;
   close(): Promise<void>;
 }
 
@@ -59,7 +59,7 @@ export function createPostClient(config: HttpClientConfig): PostClient {
   return {
     request,
     post: (url, body, headers, signal) =>
-      request({ method: 'POST', url, body, headers, signal }, answerBytesMax),
+      request({ method: 'POST', url, body, headers, signal }, responseBytesMax),
     async close() {
       // A pool that failed to open has nothing to close.
       await (await opened?.catch(() => undefined))?.destroy();

@@ -1,14 +1,14 @@
 /** Interpretation of a service's response. */
 import { NotifyError } from '../errors.ts';
 import { truncateCharacters } from './encoding.ts';
-import type { PostAnswer } from './post_client.ts';
+import type { PostResponse } from './post_client.ts';
 
 const excerptLengthMax = 1024;
 
-export const excerpt = ({ text }: PostAnswer): string => truncateCharacters(text, excerptLengthMax);
+export const excerpt = ({ text }: PostResponse): string => truncateCharacters(text, excerptLengthMax);
 
 /** A body that is not JSON usually comes from a proxy in front of the service, so the attempt is retried. */
-export function parseResponse<T>(response: PostAnswer): Partial<T> {
+export function parseResponse<T>(response: PostResponse): Partial<T> {
   try {
     return JSON.parse(response.text) ?? {};
   } catch (cause) {
@@ -17,7 +17,7 @@ export function parseResponse<T>(response: PostAnswer): Partial<T> {
 }
 
 /** The error for a 2xx response whose body reports a failure. */
-export function rejected(response: PostAnswer, options?: { readonly retry: boolean }): NotifyError {
+export function rejected(response: PostResponse, options?: { readonly retry: boolean }): NotifyError {
   return new NotifyError(
     'clientError',
     options?.retry ?? false,

@@ -3,7 +3,7 @@ import { requestErrorText, statusText } from '../../http/index.ts';
 import { NotifyError } from '../errors.ts';
 import { encodeJson } from './encoding.ts';
 import type { Notification } from './notification.ts';
-import type { PostAnswer, PostClient } from './post_client.ts';
+import type { PostClient, PostResponse } from './post_client.ts';
 import { excerpt } from './response.ts';
 
 const responseBytesMax = 1024 * 1024;
@@ -34,7 +34,7 @@ export class ServiceHttp {
   }
 
   /** Resolves with a 2xx response. */
-  async request(request: ServiceRequest): Promise<PostAnswer> {
+  async request(request: ServiceRequest): Promise<PostResponse> {
     if (!URL.canParse(request.url)) throw new Error('the URL is empty or invalid');
     const response = await this.#exchange(request);
     const { status, text } = response;
@@ -49,7 +49,7 @@ export class ServiceHttp {
     throw new NotifyError(reason, retry, `unexpected status code ${status}${body}`);
   }
 
-  async #exchange({ method = 'POST', url, headers, json, body }: ServiceRequest): Promise<PostAnswer> {
+  async #exchange({ method = 'POST', url, headers, json, body }: ServiceRequest): Promise<PostResponse> {
     const { clock, signal } = this.#notification;
     const timeout = new AbortController();
     const expire = (): void => timeout.abort(new Error('configured timeout reached'));

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { peersDirectory, skipWithoutPeers, startPeer } from '../../base/testing/peer.ts';
 import { alertmanagerServer, silenceId } from '../testing/fake_alertmanager.ts';
-import { listen, type RawAnswer, type RawRequest, rawHttp } from '../testing/raw_http.ts';
+import { listen, type RawRequest, type RawResponse, rawHttp } from '../testing/raw_http.ts';
 
 const unknownId = '00000000-0000-0000-0000-000000000000';
 const silence = '"comment":"c","createdBy":"d","endsAt":"2030-01-02T00:00:00Z"';
@@ -95,7 +95,7 @@ const comparedHeaders = [
 ];
 
 /** Go sends no Content-Type without a body. */
-function comparable(method: string, { status, headers, body }: RawAnswer): unknown {
+function comparable(method: string, { status, headers, body }: RawResponse): unknown {
   const names =
     method === 'HEAD' ? comparedHeaders.filter((name) => name !== 'content-type') : comparedHeaders;
   const kept = names.map((name) => [name, name === 'allow' ? sorted(headers.get(name)) : headers.get(name)]);

@@ -56,11 +56,11 @@ for (const [method, url, expected] of gets) {
 }
 
 test('API v1 responds that it was removed', async () => {
-  const answer = await ask(await alertmanagerServer(), 'POST', '/api/v1/alerts');
-  assert.match(answer, /^410 \{"status":"deprecated","error":"The Alertmanager v1 API was deprecated/);
+  const response = await ask(await alertmanagerServer(), 'POST', '/api/v1/alerts');
+  assert.match(response, /^410 \{"status":"deprecated","error":"The Alertmanager v1 API was deprecated/);
 });
 
-test('status is the backend\'s value, without HTML escapes, and is not cached', async () => {
+test("status is the backend's value, without HTML escapes, and is not cached", async () => {
   const { app } = await alertmanagerServer();
   const { body, headers } = await app.inject({ url: '/api/v2/status' });
   assert.match(body, /"config":\{"original":"<route>"\}/);

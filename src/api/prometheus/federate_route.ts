@@ -15,8 +15,8 @@ export function registerFederateRoute(app: FastifyInstance, backend: RemoteBacke
       if (error instanceof ApiError) return plainError(reply, 400, error.message);
       throw error;
     }
-    const answer = await backend.federate(params.all('match[]'), request.headers.accept ?? '');
-    if (answer.status !== 200) return plainError(reply, answer.status, answer.message);
-    return reply.header('content-type', answer.contentType).send(answer.body);
+    const response = await backend.federate(params.all('match[]'), request.headers.accept ?? '');
+    if (response.status !== 200) return plainError(reply, response.status, response.message);
+    return reply.header('content-type', response.contentType).send(response.body);
   });
 }

@@ -1,19 +1,19 @@
 /** Endpoints for troubleshooting: relabeling, scrape pool configuration, query activity and node usage. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Labels } from '../../model/index.ts';
-import type { Answer } from '../backend.ts';
+import type { Reply } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 import { parseLabelsParam } from '../labels_param.ts';
 import { Params } from '../params.ts';
-import { clientSignal, sendAnswer, sendData } from '../respond.ts';
+import { clientSignal, sendData, sendResponse } from '../respond.ts';
 
 /** An unknown scrape pool throws CodedError `bad_data`. */
 export interface InspectionBackend {
   relabelSteps(scrapePool: string, labels: Labels): readonly object[];
   /** YAML without secrets. */
   scrapePoolConfig(scrapePool: string): string;
-  queryActivity(signal: AbortSignal): Promise<Answer>;
-  nodeUsage(signal: AbortSignal): Promise<Answer>;
+  queryActivity(signal: AbortSignal): Promise<Reply>;
+  nodeUsage(signal: AbortSignal): Promise<Reply>;
 }
 
 function required(request: FastifyRequest, name: string): string {
@@ -34,9 +34,9 @@ export function registerInspectionRoutes(app: FastifyInstance, backend: Inspecti
     sendData(reply, { yaml: backend.scrapePoolConfig(required(request, 'scrapePool')) }),
   );
   app.get('/status/queries', async (request, reply) => {
-    await sendAnswer(reply, await backend.queryActivity(clientSignal(request, reply)));
+    await sendResponse(reply, await backend.queryActivity(clientSignal(request, reply)));
   });
   app.get('/status/nodes', async (request, reply) => {
-    await sendAnswer(reply, await backend.nodeUsage(clientSignal(request, reply)));
+    await sendResponse(reply, await backend.nodeUsage(clientSignal(request, reply)));
   });
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
-import { answerOf, prometheusServer, type Server } from '../testing/fake_backend.ts';
+import { prometheusServer, responseOf, type Server } from '../testing/fake_backend.ts';
 import { listen, type RawRequest, rawHttp } from '../testing/raw_http.ts';
 
 const form = { 'Content-Type': 'application/x-www-form-urlencoded' };
@@ -66,7 +66,7 @@ test('letters beyond ASCII in a URL and lines without a carriage return are take
 test('answers of many megabytes arrive whole', async () => {
   const usual = server.script.answer;
   const data = `["${'x'.repeat(20_000_000)}"]`;
-  server.script.answer = async () => answerOf(data);
+  server.script.answer = async () => responseOf(data);
   const { body } = await rawHttp(port, { path: '/api/v1/labels' });
   server.script.answer = usual;
   assert.equal(body.length, data.length + '{"status":"success","data":}'.length);

@@ -5,7 +5,7 @@ import { limitBodies } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend } from '../remote_backend.ts';
 import { clientSignal } from '../respond.ts';
-import { sendWriteAnswer } from './remote_write_route.ts';
+import { sendWriteResponse } from './remote_write_route.ts';
 
 /** Maximum size of a request as received. */
 const bodyBytesMax = 32 * 1024 * 1024;
@@ -45,7 +45,7 @@ export async function registerOtlpRoute(
       }
       const bytes = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
       const body = { bytes, isGzip: encoding === 'gzip', isJson: contentType === jsonType };
-      return sendWriteAnswer(reply, await backend.otlp(body, clientSignal(request, reply)), 200);
+      return sendWriteResponse(reply, await backend.otlp(body, clientSignal(request, reply)), 200);
     });
   });
 }

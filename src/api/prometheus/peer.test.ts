@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipWithoutPeers, startPeer } from '../../base/testing/peer.ts';
 import { prometheusServer } from '../testing/fake_backend.ts';
-import { listen, type RawAnswer, type RawRequest, rawHttp } from '../testing/raw_http.ts';
+import { listen, type RawRequest, type RawResponse, rawHttp } from '../testing/raw_http.ts';
 
 const range = '/api/v1/query_range?query=1';
 const urls = [
@@ -170,7 +170,7 @@ const comparedHeaders = [
 ];
 
 /** Go sends no Content-Type without a body; ours sends that of GET. */
-function comparable(method: string, { status, headers, body }: RawAnswer): unknown {
+function comparable(method: string, { status, headers, body }: RawResponse): unknown {
   const names =
     method === 'HEAD' ? comparedHeaders.filter((name) => name !== 'content-type') : comparedHeaders;
   const kept = names.map((name) => [name, headers.get(name)]);

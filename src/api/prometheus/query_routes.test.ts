@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { answerOf, FakeQueryError, prometheusServer, type Server } from '../testing/fake_backend.ts';
+import { FakeQueryError, prometheusServer, responseOf, type Server } from '../testing/fake_backend.ts';
 
 const form = { 'content-type': 'application/x-www-form-urlencoded' };
 
@@ -146,7 +146,7 @@ test('success is wrapped as it is, with warnings and infos only where there are 
   const { headers, body } = await server.app.inject({ url: '/api/v1/query?query=1' });
   assert.equal(body, '{"status":"success","data":{"resultType":"scalar","result":[1,"1"]}}');
   assert.equal(headers['content-type'], 'application/json');
-  server.script.answer = async () => answerOf('[]', { warnings: ['<w> & "q"'], infos: ['i\u2028'] });
+  server.script.answer = async () => responseOf('[]', { warnings: ['<w> & "q"'], infos: ['i\u2028'] });
   assert.equal(
     await get(server, '/api/v1/query?query=1'),
     '200 {"status":"success","data":[],"warnings":["\\u003cw\\u003e \\u0026 \\"q\\""],"infos":["i\\u2028"]}',

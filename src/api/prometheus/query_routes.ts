@@ -2,10 +2,10 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { type Clock, errorText } from '../../base/index.ts';
 import { isValidLabelName, parseSecondsOrDuration, quoteGo, unescapeName } from '../../model/index.ts';
-import type { Answer, PrometheusBackend, QueryOptions, SelectorsRequest } from '../backend.ts';
+import type { PrometheusBackend, QueryOptions, Reply, SelectorsRequest } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 import { badParam, blaming, Params } from '../params.ts';
-import { clientSignal, sendAnswer } from '../respond.ts';
+import { clientSignal, sendResponse } from '../respond.ts';
 import { maxTimeMs, minTimeMs } from './times.ts';
 
 /** Points per series that a range query may have. */
@@ -92,7 +92,7 @@ function selectorsOf(params: Params): SelectorsRequest {
   };
 }
 
-type Ask = (params: Params, signal: AbortSignal, request: FastifyRequest) => Promise<Answer>;
+type Ask = (params: Params, signal: AbortSignal, request: FastifyRequest) => Promise<Reply>;
 
 /**
  * Queries and look-ups of series, label names and values below /api/v1, by GET or POST form. Times in parameters
@@ -103,7 +103,7 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
   const answering =
     (ask: Ask) =>
     async (request: FastifyRequest, reply: FastifyReply): Promise<void> =>
-      sendAnswer(reply, await ask(Params.of(request), clientSignal(request, reply), request));
+      sendResponse(reply, await ask(Params.of(request), clientSignal(request, reply), request));
   const route = (url: string, ask: Ask, methods: ('GET' | 'POST')[] = ['GET', 'POST']): void => {
     app.route({ method: methods, url, handler: answering(ask) });
   };

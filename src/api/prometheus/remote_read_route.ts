@@ -20,17 +20,17 @@ export async function registerRemoteReadRoute(app: FastifyInstance, backend: Rem
     const options = { bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
     route.post('/read', options, async (request, reply) => {
       const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
-      const answer = await backend.read(body, clientSignal(request, reply));
-      switch (answer.type) {
+      const response = await backend.read(body, clientSignal(request, reply));
+      switch (response.type) {
         case 'samples':
           reply.headers({ 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' });
-          return reply.send(answer.body);
+          return reply.send(response.body);
         case 'chunks':
           return reply
             .header('content-type', chunksType)
-            .send(Readable.from(answer.pieces, { objectMode: false, highWaterMark: 1 }));
+            .send(Readable.from(response.pieces, { objectMode: false, highWaterMark: 1 }));
         case 'refused':
-          return plainError(reply, answer.status, answer.message);
+          return plainError(reply, response.status, response.message);
       }
     });
   });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import type { ReadAnswer, RemoteBackend } from '../remote_backend.ts';
+import type { ReadResponse, RemoteBackend } from '../remote_backend.ts';
 import { prometheusServer, type Server } from '../testing/fake_backend.ts';
 
 const json = { 'content-type': 'application/json' };
@@ -67,13 +67,13 @@ test('a remote read returns samples, streamed frames or an error', async () => {
     'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse',
   );
   assert.equal(second.body, 'onetwo');
-  const answer: ReadAnswer = { type: 'refused', status: 400, message: 'snappy: corrupt input' };
-  const refused = await serverWith({ read: async () => answer });
+  const response: ReadResponse = { type: 'refused', status: 400, message: 'snappy: corrupt input' };
+  const refused = await serverWith({ read: async () => response });
   const third = await refused.app.inject({ method: 'POST', url, payload: Buffer.from('q') });
   assert.equal(`${third.statusCode} ${third.body}`, '400 snappy: corrupt input\n');
 });
 
-test('a streamed response follows the client\'s pace, and stops when it disconnects', async (context) => {
+test("a streamed response follows the client's pace, and stops when it disconnects", async (context) => {
   let made = 0;
   let isEnded = false;
   async function* endless(): AsyncGenerator<Uint8Array> {

@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
 import { limitBodies, retryAfterSeconds } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
-import type { RemoteBackend, WriteAnswer, WriteProtocol } from '../remote_backend.ts';
+import type { RemoteBackend, WriteProtocol, WriteResponse } from '../remote_backend.ts';
 import { clientSignal } from '../respond.ts';
 
 /** Bytes of a request, compressed. */
@@ -90,15 +90,15 @@ export async function registerRemoteWriteRoute(
         const judged = judge(contentType, headers['content-encoding'] ?? '', acceptedMessages);
         if ('refusal' in judged) return plainError(reply, 415, judged.refusal);
         const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
-        const answer = await backend.write(body, judged.protocol, clientSignal(request, reply));
-        noteWritten(reply, answer);
-        return sendWriteAnswer(reply, answer, 204);
+        const response = await backend.write(body, judged.protocol, clientSignal(request, reply));
+        noteWritten(reply, response);
+        return sendWriteResponse(reply, response, 204);
       },
     );
   });
 }
 
-function noteWritten(reply: FastifyReply, written: Omit<WriteAnswer, 'status' | 'message'>): void {
+function noteWritten(reply: FastifyReply, written: Omit<WriteResponse, 'status' | 'message'>): void {
   reply.headers({
     'x-prometheus-remote-write-samples-written': String(written.samplesWritten),
     'x-prometheus-remote-write-histograms-written': String(written.histogramsWritten),
@@ -107,9 +107,9 @@ function noteWritten(reply: FastifyReply, written: Omit<WriteAnswer, 'status' | 
 }
 
 /** `okStatus` is the protocol's status when everything is stored. */
-export function sendWriteAnswer(
+export function sendWriteResponse(
   reply: FastifyReply,
-  { status, message }: WriteAnswer,
+  { status, message }: WriteResponse,
   okStatus: 200 | 204,
 ): FastifyReply {
   if (status === 503) reply.header('retry-after', String(retryAfterSeconds));

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { HTTPMethods } from 'fastify';
 import { prometheusServer } from '../testing/fake_backend.ts';
 
-const answers: [string, string][] = [
+const responses: [string, string][] = [
   ['/api/v1/targets', '{"activeTargets":[],"droppedTargets":[],"droppedTargetCounts":{}}'],
   ['/api/v1/targets?state=x', '{"activeTargets":[],"droppedTargets":[],"droppedTargetCounts":null}'],
   ['/api/v1/scrape_pools', '{"scrapePools":[]}'],
@@ -23,7 +23,7 @@ const answers: [string, string][] = [
   ['//api/v1/alerts/', '{"alerts":[]}'],
 ];
 
-for (const [url, data] of answers) {
+for (const [url, data] of responses) {
   test(`GET ${url} answers success`, async () => {
     const { app } = await prometheusServer();
     const { statusCode, body, headers } = await app.inject({ url });

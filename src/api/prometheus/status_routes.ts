@@ -11,7 +11,7 @@ import type {
 } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 import { badParam, blaming, Params } from '../params.ts';
-import { clientSignal, sendAnswer, sendData } from '../respond.ts';
+import { clientSignal, sendData, sendResponse } from '../respond.ts';
 
 const targetStates: ReadonlySet<string> = new Set(['active', 'dropped', 'any']);
 /** Prometheus' response to an unknown state. */
@@ -117,26 +117,26 @@ export function registerStatusRoutes(app: FastifyInstance, backend: PrometheusBa
   app.get('/targets', async (request, reply) => {
     const filter = targetsFilter(Params.of(request));
     if (filter === undefined) return sendData(reply, noTargets);
-    return sendAnswer(reply, await backend.targets(filter, clientSignal(request, reply)));
+    return sendResponse(reply, await backend.targets(filter, clientSignal(request, reply)));
   });
   app.get('/scrape_pools', (_request, reply) => sendData(reply, { scrapePools: backend.scrapePools() }));
   app.get('/metadata', async (request, reply) => {
     const filter = metadataFilter(Params.of(request));
-    await sendAnswer(reply, await backend.metadata(filter, clientSignal(request, reply)));
+    await sendResponse(reply, await backend.metadata(filter, clientSignal(request, reply)));
   });
   app.get('/targets/metadata', async (request, reply) => {
     const filter = targetMetadataFilter(Params.of(request));
-    const answer = backend.targetMetadata(filter, clientSignal(request, reply));
-    await sendAnswer(reply, await blaming('match_target', answer));
+    const response = backend.targetMetadata(filter, clientSignal(request, reply));
+    await sendResponse(reply, await blaming('match_target', response));
   });
   app.get('/rules', async (request, reply) => {
-    await sendAnswer(
+    await sendResponse(
       reply,
       await backend.rules(rulesFilter(Params.of(request)), clientSignal(request, reply)),
     );
   });
   app.get('/alerts', async (request, reply) => {
-    await sendAnswer(reply, await backend.alerts(clientSignal(request, reply)));
+    await sendResponse(reply, await backend.alerts(clientSignal(request, reply)));
   });
   app.get('/alertmanagers', (_request, reply) => sendData(reply, backend.alertmanagers()));
   app.get('/status/config', (_request, reply) => sendData(reply, { yaml: backend.configText() }));
@@ -145,7 +145,7 @@ export function registerStatusRoutes(app: FastifyInstance, backend: PrometheusBa
   app.get('/status/runtimeinfo', async (_request, reply) => sendData(reply, await backend.runtimeInfo()));
   app.get('/status/tsdb', async (request, reply) => {
     const limit = tsdbLimit(Params.of(request));
-    await sendAnswer(reply, await backend.tsdbStatus(limit, clientSignal(request, reply)));
+    await sendResponse(reply, await backend.tsdbStatus(limit, clientSignal(request, reply)));
   });
   app.get('/status/walreplay', (_request, reply) => sendData(reply, backend.walReplay()));
   app.get('/features', (_request, reply) => sendData(reply, backend.features()));

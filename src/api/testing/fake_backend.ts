@@ -2,7 +2,7 @@
 import fastify, { type FastifyInstance } from 'fastify';
 import { Registry } from 'prom-client';
 import { CodedError, systemClock } from '../../base/index.ts';
-import type { Answer, PrometheusBackend } from '../backend.ts';
+import type { PrometheusBackend, Reply } from '../backend.ts';
 import { type PrometheusApiOptions, prometheusApi } from '../prometheus/plugin.ts';
 import { httpServerOptions } from '../server_options.ts';
 
@@ -15,7 +15,7 @@ export class FakeQueryError extends CodedError {
   }
 }
 
-export function answerOf(data: string, notes: Partial<Omit<Answer, 'data'>> = {}): Answer {
+export function responseOf(data: string, notes: Partial<Omit<Reply, 'data'>> = {}): Reply {
   return { data: Buffer.from(data), warnings: [], infos: [], ...notes };
 }
 
@@ -27,7 +27,7 @@ interface Call {
 
 /** What the fake's methods answer; a function may throw or wait. */
 interface Script {
-  answer: (method: string, signal: AbortSignal) => Promise<Answer>;
+  answer: (method: string, signal: AbortSignal) => Promise<Reply>;
 }
 
 interface Fake {
@@ -60,7 +60,7 @@ const emptyData: Readonly<Record<string, string>> = {
 function asked(
   calls: Call[],
   script: Script,
-): (method: string, args: unknown[], signal: AbortSignal) => Promise<Answer> {
+): (method: string, args: unknown[], signal: AbortSignal) => Promise<Reply> {
   return async (method, args, signal) => {
     calls.push({ method, args });
     const texts = ['query', 'exemplars', 'formatQuery', 'parseQuery'].some((name) => method.startsWith(name))
@@ -81,7 +81,7 @@ function selectorsIn(args: readonly unknown[]): readonly unknown[] {
 
 function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
   const calls: Call[] = [];
-  const script: Script = { answer: async (method) => answerOf(emptyData[method] ?? '[]') };
+  const script: Script = { answer: async (method) => responseOf(emptyData[method] ?? '[]') };
   const ask = asked(calls, script);
   const backend: PrometheusBackend = {
     query: (expr, timeMs, options, signal) => ask('query', [expr, timeMs, options], signal),

@@ -2,7 +2,7 @@
 import { type AddressInfo, connect } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 
-export interface RawAnswer {
+export interface RawResponse {
   readonly status: number;
   readonly headers: ReadonlyMap<string, string>;
   readonly body: string;
@@ -17,7 +17,7 @@ export interface RawRequest {
 }
 
 /** Resolves when the server has closed the connection; status 0 when it has said nothing. */
-export async function rawHttp(port: number, request: RawRequest): Promise<RawAnswer> {
+export async function rawHttp(port: number, request: RawRequest): Promise<RawResponse> {
   const { method = 'GET', path, headers = {}, body = new Uint8Array(0) } = request;
   const socket = connect(port, '127.0.0.1');
   const chunks: Buffer[] = [];
@@ -35,10 +35,10 @@ export async function rawHttp(port: number, request: RawRequest): Promise<RawAns
   );
   socket.write(body);
   await closed;
-  return parseAnswer(Buffer.concat(chunks));
+  return parseResponse(Buffer.concat(chunks));
 }
 
-function parseAnswer(bytes: Buffer): RawAnswer {
+function parseResponse(bytes: Buffer): RawResponse {
   const end = Math.max(0, bytes.indexOf('\r\n\r\n'));
   const [first = '', ...lines] = bytes.subarray(0, end).toString('latin1').split('\r\n');
   const headers = new Map(

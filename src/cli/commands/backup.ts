@@ -23,9 +23,9 @@ import {
 } from '../backup_options.ts';
 import type { Cli } from '../command.ts';
 import { withCluster } from '../history_options.ts';
-import { type AskedNodeValues, httpConfigOption, urlOption, wholeNumber } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, urlOption, wholeNumber } from '../options.ts';
 
-interface Values extends LocationValues, AskedNodeValues {
+interface Values extends LocationValues, QueriedNodeValues {
   readonly full?: boolean;
   readonly keep?: number;
   readonly backup?: string;

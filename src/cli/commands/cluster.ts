@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { runCluster } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';
-import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
 import { runVerify } from '../verify_command.ts';
 import { registerDrill } from './cluster_drill.ts';
 import { registerReload } from './cluster_reload.ts';
@@ -32,12 +32,12 @@ export function register(program: Command, cli: Cli): void {
       .option(...urlOption)
       .option(...httpConfigOption)
       .option('--json', 'Print the API response as JSON.')
-      .action(async (values: AskedNodeValues & { json?: boolean }) => {
+      .action(async (values: QueriedNodeValues & { json?: boolean }) => {
         const { json = false } = values;
         cli.setExitCode(
           await runCluster(
             {
-              ...askedNode(values),
+              ...queriedNode(values),
               action: action as keyof typeof clusterViews,
               json,
             },
@@ -56,8 +56,8 @@ export function register(program: Command, cli: Cli): void {
     .option(...urlOption)
     .option(...httpConfigOption)
     .option('--json', 'Print the result as JSON.')
-    .action(async (values: AskedNodeValues & { json?: boolean }) => {
-      cli.setExitCode(await runVerify({ ...askedNode(values), json: values.json === true }, cli));
+    .action(async (values: QueriedNodeValues & { json?: boolean }) => {
+      cli.setExitCode(await runVerify({ ...queriedNode(values), json: values.json === true }, cli));
     });
   for (const [name, description] of Object.entries(clusterChanges)) {
     const action = name as keyof typeof clusterChanges;
@@ -68,9 +68,9 @@ export function register(program: Command, cli: Cli): void {
       .option(...urlOption)
       .option(...httpConfigOption);
     if (action === 'drain') command.option('--wait', 'Wait until the node is drained.');
-    command.action(async (nodeId: string, values: AskedNodeValues & { wait?: boolean }) => {
+    command.action(async (nodeId: string, values: QueriedNodeValues & { wait?: boolean }) => {
       cli.setExitCode(
-        await runCluster({ ...askedNode(values), action, nodeId, wait: values.wait === true }, cli),
+        await runCluster({ ...queriedNode(values), action, nodeId, wait: values.wait === true }, cli),
       );
     });
   }

@@ -2,14 +2,14 @@
 import type { Command } from 'commander';
 import type { ReloadResult } from '../../api/index.ts';
 import { errorText } from '../../base/index.ts';
-import { ApiClient, type AskedNode } from '../api_client.ts';
+import { ApiClient, type QueriedNode } from '../api_client.ts';
 import type { Cli } from '../command.ts';
-import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
 
 /** Longer than a node waits for its peers. */
 const deadlineMs = 70_000;
 
-async function reloadAll(node: AskedNode): Promise<readonly ReloadResult[]> {
+async function reloadAll(node: QueriedNode): Promise<readonly ReloadResult[]> {
   const client = await ApiClient.open(node);
   try {
     const { status, json, line } = await client.ask('POST', 'cluster/reload', deadlineMs);
@@ -45,9 +45,9 @@ export function registerReload(cluster: Command, cli: Cli): void {
     .option(...urlOption)
     .option(...httpConfigOption)
     .option('--json', 'Print the API response as JSON.')
-    .action(async (values: AskedNodeValues & { json?: boolean }) => {
+    .action(async (values: QueriedNodeValues & { json?: boolean }) => {
       try {
-        cli.setExitCode(report(await reloadAll(askedNode(values)), values.json === true, cli));
+        cli.setExitCode(report(await reloadAll(queriedNode(values)), values.json === true, cli));
       } catch (error) {
         cli.error(`Failed to reload the cluster: ${errorText(error)}\n`);
         cli.setExitCode(1);

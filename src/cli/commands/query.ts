@@ -1,11 +1,11 @@
 /** The subcommands and options of `torchring query`. */
 import type { Command } from 'commander';
-import type { AskedNode } from '../api_client.ts';
+import type { QueriedNode } from '../api_client.ts';
 import type { Cli } from '../command.ts';
-import { type AskedNodeValues, askedNode, httpConfigOption, urlOption } from '../options.ts';
+import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
 import { type ExplainArguments, explainQuery } from '../query_command.ts';
 
-type ExplainValues = AskedNodeValues & Omit<ExplainArguments, 'expr' | keyof AskedNode>;
+type ExplainValues = QueriedNodeValues & Omit<ExplainArguments, 'expr' | keyof QueriedNode>;
 
 export function register(program: Command, cli: Cli): void {
   program
@@ -22,6 +22,6 @@ export function register(program: Command, cli: Cli): void {
     .option('--step <duration>', 'Step of a range query.')
     .action(async (expr: string, values: ExplainValues) => {
       const { time, start, end, step } = values;
-      cli.setExitCode(await explainQuery({ ...askedNode(values), expr, time, start, end, step }, cli));
+      cli.setExitCode(await explainQuery({ ...queriedNode(values), expr, time, start, end, step }, cli));
     });
 }

@@ -39,8 +39,8 @@ async function respondsOk(node: LocalNode, path: string): Promise<boolean> {
 /** `/-/in-sync` alone does not do: it stays 200 once it is, also through a pause. */
 export async function isInSync(node: LocalNode): Promise<boolean> {
   if (!(await respondsOk(node, '/-/in-sync'))) return false;
-  const answer = await getJson(`http://127.0.0.1:${node.httpPort}/api/v1/cluster`).catch(() => ({}));
-  const view = (answer as { data?: ClusterView }).data;
+  const reply = await getJson(`http://127.0.0.1:${node.httpPort}/api/v1/cluster`).catch(() => ({}));
+  const view = (reply as { data?: ClusterView }).data;
   return (
     view !== undefined &&
     view.leader !== null &&
@@ -50,15 +50,15 @@ export async function isInSync(node: LocalNode): Promise<boolean> {
   );
 }
 
-interface ClusterAnswer {
+interface ClusterResponse {
   readonly data?: { readonly leader?: string | null };
 }
 
-interface QueryAnswer {
+interface QueryResponse {
   readonly data?: { readonly result?: readonly unknown[] };
 }
 
-interface TargetsAnswer {
+interface TargetsResponse {
   readonly data?: { readonly activeTargets?: readonly { readonly health: string }[] };
 }
 
@@ -71,10 +71,10 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
   if (first === undefined) return nothing;
   const base = `http://127.0.0.1:${first.httpPort}`;
   try {
-    const cluster = (await getJson(`${base}/api/v1/cluster`)) as ClusterAnswer;
-    const targets = (await getJson(`${base}/api/v1/targets?state=active`)) as TargetsAnswer;
+    const cluster = (await getJson(`${base}/api/v1/cluster`)) as ClusterResponse;
+    const targets = (await getJson(`${base}/api/v1/targets?state=active`)) as TargetsResponse;
     const parameters = new URLSearchParams({ query: exampleQuery });
-    const example = (await getJson(`${base}/api/v1/query?${parameters}`)) as QueryAnswer;
+    const example = (await getJson(`${base}/api/v1/query?${parameters}`)) as QueryResponse;
     const active = targets.data?.activeTargets ?? [];
     return {
       leader: cluster.data?.leader ?? undefined,

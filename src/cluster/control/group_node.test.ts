@@ -12,7 +12,7 @@ const peer = (raftId: string, groupId: string): GroupPeer => {
 
 test('a new leader replicates its log to members that it knew before it joined the Raft group', () => {
   const settings = { nodeId: 'b', expect: 1, hasSeeds: true, shards: 4, raft: defaultRaftOptions };
-  const node = new GroupNode(settings, { birth: undefined, raft: emptyRaft }, seededRandom(1));
+  const node = new GroupNode(settings, { bootstrap: undefined, raft: emptyRaft }, seededRandom(1));
   const peers = [peer('a#1', 'g'), peer(node.selfId, '')];
   let nowMs = 0;
   const tick = (): GroupEffect[] => {

@@ -5,8 +5,14 @@
  */
 import { assert, type Random } from '../../base/index.ts';
 import type { NodeRole } from '../gossip/types.ts';
-import { Birth } from '../raft/birth.ts';
-import type { BirthEffect, BirthMessage, BirthPeer, BirthRecord, Group } from '../raft/birth_types.ts';
+import { Bootstrap } from '../raft/bootstrap.ts';
+import type {
+  BootstrapEffect,
+  BootstrapMessage,
+  BootstrapPeer,
+  BootstrapRecord,
+  Group,
+} from '../raft/bootstrap_types.ts';
 import { frozenTicks, type RaftOptions, tickMs } from '../raft/options.ts';
 import { RaftCore, type Role } from '../raft/raft_core.ts';
 import { newRaftId, nodeOf } from '../raft/raft_id.ts';
@@ -57,15 +63,15 @@ export type GroupEvent =
   | { readonly kind: 'tick'; readonly nowMs: number }
   | { readonly kind: 'peers'; readonly peers: readonly GroupPeer[] }
   | { readonly kind: 'raft'; readonly groupId: string; readonly message: RaftMessage }
-  | { readonly kind: 'birth'; readonly message: BirthMessage };
+  | { readonly kind: 'bootstrap'; readonly message: BootstrapMessage };
 
 export type GroupEffect =
   | RaftEffect
-  | { readonly kind: 'persistBirth'; readonly record: BirthRecord }
-  | { readonly kind: 'sendBirth'; readonly message: BirthMessage }
+  | { readonly kind: 'persistBirth'; readonly record: BootstrapRecord }
+  | { readonly kind: 'sendBootstrap'; readonly message: BootstrapMessage }
   /** The current voters, by node ID. */
   | { readonly kind: 'voters'; readonly voters: readonly string[] }
-  | Extract<BirthEffect, { kind: 'born' | 'conflict' }>;
+  | Extract<BootstrapEffect, { kind: 'born' | 'conflict' }>;
 
 /** A place in the log. */
 export interface LogPosition {
@@ -82,9 +88,9 @@ const resignTicks = 50;
 const thirdNodeWaitTicks = 130;
 
 /** Version 1 records had no Raft ID; a voter of that time is identified by its node ID. */
-function raftIdOf(nodeId: string, birth: BirthRecord | undefined): string | undefined {
-  if (birth === undefined || birth.selfId !== '') return birth?.selfId;
-  return birth.group?.voters.includes(nodeId) ? nodeId : undefined;
+function raftIdOf(nodeId: string, bootstrap: BootstrapRecord | undefined): string | undefined {
+  if (bootstrap === undefined || bootstrap.selfId !== '') return bootstrap?.selfId;
+  return bootstrap.group?.voters.includes(nodeId) ? nodeId : undefined;
 }
 
 export class GroupNode {
@@ -94,16 +100,16 @@ export class GroupNode {
   readonly #settings: GroupSettings;
   readonly #stored: StoredRaft;
   readonly #random: Random;
-  readonly #birth: Birth;
+  readonly #bootstrap: Bootstrap;
   readonly #keeper: TableKeeper;
   readonly #voterKeeper: VoterKeeper;
   #raft: RaftCore | undefined;
   #peers: readonly GroupPeer[] = [];
-  #birthPeers: readonly BirthPeer[] = [];
+  #bootstrapPeers: readonly BootstrapPeer[] = [];
   #learners = '';
   #config: Config | undefined;
   #ticks = 0;
-  #birthEffects: BirthEffect[] = [];
+  #bootstrapEffects: BootstrapEffect[] = [];
   #applied: LogPosition = { index: 0, term: 0 };
   #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
@@ -116,25 +122,25 @@ export class GroupNode {
 
   constructor(
     settings: GroupSettings,
-    stored: { birth: BirthRecord | undefined; raft: StoredRaft },
+    stored: { bootstrap: BootstrapRecord | undefined; raft: StoredRaft },
     random: Random,
   ) {
     this.#settings = settings;
     this.#stored = stored.raft;
     this.#random = random;
-    this.selfId = raftIdOf(settings.nodeId, stored.birth) ?? newRaftId(settings.nodeId, random);
-    this.#birth = new Birth({ ...settings, selfId: this.selfId }, stored.birth, random);
-    if (stored.birth?.selfId !== this.selfId) {
-      this.#birthEffects.push({ kind: 'persist', record: this.#birth.record });
+    this.selfId = raftIdOf(settings.nodeId, stored.bootstrap) ?? newRaftId(settings.nodeId, random);
+    this.#bootstrap = new Bootstrap({ ...settings, selfId: this.selfId }, stored.bootstrap, random);
+    if (stored.bootstrap?.selfId !== this.selfId) {
+      this.#bootstrapEffects.push({ kind: 'persist', record: this.#bootstrap.record });
     }
     const replaceTicks = (settings.replaceAfterMs ?? defaultReplaceAfterMs) / tickMs;
     this.#keeper = new TableKeeper({ shards: settings.shards, copies: settings.copies ?? 1, replaceTicks });
     this.#voterKeeper = new VoterKeeper(replaceTicks);
-    if (this.#birth.group !== undefined) this.#startRaft(this.#birth.group);
+    if (this.#bootstrap.group !== undefined) this.#startRaft(this.#bootstrap.group);
   }
 
   get groupId(): string | undefined {
-    return this.#birth.group?.groupId;
+    return this.#bootstrap.group?.groupId;
   }
   /** The group and its current voters by node ID, as far as this node knows. */
   get group(): Group | undefined {
@@ -143,7 +149,7 @@ export class GroupNode {
   }
   /** Whether this node's new disk has been reported to the group, or is as old as the group. */
   get hasToldOfDisk(): boolean {
-    return this.#hasToldOfDisk || (this.#birth.group?.voters.length ?? 0) > 0;
+    return this.#hasToldOfDisk || (this.#bootstrap.group?.voters.length ?? 0) > 0;
   }
   /** A number that changes with the first table that no longer relies on the node's previous disk. */
   diskOf(nodeId: string): number {
@@ -240,8 +246,8 @@ export class GroupNode {
           this.#raft?.step({ kind: 'message', message: event.message });
         }
         break;
-      case 'birth':
-        this.#birthEffects.push(...this.#birth.step({ kind: 'message', message: event.message }));
+      case 'bootstrap':
+        this.#bootstrapEffects.push(...this.#bootstrap.step({ kind: 'message', message: event.message }));
         break;
     }
   }
@@ -254,13 +260,13 @@ export class GroupNode {
   /** The pending effects, in order. Call again only after all of them have been carried out. */
   takeEffects(): GroupEffect[] {
     const effects: GroupEffect[] = [];
-    for (const effect of this.#birthEffects) {
+    for (const effect of this.#bootstrapEffects) {
       if (effect.kind === 'persist') effects.push({ kind: 'persistBirth', record: effect.record });
-      else if (effect.kind === 'send') effects.push({ kind: 'sendBirth', message: effect.message });
+      else if (effect.kind === 'send') effects.push({ kind: 'sendBootstrap', message: effect.message });
       else effects.push(effect);
       if (effect.kind === 'born') this.#startRaft(effect.group);
     }
-    this.#birthEffects = [];
+    this.#bootstrapEffects = [];
     for (const effect of this.#raft?.takeEffects() ?? []) {
       if (effect.kind === 'leader') {
         this.#keeper.reset();
@@ -341,7 +347,7 @@ export class GroupNode {
   }
 
   #tick(nowMs: number): void {
-    this.#birthEffects.push(...this.#birth.step({ kind: 'tick', peers: this.#birthPeers }));
+    this.#bootstrapEffects.push(...this.#bootstrap.step({ kind: 'tick', peers: this.#bootstrapPeers }));
     if (this.#raft === undefined) return;
     this.#raft.step({ kind: 'tick', nowMs });
     this.#ticks++;
@@ -429,7 +435,7 @@ export class GroupNode {
 
   #setPeers(peers: readonly GroupPeer[]): void {
     this.#peers = peers;
-    this.#birthPeers = peers.map(({ raftId, groupId, expect }) => ({ id: raftId, groupId, expect }));
+    this.#bootstrapPeers = peers.map(({ raftId, groupId, expect }) => ({ id: raftId, groupId, expect }));
     this.#updatePeers();
   }
 

@@ -33,7 +33,7 @@ export class TableKeeper {
   #proposedVersion = 0;
   #proposedTicks = 0;
   /** Since which tick each member has been down. A new leader restarts the grace period. */
-  readonly #awaySince = new Map<string, number>();
+  readonly #downSince = new Map<string, number>();
   /** The inputs of the last computation that changed nothing. */
   #settled = '';
   /** The same while no member is down, so that time changes nothing either. */
@@ -68,7 +68,7 @@ export class TableKeeper {
     this.#quiet = undefined;
     this.#leadingTicks = 0;
     this.#proposedVersion = 0;
-    this.#awaySince.clear();
+    this.#downSince.clear();
   }
 
   /** One tick of an established leader over the group's state; what to propose, if anything. */
@@ -95,7 +95,7 @@ export class TableKeeper {
     ].join(' ');
     // Computing a ring is too expensive to repeat at every tick of a quiet cluster.
     if (inputs === this.#settled && known === state.members) {
-      if (this.#awaySince.size === 0)
+      if (this.#downSince.size === 0)
         this.#quiet = { table: state.table, members: state.members, alive: this.#alive };
       return undefined;
     }
@@ -113,8 +113,8 @@ export class TableKeeper {
 
   #isTime(isFirst: boolean, voters: readonly string[]): boolean {
     // The first table waits only for the voters: no data has to move yet if more nodes follow.
-    const isBirth = isFirst && voters.every((voter) => this.#alive.some(({ id }) => id === voter));
-    if (isBirth) return true;
+    const isBootstrap = isFirst && voters.every((voter) => this.#alive.some(({ id }) => id === voter));
+    if (isBootstrap) return true;
     return this.#stillTicks >= graceTicks && (!isFirst || this.#leadingTicks >= firstTableTicks);
   }
 
@@ -143,13 +143,13 @@ export class TableKeeper {
 
   #standing({ id, status }: ControlMember): Standing {
     if (this.#alive.some((alive) => alive.id === id)) {
-      this.#awaySince.delete(id);
+      this.#downSince.delete(id);
       // It keeps its replicas: moving them would fill the other disks too.
       if (this.#isShortOfSpace(id)) return status === 'active' ? 'expected' : 'lost';
       return status === 'active' ? 'present' : 'leaving';
     }
-    const since = this.#awaySince.get(id) ?? this.#leadingTicks;
-    this.#awaySince.set(id, since);
+    const since = this.#downSince.get(id) ?? this.#leadingTicks;
+    this.#downSince.set(id, since);
     const isExpected = status === 'active' && this.#leadingTicks - since < this.#options.replaceTicks;
     return isExpected ? 'expected' : 'lost';
   }

@@ -19,7 +19,7 @@ export interface VoterCandidate {
 
 interface Ranked extends Omit<VoterCandidate, 'advertiseAddress'> {
   readonly votes: boolean;
-  readonly isAway: boolean;
+  readonly isDown: boolean;
   /** For longer than the grace period. */
   readonly isGone: boolean;
 }
@@ -37,7 +37,7 @@ export interface VoterSituation {
 export class VoterKeeper {
   readonly #graceTicks: number;
   /** The tick at which each voter went down. */
-  readonly #away = new Map<string, number>();
+  readonly #down = new Map<string, number>();
   readonly #seen = new Map<string, VoterCandidate>();
   #ticks = 0;
 
@@ -50,9 +50,9 @@ export class VoterKeeper {
     this.#ticks += ticks;
     for (const candidate of alive) this.#seen.set(candidate.raftId, candidate);
     const there = new Set(alive.map(({ raftId }) => raftId));
-    for (const id of this.#away.keys()) if (there.has(id) || !voters.includes(id)) this.#away.delete(id);
+    for (const id of this.#down.keys()) if (there.has(id) || !voters.includes(id)) this.#down.delete(id);
     for (const id of this.#seen.keys()) if (!there.has(id) && !voters.includes(id)) this.#seen.delete(id);
-    for (const id of voters) if (!there.has(id) && !this.#away.has(id)) this.#away.set(id, this.#ticks);
+    for (const id of voters) if (!there.has(id) && !this.#down.has(id)) this.#down.set(id, this.#ticks);
   }
 
   /** The voters after the next change, or undefined when all is as it should be, or has to wait. */
@@ -64,11 +64,11 @@ export class VoterKeeper {
 
   /** How many more of these voters could fail, besides those that are down, without losing the quorum. */
   #spare(voters: readonly string[]): number {
-    return voters.filter((id) => !this.#away.has(id)).length - quorumOf(voters.length);
+    return voters.filter((id) => !this.#down.has(id)).length - quorumOf(voters.length);
   }
 
   #isGone(voter: string): boolean {
-    return this.#ticks - (this.#away.get(voter) ?? this.#ticks) >= this.#graceTicks;
+    return this.#ticks - (this.#down.get(voter) ?? this.#ticks) >= this.#graceTicks;
   }
 
   #change(situation: VoterSituation): readonly string[] | undefined {
@@ -82,10 +82,10 @@ export class VoterKeeper {
     const grown = joiner === undefined ? undefined : [...voters, joiner];
     // Remove a lost voter first, so that the quorum does not wait for the new one. Not with two voters, where the
     // remaining one would hold the only copy of the log.
-    const isAway = (id: string): boolean => this.#away.has(id);
+    const isDown = (id: string): boolean => this.#down.has(id);
     const gone =
-      surplus.find(isAway) ??
-      (grown === undefined || this.#bearsLoss(grown) ? undefined : voters.find(isAway));
+      surplus.find(isDown) ??
+      (grown === undefined || this.#bearsLoss(grown) ? undefined : voters.find(isDown));
     const isLast = voters.length === 2 && joiner !== undefined;
     if (gone !== undefined && !isLast) return voters.filter((id) => id !== gone);
     if (grown !== undefined) return grown;
@@ -108,20 +108,20 @@ export class VoterKeeper {
       const before = this.#seen.get(id);
       return before !== undefined && taken.has(before.advertiseAddress);
     };
-    const away = voters.filter((id) => !there.has(id) && !isLost(id) && !isReplaced(id));
+    const down = voters.filter((id) => !there.has(id) && !isLost(id) && !isReplaced(id));
     const unknown = { zone: '', role: 'node' as const };
     const candidates: Ranked[] = [
       ...alive.map((each) => ({
         ...each,
         votes: voters.includes(each.raftId),
-        isAway: false,
+        isDown: false,
         isGone: false,
       })),
-      ...away.map((raftId) => ({
+      ...down.map((raftId) => ({
         ...(this.#seen.get(raftId) ?? unknown),
         raftId,
         votes: true,
-        isAway: true,
+        isDown: true,
         isGone: this.#isGone(raftId),
       })),
     ];
@@ -134,7 +134,7 @@ export class VoterKeeper {
       const rank = (each: Ranked): string => {
         const inZone = chosen.filter(({ zone }) => zone === each.zone).length;
         const roleComesLater = (each.role === 'witness') !== witnessesFirst;
-        return `${Number(each.isGone)}${inZone}${Number(roleComesLater)}${Number(!each.votes)}${Number(each.isAway)}${each.raftId}`;
+        return `${Number(each.isGone)}${inZone}${Number(roleComesLater)}${Number(!each.votes)}${Number(each.isDown)}${each.raftId}`;
       };
       candidates.sort((a, b) => (rank(a) < rank(b) ? -1 : 1));
       const [best] = candidates.splice(0, 1);

@@ -6,7 +6,7 @@ import { updatesPerStateMax } from './options.ts';
 import { overrides } from './precedence.ts';
 import type { GossipPacket, Member } from './types.ts';
 
-export interface StateAnswer {
+export interface StateResponse {
   readonly buckets: readonly number[];
   readonly members: readonly Member[];
   /** Other buckets differ, too, and did not fit. */
@@ -14,11 +14,11 @@ export interface StateAnswer {
 }
 
 /** What is known here of the buckets in which the digests differ; undefined when they agree. */
-export function answerDigest(
+export function respondToDigest(
   members: MemberList,
   theirs: readonly number[],
   random: Random,
-): StateAnswer | undefined {
+): StateResponse | undefined {
   const own = digestOf(members.all());
   const differing = own.flatMap((hash, bucket) => (hash === theirs[bucket] ? [] : [bucket]));
   if (differing.length === 0) return undefined;

@@ -30,7 +30,7 @@ const meta = (id: string, startedAtMs = 100): MemberMeta => ({
   protocolMin: 1,
   protocolMax: 1,
   hasUnlistedData: false,
-  linePorts: [],
+  streamPorts: [],
   capabilities: [],
 });
 const update = (id: string, state: MemberState, incarnation: number, by = 'c'): MemberUpdate => ({
@@ -223,16 +223,16 @@ test('a refused connection asks the relays at once', () => {
   );
 });
 
-test('a relayed probe is acknowledged to its requester, with the requester\'s sequence number', () => {
+test("a relayed probe is acknowledged to its requester, with the requester's sequence number", () => {
   const self = node();
   const body: GossipBody = { kind: 'pingRequest', sequence: 77, target: 'm', targetAddress: 'm:7946' };
   const [ping] = sends(self.step({ kind: 'packet', packet: packet('b', [], body) }, 0));
   assert.equal(ping?.address, 'm:7946');
   assert.ok(ping.packet.body.kind === 'ping');
   const ack: GossipBody = { kind: 'ack', sequence: ping.packet.body.sequence };
-  const [answer] = sends(self.step({ kind: 'packet', packet: packet('m', [], ack) }, 1));
-  assert.equal(answer?.address, 'b:7946');
-  assert.deepEqual(answer.packet.body, { kind: 'ack', sequence: 77 });
+  const [response] = sends(self.step({ kind: 'packet', packet: packet('m', [], ack) }, 1));
+  assert.equal(response?.address, 'b:7946');
+  assert.deepEqual(response.packet.body, { kind: 'ack', sequence: 77 });
 });
 
 test('a ping for another id at this address is not answered', () => {
@@ -402,7 +402,7 @@ test('a relay that hears nothing says so, at once when nobody listens at the tar
 });
 
 /** Probes that a node begins within a minute in which nobody answers but, if so, the relays with nacks. */
-function probesInSilence(relaysAnswer: boolean): number {
+function probesInSilence(relaysResponse: boolean): number {
   const self = node();
   const members = Array.from({ length: 30 }, (_, i) => update(`m${i}`, 'alive', 10));
   self.step({ kind: 'packet', packet: packet('b', members) }, 0);
@@ -410,9 +410,9 @@ function probesInSilence(relaysAnswer: boolean): number {
   for (let nowMs = 0; nowMs < 20_000; nowMs = Math.max(nowMs + 1, self.dueMs)) {
     for (const { packet: sent } of sends(self.step({ kind: 'tick' }, nowMs))) {
       if (sent.body.kind === 'ping') probes++;
-      if (sent.body.kind !== 'pingRequest' || !relaysAnswer) continue;
-      const answer = packet('r', [], { kind: 'nack', sequence: sent.body.sequence });
-      self.step({ kind: 'packet', packet: answer }, nowMs);
+      if (sent.body.kind !== 'pingRequest' || !relaysResponse) continue;
+      const response = packet('r', [], { kind: 'nack', sequence: sent.body.sequence });
+      self.step({ kind: 'packet', packet: response }, nowMs);
     }
   }
   return probes;

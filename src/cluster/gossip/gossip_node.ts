@@ -7,7 +7,7 @@ import { type Random, shuffle } from '../../base/index.ts';
 import { CrashChecks } from './crash_checks.ts';
 import { digestOf } from './digest.ts';
 import { Dissemination } from './dissemination.ts';
-import { answerDigest, lackingThere } from './exchange.ts';
+import { lackingThere, respondToDigest } from './exchange.ts';
 import { MemberList } from './member_list.ts';
 import { assertGossipOptions, type GossipOptions, seedAddressesMax } from './options.ts';
 import { Prober } from './prober.ts';
@@ -267,7 +267,7 @@ export class GossipNode {
         this.#prober.relay(body, fromAddress, nowMs);
         break;
       case 'digest':
-        this.#answerDigest(body.buckets, fromAddress, nowMs);
+        this.#respondToDigest(body.buckets, fromAddress, nowMs);
         break;
       case 'state':
         this.#complete(packet, body, nowMs);
@@ -283,11 +283,11 @@ export class GossipNode {
       this.#queue.add(this.#selfUpdate('alive'));
   }
 
-  #answerDigest(theirs: readonly number[], address: string, nowMs: number): void {
-    const answer = answerDigest(this.#members, theirs, this.#random);
-    if (answer === undefined) return;
-    const { buckets, more } = answer;
-    const updates = answer.members.map((member) => this.#updateOf(member, nowMs));
+  #respondToDigest(theirs: readonly number[], address: string, nowMs: number): void {
+    const response = respondToDigest(this.#members, theirs, this.#random);
+    if (response === undefined) return;
+    const { buckets, more } = response;
+    const updates = response.members.map((member) => this.#updateOf(member, nowMs));
     this.#push(address, { kind: 'state', buckets, more }, updates);
   }
 

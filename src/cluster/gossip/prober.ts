@@ -78,7 +78,7 @@ export class Prober {
     }
     const probe = this.#probe;
     if (probe !== undefined) {
-      if (nowMs >= probe.relayAtMs) this.#askRelays(probe);
+      if (nowMs >= probe.relayAtMs) this.#requestRelays(probe);
       if (nowMs < probe.endsAtMs) return;
       this.#end(probe, nowMs);
     }
@@ -107,7 +107,7 @@ export class Prober {
 
   /** Nobody listens there: no need to wait for an answer. */
   unreachable(address: string): void {
-    if (this.#probe?.address === address) this.#askRelays(this.#probe);
+    if (this.#probe?.address === address) this.#requestRelays(this.#probe);
     for (const [sequence, relay] of this.#relays) {
       if (relay.targetAddress === address) this.#nack(sequence, relay);
     }
@@ -138,7 +138,7 @@ export class Prober {
     this.#port.send(address, { kind: 'ping', sequence, target: id });
   }
 
-  #askRelays(probe: Probe): void {
+  #requestRelays(probe: Probe): void {
     if (probe.relays !== undefined) return;
     const relays = this.#members.sample(this.#options.relays, probe.id);
     probe.relays = relays.length;

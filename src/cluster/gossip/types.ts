@@ -35,7 +35,7 @@ export interface MemberMeta {
   /** It is about to stop: it stays an in-sync replica, but should own no shard that another one can. */
   readonly isStopping?: boolean;
   /** For each store, the port on which its worker accepts worker streams; empty if it accepts none. */
-  readonly linePorts: readonly number[];
+  readonly streamPorts: readonly number[];
   /** Fixed for the life of the process. Empty for release 0.1.0, which also drops them from the claims that it relays. */
   readonly capabilities: readonly string[];
 }

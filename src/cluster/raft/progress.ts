@@ -32,7 +32,7 @@ export function freshProgress(lastIndex: number): Progress {
 export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
 /** The highest value that a quorum of `voters` has reached. Unknown voters count as 0. */
-export function reachedByMajority(
+export function reachedByQuorum(
   voters: readonly string[],
   reached: (voter: string) => number | undefined,
 ): number {

@@ -110,8 +110,8 @@ test('3.6.1 a vote goes only to a log that is at least as complete', () => {
     [1, 1, false],
   ] as const) {
     const node = rested(core('a', stored(2, [entry(1, 2)])));
-    const [answer] = sent(receive(node, 'b', 3, voteRequest(false, lastIndex, lastTerm)));
-    assert.deepEqual(answer?.body, { kind: 'voteResponse', preVote: false, granted });
+    const [response] = sent(receive(node, 'b', 3, voteRequest(false, lastIndex, lastTerm)));
+    assert.deepEqual(response?.body, { kind: 'voteResponse', preVote: false, granted });
   }
 });
 
@@ -134,7 +134,7 @@ test('a node that joined later or lost its disk has a new Raft ID, and does not 
   assert.notEqual(candidate.role, 'leader');
 });
 
-test('of two voters, only the one that kept its disk can continue with the other\'s new Raft ID', () => {
+test("of two voters, only the one that kept its disk can continue with the other's new Raft ID", () => {
   const node = core('a', stored(1, [entry(1, 1)]), ['a', 'b']);
   node.inherit('b', 'b#2');
   const asked = sent(tickUntil(node, (effects) => sent(effects).length > 0));
@@ -301,9 +301,9 @@ function change(node: RaftCore, voters: readonly string[], answering: readonly s
   assert.ok(node.changeVoters(voters));
   tick(node);
   for (const from of answering) {
-    const answer = { from, to: '', term: node.term, sentMs: nowMs };
+    const response = { from, to: '', term: node.term, sentMs: nowMs };
     const body = { kind: 'appendResponse', rejected: false, matchIndex } as const;
-    node.step({ kind: 'message', message: { ...answer, body } });
+    node.step({ kind: 'message', message: { ...response, body } });
   }
 }
 
@@ -408,10 +408,10 @@ test('6.4.1 a lease begins at the send time of the message that a quorum acknowl
   tickUntil(node, (effects) => sent(effects).length > 0);
   const sentMs = nowMs;
   tick(node);
-  const answer = { from: 'b', to: 'a', term: 1, sentMs };
+  const response = { from: 'b', to: 'a', term: 1, sentMs };
   node.step({
     kind: 'message',
-    message: { ...answer, body: { kind: 'appendResponse', rejected: false, matchIndex: 1 } },
+    message: { ...response, body: { kind: 'appendResponse', rejected: false, matchIndex: 1 } },
   });
   assert.equal(node.heardMs, sentMs);
   const electionMs = defaultRaftOptions.electionTicks * tickMs;
@@ -424,7 +424,7 @@ test('6.4.1 a restarted node keeps the promise that it may have given to a leade
   assert.equal(sent(receive(rested(node), 'c', 2, voteRequest(false))).length, 1);
 });
 
-test('6.4.1 a response from an older term does not extend a re-elected leader\'s lease', () => {
+test("6.4.1 a response from an older term does not extend a re-elected leader's lease", () => {
   const follower = core('b', stored(2));
   for (let i = 0; i < 3; i++) tick(follower);
   const [told] = sent(receive(follower, 'a', 1, append(0, 0, [])));

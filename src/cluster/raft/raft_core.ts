@@ -1,11 +1,11 @@
 /**
- * The control group's consensus: Raft (Ongaro 2014) with pre-vote and check-quorum (section 9.6, 6.2), changes of
+ * The Raft group's consensus: Raft (Ongaro 2014) with pre-vote and check-quorum (section 9.6, 6.2), changes of
  * the voters one at a time (4.1), non-voting learners, leadership transfer (3.10) and leases (6.4.1), in the shape of etcd's core: events go in, effects come out, and what must be durable
  * precedes what is sent. Counts ticks, not time. Roles change in become* alone.
  */
 import { assert, type Random } from '../../base/index.ts';
 import { assertRaftOptions, leaseMs, type RaftOptions, tickMs } from './options.ts';
-import { freshProgress, isQuorumActive, type Progress, quorumOf, reachedByMajority } from './progress.ts';
+import { freshProgress, isQuorumActive, type Progress, quorumOf, reachedByQuorum } from './progress.ts';
 import { RaftLog } from './raft_log.ts';
 import type {
   Entry,
@@ -105,7 +105,7 @@ export class RaftCore {
   }
   /** The latest time at which no other node can have led: a quorum acknowledged a message sent then. */
   get heardMs(): number {
-    return this.#role === 'leader' ? this.#ofMajority(Infinity, ({ heardMs }) => heardMs) : 0;
+    return this.#role === 'leader' ? this.#ofQuorum(Infinity, ({ heardMs }) => heardMs) : 0;
   }
   /** Of a read that begins now (section 6.4). */
   get readPoint(): ReadPoint {
@@ -149,9 +149,8 @@ export class RaftCore {
   }
 
   /**
-   * Adds or removes one voter (section 4.1). False if this node does not lead, the previous change is not committed,
-   * or no entry of this term is, because two quorums could then be disjoint. The change begins with the next
-   * responses.
+   * Adds or removes one voter (section 4.1), starting with the next responses. False if this node does not lead, or if
+   * the previous change or any entry of this term is uncommitted, because two quorums could then be disjoint.
    */
   changeVoters(voters: readonly string[]): boolean {
     if (this.#role !== 'leader' || this.#transfer !== undefined) return false;
@@ -166,9 +165,8 @@ export class RaftCore {
   }
 
   /**
-   * The only other voter, `of`, has lost its disk: from now on this node counts `id` in its place; undefined reverts
-   * that. The caller knows that there is no third voter, so this log has all surviving committed entries. No effect
-   * on a leader.
+   * The only other voter, `of`, has lost its disk: this node now counts `id` in its place; undefined reverts that. With
+   * no third voter, this log has all surviving committed entries. No effect on a leader.
    */
   inherit(of: string, id: string | undefined): void {
     const others = this.#log.config.voters.filter((voter) => voter !== this.#settings.selfId);
@@ -326,20 +324,17 @@ export class RaftCore {
 
   #countVotes(preVote: boolean): void {
     const needed = quorumOf(this.voters.length);
-    const answers = [...this.#votes.values()];
-    const granted = answers.filter(Boolean).length;
+    const responses = [...this.#votes.values()];
+    const granted = responses.filter(Boolean).length;
     if (granted >= needed) {
       if (preVote) this.#becomeCandidate();
       else this.#becomeLeader();
-    } else if (answers.length - granted >= needed) {
+    } else if (responses.length - granted >= needed) {
       this.#becomeFollower(this.#term, undefined);
     }
   }
 
-  /**
-   * Every node responds, even if its own log does not make it a voter: the candidate knows whose votes count (section
-   * 4.1).
-   */
+  /** Every node responds, even a non-voter by its own log: the candidate knows whose votes count (section 4.1). */
   #onVoteRequest(message: RaftMessage, body: BodyOf<'voteRequest'>): void {
     // Section 4.2.3: a node that hears from a leader does not vote, unless that leader is transferring.
     const hears = this.#leader !== undefined && this.#elapsedTicks < this.#settings.options.electionTicks;
@@ -560,7 +555,7 @@ export class RaftCore {
 
   /** Section 3.6.2: only an entry of the current term is committed by counting. */
   #maybeCommit(): void {
-    const index = this.#ofMajority(this.#log.lastIndex, ({ matchIndex }) => matchIndex);
+    const index = this.#ofQuorum(this.#log.lastIndex, ({ matchIndex }) => matchIndex);
     if (index <= this.#commitIndex || this.#log.termAt(index) !== this.#term) return;
     this.#commitTo(index);
     this.#noteCaughtUp(index);
@@ -571,8 +566,8 @@ export class RaftCore {
   }
 
   /** The highest value that a quorum has reached; this node's own value is `own`. */
-  #ofMajority(own: number, of: (progress: Progress) => number, voters = this.voters): number {
-    return reachedByMajority(voters, (voter) => {
+  #ofQuorum(own: number, of: (progress: Progress) => number, voters = this.voters): number {
+    return reachedByQuorum(voters, (voter) => {
       const progress = this.#progress.get(voter);
       return voter === this.#settings.selfId ? own : progress && of(progress);
     });
@@ -585,7 +580,7 @@ export class RaftCore {
   #pursueChange(): void {
     const { voters, afterMs } = this.#change ?? { voters: [], afterMs: Infinity };
     const lately = this.#nowMs - (this.#settings.options.electionTicks * tickMs) / 2;
-    if (this.#ofMajority(Infinity, ({ heardMs }) => heardMs, voters) <= Math.max(afterMs, lately)) return;
+    if (this.#ofQuorum(Infinity, ({ heardMs }) => heardMs, voters) <= Math.max(afterMs, lately)) return;
     this.#change = undefined;
     this.#appendOwn(new Uint8Array(), voters);
   }

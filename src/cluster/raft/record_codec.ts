@@ -1,11 +1,11 @@
 /**
  * The Raft store's records: a version byte, the fields, and an xxHash64 of both, so that corruption is detected
- * before the node votes or leads. See docs/formats/control-log.md.
+ * before the node votes or leads. See docs/formats/raft-log.md.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { xxHash64Bytes } from '../../model/index.ts';
 import { ClusterFormatError } from '../../rpc/index.ts';
-import type { BirthRecord, Group } from './birth_types.ts';
+import type { BootstrapRecord, Group } from './bootstrap_types.ts';
 import type { Entry, HardState, Snapshot } from './types.ts';
 
 /** Version 1 knew no change of voters and no id of the disk; it is read, not written. */
@@ -113,7 +113,7 @@ function readList(reader: ByteReader): string[] {
 }
 
 /** Version, own id, the group and the promise, each behind a byte that says whether there is one, checksum. */
-export function encodeBirth({ selfId, group, promise }: BirthRecord): Uint8Array {
+export function encodeBootstrap({ selfId, group, promise }: BootstrapRecord): Uint8Array {
   return seal((writer) => {
     writer.text(selfId);
     writer.u8(group === undefined ? 0 : 1);
@@ -123,7 +123,7 @@ export function encodeBirth({ selfId, group, promise }: BirthRecord): Uint8Array
     }
     writer.u8(promise === undefined ? 0 : 1);
     if (promise !== undefined) {
-      writer.text(promise.birthId);
+      writer.text(promise.bootstrapId);
       writer.text(promise.coordinator);
       writeList(writer, promise.participants);
       writeList(writer, promise.voters);
@@ -131,8 +131,8 @@ export function encodeBirth({ selfId, group, promise }: BirthRecord): Uint8Array
   });
 }
 
-/** Throws ClusterFormatError for bytes that encodeBirth did not write, and for lists beyond listMax. */
-export function decodeBirth(bytes: Uint8Array): BirthRecord {
+/** Throws ClusterFormatError for bytes that encodeBootstrap did not write, and for lists beyond listMax. */
+export function decodeBootstrap(bytes: Uint8Array): BootstrapRecord {
   return unseal('birth record', bytes, (reader, version) => {
     const selfId = version === 1 ? '' : reader.text();
     const group: Group | undefined =
@@ -143,7 +143,7 @@ export function decodeBirth(bytes: Uint8Array): BirthRecord {
       reader.u8() === 0
         ? undefined
         : {
-            birthId: reader.text(),
+            bootstrapId: reader.text(),
             coordinator: reader.text(),
             participants: readList(reader),
             voters: readList(reader),

@@ -8,7 +8,7 @@ import { assert } from '../../base/index.ts';
 import { compareBytes } from '../../model/index.ts';
 import { shortestChain } from './chain.ts';
 import { preferenceOrders } from './preference.ts';
-import { Sides } from './sides.ts';
+import { ReplicaGroups } from './replica_groups.ts';
 import { type Quota, spreadOf } from './zones.ts';
 
 /** What is asked for one shard. */
@@ -48,7 +48,7 @@ export function placeReplicas(
   sets.spreadOverZones();
   for (const newcomer of newcomers) sets.giveShare(newcomer);
   for (const member of members.present) sets.relieve(member, newcomers);
-  sets.useSides();
+  sets.useReplicaGroups();
   return sets.replicas;
 }
 
@@ -63,7 +63,7 @@ class ReplicaSets {
   readonly #loads = new Map<string, number>();
   readonly #quotas: ReadonlyMap<string, Quota>;
   readonly #perZone: number;
-  readonly #sides: Sides;
+  readonly #sides: ReplicaGroups;
 
   constructor(needs: readonly ShardNeed[], { present, zoneOf }: RingMembers, copies: number) {
     this.#needs = needs;
@@ -77,7 +77,7 @@ class ReplicaSets {
     this.#perZone = perZone;
     this.#quotas = quotas;
     const byZone = hosts.toSorted(([, a], [, b]) => compareBytes(a, b)).map(([id]) => id);
-    this.#sides = new Sides(byZone, this.replicas, this.#copies);
+    this.#sides = new ReplicaGroups(byZone, this.replicas, this.#copies);
     const orders = preferenceOrders(present, needs.length);
     this.#ranks = orders.map((order) => new Map(order.map((member, rank) => [member, rank])));
   }
@@ -233,7 +233,7 @@ class ReplicaSets {
    * A new replica that shares a replica group with another replica of its shard moves elsewhere, or swaps with
    * another new replica.
    */
-  useSides(): void {
+  useReplicaGroups(): void {
     for (const shard of this.replicas.keys()) {
       for (const member of this.#set(shard)) {
         if (!this.#isNew(shard, member) || this.#companions(shard, member) === 0) continue;

@@ -56,8 +56,8 @@ export function withoutDisk(entry: ShardEntry, nodeId: string): ShardEntry {
     string[],
     string[],
   ];
-  const hadCopy = entry.replicas.includes(nodeId) || entry.inSync.includes(nodeId);
-  if (!hadCopy) return entry.holders.includes(nodeId) ? { ...entry, holders } : entry;
+  const hadReplica = entry.replicas.includes(nodeId) || entry.inSync.includes(nodeId);
+  if (!hadReplica) return entry.holders.includes(nodeId) ? { ...entry, holders } : entry;
   const left = inSync.length > 0 ? holders : [...new Set([...holders, ...replicas])];
   const owner = entry.owner === nodeId ? (inSync[0] ?? left[0] ?? '') : entry.owner;
   if (owner === '') return { owner, epoch: entry.epoch + 1, replicas: [], inSync: [], holders: [] };

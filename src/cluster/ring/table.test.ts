@@ -38,7 +38,7 @@ function settled(table: ShardTable, members: readonly RingMember[], copies: numb
 const sameSet = (a: ShardEntry, b: ShardEntry | undefined): boolean =>
   String(a.replicas) === String(b?.replicas) && String(a.inSync) === String(b?.inSync);
 
-const born = (members: readonly RingMember[], copies: number): ShardTable =>
+const bootstrapped = (members: readonly RingMember[], copies: number): ShardTable =>
   computeTable(emptyTable(shards), members, copies);
 
 function loads(lists: readonly (readonly string[])[]): Map<string, number> {
@@ -87,12 +87,13 @@ test('a preference order does not depend on the order of the members, and a join
 
 for (const copies of [1, 2, 3]) {
   test(`${copies} replicas: 3 to 50 nodes have at most ceil(1.1 × the mean), owned and in all`, () => {
-    for (let count = 3; count <= 50; count++) assertBalanced(born(ring(count), copies), ring(count), copies);
+    for (let count = 3; count <= 50; count++)
+      assertBalanced(bootstrapped(ring(count), copies), ring(count), copies);
   });
 
   test(`${copies} replicas: one node joining moves at most 1.3 × the ideal share, and at least most of it`, () => {
     for (let count = 2; count <= 50; count++) {
-      const before = born(ring(count - 1), copies);
+      const before = bootstrapped(ring(count - 1), copies);
       const after = computeTable(before, ring(count), copies);
       const movement = gained(before, after).length;
       const ideal = (shards * Math.min(copies, count)) / count;
@@ -108,9 +109,9 @@ for (const copies of [1, 2, 3]) {
 
 test('nobody has more than ceil(1.1 × the mean) for 1 to 50 nodes, whoever was there before', () => {
   const sets = fc.uniqueArray(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 50 });
-  const copiesOf = fc.integer({ min: 1, max: 3 });
+  const replicaCountOf = fc.integer({ min: 1, max: 3 });
   fc.assert(
-    fc.property(fc.array(sets, { minLength: 2, maxLength: 4 }), copiesOf, (history, copies) => {
+    fc.property(fc.array(sets, { minLength: 2, maxLength: 4 }), replicaCountOf, (history, copies) => {
       let table = emptyTable(shards);
       for (const there of history) {
         const members = ring(50).map((member, i) => ({
@@ -129,8 +130,8 @@ test('no zone has two replicas of a shard where there are enough zones, also whe
   for (const copies of [2, 3]) {
     for (let count = copies; count <= 30; count++) {
       const spread = ring(count, { zones: copies });
-      const before = born(ring(count, { zones: 1 }), copies);
-      for (const table of [born(spread, copies), settled(before, spread, copies)]) {
+      const before = bootstrapped(ring(count, { zones: 1 }), copies);
+      for (const table of [bootstrapped(spread, copies), settled(before, spread, copies)]) {
         for (const { replicas } of table.shards) {
           const zones = new Set(replicas.map((id) => spread.find((member) => member.id === id)?.zone));
           assert.equal(zones.size, copies, `${replicas} of ${count}`);
@@ -141,9 +142,9 @@ test('no zone has two replicas of a shard where there are enough zones, also whe
 });
 
 test('zones of equal size keep the bound; a small one has a replica of everything and no more', () => {
-  for (const count of [6, 9, 30]) assertBalanced(born(ring(count, { zones: 3 }), 3), ring(count), 3);
+  for (const count of [6, 9, 30]) assertBalanced(bootstrapped(ring(count, { zones: 3 }), 3), ring(count), 3);
   const uneven = ring(5).map((member, i) => ({ ...member, zone: i === 0 ? 'small' : 'large' }));
-  const counts = loads(born(uneven, 2).shards.map(({ replicas }) => replicas));
+  const counts = loads(bootstrapped(uneven, 2).shards.map(({ replicas }) => replicas));
   assert.equal(counts.get('node-1'), shards);
   for (const id of names(5).slice(1)) assert.ok((counts.get(id) ?? 0) <= loadMax(shards, 4));
 });
@@ -173,13 +174,13 @@ test('with n replicas, hardly more than an nth of the members have every shard b
         `${readers} of ${count} after ${history}, ${copies} copies`,
       );
     }
-    const most = names(6).map((id) => readersFrom(id, born(ring(6), copies)).length);
+    const most = names(6).map((id) => readersFrom(id, bootstrapped(ring(6), copies)).length);
     assert.deepEqual(most, Array(6).fill(6 / copies));
   }
 });
 
 test('in a new cluster of three nodes, each replicates to one other', () => {
-  const ways = born(ring(3), 2).shards.map(
+  const ways = bootstrapped(ring(3), 2).shards.map(
     ({ owner, replicas }) => `${owner} ${replicas.filter((id) => id !== owner)}`,
   );
   assert.equal(new Set(ways).size, 3);
@@ -187,7 +188,7 @@ test('in a new cluster of three nodes, each replicates to one other', () => {
 
 test("with one replica only a dead node's shards move, at once, and it gets them back when it returns", () => {
   for (let count = 2; count <= 50; count++) {
-    const before = born(ring(count), 1);
+    const before = bootstrapped(ring(count), 1);
     for (const standing of ['expected', 'lost']) {
       const without = computeTable(before, ring(count, { 'node-1': standing }), 1);
       for (const [shard, { owner, epoch, holders }] of without.shards.entries()) {
@@ -209,7 +210,7 @@ test("with one replica only a dead node's shards move, at once, and it gets them
 
 test("with several replicas a dead node's shards fail over at once to one in sync, and no replica moves", () => {
   for (const copies of [2, 3]) {
-    const before = born(ring(5), copies);
+    const before = bootstrapped(ring(5), copies);
     const without = computeTable(before, ring(5, { 'node-1': 'expected' }), copies);
     assert.equal(without.version, before.version + 1);
     assert.deepEqual(gained(before, without), []);
@@ -232,7 +233,7 @@ test("with several replicas a dead node's shards fail over at once to one in syn
 });
 
 test('a rolling restart moves no replica, and in the end everybody owns its share again', () => {
-  const before = born(ring(7), 2);
+  const before = bootstrapped(ring(7), 2);
   let table = before;
   for (const id of names(7)) {
     table = computeTable(table, ring(7, { [id]: 'expected' }), 2);
@@ -243,7 +244,7 @@ test('a rolling restart moves no replica, and in the end everybody owns its shar
 });
 
 test('a node that is lost is replaced, only where it had replicas', () => {
-  const before = born(ring(6), 2);
+  const before = bootstrapped(ring(6), 2);
   const without = ring(6, { 'node-1': 'lost' });
   const after = computeTable(before, without, 2);
   const replaced = before.shards.filter(({ replicas }) => replicas.includes('node-1')).length;
@@ -252,7 +253,7 @@ test('a node that is lost is replaced, only where it had replicas', () => {
 });
 
 test('with no in-sync replica left another node takes over at once, and the unreachable ones get pending handoffs', () => {
-  const before = born(ring(4), 2);
+  const before = bootstrapped(ring(4), 2);
   const gone = before.shards[0]?.replicas.toSorted() ?? [];
   const away = ring(4, Object.fromEntries(gone.map((id) => [id, 'expected'])));
   const after = computeTable(before, away, 2);
@@ -274,7 +275,7 @@ test('with no in-sync replica left another node takes over at once, and the unre
 
 test('with several replicas a leaving node stays in sync until others have caught up, then it has nothing', () => {
   for (const copies of [2, 3]) {
-    const before = born(ring(5), copies);
+    const before = bootstrapped(ring(5), copies);
     const leaving = ring(5, { 'node-1': 'leaving' });
     const first = computeTable(before, leaving, copies);
     for (const [shard, { replicas, inSync }] of first.shards.entries()) {
@@ -313,7 +314,7 @@ test('the last in sync goes on owning while it leaves', () => {
 });
 
 test('with one replica a leaving node gives everything away at once, and holds its data until it is handed over', () => {
-  const before = born(ring(4), 1);
+  const before = bootstrapped(ring(4), 1);
   const after = computeTable(before, ring(4, { 'node-1': 'leaving' }), 1);
   for (const [shard, { replicas, inSync, holders }] of after.shards.entries()) {
     assert.ok(![...replicas, ...inSync].includes('node-1'));
@@ -322,7 +323,7 @@ test('with one replica a leaving node gives everything away at once, and holds i
 });
 
 test('nobody waits for the data of a node that is no member any more', () => {
-  const before = born(ring(2), 1);
+  const before = bootstrapped(ring(2), 1);
   const dead = computeTable(before, ring(2, { 'node-1': 'lost' }), 1);
   assert.ok(dead.shards.some(({ holders }) => holders.includes('node-1')));
   const forgotten = computeTable(dead, ring(2).slice(1), 1);
@@ -415,13 +416,13 @@ function assertSound(
 test('a stopping member stays in sync and owns only what no other in-sync replica can', () => {
   const stopping = (...ids: string[]): RingMember[] =>
     ring(4).map((member) => ({ ...member, isStopping: ids.includes(member.id) }));
-  const before = born(ring(4), 2);
+  const before = bootstrapped(ring(4), 2);
   const after = computeTable(before, stopping('node-1'), 2);
   for (const [shard, { owner, inSync, holders }] of after.shards.entries()) {
     assert.notEqual(owner, 'node-1');
     assert.deepEqual([inSync.toSorted(), holders], [before.shards[shard]?.inSync.toSorted(), []]);
   }
   assert.equal(computeTable(before, stopping(...names(4)), 2), before);
-  const single = born(ring(4), 1);
+  const single = bootstrapped(ring(4), 1);
   assert.equal(computeTable(single, stopping('node-1'), 1), single);
 });

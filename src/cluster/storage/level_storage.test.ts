@@ -32,10 +32,10 @@ test('what was persisted is there after reopening: term, vote, entries, truncati
     snapshot: undefined,
     entries: [],
   });
-  assert.equal(await first.loadBirth(), undefined);
+  assert.equal(await first.loadBootstrap(), undefined);
   for (const step of steps) await first.persist(step);
-  const birth = { selfId: 'a#1', group: { groupId: 'g', voters: ['a', 'b'] }, promise: undefined };
-  await first.saveBirth(birth);
+  const bootstrap = { selfId: 'a#1', group: { groupId: 'g', voters: ['a', 'b'] }, promise: undefined };
+  await first.saveBootstrap(bootstrap);
   await first.close();
 
   const second = await LevelStorage.open(path);
@@ -49,7 +49,7 @@ test('what was persisted is there after reopening: term, vote, entries, truncati
       [3, 2],
     ],
   );
-  assert.deepEqual(await second.loadBirth(), birth);
+  assert.deepEqual(await second.loadBootstrap(), bootstrap);
   // A snapshot from the leader replaces everything.
   await second.persist({
     snapshot: { lastIndex: 50, lastTerm: 3, voters: [], state: new Uint8Array() },

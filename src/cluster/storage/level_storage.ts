@@ -6,15 +6,15 @@
 
 import { ClassicLevel } from 'classic-level';
 import { ClusterFormatError } from '../../rpc/index.ts';
-import type { BirthStorage } from '../raft/birth_storage.ts';
-import type { BirthRecord } from '../raft/birth_types.ts';
+import type { BootstrapStorage } from '../raft/bootstrap_storage.ts';
+import type { BootstrapRecord } from '../raft/bootstrap_types.ts';
 import {
-  decodeBirth,
+  decodeBootstrap,
   decodeEntry,
   decodeHardState,
   decodeLastIndex,
   decodeSnapshot,
-  encodeBirth,
+  encodeBootstrap,
   encodeEntry,
   encodeHardState,
   encodeLastIndex,
@@ -27,14 +27,14 @@ import { type RaftMembership, readMembership, showsPeers, writeMembership } from
 const hardStateKey = 'term';
 const snapshotKey = 'snapshot';
 const lastKey = 'last';
-const birthKey = 'birth';
+const bootstrapKey = 'birth';
 const notePrefix = 'note/';
 const entryPrefix = 'entry/';
 const entriesEnd = `${entryPrefix}~`;
 const entryKey = (index: number): string => `${entryPrefix}${index.toString(16).padStart(14, '0')}`;
 
 export interface SalvagedRaft {
-  readonly birth: BirthRecord | undefined;
+  readonly bootstrap: BootstrapRecord | undefined;
   readonly log: Persist;
 }
 
@@ -45,7 +45,7 @@ export interface SalvagedRaft {
  */
 export type Note = 'freshDisk' | 'lostPower' | 'unlistedData';
 
-export interface ClusterStorage extends RaftStorage, BirthStorage {
+export interface ClusterStorage extends RaftStorage, BootstrapStorage {
   /** Where present, `persist` resolves even if the disk refuses, and nothing may be promised to a peer while `failure` is set. */
   readonly writer?: Pick<ControlWriter, 'failure' | 'retry'>;
   hasNote(note: Note): Promise<boolean>;
@@ -94,7 +94,7 @@ export class LevelStorage implements ClusterStorage {
       snapshot,
       entries,
     };
-    await this.#keepMembership(this.#membership?.birth ?? (await this.loadBirth()), stored);
+    await this.#keepMembership(this.#membership?.bootstrap ?? (await this.loadBootstrap()), stored);
     return stored;
   }
 
@@ -109,16 +109,16 @@ export class LevelStorage implements ClusterStorage {
       .map((entry, i) => ({ ...entry, index: first + i }));
     const hardState = { term: entries.at(-1)?.term ?? snapshot?.lastTerm ?? 0, vote: '' };
     const log = { hardState, entries, ...(snapshot === undefined ? {} : { snapshot }) };
-    return { birth: readable(records.get(birthKey), decodeBirth), log };
+    return { bootstrap: readable(records.get(bootstrapKey), decodeBootstrap), log };
   }
 
   /** The copy is written again with the next change if the disk refuses it now. */
-  async #keepMembership(birth: BirthRecord | undefined, log: Persist | StoredRaft): Promise<void> {
-    if (birth?.group === undefined) return;
+  async #keepMembership(bootstrap: BootstrapRecord | undefined, log: Persist | StoredRaft): Promise<void> {
+    if (bootstrap?.group === undefined) return;
     const known = this.#membership;
-    const hasPeers = known?.hasPeers === true || showsPeers(birth, log);
-    if (this.#isMembershipSaved && known?.birth === birth && known.hasPeers === hasPeers) return;
-    this.#membership = { birth, hasPeers };
+    const hasPeers = known?.hasPeers === true || showsPeers(bootstrap, log);
+    if (this.#isMembershipSaved && known?.bootstrap === bootstrap && known.hasPeers === hasPeers) return;
+    this.#membership = { bootstrap, hasPeers };
     this.#isMembershipSaved = await writeMembership(this.#store.location, this.#membership).then(
       () => true,
       () => false,
@@ -181,16 +181,16 @@ export class LevelStorage implements ClusterStorage {
     }
     put(lastKey, encodeLastIndex(this.#last));
     await this.writer.write(operations);
-    await this.#keepMembership(this.#membership?.birth, change);
+    await this.#keepMembership(this.#membership?.bootstrap, change);
   }
 
-  async loadBirth(): Promise<BirthRecord | undefined> {
-    const bytes = await this.#store.get(birthKey);
-    return bytes === undefined ? undefined : decodeBirth(bytes);
+  async loadBootstrap(): Promise<BootstrapRecord | undefined> {
+    const bytes = await this.#store.get(bootstrapKey);
+    return bytes === undefined ? undefined : decodeBootstrap(bytes);
   }
 
-  async saveBirth(record: BirthRecord): Promise<void> {
-    await this.#writeDurably({ type: 'put', key: birthKey, value: encodeBirth(record) });
+  async saveBootstrap(record: BootstrapRecord): Promise<void> {
+    await this.#writeDurably({ type: 'put', key: bootstrapKey, value: encodeBootstrap(record) });
     await this.#keepMembership(record, { entries: [] });
   }
 

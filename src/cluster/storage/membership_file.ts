@@ -5,21 +5,21 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '../../disk/index.ts';
-import type { BirthRecord } from '../raft/birth_types.ts';
-import { decodeBirth, encodeBirth } from '../raft/record_codec.ts';
+import type { BootstrapRecord } from '../raft/bootstrap_types.ts';
+import { decodeBootstrap, encodeBootstrap } from '../raft/record_codec.ts';
 import type { Persist, StoredRaft } from '../raft/types.ts';
 
 const fileName = 'MEMBERSHIP.json';
 
 export interface RaftMembership {
-  readonly birth: BirthRecord;
+  readonly bootstrap: BootstrapRecord;
   /** Whether any other node has ever been a voter. */
   readonly hasPeers: boolean;
 }
 
 /** Whether the bootstrap record or this part of the log shows that the node was not always the only voter. */
 export function showsPeers(
-  { group, selfId }: BirthRecord,
+  { group, selfId }: BootstrapRecord,
   { snapshot, entries }: Persist | StoredRaft,
 ): boolean {
   const isShared = (voters: readonly string[] | undefined): boolean =>
@@ -34,13 +34,16 @@ export async function readMembership(path: string): Promise<RaftMembership | und
       string,
       unknown
     >;
-    return { birth: decodeBirth(Buffer.from(String(birth), 'base64')), hasPeers: hasPeers !== false };
+    return { bootstrap: decodeBootstrap(Buffer.from(String(birth), 'base64')), hasPeers: hasPeers !== false };
   } catch {
     return undefined;
   }
 }
 
-export function writeMembership(path: string, { birth, hasPeers }: RaftMembership): Promise<void> {
-  const text = JSON.stringify({ birth: Buffer.from(encodeBirth(birth)).toString('base64'), hasPeers });
+export function writeMembership(path: string, { bootstrap, hasPeers }: RaftMembership): Promise<void> {
+  const text = JSON.stringify({
+    birth: Buffer.from(encodeBootstrap(bootstrap)).toString('base64'),
+    hasPeers,
+  });
   return replaceFile(join(path, fileName), `${text}\n`);
 }

@@ -99,17 +99,21 @@ async function openIntact(path: string, logs: readonly DamagedLog[]): Promise<Le
 async function rebuild(path: string, rebuilt: string): Promise<string> {
   const salvaged = await salvage(path);
   const membership = await readMembership(path);
-  const birth = membership?.birth ?? salvaged.birth;
+  const bootstrap = membership?.bootstrap ?? salvaged.bootstrap;
   await rm(rebuilt, { recursive: true, force: true });
   const storage = await LevelStorage.open(rebuilt);
   try {
-    if (birth?.group === undefined) return 'the node starts as a new member';
-    if (membership?.hasPeers !== true && !showsPeers(birth, salvaged.log)) {
+    if (bootstrap?.group === undefined) return 'the node starts as a new member';
+    if (membership?.hasPeers !== true && !showsPeers(bootstrap, salvaged.log)) {
       await storage.persist(salvaged.log);
-      await storage.saveBirth(birth);
+      await storage.saveBootstrap(bootstrap);
       return 'the readable entries are kept, but silences and notification records may be missing';
     }
-    await storage.saveBirth({ selfId: '', group: { ...birth.group, voters: [] }, promise: undefined });
+    await storage.saveBootstrap({
+      selfId: '',
+      group: { ...bootstrap.group, voters: [] },
+      promise: undefined,
+    });
     // Either note may have been among the lost writes.
     await storage.setNote('lostPower', true);
     await storage.setNote('unlistedData', true);

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { GossipPacketSchema } from '../../../proto/gen/torchring/v1/gossip_pb.ts';
-import { BirthMessageSchema, RaftBatchSchema } from '../../../proto/gen/torchring/v1/raft_pb.ts';
+import { BootstrapMessageSchema, RaftBatchSchema } from '../../../proto/gen/torchring/v1/raft_pb.ts';
 import { ClusterFormatError } from '../../rpc/index.ts';
 import type { GossipBody, GossipPacket } from '../gossip/types.ts';
 import { memberStates, nodeRoles } from '../gossip/types.ts';
-import type { BirthMessage } from '../raft/birth_types.ts';
+import type { BootstrapMessage } from '../raft/bootstrap_types.ts';
 import type { RaftMessage } from '../raft/types.ts';
 import { packetFromWire, packetToWire } from './gossip_codec.ts';
-import { birthFromWire, birthToWire, raftFromWire, raftToWire } from './raft_codec.ts';
+import { bootstrapFromWire, bootstrapToWire, raftFromWire, raftToWire } from './raft_codec.ts';
 
 const strict = { noNullPrototype: true } as const;
 const id = fc.constantFrom('a', 'node-1', 'host.example:7946');
@@ -42,7 +42,7 @@ const meta = of({
   protocolMax: whole,
   hasUnlistedData: fc.boolean(),
   capabilities: fc.array(text, { maxLength: 4 }),
-  linePorts: fc.array(fc.nat(65_535), { maxLength: 8 }),
+  streamPorts: fc.array(fc.nat(65_535), { maxLength: 8 }),
 }).map((fields) => ({ ...fields, raftId: `${fields.id}#a1` }));
 const update = of({
   meta,
@@ -105,17 +105,17 @@ const raftMessage: fc.Arbitrary<RaftMessage> = of({
     of({ kind: kind('timeoutNow') }),
   ),
 });
-const birthMessage: fc.Arbitrary<BirthMessage> = of({
+const bootstrapMessage: fc.Arbitrary<BootstrapMessage> = of({
   from: id,
   to: id,
   body: fc.oneof(
     of({
       kind: kind('proposal'),
-      proposal: of({ birthId: text, coordinator: id, participants: ids, voters: ids }),
+      proposal: of({ bootstrapId: text, coordinator: id, participants: ids, voters: ids }),
     }),
-    of({ kind: kind('promise'), birthId: text, promised: fc.boolean(), groupId: text }),
-    of({ kind: kind('query'), birthId: text }),
-    of({ kind: kind('outcome'), birthId: text, committed: fc.boolean() }),
+    of({ kind: kind('promise'), bootstrapId: text, promised: fc.boolean(), groupId: text }),
+    of({ kind: kind('query'), bootstrapId: text }),
+    of({ kind: kind('outcome'), bootstrapId: text, committed: fc.boolean() }),
   ),
 });
 
@@ -141,9 +141,9 @@ test('raft messages arrive as they were sent', () => {
 
 test('birth messages arrive as they were sent', () => {
   fc.assert(
-    fc.property(birthMessage, (sent) => {
-      const bytes = toBinary(BirthMessageSchema, birthToWire(sent));
-      assert.deepEqual(birthFromWire(fromBinary(BirthMessageSchema, bytes)), sent);
+    fc.property(bootstrapMessage, (sent) => {
+      const bytes = toBinary(BootstrapMessageSchema, bootstrapToWire(sent));
+      assert.deepEqual(bootstrapFromWire(fromBinary(BootstrapMessageSchema, bytes)), sent);
     }),
   );
 });
@@ -190,7 +190,7 @@ test('malformed messages are refused with a coded error', () => {
           ],
         }),
       ),
-    () => birthFromWire(create(BirthMessageSchema, { from: 'a' })),
+    () => bootstrapFromWire(create(BootstrapMessageSchema, { from: 'a' })),
   ];
   for (const attempt of hostile) assert.throws(attempt, ClusterFormatError);
 });

@@ -59,7 +59,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     ...meta,
     role,
     startedAtMs: BigInt(meta.startedAtMs),
-    linePorts: [...meta.linePorts],
+    streamPorts: [...meta.streamPorts],
     isDiskFull: meta.isDiskFull === true,
     isStopping: meta.isStopping === true,
     capabilities: [...meta.capabilities],
@@ -145,9 +145,9 @@ function metaFromWire(wire: WireMeta): MemberMeta {
   for (const text of texts) checkText(text);
   const role = nodeRoles[wire.role];
   if (role === undefined) throw new ClusterFormatError(`a node of role ${wire.role}`);
-  const { voter, expect, protocolMin, protocolMax, hasUnlistedData, linePorts } = wire;
-  if (linePorts.length > storesMax || linePorts.some((port) => port > portMax))
-    throw new ClusterFormatError(`worker stream ports for ${linePorts.length} stores`);
+  const { voter, expect, protocolMin, protocolMax, hasUnlistedData, streamPorts } = wire;
+  if (streamPorts.length > storesMax || streamPorts.some((port) => port > portMax))
+    throw new ClusterFormatError(`worker stream ports for ${streamPorts.length} stores`);
   const { capabilities } = wire;
   if (capabilities.length > capabilitiesMax)
     throw new ClusterFormatError(`${capabilities.length} capabilities`);
@@ -170,7 +170,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     hasUnlistedData,
     ...(wire.isDiskFull ? { isDiskFull: true } : {}),
     ...(wire.isStopping ? { isStopping: true } : {}),
-    linePorts,
+    streamPorts,
     capabilities,
   };
 }

@@ -1,18 +1,18 @@
 /** Encodes and decodes Raft and bootstrap messages. */
 import { create } from '@bufbuild/protobuf';
 import {
-  BirthMessageSchema,
+  BootstrapMessageSchema,
   type RaftBatch,
   type RaftBatchResponse,
   RaftBatchResponseSchema,
   RaftBatchSchema,
   RaftMessageSchema,
-  type BirthMessage as WireBirth,
+  type BootstrapMessage as WireBootstrap,
   type RaftEntry as WireEntry,
   type RaftMessage as WireMessage,
 } from '../../../proto/gen/torchring/v1/raft_pb.ts';
 import { ClusterFormatError } from '../../rpc/index.ts';
-import type { BirthBody, BirthMessage } from '../raft/birth_types.ts';
+import type { BootstrapBody, BootstrapMessage } from '../raft/bootstrap_types.ts';
 import { isRaftId } from '../raft/raft_id.ts';
 import type { Entry, RaftBody, RaftMessage } from '../raft/types.ts';
 
@@ -79,7 +79,7 @@ export function raftToWire(
 }
 
 /** The replies to the sender of a batch. */
-export function raftAnswerToWire(
+export function raftResponseToWire(
   messages: readonly RaftMessage[],
   unlistedIncarnation: number,
 ): RaftBatchResponse {
@@ -151,56 +151,56 @@ function bodyFromWire(body: WireBody): RaftBody {
   }
 }
 
-function birthBodyToWire(body: BirthBody): WireBirth['body'] {
-  const wire = (value: unknown): WireBirth['body'] => value as WireBirth['body'];
+function bootstrapBodyToWire(body: BootstrapBody): WireBootstrap['body'] {
+  const wire = (value: unknown): WireBootstrap['body'] => value as WireBootstrap['body'];
   switch (body.kind) {
     case 'proposal': {
-      const { birthId, coordinator, participants, voters } = body.proposal;
+      const { bootstrapId, coordinator, participants, voters } = body.proposal;
       return wire({
         case: 'proposal',
-        value: { birthId, coordinator, participants: [...participants], voters: [...voters] },
+        value: { bootstrapId, coordinator, participants: [...participants], voters: [...voters] },
       });
     }
     case 'promise': {
-      const { birthId, promised, groupId } = body;
-      return wire({ case: 'promise', value: { birthId, promised, groupId } });
+      const { bootstrapId, promised, groupId } = body;
+      return wire({ case: 'promise', value: { bootstrapId, promised, groupId } });
     }
     case 'query':
-      return wire({ case: 'query', value: { birthId: body.birthId } });
+      return wire({ case: 'query', value: { bootstrapId: body.bootstrapId } });
     case 'outcome':
-      return wire({ case: 'outcome', value: { birthId: body.birthId, committed: body.committed } });
+      return wire({ case: 'outcome', value: { bootstrapId: body.bootstrapId, committed: body.committed } });
   }
 }
 
-export function birthToWire({ from, to, body }: BirthMessage): WireBirth {
-  return create(BirthMessageSchema, { from, to, body: birthBodyToWire(body) });
+export function bootstrapToWire({ from, to, body }: BootstrapMessage): WireBootstrap {
+  return create(BootstrapMessageSchema, { from, to, body: bootstrapBodyToWire(body) });
 }
 
 /** Throws ClusterFormatError. */
-export function birthFromWire({ from, to, body }: WireBirth): BirthMessage {
+export function bootstrapFromWire({ from, to, body }: WireBootstrap): BootstrapMessage {
   checkId(from);
   switch (body.case) {
     case 'proposal': {
-      const { birthId, coordinator, participants, voters } = body.value;
+      const { bootstrapId, coordinator, participants, voters } = body.value;
       if (participants.length > participantsMax) throw new ClusterFormatError('too many participants');
       for (const id of [coordinator, ...participants, ...voters]) checkId(id);
       return {
         from,
         to,
-        body: { kind: 'proposal', proposal: { birthId, coordinator, participants, voters } },
+        body: { kind: 'proposal', proposal: { bootstrapId, coordinator, participants, voters } },
       };
     }
     case 'promise': {
-      const { birthId, promised, groupId } = body.value;
-      return { from, to, body: { kind: 'promise', birthId, promised, groupId } };
+      const { bootstrapId, promised, groupId } = body.value;
+      return { from, to, body: { kind: 'promise', bootstrapId, promised, groupId } };
     }
     case 'query':
-      return { from, to, body: { kind: 'query', birthId: body.value.birthId } };
+      return { from, to, body: { kind: 'query', bootstrapId: body.value.bootstrapId } };
     case 'outcome':
       return {
         from,
         to,
-        body: { kind: 'outcome', birthId: body.value.birthId, committed: body.value.committed },
+        body: { kind: 'outcome', bootstrapId: body.value.bootstrapId, committed: body.value.committed },
       };
     case undefined:
       throw new ClusterFormatError('unknown type of bootstrap message');

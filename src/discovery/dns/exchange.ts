@@ -33,7 +33,7 @@ export interface DnsAnswer {
 }
 
 /** Rejects when the server does not answer in time, or not in DNS. */
-export async function askServer(
+export async function queryServer(
   server: DnsServer,
   name: string,
   type: RecordType,
@@ -41,10 +41,10 @@ export async function askServer(
 ): Promise<DnsAnswer> {
   const { random } = deps;
   const datagram = encodeQuery(random.below(idMax), name, type, true);
-  let answer = await inTime(deps, (end) => askByDatagram(server, datagram, end));
+  let answer = await inTime(deps, (end) => queryOverUdp(server, datagram, end));
   if (decodeHeader(answer).isTruncated) {
     const query = encodeQuery(random.below(idMax), name, type, false);
-    answer = await inTime(deps, (end) => askByConnection(server, query, end));
+    answer = await inTime(deps, (end) => queryOverTcp(server, query, end));
     if (decodeHeader(answer).isTruncated) throw new DnsError('the answer is cut off over TCP too');
   }
   return { code: decodeHeader(answer).code, records: decodeAnswers(answer) };
@@ -81,7 +81,7 @@ function inTime({ clock, signal }: ExchangeDeps, run: (end: Ending) => void): Pr
   });
 }
 
-function askByDatagram({ host, port }: DnsServer, query: Buffer, { close, done, failed }: Ending): void {
+function queryOverUdp({ host, port }: DnsServer, query: Buffer, { close, done, failed }: Ending): void {
   const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4');
   let isOpen = true;
   close(() => {
@@ -100,7 +100,7 @@ function askByDatagram({ host, port }: DnsServer, query: Buffer, { close, done, 
   });
 }
 
-function askByConnection({ host, port }: DnsServer, query: Buffer, { close, done, failed }: Ending): void {
+function queryOverTcp({ host, port }: DnsServer, query: Buffer, { close, done, failed }: Ending): void {
   const socket = connect(port, host);
   close(() => socket.destroy());
   socket.on('error', failed);

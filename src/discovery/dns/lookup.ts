@@ -5,7 +5,7 @@
 import { errorText, type Logger } from '../../base/index.ts';
 import { candidateNames, type ResolverConfig } from '../../http/index.ts';
 import { DnsError } from '../errors.ts';
-import { askServer, type DnsAnswer, type ExchangeDeps } from './exchange.ts';
+import { type DnsAnswer, type ExchangeDeps, queryServer } from './exchange.ts';
 import { type DnsRecord, type RecordType, responseCodes } from './message.ts';
 
 export interface LookupDeps extends ExchangeDeps {
@@ -23,7 +23,7 @@ export async function lookUp(
   let isSure = true;
   for (const candidate of candidateNames(name, config)) {
     deps.signal.throwIfAborted();
-    const answer = await askAnyServer(candidate, type, config, deps);
+    const answer = await queryAnyServer(candidate, type, config, deps);
     if (answer?.code === responseCodes.success) return answer.records;
     if (answer === undefined) isSure = false;
   }
@@ -34,7 +34,7 @@ export async function lookUp(
 }
 
 /** The first response that says whether the name exists. */
-async function askAnyServer(
+async function queryAnyServer(
   name: string,
   type: RecordType,
   { servers }: ResolverConfig,
@@ -42,7 +42,7 @@ async function askAnyServer(
 ): Promise<DnsAnswer | undefined> {
   for (const host of servers) {
     try {
-      const answer = await askServer({ host, port: deps.port }, name, type, deps);
+      const answer = await queryServer({ host, port: deps.port }, name, type, deps);
       if (answer.code === responseCodes.success || answer.code === responseCodes.nameError) return answer;
     } catch (error) {
       deps.log.warn({ server: host, name, err: errorText(error) }, 'DNS resolution failed');

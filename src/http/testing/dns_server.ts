@@ -42,20 +42,20 @@ export const typeCodes: Readonly<Record<string, number>> = codes;
 
 export async function startDnsServer(zone: Zone, host = '127.0.0.1', port = 0): Promise<DnsTestServer> {
   const questions: Question[] = [];
-  const answer = (query: Buffer, transport: Question['transport']): Buffer | undefined => {
+  const response = (query: Buffer, transport: Question['transport']): Buffer | undefined => {
     const { name, type, end } = readQuestion(query);
     const question = { name, type, transport };
     questions.push(question);
     const reply = server.zone(question);
     return reply === undefined ? undefined : encodeReply(query, end, reply);
   };
-  const tcp = createServer((socket) => serveConnection(socket, (query) => answer(query, 'tcp')));
+  const tcp = createServer((socket) => serveConnection(socket, (query) => response(query, 'tcp')));
   tcp.listen(port, host);
   await once(tcp, 'listening');
   const bound = (tcp.address() as { port: number }).port;
   const udp = createSocket('udp4');
   udp.on('message', (query, from) => {
-    const reply = answer(query, 'udp');
+    const reply = response(query, 'udp');
     if (reply !== undefined) udp.send(reply, from.port, from.address);
   });
   udp.bind(bound, host);
@@ -73,10 +73,10 @@ export async function startDnsServer(zone: Zone, host = '127.0.0.1', port = 0): 
   return server;
 }
 
-function serveConnection(socket: Socket, answer: (query: Buffer) => Buffer | undefined): void {
+function serveConnection(socket: Socket, response: (query: Buffer) => Buffer | undefined): void {
   socket.on('error', () => socket.destroy());
   socket.on('data', (chunk) => {
-    const reply = answer(chunk.subarray(2));
+    const reply = response(chunk.subarray(2));
     if (reply === undefined) return;
     const length = Buffer.alloc(2);
     length.writeUInt16BE(reply.length);

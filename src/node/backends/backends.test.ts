@@ -103,8 +103,8 @@ function prometheus(reports: Partial<ClusterParts['reports']>): NodeBackend {
   return new NodeBackend({ parts: () => parts } as unknown as ConstructorParameters<typeof NodeBackend>[0]);
 }
 
-const dataOf = (answer: { data: Uint8Array }): Record<string, unknown> =>
-  JSON.parse(new TextDecoder().decode(answer.data)) as Record<string, unknown>;
+const dataOf = (response: { data: Uint8Array }): Record<string, unknown> =>
+  JSON.parse(new TextDecoder().decode(response.data)) as Record<string, unknown>;
 
 test('targets that were dropped are counted by pool, and not at all when only active ones are asked for', async () => {
   const scrapeUrl = 'http://localhost:7/metrics';

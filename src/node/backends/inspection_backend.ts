@@ -1,7 +1,7 @@
 /** Serves the troubleshooting endpoints from the loaded configuration and the nodes' reports. */
 import { mergeQueryActivity, type QueryActivityReport } from '../../actors/index.ts';
 import { RouteNode } from '../../alertmanager/index.ts';
-import type { Answer, InspectionBackend, RoutingBackend } from '../../api/index.ts';
+import type { InspectionBackend, Reply, RoutingBackend } from '../../api/index.ts';
 import { CodedError } from '../../base/index.ts';
 import { formatDuration, type Labels, quoteGo } from '../../model/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
@@ -19,7 +19,7 @@ export function inspectionBackend(node: InspectedNode): InspectionBackend & Rout
     kind: NodeReport,
     signal: AbortSignal,
     merge: (items: JoinedReport['items']) => unknown,
-  ): Promise<Answer> => {
+  ): Promise<Reply> => {
     const services = node.services();
     if (services === undefined) throw new CodedError('unavailable', 'this node is starting');
     const { items, warnings } = await services.reports.everywhere(kind, signal);

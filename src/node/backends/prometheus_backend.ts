@@ -10,7 +10,6 @@ import type {
 } from '../../actors/index.ts';
 import type {
   AdminBackend,
-  Answer,
   ClusterAction,
   ClusterView,
   LiveNotifications,
@@ -20,6 +19,7 @@ import type {
   QueryOptions,
   ReloadResult,
   RemoteBackend,
+  Reply,
   RulesFilter,
   SelectorsRequest,
   TargetMetadataFilter,
@@ -95,7 +95,7 @@ export interface BackendDeps {
   readonly remote: RemoteBackend;
 }
 
-function answerOf(value: unknown, warnings: readonly string[] = []): Answer {
+function responseOf(value: unknown, warnings: readonly string[] = []): Reply {
   return { data: encoder.encode(JSON.stringify(value)), warnings, infos: [] };
 }
 
@@ -137,7 +137,7 @@ export class NodeBackend implements PrometheusBackend {
     throw new CodedError('unavailable', 'this node is starting');
   }
 
-  query(expr: string, timeMs: number, options: QueryOptions, signal: AbortSignal): Promise<Answer> {
+  query(expr: string, timeMs: number, options: QueryOptions, signal: AbortSignal): Promise<Reply> {
     const range = { startMs: timeMs, endMs: timeMs, stepMs: 1, instant: true };
     return this.#withInfos(
       this.#parts.queries.query(this.#spec(expr, range, options), signal, originOf(options)),
@@ -149,15 +149,15 @@ export class NodeBackend implements PrometheusBackend {
     range: { readonly startMs: number; readonly endMs: number; readonly stepMs: number },
     options: QueryOptions,
     signal: AbortSignal,
-  ): Promise<Answer> {
+  ): Promise<Reply> {
     const spec = this.#spec(expr, { ...range, instant: false }, options);
     return this.#withInfos(this.#parts.queries.query(spec, signal, originOf(options)));
   }
 
-  async #withInfos(running: Promise<Answer>): Promise<Answer> {
+  async #withInfos(running: Promise<Reply>): Promise<Reply> {
     const infos = unreachableInfos(this.#parts.cluster, this.#deps.clock.monotonicMs());
-    const answer = await running;
-    return infos.length === 0 ? answer : { ...answer, infos: [...answer.infos, ...infos] };
+    const response = await running;
+    return infos.length === 0 ? response : { ...response, infos: [...response.infos, ...infos] };
   }
 
   #spec(
@@ -185,15 +185,15 @@ export class NodeBackend implements PrometheusBackend {
     };
   }
 
-  series(request: SelectorsRequest, signal: AbortSignal): Promise<Answer> {
+  series(request: SelectorsRequest, signal: AbortSignal): Promise<Reply> {
     return this.#lookup('series', '', request, signal);
   }
 
-  labelNames(request: SelectorsRequest, signal: AbortSignal): Promise<Answer> {
+  labelNames(request: SelectorsRequest, signal: AbortSignal): Promise<Reply> {
     return this.#lookup('labelNames', '', request, signal);
   }
 
-  labelValues(name: string, request: SelectorsRequest, signal: AbortSignal): Promise<Answer> {
+  labelValues(name: string, request: SelectorsRequest, signal: AbortSignal): Promise<Reply> {
     return this.#lookup('labelValues', name, request, signal);
   }
 
@@ -202,28 +202,24 @@ export class NodeBackend implements PrometheusBackend {
     label: string,
     { selectors, fromMs, toMs, limit = 0, partialResponse = this.#deps.partialResponse }: SelectorsRequest,
     signal: AbortSignal,
-  ): Promise<Answer> {
+  ): Promise<Reply> {
     const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse };
     return this.#withInfos(this.#parts.queries.lookup(spec, signal));
   }
 
-  exemplars(
-    expr: string,
-    request: Omit<SelectorsRequest, 'selectors'>,
-    signal: AbortSignal,
-  ): Promise<Answer> {
+  exemplars(expr: string, request: Omit<SelectorsRequest, 'selectors'>, signal: AbortSignal): Promise<Reply> {
     return this.#lookup('exemplars', '', { ...request, selectors: [expr] }, signal);
   }
 
-  formatQuery(expr: string, signal: AbortSignal): Promise<Answer> {
+  formatQuery(expr: string, signal: AbortSignal): Promise<Reply> {
     return this.#lookup('format', '', { selectors: [expr], fromMs: 0, toMs: 0 }, signal);
   }
 
-  parseQuery(expr: string, signal: AbortSignal): Promise<Answer> {
+  parseQuery(expr: string, signal: AbortSignal): Promise<Reply> {
     return this.#lookup('tree', '', { selectors: [expr], fromMs: 0, toMs: 0 }, signal);
   }
 
-  async targets({ state, scrapePool }: TargetsFilter, signal: AbortSignal): Promise<Answer> {
+  async targets({ state, scrapePool }: TargetsFilter, signal: AbortSignal): Promise<Reply> {
     const { reports } = this.#parts;
     const inPool = (item: unknown): boolean =>
       scrapePool === undefined || (item as ActiveTarget).scrapePool === scrapePool;
@@ -232,7 +228,7 @@ export class NodeBackend implements PrometheusBackend {
     const found = (active.items.filter(inPool) as ActiveTarget[]).sort(byPoolAndInstance);
     const activeTargets = found.map((target) => ({ ...target, globalUrl: this.#globalUrl(target) }));
     if (state === 'active') {
-      return answerOf({ activeTargets, droppedTargets: [], droppedTargetCounts: null }, active.warnings);
+      return responseOf({ activeTargets, droppedTargets: [], droppedTargetCounts: null }, active.warnings);
     }
     const dropped = (await reports.here('droppedTargets')) as { scrapePool: string; omitted?: number }[];
     const droppedTargetCounts = Object.fromEntries(this.scrapePools().map((pool) => [pool, 0]));
@@ -240,7 +236,7 @@ export class NodeBackend implements PrometheusBackend {
       droppedTargetCounts[pool] = (droppedTargetCounts[pool] ?? 0) + (omitted ?? 1);
     }
     const droppedTargets = dropped.filter((item) => item.omitted === undefined && inPool(item));
-    return answerOf({ activeTargets, droppedTargets, droppedTargetCounts }, active.warnings);
+    return responseOf({ activeTargets, droppedTargets, droppedTargetCounts }, active.warnings);
   }
 
   #globalUrl({ scrapeUrl, node }: ActiveTarget): string {
@@ -254,23 +250,23 @@ export class NodeBackend implements PrometheusBackend {
     return [...this.#parts.scrapePools()].sort();
   }
 
-  async metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Answer> {
+  async metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Reply> {
     const { items, warnings } = await this.#parts.reports.everywhere('metadata', signal, filter);
-    return answerOf(joinedMetadata(items as MetadataItem[], filter), warnings);
+    return responseOf(joinedMetadata(items as MetadataItem[], filter), warnings);
   }
 
-  async targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Answer> {
+  async targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Reply> {
     // Validated here, so that not every node reports the same error.
     if (filter.matchTarget !== undefined) parseSelector(filter.matchTarget, { emptyAllowed: true });
     const { items, warnings } = await this.#parts.reports.everywhere('targetMetadata', signal, filter);
-    return answerOf(items, warnings);
+    return responseOf(items, warnings);
   }
 
-  async tsdbStatus(limit: number, signal: AbortSignal): Promise<Answer> {
+  async tsdbStatus(limit: number, signal: AbortSignal): Promise<Reply> {
     const { reports, queries } = this.#parts;
     const filter = { limit: askedEntries(limit) };
     const { items, warnings } = await reports.everywhere('cardinality', signal, filter);
-    const lookup = (spec: LookupSpec): Promise<Answer> => queries.lookup(spec, signal);
+    const lookup = (spec: LookupSpec): Promise<Reply> => queries.lookup(spec, signal);
     const parts = items as WorkerCardinality[];
     const status = tsdbStatus(parts, limit, await this.#valueCounter.count(parts, lookup));
     return {
@@ -298,10 +294,10 @@ export class NodeBackend implements PrometheusBackend {
     return this.#parts.admin;
   }
 
-  async rules(filter: RulesFilter, signal: AbortSignal): Promise<Answer> {
+  async rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply> {
     const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
     const groups = this.#parts.rules.withLocalPaths(items as RuleGroupView[]);
-    return answerOf(rulesPage(groups, filter), [...warnings, ...this.#missing(groups)]);
+    return responseOf(rulesPage(groups, filter), [...warnings, ...this.#missing(groups)]);
   }
 
   async reloadCluster(): Promise<readonly ReloadResult[]> {
@@ -312,12 +308,12 @@ export class NodeBackend implements PrometheusBackend {
     return missingGroups(this.#parts.ruleGroups(), groups);
   }
 
-  async alerts(signal: AbortSignal): Promise<Answer> {
+  async alerts(signal: AbortSignal): Promise<Reply> {
     const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
     const alerts = distinctGroups(this.#parts.rules.withLocalPaths(items as RuleGroupView[]))
       .flatMap((group) => group.rules)
       .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : []));
-    return answerOf({ alerts }, [
+    return responseOf({ alerts }, [
       ...warnings,
       ...this.#missing(this.#parts.rules.withLocalPaths(items as RuleGroupView[])),
     ]);

@@ -2,12 +2,12 @@
 
 import type { LocalWorkers, WorkerMessage } from '../../actors/index.ts';
 import type {
-  FederateAnswer,
+  FederateResponse,
   OtlpBody,
-  ReadAnswer,
+  ReadResponse,
   RemoteBackend,
-  WriteAnswer,
   WriteProtocol,
+  WriteResponse,
 } from '../../api/index.ts';
 import { type Clock, CodedError, Counter, errorText, Gate, Gauge, type Registry } from '../../base/index.ts';
 import type { OtlpRules } from '../../remote/index.ts';
@@ -79,12 +79,12 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  async write(body: Uint8Array, protocol: WriteProtocol): Promise<WriteAnswer> {
+  async write(body: Uint8Array, protocol: WriteProtocol): Promise<WriteResponse> {
     const request = { body, protocol, zeroSamples: this.#zeroSamples };
     return unlessUnavailable(() =>
       this.#deps.workers
         .next()
-        .ask<WriteAnswer>(
+        .ask<WriteResponse>(
           (replyTo) => ({ type: 'remoteWrite', request, replyTo }),
           writeDeadlineMs,
           movable(body),
@@ -92,13 +92,13 @@ export class NodeRemoteBackend implements RemoteBackend {
     );
   }
 
-  async otlp(body: OtlpBody): Promise<WriteAnswer> {
+  async otlp(body: OtlpBody): Promise<WriteResponse> {
     return unlessUnavailable(() => {
       const rules = otlpRules(this.#config().otlp, this.#deps.features);
       const request = { body, rules };
       return this.#deps.workers
         .next()
-        .ask<WriteAnswer>(
+        .ask<WriteResponse>(
           (replyTo) => ({ type: 'otlp', request, replyTo }),
           writeDeadlineMs,
           movable(body.bytes),
@@ -106,7 +106,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  async read(body: Uint8Array, signal: AbortSignal): Promise<ReadAnswer> {
+  async read(body: Uint8Array, signal: AbortSignal): Promise<ReadResponse> {
     await this.#gate.enter(signal);
     const id = ++this.#lastId;
     let worker: ActorRef<WorkerMessage> | undefined;
@@ -141,7 +141,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     }
   }
 
-  async federate(selectors: readonly string[], accept: string): Promise<FederateAnswer> {
+  async federate(selectors: readonly string[], accept: string): Promise<FederateResponse> {
     const format = negotiateFederateFormat(accept);
     try {
       const { externalLabels } = this.#config().global;
@@ -201,7 +201,7 @@ function movable({ buffer, byteLength }: Uint8Array): ArrayBuffer[] {
 }
 
 /** Nothing was acknowledged if no worker responds, so the sender must retry. */
-async function unlessUnavailable(write: () => Promise<WriteAnswer>): Promise<WriteAnswer> {
+async function unlessUnavailable(write: () => Promise<WriteResponse>): Promise<WriteResponse> {
   try {
     return await write();
   } catch (error) {

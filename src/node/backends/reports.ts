@@ -5,7 +5,7 @@
 import type { LocalWorkers, ReportFilter, ReportKind, RuleManager } from '../../actors/index.ts';
 import { type Clock, CodedError, errorText } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { askUnlessSilent } from '../../rpc/index.ts';
+import { requestUnlessSilent } from '../../rpc/index.ts';
 import { executeRequest } from '../peers/peer_calls.ts';
 
 export const reportPrefix = 'report.';
@@ -90,10 +90,10 @@ export class Reports {
     const asked = this.#workers.running.map((worker) =>
       this.#ask(worker, 'problems', {}, problemsDeadlineMs),
     );
-    const answers = await Promise.allSettled(asked);
+    const responses = await Promise.allSettled(asked);
     return [
       encoder.encode(JSON.stringify(this.#cluster.problems.list())),
-      ...answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
+      ...responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : [])),
     ];
   }
 
@@ -136,8 +136,8 @@ export class Reports {
     const parts = nodeIds.map((id) =>
       id === this.#cluster.nodeId ? this.here(kind) : this.#of(id, kind, {}, signal),
     );
-    const answers = await Promise.allSettled(parts);
-    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+    const responses = await Promise.allSettled(parts);
+    return responses.flatMap((response) => (response.status === 'fulfilled' ? response.value : []));
   }
 
   /** Rejects if the node does not respond. */
@@ -152,8 +152,8 @@ export class Reports {
     const request = executeRequest({ kind: reportPrefix + kind, shards: [], payload });
     const options = { deadlineMs: reportDeadlineMs, signal };
     // A node that hangs is not waited for: the other reports are returned, with a warning that names it.
-    const answers = await askUnlessSilent(this.#cluster.client(nodeId), request, options, this.#clock);
-    return answers.flatMap(parseList);
+    const responses = await requestUnlessSilent(this.#cluster.client(nodeId), request, options, this.#clock);
+    return responses.flatMap(parseList);
   }
 }
 

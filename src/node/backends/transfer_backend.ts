@@ -1,7 +1,7 @@
 /** What the bulk transfer endpoint needs from the node. */
 import { type Clock, CodedError } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { askNode } from '../../rpc/index.ts';
+import { requestFromNode } from '../../rpc/index.ts';
 import { coordinateTransfer, requestDeadlineMs, transferKind } from '../../transfer/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
@@ -49,7 +49,7 @@ async function executeAt(cluster: ClusterNode, nodeId: string, payload: Uint8Arr
   try {
     const request = executeRequest({ kind: transferKind, shards: [], payload });
     const options = { deadlineMs: requestDeadlineMs, signal: abort.signal };
-    const [response] = await askNode(cluster.client(nodeId), request, options);
+    const [response] = await requestFromNode(cluster.client(nodeId), request, options);
     if (response === undefined) throw new CodedError('unavailable', 'empty response');
     return response;
   } finally {

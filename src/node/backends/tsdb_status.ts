@@ -1,6 +1,6 @@
 /** Merges the workers' head statistics into the data of /api/v1/status/tsdb. */
 
-import type { Answer } from '../../api/index.ts';
+import type { Reply } from '../../api/index.ts';
 import type { Clock } from '../../base/index.ts';
 import type { LookupSpec } from '../../reads/index.ts';
 
@@ -73,7 +73,7 @@ export class ValueCounter {
 
   async count(
     parts: readonly WorkerCardinality[],
-    lookup: (spec: LookupSpec) => Promise<Answer>,
+    lookup: (spec: LookupSpec) => Promise<Reply>,
   ): Promise<CountedValues> {
     const fromMs = Math.min(
       ...parts.flatMap(

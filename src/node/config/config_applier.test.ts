@@ -43,7 +43,7 @@ class World {
         members: () =>
           (['alive', 'suspect', 'dead', 'left'] as const).map(
             (state) =>
-              ({ state, meta: { id: state, advertiseAddress: 'h:1', linePorts: [] } }) as unknown as Member,
+              ({ state, meta: { id: state, advertiseAddress: 'h:1', streamPorts: [] } }) as unknown as Member,
           ),
         subscribe: (hooks) => {
           this.hooks = hooks;
@@ -204,7 +204,7 @@ test('after a stop nothing is sent and no timer is left', async () => {
   assert.equal(world.hooks, undefined);
 });
 
-test('the jobs\' placement labels reach the cluster in a fixed order', async () => {
+test("the jobs' placement labels reach the cluster in a fixed order", async () => {
   const world = new World();
   const jobs = ['{job_name: b, placement_labels: [path, code]}', '{job_name: a, placement_labels: [le]}'];
   const done = world.applier.apply(await configOf('5s', ...jobs));

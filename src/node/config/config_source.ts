@@ -76,9 +76,9 @@ class WatchedReader implements FileReader {
     return this.#watch(pattern, this.#files.glob(pattern));
   }
 
-  async #watch<T>(what: string, answer: Promise<T>): Promise<T> {
+  async #watch<T>(what: string, response: Promise<T>): Promise<T> {
     try {
-      const value = await answer;
+      const value = await response;
       this.#hash.update(JSON.stringify([what, value]));
       return value;
     } catch (error) {

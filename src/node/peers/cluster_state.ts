@@ -1,7 +1,7 @@
 /** The cluster state that is sent to the shard workers. */
 
 import { type ClusterNode, capabilities, type MemberMeta, type ShardTable } from '../../cluster/index.ts';
-import type { ClusterState, Doors } from '../../shards/index.ts';
+import type { ClusterState, StreamListeners } from '../../shards/index.ts';
 
 export type KnownCluster = Pick<
   ClusterNode,
@@ -22,12 +22,12 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     unlisted: unlisted.map(({ meta }) => meta.id),
     capabilities: capabilities.filter((name) => cluster.supports(name)),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
-    doors: new Map(members.map(({ meta }) => [meta.id, doorsOf(meta)])),
+    listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),
   };
 }
 
 /** A peer may advertise an invalid address, in which case it has no reachable workers. */
-const doorsOf = ({ advertiseAddress, linePorts }: MemberMeta): Doors => ({
+const listenersOf = ({ advertiseAddress, streamPorts }: MemberMeta): StreamListeners => ({
   host: advertiseAddress.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'),
-  ports: linePorts,
+  ports: streamPorts,
 });

@@ -7,7 +7,7 @@ import type { LocalWorkers } from '../../actors/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 
-const askDeadlineMs = 60_000;
+const requestDeadlineMs = 60_000;
 const catchUpMs = 5_000;
 const retryMs = 2_000;
 /** Peers may learn that everything is declared before they receive the table that records it. */
@@ -67,7 +67,7 @@ async function declareOnce({ cluster, workers }: Parts): Promise<void> {
   if (!workers.isComplete) throw new CodedError('unavailable', 'a worker of this node is starting');
   await Promise.all(
     workers.running.map((worker) =>
-      worker.ask<void>((replyTo) => ({ type: 'declare', version, timesShared, replyTo }), askDeadlineMs),
+      worker.ask<void>((replyTo) => ({ type: 'declare', version, timesShared, replyTo }), requestDeadlineMs),
     ),
   );
 }

@@ -11,7 +11,7 @@ import {
 import type { Peers, ShardExecution, ShardWrite, SyncChange } from '../../actors/index.ts';
 import type { Clock } from '../../base/index.ts';
 import { type ClusterNode, emptyTable, type ShardTable } from '../../cluster/index.ts';
-import { askNode, askUnlessSilent, LinkSpeed, WriteLink } from '../../rpc/index.ts';
+import { LinkSpeed, requestFromNode, requestUnlessSilent, WriteLink } from '../../rpc/index.ts';
 import type { StoreLayout } from '../../shards/index.ts';
 import type { AppendOutcome } from '../../tsdb/index.ts';
 
@@ -40,10 +40,10 @@ export class ClusterPeers implements Peers {
   readonly #speeds = new Map<string, LinkSpeed>();
   readonly #noTable: ShardTable;
   /** By store; 0 while its worker does not accept streams yet. */
-  readonly #linePorts: number[];
+  readonly #streamPorts: number[];
 
   constructor(cluster: ClusterNode, { shards, stores }: StoreLayout, clock: Clock) {
-    this.#linePorts = Array.from({ length: stores }, () => 0);
+    this.#streamPorts = Array.from({ length: stores }, () => 0);
     this.#cluster = cluster;
     this.#clock = clock;
     this.#noTable = emptyTable(shards);
@@ -72,7 +72,7 @@ export class ClusterPeers implements Peers {
     const { epoch, placedSince, ...rest } = write;
     const request = create(WriteRequestSchema, {
       ...rest,
-      hasMajority: !this.#cluster.isFrozen,
+      hasQuorum: !this.#cluster.isFrozen,
       epoch: BigInt(epoch),
       placedSince: BigInt(placedSince),
     });
@@ -100,8 +100,8 @@ export class ClusterPeers implements Peers {
     this.#speeds.set(nodeId, speed);
     const options = { deadlineMs, signal, speed };
     return isReplaceable
-      ? askUnlessSilent(client, request, options, this.#clock)
-      : askNode(client, request, options);
+      ? requestUnlessSilent(client, request, options, this.#clock)
+      : requestFromNode(client, request, options);
   }
 
   foundData(shards: readonly number[], nodeId: string = this.self): Promise<void> {
@@ -113,9 +113,9 @@ export class ClusterPeers implements Peers {
   }
 
   /** Ports are announced together, because each announcement is gossiped to all members. */
-  doorOpened(stores: readonly number[], port: number): Promise<void> {
-    for (const store of stores) this.#linePorts[store] = port;
-    if (!this.#linePorts.includes(0)) this.#cluster.setLinePorts([...this.#linePorts]);
+  listenerOpened(stores: readonly number[], port: number): Promise<void> {
+    for (const store of stores) this.#streamPorts[store] = port;
+    if (!this.#streamPorts.includes(0)) this.#cluster.setStreamPorts([...this.#streamPorts]);
     return Promise.resolve();
   }
 

@@ -15,7 +15,7 @@ import type { Admin } from '../backends/admin.ts';
 import type { Reports } from '../backends/reports.ts';
 import { peerHandlers } from './peer_handlers.ts';
 
-test('cancelling a call ends the worker\'s part of it', async () => {
+test("cancelling a call ends the worker's part of it", async () => {
   const inbox = new TestInbox<WorkerMessage>('/worker');
   const workers = new LocalWorkers({ shards: 2, stores: 1, workers: 1 });
   workers.set(0, inbox);
@@ -87,7 +87,7 @@ test('a node records samples stored for an owner without a quorum before it ackn
   assert.equal(events.at(-1), 'noted', 'and so it does when it is asked for nothing else');
 });
 
-test('large partial aggregations of a node\'s workers are merged into one response', async () => {
+test("large partial aggregations of a node's workers are merged into one response", async () => {
   const inbox = new TestInbox<WorkerMessage>('/worker');
   const workers = new LocalWorkers({ shards: 2, stores: 2, workers: 2 });
   for (const index of [0, 1]) workers.set(index, inbox);
@@ -120,8 +120,8 @@ test('samples stored without a quorum are not acknowledged to a node that has on
     clock: systemClock,
     tracer: noTracer,
   });
-  const write = async (hasMajority: boolean): Promise<string | undefined> => {
-    const request = create(StoreRequestSchema, { writes: [{ shard: 1, hasMajority }] });
+  const write = async (hasQuorum: boolean): Promise<string | undefined> => {
+    const request = create(StoreRequestSchema, { writes: [{ shard: 1, hasQuorum }] });
     const stored = store(request, { from: 'b', signal: new AbortController().signal });
     const [asked] = inbox.takeAll();
     if (asked?.type === 'append') {

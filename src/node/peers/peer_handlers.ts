@@ -56,16 +56,16 @@ async function* execute(
       () => workers.executeForPeer({ kind, shards, payload, deadlineMs: executeDeadlineMs, signal }),
     );
   };
-  const sent = work().then((answers) => Promise.all(answers.map((answer) => packed(answer, wantsZstd))));
+  const sent = work().then((responses) => Promise.all(responses.map((result) => packed(result, wantsZstd))));
   const signs = withSignsOfLife(sent, signOfLifeMs, clock);
   let next = await signs.next();
   for (; next.done !== true; next = await signs.next()) yield create(ExecuteChunkSchema, { isAtWork: true });
-  for (const answer of next.value) yield* chunksOf(answer, pieceBytes);
+  for (const result of next.value) yield* chunksOf(result, pieceBytes);
 }
 
 /** Never rejects: what went wrong is in the result. */
 async function appendOne(request: WriteRequest, { cluster, workers }: Parts): Promise<WriteResponse> {
-  const { shard, epoch, bypassOutOfOrder, batch, placedSince, isPromised, hasMajority } = request;
+  const { shard, epoch, bypassOutOfOrder, batch, placedSince, isPromised, hasQuorum } = request;
   const write = {
     shard,
     bypassOutOfOrder,
@@ -75,7 +75,7 @@ async function appendOne(request: WriteRequest, { cluster, workers }: Parts): Pr
     placedSince: Number(placedSince),
   };
   const assertOwner = (): void => {
-    if (!hasMajority || !cluster.isProvisional) return;
+    if (!hasQuorum || !cluster.isProvisional) return;
     throw new CodedError('unavailable', 'the node has no quorum and may no longer own the shard');
   };
   try {

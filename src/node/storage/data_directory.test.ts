@@ -18,9 +18,9 @@ const settings = { nodeId: '', clusterName: 'c', shards: 128, stores: 2, engine:
 
 test('a restarted node is the same member', () => {
   withFolder((path) => {
-    const born = openDataDirectory({ ...settings, path });
-    assert.match(born.nodeId, /^node-[0-9a-f]{8}$/);
-    assert.deepEqual(openDataDirectory({ ...settings, path, stores: 8 }), born);
+    const bootstrapped = openDataDirectory({ ...settings, path });
+    assert.match(bootstrapped.nodeId, /^node-[0-9a-f]{8}$/);
+    assert.deepEqual(openDataDirectory({ ...settings, path, stores: 8 }), bootstrapped);
   });
 });
 
@@ -66,9 +66,9 @@ test('a damaged identity is an error, not a new member', () => {
 
 test('a directory that records no engine uses LevelDB', () => {
   withFolder((path) => {
-    const { engine: _, ...born } = openDataDirectory({ ...settings, path });
-    writeFileSync(join(path, 'node.json'), JSON.stringify(born));
-    assert.deepEqual(openDataDirectory({ ...settings, path }), { ...born, engine: 'level' });
+    const { engine: _, ...bootstrapped } = openDataDirectory({ ...settings, path });
+    writeFileSync(join(path, 'node.json'), JSON.stringify(bootstrapped));
+    assert.deepEqual(openDataDirectory({ ...settings, path }), { ...bootstrapped, engine: 'level' });
     assert.throws(() => openDataDirectory({ ...settings, path, engine: 'rocksdb' }), /level, not rocksdb/);
   });
 });

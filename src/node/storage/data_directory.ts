@@ -24,7 +24,7 @@ export interface NodeIdentity {
   readonly engine: EngineName;
 }
 
-export interface BirthSettings {
+export interface BootstrapSettings {
   readonly path: string;
   /** If empty, a name is generated at bootstrap. */
   readonly nodeId: string;
@@ -56,7 +56,7 @@ function readIdentity(file: string): NodeIdentity | undefined {
   }
 }
 
-function checkSame(identity: NodeIdentity, settings: BirthSettings, file: string): void {
+function checkSame(identity: NodeIdentity, settings: BootstrapSettings, file: string): void {
   if (identity.formatVersion !== formatVersion) {
     throw dataError(
       `${file} has format version ${identity.formatVersion}, this program knows ${formatVersion}`,
@@ -85,7 +85,7 @@ function makeDirectory(path: string): void {
 export const hasPrometheusData = (path: string): boolean => existsSync(join(path, 'chunks_head'));
 
 /** Reads the directory's identity, or makes the directory and its identity. Throws CodedError `data_directory`. */
-export function openDataDirectory(settings: BirthSettings): NodeIdentity {
+export function openDataDirectory(settings: BootstrapSettings): NodeIdentity {
   const file = join(settings.path, identityFile);
   const known = readIdentity(file);
   if (known !== undefined) {

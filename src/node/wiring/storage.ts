@@ -27,7 +27,7 @@ export function wireStorage(context: ClusterContext, onCaughtUp: () => void): St
       if (isAdminAllowed) await actOnStores(workers, { type: 'delete', ...deletion });
       else log.warn(deletion, 'Ignored a deletion from another node: --web.enable-admin-api is not set');
     },
-    onLevel: onCaughtUp,
+    onCaughtUp,
   });
   deletions.start();
   context.onStop(() => deletions.stop());

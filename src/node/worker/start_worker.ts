@@ -3,7 +3,7 @@
 import {
   controlName,
   diskName,
-  RemoteDoor,
+  RemoteHandler,
   RemoteStorage,
   ScrapeManager,
   workerName,
@@ -23,15 +23,15 @@ import {
   RemoteReplicas,
 } from '../../reads/index.ts';
 import {
-  Comparisons,
+  AntiEntropy,
   type DiskMessage,
   FollowedShards,
-  HandOver,
+  Handoff,
   Moves,
   Replication,
   startRepair,
 } from '../../replication/index.ts';
-import type { DoorOptions, openDoor as OpenDoor } from '../../rpc/index.ts';
+import type { openListener as OpenListener, StreamListenerOptions } from '../../rpc/index.ts';
 import { ActorSystem, connectThread, type LinkPort } from '../../runtime/index.ts';
 import type { createHttpClient } from '../../scrape/index.ts';
 import type { ControlMessage } from '../../shards/index.ts';
@@ -41,11 +41,11 @@ import {
   decodeShardsRequest,
   encodeOutcome,
   HostedShards,
-  lineKinds,
   Neighbours,
   PeerChannel,
   type StoreLayout,
   storesOfWorker,
+  streamKinds,
 } from '../../shards/index.ts';
 import {
   DiskStoreFiles,
@@ -81,7 +81,7 @@ export interface WorkerSettings {
   /** Of the whole process. Default: none. */
   readonly memoryLimitBytes?: number;
   /** The listener for streams from other nodes' workers; absent if there is none. */
-  readonly door?: DoorOptions;
+  readonly listener?: StreamListenerOptions;
   readonly features: EngineFeatures;
 }
 
@@ -96,7 +96,7 @@ export interface WorkerDeps {
   /** Stops this worker and starts another. Without it, a damaged store is repaired at the next start. */
   readonly onRepairNeeded?: () => void;
   /** Replaces the stream listener and its connections. */
-  readonly openDoor?: typeof OpenDoor;
+  readonly openListener?: typeof OpenListener;
   /** In place of connections to targets. */
   readonly createClient?: typeof createHttpClient;
 }
@@ -111,7 +111,7 @@ export async function startWorker(
   deps: WorkerDeps,
 ): Promise<() => Promise<void>> {
   const clock = new NodeClock(deps.clock);
-  const { random, log, openDoor } = deps;
+  const { random, log, openListener } = deps;
   const registry = new Registry();
   const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}` });
   const thread = connectThread(system, link, 'control');
@@ -125,11 +125,11 @@ export async function startWorker(
   );
   const shared = { control, clock, random, log, registry };
   const view = new ClusterView(nodeId, layout.shards, clock);
-  const neighbours: Neighbours = new Neighbours(view, settings.door, {
+  const neighbours: Neighbours = new Neighbours(view, settings.listener, {
     ...shared,
-    openDoor,
+    openListener,
     stores: storesOfWorker(index, layout),
-    serve: (kind, payload) => answerLine(kind, payload, parts),
+    serve: (kind, payload) => respondOnStream(kind, payload, parts),
   });
   const peers = new PeerChannel(control, clock, neighbours);
   const router = new Router(view, hosted, peers, clock, random, settings.minInSync);
@@ -137,18 +137,18 @@ export async function startWorker(
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
   const notesOf = (store: ShardStore): readonly BatchMetadata[] => remoteStorage.handoffNotes(store);
-  const handOver = new HandOver(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
+  const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
   const replication = new Replication(view, hosted, { ...shared, moves, peers });
-  const comparisons = new Comparisons(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
-  comparisons.start();
-  const repairParts = { view, hosted, comparisons, router, peers, disk };
+  const antiEntropy = new AntiEntropy(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
+  antiEntropy.start();
+  const repairParts = { view, hosted, antiEntropy, router, peers, disk };
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const parts = {
     neighbours,
     received: new ReceivedWrites(view, hosted, router, clock),
     replication,
-    comparisons,
+    antiEntropy,
     repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
     moves,
     followed: new FollowedShards(view, hosted, { clock, log, replication }),
@@ -160,13 +160,13 @@ export async function startWorker(
     }),
     lookups: new Lookups(replicasFor, clock, engine),
     executions: new Executions({ engine, hosted, view, clock, log }),
-    remote: new RemoteDoor({ router, replicasFor, memoryMax, registry, clock, log }),
+    remote: new RemoteHandler({ router, replicasFor, memoryMax, registry, clock, log }),
     ...shared,
   };
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   system.spawn(workerProps({ ...parts, remoteStorage }), workerName);
   return async () => {
-    for (const part of [remoteStorage, parts.repair, neighbours, handOver, router, replication, comparisons])
+    for (const part of [remoteStorage, parts.repair, neighbours, handOver, router, replication, antiEntropy])
       part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await hosted.close();
@@ -199,7 +199,7 @@ function diskAccess(
 }
 
 /** Handles a request from another node's worker. */
-async function answerLine(
+async function respondOnStream(
   kind: number,
   payload: Uint8Array,
   {
@@ -212,9 +212,9 @@ async function answerLine(
     readonly executions: Executions;
   },
 ): Promise<Uint8Array> {
-  if (kind === lineKinds.copies) return followed.take(payload);
-  if (kind === lineKinds.execute) return executions.answerLine(decodeShardsRequest(payload));
-  if (kind === lineKinds.append)
-    return encodeOutcome(await received.appendForMajority(decodeShardBatch(payload)));
+  if (kind === streamKinds.copies) return followed.take(payload);
+  if (kind === streamKinds.execute) return executions.respondOnStream(decodeShardsRequest(payload));
+  if (kind === streamKinds.append)
+    return encodeOutcome(await received.appendWithQuorum(decodeShardBatch(payload)));
   throw new CodedError('bad_request', `a worker was asked for ${kind}, which it does not know`);
 }

@@ -22,7 +22,7 @@ import {
   unsettledMs,
 } from '../../cluster/index.ts';
 import { encodeWriteBatch, Labels, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
-import type { AnswerMessage, QuerySpec, VectorMessage } from '../../reads/index.ts';
+import type { QuerySpec, ResponseMessage, VectorMessage } from '../../reads/index.ts';
 import { encodeRemoteWrite } from '../../remote/testing/encode_write.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../runtime/index.ts';
 import type { RemoteWriteOutcome } from '../../shards/index.ts';
@@ -117,7 +117,7 @@ class Node implements Peers {
     return Promise.reject(new CodedError('transport_unavailable', 'refused'));
   }
 
-  doorOpened(): Promise<void> {
+  listenerOpened(): Promise<void> {
     return Promise.resolve();
   }
 
@@ -138,14 +138,14 @@ class Node implements Peers {
     );
   }
 
-  query(expr: string): Promise<AnswerMessage> {
+  query(expr: string): Promise<ResponseMessage> {
     return this.worker.ask(
       (replyTo) => ({ type: 'query', id: ++this.#id, spec: specOf(expr), replyTo }),
       5_000,
     );
   }
 
-  range(spec: QuerySpec): Promise<AnswerMessage> {
+  range(spec: QuerySpec): Promise<ResponseMessage> {
     return this.worker.ask((replyTo) => ({ type: 'query', id: ++this.#id, spec, replyTo }), 5_000);
   }
 
@@ -182,7 +182,7 @@ function request(
 }
 
 const instances = Array.from({ length: 20 }, (_, i) => `i${i}`);
-const text = (answer: AnswerMessage): string => new TextDecoder().decode(answer.data);
+const text = (response: ResponseMessage): string => new TextDecoder().decode(response.data);
 
 async function withNode(run: (node: Node, restart: () => Promise<Node>) => Promise<void>): Promise<void> {
   const path = await mkdtemp(join(tmpdir(), 'torchring-worker-'));
@@ -273,11 +273,11 @@ test('a series stays one series in every result while its placement rules are ad
   await withNode(async (node) => {
     const lookup = async (what: 'series' | 'labelValues', limit: number): Promise<number> => {
       const spec = { what, label: 'instance', selectors: ['m'], fromMs: nowMs - 60_000, toMs: nowMs, limit };
-      const answer = await node.worker.ask<AnswerMessage>(
+      const response = await node.worker.ask<ResponseMessage>(
         (replyTo) => ({ type: 'lookup', id: 77, spec, replyTo }),
         4_000,
       );
-      return JSON.parse(text(answer)).length;
+      return JSON.parse(text(response)).length;
     };
     node.own(() => 'a');
     // Of one metric any label can be tried.
@@ -344,7 +344,7 @@ test('a node that does not answer is named, and its part alone is missing', asyn
   });
 });
 
-test('series are counted on their shard\'s owner, not on every replica', async () => {
+test("series are counted on their shard's owner, not on every replica", async () => {
   await withNode(async (node) => {
     const counted = async (): Promise<number[]> => {
       const items = await node.worker.ask<Uint8Array>(
@@ -376,7 +376,7 @@ test('a cancelled query ends at once, also where another node works on it', { ti
         new Promise<never>(() => signal.addEventListener('abort', () => resolve()));
     });
     const spec = { what: 'labelNames', label: '', selectors: [], fromMs: 0, toMs: nowMs, limit: 0 } as const;
-    const found = node.worker.ask<AnswerMessage>(
+    const found = node.worker.ask<ResponseMessage>(
       (replyTo) => ({ type: 'lookup', id: 99, spec, replyTo }),
       4_000,
     );
@@ -401,10 +401,10 @@ test('work for another node waits for a shard table, and ends when the request i
     // The same for the shards that are here.
     const execution = { kind, payload, shards: [1, 2, 3], deadlineMs: 60_000 };
     const abort = new AbortController();
-    const answers = node.workers.execute({ ...execution, signal: abort.signal });
+    const responses = node.workers.execute({ ...execution, signal: abort.signal });
     abort.abort();
-    const [answer = new Uint8Array()] = await answers;
-    assert.match(new TextDecoder().decode(answer), /"code":"canceled"/);
+    const [response = new Uint8Array()] = await responses;
+    assert.match(new TextDecoder().decode(response), /"code":"canceled"/);
     const [whole = new Uint8Array()] = await node.workers.execute({
       ...execution,
       signal: new AbortController().signal,
@@ -422,7 +422,7 @@ test('a query whose data takes more memory than it may is refused, and the next 
     node.own(() => 'a');
     await node.remoteWrite(request(instances.map((instance) => [instance, nowMs - 1000, 1])));
     const small = { ...specOf('m'), limits: { ...limits, memoryMax: 1_500 } };
-    const ask = (spec: QuerySpec): Promise<AnswerMessage> =>
+    const ask = (spec: QuerySpec): Promise<ResponseMessage> =>
       node.worker.ask((replyTo) => ({ type: 'query', id: 7, spec, replyTo }), 5_000);
     await assert.rejects(ask(small), { code: 'execution', message: /--query.max-memory/ });
     assert.match(text(await ask({ ...small, expr: 'count(m)', limits })), /"resultType":"vector"/);

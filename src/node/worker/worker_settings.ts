@@ -63,7 +63,7 @@ export function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): 
     memoryLimitBytes: memoryLimitBytes(flags.memoryLimitBytes),
     blockCacheBytes: defaultBudgets(flags.memoryLimitBytes).blockCacheBytes,
     queryCacheBytes: flags.queryCacheBytes,
-    door: {
+    listener: {
       identity: identityOf({ nodeId, clusterName, secret: readSecret(flags.clusterSecretFile) }),
       host: hostAndPort(flags.clusterListenAddress).host,
       ports: workerPorts(flags.clusterWorkerPorts, Math.min(workers, stores)),

@@ -39,9 +39,9 @@ export class XorFloat {
     if (reader.bit() === 1) this.readChange(reader, reader.bit() === 1);
   }
 
-  /** Reads the bits that differ, preceded by their position and width if `hasWindow`. */
-  readChange(reader: BitReader, hasWindow: boolean): void {
-    if (hasWindow) {
+  /** Reads the bits that differ, preceded by their position and width if `hasBlock`. */
+  readChange(reader: BitReader, hasBlock: boolean): void {
+    if (hasBlock) {
       const window = reader.bits(11);
       this.#width = window & 63 || 64;
       this.#trailing = 64 - (window >>> 6) - this.#width;

@@ -86,7 +86,7 @@ function columns({
   };
 }
 
-async function answer(query: string, storage: GivenStorage): Promise<readonly string[] | string> {
+async function response(query: string, storage: GivenStorage): Promise<readonly string[] | string> {
   try {
     const { value } = await engine.evaluate(query, range, { storage }, new AbortController().signal);
     assert.ok(value.type === 'matrix');
@@ -120,8 +120,8 @@ test('property: an aggregation gives the same result for a streamed operand as f
         const storage = new GivenStorage(list.map(columns));
         // The operand of a set operator is computed as a whole.
         assert.deepEqual(
-          await answer(`max ${grouping} (${expression})`, storage),
-          await answer(`max ${grouping} ((${expression}) or nothing)`, storage),
+          await response(`max ${grouping} (${expression})`, storage),
+          await response(`max ${grouping} ((${expression}) or nothing)`, storage),
           expression,
         );
       },

@@ -25,7 +25,7 @@ async function infos(
   return [...result.infos];
 }
 
-test('a metric whose name is not a counter\'s gives an annotation', async () => {
+test("a metric whose name is not a counter's gives an annotation", async () => {
   const series = { __name__: 'series', __type__: 'counter' };
   const told =
     'metric might not be a counter, name does not end in _total/_sum/_count/_bucket: "series" (1:6)';

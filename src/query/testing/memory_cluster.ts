@@ -13,8 +13,7 @@ import {
 } from '../../model/index.ts';
 import { Engine, type SelectRequest } from '../../promql/index.ts';
 import { GivenStorage } from '../../promql/testing/storage.ts';
-import { errorAnswer, okAnswer, type Unreadable } from '../answer.ts';
-import { combineAnswers } from '../combine.ts';
+import { combineResponses } from '../combine.ts';
 import { StaleTableError } from '../errors.ts';
 import { execute, type LocalShards } from '../executor.ts';
 import type { ExemplarSeries } from '../exemplars.ts';
@@ -22,14 +21,15 @@ import { joinRepeated } from '../merge.ts';
 import { ExecuteKind } from '../payload.ts';
 import type {
   Assignment,
-  AwayShards,
   NearReplicas,
   OpenShards,
   Replicas,
   SeriesPlacement,
   ShardsAt,
+  UnreachableShards,
 } from '../replicas.ts';
 import { decodeBatch, encodeBatch, isBatch } from '../request_batches.ts';
+import { errorResponse, okResponse, type Unreadable } from '../response.ts';
 
 /** That the asking thread reads at a time. */
 const shardsOfGroup = 8;
@@ -165,7 +165,7 @@ export class MemoryCluster implements Replicas {
     const list = (of: Map<string, number[]>): ShardsAt[] =>
       [...of].map(([nodeId, shards]) => ({ nodeId, shards }));
     const isSettled = ({ nodeId }: ShardsAt): boolean => this.away.get(nodeId)?.isSettled === true;
-    const gone: AwayShards[] = list(missing).map((at) => ({ ...at, isSettled: isSettled(at) }));
+    const gone: UnreachableShards[] = list(missing).map((at) => ({ ...at, isSettled: isSettled(at) }));
     return {
       tableVersion: this.#known.version,
       whole: list(whole),
@@ -182,7 +182,7 @@ export class MemoryCluster implements Replicas {
     const asked = this.#known.version;
     const current = this.#tableVersion;
     const byWorker = Map.groupBy(at.shards, (shard) => shard % this.#workers);
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       [...byWorker.values()].map((own) => {
         const series = own.flatMap((shard) => this.#shards[shard]?.get(at.nodeId) ?? []);
         const context = {
@@ -195,14 +195,14 @@ export class MemoryCluster implements Replicas {
         };
         const unreadable = this.unreadable.get(at.nodeId);
         const run = (one: Uint8Array): Promise<Uint8Array> =>
-          execute(one, context, signal).then((part) => okAnswer(part, unreadable), errorAnswer);
+          execute(one, context, signal).then((part) => okResponse(part, unreadable), errorResponse);
         return isBatch(payload)
-          ? Promise.all(decodeBatch(payload).map(run)).then((parts) => okAnswer(encodeBatch(parts)))
+          ? Promise.all(decodeBatch(payload).map(run)).then((parts) => okResponse(encodeBatch(parts)))
           : run(payload);
       }),
     );
     const isCombined = this.combines && kind === ExecuteKind.Partial;
-    return isCombined ? [await combineAnswers(answers, new Pace(systemClock, signal))] : answers;
+    return isCombined ? [await combineResponses(responses, new Pace(systemClock, signal))] : responses;
   }
 
   placement(): SeriesPlacement {

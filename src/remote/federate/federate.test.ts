@@ -73,7 +73,7 @@ test('names are escaped as asked, or quoted', () => {
   assert.ok(Buffer.from(federateProtobuf(families, 'allow-utf-8')).includes('a.b'));
 });
 
-test('the client\'s preferred format is used, but never OpenMetrics', () => {
+test("the client's preferred format is used, but never OpenMetrics", () => {
   const type = (accept: string): string => federateContentType(negotiateFederateFormat(accept));
   const text = 'text/plain; version=0.0.4; charset=utf-8; escaping=';
   assert.equal(type(''), `${text}underscores`);

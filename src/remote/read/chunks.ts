@@ -15,8 +15,8 @@ import { encodeXorChunk } from './xor_chunk.ts';
 /** As Prometheus' own chunks, which its readers expect. */
 const chunkSamplesMax = 120;
 
-const answerSeries = 0x0a;
-const answerQuery = 0x10;
+const responseSeries = 0x0a;
+const respondToQuery = 0x10;
 const seriesLabel = 0x0a;
 const seriesChunk = 0x12;
 const chunkFrom = 0x08;
@@ -50,7 +50,7 @@ export function* frames(
     const words = new Uint32Array(one.values.buffer, one.values.byteOffset, one.values.length * 2);
     for (let at = 0; at < one.timestamps.length; ) {
       writer.reset();
-      const start = writer.open(answerSeries);
+      const start = writer.open(responseSeries);
       writeLabels(writer, seriesLabel, labels);
       do {
         const chunk = chunkAt(one, words, at);
@@ -59,7 +59,7 @@ export function* frames(
       } while (at < one.timestamps.length && writer.length < frameBytesMax);
       writer.close(start);
       if (queryIndex > 0) {
-        writer.varint(answerQuery);
+        writer.varint(respondToQuery);
         writer.varint(queryIndex);
       }
       yield framed(writer.written);

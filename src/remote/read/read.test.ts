@@ -15,7 +15,7 @@ import { snappyCompress } from '../snappy_compress.ts';
 import { frames } from './chunks.ts';
 import { encodeHistogramChunk, mayFollow } from './histogram_chunk.ts';
 import { decodeReadRequest } from './request.ts';
-import { SampledAnswer } from './samples.ts';
+import { SampledResponse } from './samples.ts';
 import { readXorChunk } from './testing/read_xor_chunk.ts';
 import { encodeXorChunk } from './xor_chunk.ts';
 
@@ -186,14 +186,14 @@ test('a matcher on an external label is not applied to the data, and the label i
     queries[0]?.matchers.map(({ type, name, value }) => `${name}${type}${value}`),
     ['cluster=', 'zone=other', 'cluster=~c1'],
   );
-  const answer = new SampledAnswer({ externalLabels: external, samplesMax: 3 });
-  answer.add([series({ __name__: 'm', zone: 'own' }, 3)]);
-  const { results } = fromBinary(ReadResponseSchema, snappyUncompress(answer.finish(), 1000));
+  const response = new SampledResponse({ externalLabels: external, samplesMax: 3 });
+  response.add([series({ __name__: 'm', zone: 'own' }, 3)]);
+  const { results } = fromBinary(ReadResponseSchema, snappyUncompress(response.finish(), 1000));
   assert.deepEqual(
     results[0]?.timeseries[0]?.labels.map(({ name, value }) => `${name}=${value}`),
     ['__name__=m', 'cluster=c1', 'zone=own'],
   );
-  assert.throws(() => answer.add([series({ __name__: 'm' }, 4)]), {
+  assert.throws(() => response.add([series({ __name__: 'm' }, 4)]), {
     code: 'sample_limit',
     message: 'exceeded sample limit (3)',
   });

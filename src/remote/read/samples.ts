@@ -7,7 +7,7 @@ import { writeHistogram } from '../write_histogram.ts';
 import { withExternalLabels } from './request.ts';
 
 /** Limit of an uncompressed response, which is held in memory. Streamed responses have no limit. */
-const answerBytesMax = 1024 * 1024 * 1024;
+const responseBytesMax = 1024 * 1024 * 1024;
 
 const responseResult = 0x0a;
 const resultSeries = 0x0a;
@@ -35,7 +35,7 @@ export function writeLabels(writer: ProtoWriter, tag: number, labels: readonly s
   }
 }
 
-export class SampledAnswer {
+export class SampledResponse {
   readonly #writer = new ProtoWriter();
   readonly #options: SamplesOptions;
 
@@ -58,8 +58,8 @@ export class SampledAnswer {
       writeLabels(writer, seriesLabel, withExternalLabels(one.labels.flat, externalLabels));
       writeSamples(writer, one);
       writer.close(start);
-      if (writer.length > answerBytesMax) {
-        const message = `the response exceeds ${answerBytesMax} bytes; use streamed remote read`;
+      if (writer.length > responseBytesMax) {
+        const message = `the response exceeds ${responseBytesMax} bytes; use streamed remote read`;
         throw new RemoteRequestError(remoteErrorCodes.sampleLimit, message);
       }
     }

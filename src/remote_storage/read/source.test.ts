@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { Registry, seededRandom, systemClock } from '../../base/index.ts';
 import { decodeYaml } from '../../config/index.ts';
 import { Labels, staleNaNBits } from '../../model/index.ts';
-import { frames, remoteReadConfig, SampledAnswer } from '../../remote/index.ts';
+import { frames, remoteReadConfig, SampledResponse } from '../../remote/index.ts';
 import { printColumns } from '../../tsdb/testing/fixtures.ts';
 import { ReadMetrics } from './metrics.ts';
 import { Source } from './source.ts';
@@ -19,10 +19,10 @@ const series = ['a', 'b'].map((name) => ({
   values,
 }));
 const externalLabels = { site: 'x' };
-const answer = new SampledAnswer({ externalLabels, samplesMax: 0 });
-answer.add(series);
+const result = new SampledResponse({ externalLabels, samplesMax: 0 });
+result.add(series);
 const responses = {
-  'application/x-protobuf': answer.finish(),
+  'application/x-protobuf': result.finish(),
   'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse': Buffer.concat([
     ...frames(series, 0, { externalLabels, frameBytesMax: 1 << 20 }),
   ]),

@@ -1,6 +1,6 @@
 /** One `remote_read` source. */
 import { type Clock, Pace } from '../../base/index.ts';
-import { type Answer, BodyBeginning, shownUrl, statusText } from '../../http/index.ts';
+import { BodyBeginning, type Reply, shownUrl, statusText } from '../../http/index.ts';
 import { type Labels, type Matcher, MatchType, type SeriesColumns } from '../../model/index.ts';
 import { readChunk, Samples } from '../../promdata/index.ts';
 import {
@@ -27,8 +27,8 @@ const headers = {
   'x-prometheus-remote-read-version': '0.1.0',
 };
 
-const responseTypeOf = (answer: Answer): 'sampled' | 'chunked' =>
-  String(answer.headers['content-type']).startsWith('application/x-streamed-protobuf')
+const responseTypeOf = (response: Reply): 'sampled' | 'chunked' =>
+  String(response.headers['content-type']).startsWith('application/x-streamed-protobuf')
     ? 'chunked'
     : 'sampled';
 
@@ -100,24 +100,24 @@ export class Source {
   async #request(request: Uint8Array, signal: AbortSignal): Promise<{ type: string; body: Buffer }> {
     const received = new BodyBeginning(responseBytesMax);
     const finish = this.#metrics.begin({ remote_name: this.config.name, url: this.url });
-    let answer: Answer | undefined;
+    let response: Reply | undefined;
     this.#running++;
     try {
-      answer = await this.#endpoint.post(request, headers, () => received.take, signal);
+      response = await this.#endpoint.post(request, headers, () => received.take, signal);
     } finally {
-      finish(answer && { response_type: responseTypeOf(answer), code: answer.status });
+      finish(response && { response_type: responseTypeOf(response), code: response.status });
       if (--this.#running === 0 && this.#isRetired) this.#endpoint.close();
     }
     const body = received.bytes;
-    if (answer.status < 200 || answer.status > 299) {
+    if (response.status < 200 || response.status > 299) {
       const text = body.toString('utf8', 0, errorLengthMax).trim();
-      throw new Error(`server returned HTTP status ${statusText(answer.status)}: ${text}`);
+      throw new Error(`server returned HTTP status ${statusText(response.status)}: ${text}`);
     }
     if (received.isCut) throw new Error(`the response is larger than ${responseBytesMax >> 20} MiB`);
-    const contentType = String(answer.headers['content-type']);
+    const contentType = String(response.headers['content-type']);
     if (!/^application\/x-(streamed-)?protobuf/.test(contentType))
       throw new Error(`unsupported content type: ${contentType}`);
-    return { type: responseTypeOf(answer), body };
+    return { type: responseTypeOf(response), body };
   }
 
   /** Yields the labels of each series while `into` holds its samples. */

@@ -93,7 +93,7 @@ test('an outage is caught up from blocks, oldest first across shards, within bou
     for (const shard of [0, 1])
       await node.append(batchOf(...scrape(startMs + i * 300_000, `s${shard}`)), {}, shard);
   for (const store of node.stores) await store.maintain(Date.now());
-  assert.ok(node.store.stats().windows > 0);
+  assert.ok(node.store.stats().blocks > 0);
   assert.ok((await node.metric('samples_pending')) <= 30);
   let skewMs = 0;
   receiver.intercept = () => {
@@ -117,14 +117,14 @@ test('a handoff forwards the blocks that the former owner had not sent, and only
   await former.writer.flush();
   receiver.fail(503);
   await former.append(batchOf(...scrape(startMs + 1000)));
-  await former.store.sealNow();
+  await former.store.flushHead();
   const metadata = former.own(false).writer.handoffNotes(former.store);
   former.crash();
   const owner = (await TestNode.start(context, config)).own();
   receiver.intercept = undefined;
   for await (const part of former.store.copy(1000)) {
     assert.ok('head' in part);
-    const intake = await owner.store.receiveWindow(part.head);
+    const intake = await owner.store.receiveBlock(part.head);
     for await (const piece of part.pieces()) await intake?.put(piece);
     await intake?.end();
   }

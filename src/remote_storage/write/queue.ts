@@ -26,7 +26,7 @@ export interface QueueDeps extends EndpointDeps {
 const leadMsMax = 15 * 60_000;
 const readRetryMs = 10_000;
 /** Repair gets this long to replace a damaged block before its range is skipped. */
-const readPatienceMs = 10 * 60_000;
+const readWaitMaxMs = 10 * 60_000;
 const problemAfterMs = 60_000;
 const problemForMs = 5 * 60_000;
 const never = Number.POSITIVE_INFINITY;
@@ -264,7 +264,7 @@ export class Queue {
     const fields = { shard: feed.store.shard, err: errorText(error) };
     const sinceMs = this.#unreadable.get(feed)?.sinceMs ?? nowMs;
     if (sinceMs === nowMs) this.#log.warn(fields, 'Failed to read samples for remote write; retrying');
-    const isHopeless = nowMs - sinceMs >= readPatienceMs;
+    const isHopeless = nowMs - sinceMs >= readWaitMaxMs;
     this.#unreadable.set(feed, { sinceMs, retryMs: nowMs + (isHopeless ? 0 : readRetryMs) });
     if (!isHopeless) return;
     const [fromMs, toMs] = feed.skip() ?? [];

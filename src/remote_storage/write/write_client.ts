@@ -1,7 +1,7 @@
 /** Posts remote write requests and retries them as the specification says. */
 import { setMaxListeners } from 'node:events';
 import { type Clock, delay, errorText, type Logger } from '../../base/index.ts';
-import { type Answer, BodyBeginning, statusText } from '../../http/index.ts';
+import { BodyBeginning, type Reply, statusText } from '../../http/index.ts';
 import type { RemoteWriteConfig } from '../../remote/index.ts';
 import { Endpoint, type EndpointDeps } from '../endpoint.ts';
 import type { Counts } from './chunk.ts';
@@ -106,18 +106,18 @@ export class WriteClient {
       ...(attempt > 0 && { 'retry-attempt': String(attempt) }),
     };
     const beginning = new BodyBeginning(errorBytesMax);
-    let answer: Answer;
+    let result: Reply;
     try {
-      answer = await this.#endpoint.post(body, headers, () => beginning.take, this.#closed.signal);
+      result = await this.#endpoint.post(body, headers, () => beginning.take, this.#closed.signal);
     } catch (error) {
       this.#closed.signal.throwIfAborted();
       return { reason: errorText(error) };
     }
-    const { status } = answer;
-    const response = { status, text: beginning.bytes.toString(), written: writtenOf(answer) };
+    const { status } = result;
+    const response = { status, text: beginning.bytes.toString(), written: writtenOf(result) };
     const isRetried = status >= 500 || (status === 429 && this.#config.queueConfig.retryOnHttp429);
     if (!isRetried) return response;
-    return { reason: responseError(response), retryAfterMs: retryAfterMs(answer, this.#clock.nowMs()) };
+    return { reason: responseError(response), retryAfterMs: retryAfterMs(result, this.#clock.nowMs()) };
   }
 
   #noteFailure(reason: string): void {
@@ -131,7 +131,7 @@ export class WriteClient {
   }
 }
 
-function writtenOf({ headers }: Answer): Counts | undefined {
+function writtenOf({ headers }: Reply): Counts | undefined {
   const [samples, histograms, exemplars] = ['samples', 'histograms', 'exemplars'].map(
     (kind) => headers[`x-prometheus-remote-write-${kind}-written`],
   );
@@ -144,7 +144,7 @@ function writtenOf({ headers }: Answer): Counts | undefined {
 }
 
 /** The header holds seconds or a date. */
-function retryAfterMs({ headers }: Answer, nowMs: number): number | undefined {
+function retryAfterMs({ headers }: Reply, nowMs: number): number | undefined {
   const text = String(headers['retry-after'] ?? '');
   const waitMs = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs;
   return waitMs > 0 ? Math.min(waitMs, retryAfterMsMax) : undefined;

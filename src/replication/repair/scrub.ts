@@ -5,7 +5,7 @@
 import { type Clock, delay, errorText, type Logger, type Random, shuffle } from '../../base/index.ts';
 import type { ClusterView, GuardedStore, HostedShards } from '../../shards/index.ts';
 import { type CheckScope, formatRange } from '../../tsdb/index.ts';
-import type { Comparisons } from '../comparisons.ts';
+import type { AntiEntropy } from '../anti_entropy.ts';
 import type { DigestRequest } from '../digest.ts';
 import { spansOf } from './spans.ts';
 
@@ -23,7 +23,7 @@ const findingsMax = 20;
 export interface ScrubDeps {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
-  readonly comparisons: Pick<Comparisons, 'differences' | 'repair'>;
+  readonly antiEntropy: Pick<AntiEntropy, 'differences' | 'repair'>;
   readonly checkStore: (store: GuardedStore, scope: CheckScope) => Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
@@ -78,7 +78,7 @@ export class Scrub {
   async #compare(shard: number, progress: number): Promise<Difference[]> {
     const { hosted, view, clock } = this.#deps;
     const { epoch = 0, replicas = [], inSync = [], holders = [] } = view.table.shards[shard] ?? {};
-    const isSettled = holders.length === 0 && !view.isUnlisted && view.hasMajority;
+    const isSettled = holders.length === 0 && !view.isUnlisted && view.hasQuorum;
     const nodes = isSettled ? inSync.filter((node) => node !== view.self) : [];
     if (!isSettled || replicas.some((node) => !inSync.includes(node))) this.skippedShards.add(shard);
     if (nodes.length === 0) return [];
@@ -103,9 +103,9 @@ export class Scrub {
 
   /** Undefined when the replicas cannot be compared now. */
   async #differences(request: DigestRequest, nodes: readonly string[]): Promise<Difference[] | undefined> {
-    const { comparisons, view, log } = this.#deps;
+    const { antiEntropy, view, log } = this.#deps;
     try {
-      const found = await comparisons.differences(request, nodes);
+      const found = await antiEntropy.differences(request, nodes);
       const { epoch, inSync = [] } = view.table.shards[request.shard] ?? {};
       if (epoch === request.epoch && nodes.every((node) => inSync.includes(node)))
         return Array.from(found, ([node, fingerprint]) => ({ request, node, fingerprint }));
@@ -117,7 +117,7 @@ export class Scrub {
   }
 
   async #repair(suspected: readonly Difference[]): Promise<void> {
-    const { clock, comparisons } = this.#deps;
+    const { clock, antiEntropy } = this.#deps;
     let remaining = suspected;
     for (let look = 1; look < looksMax && remaining.length > 0; look++) {
       await delay(clock, lookAgainMs, this.#signal);
@@ -130,7 +130,7 @@ export class Scrub {
       remaining = confirmed;
     }
     for (const { request, node } of remaining) {
-      await comparisons.repair(request, node);
+      await antiEntropy.repair(request, node);
       if (this.findings.length < findingsMax)
         this.findings.push(
           `shard ${request.shard} differs on ${node} (${formatRange([request])}); merging the replicas`,

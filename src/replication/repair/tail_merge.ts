@@ -7,9 +7,9 @@ import { type Clock, CodedError, Counter, errorText, type Logger, type Registry 
 import type { Router } from '../../ingest/index.ts';
 import type { SeriesColumns } from '../../model/index.ts';
 import { decodeSeries } from '../../promql/index.ts';
-import { ExecuteKind, encodeSelect, openAnswer } from '../../query/index.ts';
+import { ExecuteKind, encodeSelect, openResponse } from '../../query/index.ts';
 import { type ClusterView, type HostedShards, isListed, type PeerChannel } from '../../shards/index.ts';
-import type { Comparisons } from '../comparisons.ts';
+import type { AntiEntropy } from '../anti_entropy.ts';
 import type { DigestRequest } from '../digest.ts';
 import { unsharedSamples } from './unshared_samples.ts';
 
@@ -36,7 +36,7 @@ interface Tail {
 export interface TailMergeDeps {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
-  readonly comparisons: Pick<Comparisons, 'differences'>;
+  readonly antiEntropy: Pick<AntiEntropy, 'differences'>;
   readonly router: Pick<Router, 'write'>;
   readonly peers: Pick<PeerChannel, 'execute'>;
   readonly clock: Clock;
@@ -68,7 +68,7 @@ export class TailMerge {
 
   async tick(): Promise<void> {
     const { view, log, signal } = this.#deps;
-    if (view.table.version === 0 || !view.hasMajority) return;
+    if (view.table.version === 0 || !view.hasQuorum) return;
     // A range is compared one tick after it was noted, when the records in flight have arrived.
     const due = [...this.#tails].flatMap(([shard, tails]) => tails.map((tail) => ({ shard, tail })));
     this.#followTable();
@@ -119,7 +119,7 @@ export class TailMerge {
 
   /** Whether nothing is left to do for the range. */
   async #compare(shard: number, tail: Tail): Promise<boolean> {
-    const { view, comparisons, log } = this.#deps;
+    const { view, antiEntropy, log } = this.#deps;
     const entry = view.table.shards[shard];
     if (entry === undefined || !isListed(entry, view.self)) return true;
     if (!this.#isSettled(shard)) return false;
@@ -128,7 +128,7 @@ export class TailMerge {
     const before = tail.differences;
     // A replica that is out of sync gets this one's samples when it catches up, and brings its own in the same way.
     const others = entry.inSync.filter((node) => node !== view.self);
-    tail.differences = await comparisons.differences(range, others);
+    tail.differences = await antiEntropy.differences(range, others);
     for (const [node, difference] of tail.differences) {
       if (before.get(node) !== difference) continue;
       const samples = await this.#merge(range, node);
@@ -142,7 +142,7 @@ export class TailMerge {
     const { view, hosted, clock } = this.#deps;
     const { inSync = [], holders = [] } = view.table.shards[shard] ?? {};
     const isDeleting = clock.monotonicMs() - hosted.damage.deletedAtMs < deletionPauseMs;
-    if (!view.hasMajority || view.isUnlisted || holders.length > 0 || isDeleting) return false;
+    if (!view.hasQuorum || view.isUnlisted || holders.length > 0 || isDeleting) return false;
     return inSync.includes(view.self) && inSync.every((node) => view.isLive(node));
   }
 
@@ -156,7 +156,7 @@ export class TailMerge {
       { ...range, toMs: middleMs },
       { ...range, fromMs: middleMs + 1 },
     ]) {
-      if ((await this.#deps.comparisons.differences(half, [node])).size > 0)
+      if ((await this.#deps.antiEntropy.differences(half, [node])).size > 0)
         samples += await this.#merge(half, node);
     }
     return samples;
@@ -189,7 +189,7 @@ export class TailMerge {
       payload,
       deadlineMs: fetchDeadlineMs,
     };
-    const responses = (await peers.execute(execution, { isSmall: false, signal })).map(openAnswer);
+    const responses = (await peers.execute(execution, { isSmall: false, signal })).map(openResponse);
     const unreadable = responses.find((response) => response.unreadable !== undefined)?.unreadable;
     if (unreadable !== undefined) throw new CodedError('unavailable', `${nodeId} ${unreadable.reason}`);
     return responses.flatMap((response) => decodeSeries(response.payload));

@@ -14,8 +14,8 @@ import {
   type StoreRequest,
 } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import type {
-  BirthMessage,
-  BirthResponse,
+  BootstrapMessage,
+  BootstrapResponse,
   ProposeRequest,
   ProposeResponse,
   RaftBatch,
@@ -36,7 +36,7 @@ export interface CallContext {
 export interface UnaryCalls {
   gossip: [GossipPacket, GossipResponse];
   raft: [RaftBatch, RaftBatchResponse];
-  birth: [BirthMessage, BirthResponse];
+  birth: [BootstrapMessage, BootstrapResponse];
   propose: [ProposeRequest, ProposeResponse];
   deliver: [Envelope, Envelope];
 }

@@ -187,8 +187,8 @@ export class NodeServer {
       const context = this.#admit(call, refuse);
       if (context === undefined) return;
       call.on('data', async (request: Message) => {
-        const answer = await this.#stored(request as StoreRequest, context);
-        if (!context.signal.aborted) call.write(answer);
+        const result = await this.#stored(request as StoreRequest, context);
+        if (!context.signal.aborted) call.write(result);
       });
       call.on('end', () => call.end());
     };

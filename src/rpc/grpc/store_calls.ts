@@ -26,7 +26,7 @@ export interface StoreCallsDeps {
 }
 
 interface Waiting {
-  readonly resolve: (answer: StoreAnswer) => void;
+  readonly resolve: (response: StoreAnswer) => void;
   readonly reject: (error: TransportError) => void;
   readonly timer: Timer;
 }
@@ -74,15 +74,17 @@ export class StoreCalls {
     return call;
   }
 
-  #answered(answer: StoreAnswer): void {
-    const waiting = this.#waiting.get(answer.id);
+  #answered(response: StoreAnswer): void {
+    const waiting = this.#waiting.get(response.id);
     // Its deadline has passed.
     if (waiting === undefined) return;
-    this.#waiting.delete(answer.id);
+    this.#waiting.delete(response.id);
     waiting.timer.cancel();
-    if (answer.errorCode === '') waiting.resolve(answer);
+    if (response.errorCode === '') waiting.resolve(response);
     else
-      waiting.reject(new TransportError(answer.errorCode, `call to ${this.#deps.address}: ${answer.error}`));
+      waiting.reject(
+        new TransportError(response.errorCode, `call to ${this.#deps.address}: ${response.error}`),
+      );
   }
 
   #over(call: StoreCall, error: unknown): void {

@@ -7,7 +7,7 @@ import { isStaleNaN, Labels, type WriteBatch } from '../../model/index.ts';
 import type { RuleConfig, RuleGroupConfig } from '../config.ts';
 import { RuleGroup, type RuleGroupDeps, type RuleGroupOptions } from '../group.ts';
 import { defaultRestoreOptions } from '../restore.ts';
-import type { PostedAlert, QueryAnswer, VectorSample } from '../types.ts';
+import type { PostedAlert, QueryResponse, VectorSample } from '../types.ts';
 
 export function vector(...samples: (readonly [Readonly<Record<string, string>>, number])[]): VectorSample[] {
   return samples.map(([labels, value]) => ({ labels: Labels.fromRecord(labels), value }));
@@ -45,7 +45,7 @@ export function groupConfig(
 export class RuleWorld {
   nowMs = 0;
   /** Answers by expression; an Error is thrown. */
-  readonly answers: Map<string, VectorSample[] | QueryAnswer | Error> = new Map();
+  readonly answers: Map<string, VectorSample[] | QueryResponse | Error> = new Map();
   /** `series@timestamp=value`, stale markers as `stale`. */
   written: string[] = [];
   sent: PostedAlert[] = [];
@@ -101,12 +101,13 @@ export class RuleWorld {
     return this.written;
   }
 
-  #query(expr: string, timeMs: number): Promise<QueryAnswer> {
+  #query(expr: string, timeMs: number): Promise<QueryResponse> {
     this.queried.push(`${expr}@${timeMs}`);
-    const answer = this.answers.get(expr) ?? [];
-    if (answer instanceof Error) return Promise.reject(answer);
-    if (Array.isArray(answer)) return Promise.resolve({ vector: answer, incomplete: false, warnings: [] });
-    return Promise.resolve(answer);
+    const response = this.answers.get(expr) ?? [];
+    if (response instanceof Error) return Promise.reject(response);
+    if (Array.isArray(response))
+      return Promise.resolve({ vector: response, incomplete: false, warnings: [] });
+    return Promise.resolve(response);
   }
 
   #append(batch: WriteBatch): Promise<void> {

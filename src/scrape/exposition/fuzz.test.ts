@@ -99,17 +99,17 @@ for (const [index, job] of jobs.entries()) {
   test(`scrapes of bytes at random end with a result, job ${index}`, async () => {
     const endsMs = performance.now() + budgetMs / jobs.length;
     const config = scrapeConfig(job);
-    const answers: { body: Uint8Array; contentType: string }[] = [];
+    const responses: { body: Uint8Array; contentType: string }[] = [];
     const client = {
       ...clientOf([]),
-      get: async () => answers.at(-1) ?? { body: encode(''), contentType: '' },
+      get: async () => responses.at(-1) ?? { body: encode(''), contentType: '' },
     };
     const loop = await loopOver('h:1', config, { client });
     const before = process.memoryUsage().rss;
     for (let round = 0; performance.now() < endsMs; round++) {
       const body = mutated(pick(corpus));
       const contentType = pick(formats);
-      answers.splice(0, answers.length, { body, contentType });
+      responses.splice(0, responses.length, { body, contentType });
       const shown = `round ${round}: ${contentType} ${body.toString()}`;
       const result = await loop.scrape(10_000 + round);
       loop.release(result.batch);

@@ -109,16 +109,16 @@ export async function loopOver(
 
 /** A client that answers from memory. */
 export function clientOf(
-  answers: Iterable<string | Uint8Array | Error>,
+  responses: Iterable<string | Uint8Array | Error>,
   contentType: string = 'text/plain',
 ): ScrapeLoopDeps['client'] {
-  const rest = [...answers];
+  const rest = [...responses];
   return {
     get: () => {
-      const answer = rest.shift();
-      if (answer === undefined) throw new Error('no more answers');
-      if (answer instanceof Error) return Promise.reject(answer);
-      const body = typeof answer === 'string' ? new TextEncoder().encode(answer) : answer;
+      const response = rest.shift();
+      if (response === undefined) throw new Error('no more answers');
+      if (response instanceof Error) return Promise.reject(response);
+      const body = typeof response === 'string' ? new TextEncoder().encode(response) : response;
       return Promise.resolve({ contentType, body });
     },
     close: () => Promise.resolve(),

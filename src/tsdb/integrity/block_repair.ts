@@ -1,46 +1,46 @@
 /** Verifies the blocks of a shard, and replaces a damaged block by one that has its readable series. */
 import { errorText } from '../../base/index.ts';
+import { Block } from '../block/block.ts';
+import { type Catalog, openCatalog } from '../block/block_catalog.ts';
+import { verifyBlock } from '../block/block_copy.ts';
+import type { BlockHeader } from '../block/block_header.ts';
+import { BlockSet } from '../block/block_set.ts';
+import type { BlockSetDeps } from '../block/block_set_deps.ts';
+import { BlockWriter } from '../block/block_writer.ts';
+import { mergedStream } from '../block/compaction.ts';
+import { isMismatch } from '../block/errors.ts';
+import { type BlockId, blockKey, blockKeyRange, KeyKind, kindRange } from '../block/keys.ts';
+import { Pace } from '../block/pace.ts';
 import type { KeyRange } from '../engine.ts';
-import { mergedStream } from '../window/compaction.ts';
-import { isMismatch } from '../window/errors.ts';
-import { KeyKind, kindRange, type WindowId, windowKey, windowRange } from '../window/keys.ts';
-import { Pace } from '../window/pace.ts';
-import { SealedWindow } from '../window/sealed_window.ts';
-import { type Catalog, openCatalog } from '../window/window_catalog.ts';
-import { verifyWindow } from '../window/window_copy.ts';
-import type { WindowHeader } from '../window/window_header.ts';
-import { WindowSet } from '../window/window_set.ts';
-import type { WindowSetDeps } from '../window/window_set_deps.ts';
-import { WindowWriter } from '../window/window_writer.ts';
 import { blockRange, hex } from './lost_ranges.ts';
 import type { StoreIntegrity } from './store_integrity.ts';
 
 /** Opens the shard's blocks, after repairing them if they are or may be damaged. */
 export async function openBlocks(
   shard: number,
-  deps: WindowSetDeps,
+  deps: BlockSetDeps,
   integrity: StoreIntegrity | undefined,
-): Promise<WindowSet> {
-  if (integrity === undefined) return WindowSet.open(shard, deps);
+): Promise<BlockSet> {
+  if (integrity === undefined) return BlockSet.open(shard, deps);
   if (!integrity.mustVerifyBlocks(shard)) {
-    const blocks = await WindowSet.open(shard, deps).catch(ignoreDamage);
+    const blocks = await BlockSet.open(shard, deps).catch(ignoreDamage);
     if (blocks?.stats().damaged === 0) return blocks;
     blocks?.forget();
   }
   await new BlockRepair(shard, deps, integrity).run();
-  return WindowSet.open(shard, deps);
+  return BlockSet.open(shard, deps);
 }
 
 /** Reads the block from the disk and resolves with what is wrong with it. */
 export async function blockDamage(
   shard: number,
-  header: WindowHeader,
-  deps: WindowSetDeps,
+  header: BlockHeader,
+  deps: BlockSetDeps,
   pause: () => Promise<void>,
 ): Promise<string | undefined> {
   try {
     // A new instance shares no cache entries with the one that queries use.
-    await verifyWindow(new SealedWindow(shard, header, deps), deps.engine, pause);
+    await verifyBlock(new Block(shard, header, deps), deps.engine, pause);
     return undefined;
   } catch (error) {
     ignoreDamage(error);
@@ -55,11 +55,11 @@ function ignoreDamage(error: unknown): undefined {
 
 class BlockRepair {
   readonly #shard: number;
-  readonly #deps: WindowSetDeps;
+  readonly #deps: BlockSetDeps;
   readonly #integrity: StoreIntegrity;
   readonly #pace: Pace;
 
-  constructor(shard: number, deps: WindowSetDeps, integrity: StoreIntegrity) {
+  constructor(shard: number, deps: BlockSetDeps, integrity: StoreIntegrity) {
     this.#shard = shard;
     this.#deps = deps;
     this.#integrity = integrity;
@@ -69,7 +69,7 @@ class BlockRepair {
   async run(): Promise<void> {
     const { engine, log } = this.#deps;
     const shard = this.#shard;
-    const remove = (id: WindowId): Promise<void> => this.#removeHeaderless(id);
+    const remove = (id: BlockId): Promise<void> => this.#removeHeaderless(id);
     const catalog = await openCatalog(shard, engine, log, remove).catch(ignoreDamage);
     if (catalog === undefined) return this.#removeAll();
     for (const id of catalog.damaged) await remove(id);
@@ -79,7 +79,7 @@ class BlockRepair {
     }
   }
 
-  async #removeHeaderless(block: WindowId): Promise<void> {
+  async #removeHeaderless(block: BlockId): Promise<void> {
     const shard = this.#shard;
     const cause = `the block of shard ${shard} at ${new Date(block.startMs).toISOString()} has no readable header`;
     const id = await this.#integrity.record(cause, [{ kind: 'block', shard, ...blockRange(block.startMs) }]);
@@ -105,21 +105,21 @@ class BlockRepair {
   }
 
   /** The old keys lose their header in the same write that adds the new block, and are swept when the shard opens. */
-  async #rewrite(header: WindowHeader, cause: string, { generations }: Catalog): Promise<void> {
+  async #rewrite(header: BlockHeader, cause: string, { generations }: Catalog): Promise<void> {
     const shard = this.#shard;
     const { engine } = this.#deps;
     const { startMs, lengthMs, epoch, sequence, minTimeMs: fromMs, maxTimeMs: toMs } = header;
     const id = await this.#integrity.record(cause, [{ kind: 'block', shard, fromMs, toMs }]);
     for (const range of this.#rangesOf(header)) await this.#integrity.quarantineKeys(id, engine, range);
-    const block = new SealedWindow(shard, header, this.#deps);
+    const block = new Block(shard, header, this.#deps);
     const readable = { header, stream: (pace: Pace) => block.salvage(pace) };
     const plan = { shard, startMs, lengthMs, epoch, sequence, generation: generations.take(startMs) };
-    await new WindowWriter(plan, engine, this.#pace).write(mergedStream([readable], [], this.#pace), [
-      { type: 'del', key: windowKey(shard, KeyKind.Index, header, 0) },
+    await new BlockWriter(plan, engine, this.#pace).write(mergedStream([readable], [], this.#pace), [
+      { type: 'del', key: blockKey(shard, KeyKind.Index, header, 0) },
     ]);
   }
 
-  #rangesOf(block: WindowId): KeyRange[] {
-    return [KeyKind.Index, KeyKind.Page].map((kind) => windowRange(this.#shard, kind, block));
+  #rangesOf(block: BlockId): KeyRange[] {
+    return [KeyKind.Index, KeyKind.Page].map((kind) => blockKeyRange(this.#shard, kind, block));
   }
 }

@@ -9,7 +9,7 @@ import {
   type ReadOptions,
   type StoreEngine,
 } from '../engine.ts';
-import { storeKey } from '../log/keys.ts';
+import { storeKey } from '../wal/keys.ts';
 import type { StoreFiles } from './store_files.ts';
 
 const slots: KeyRange = { from: storeKey('W'), to: storeKey('X') };

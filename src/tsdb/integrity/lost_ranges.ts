@@ -1,9 +1,9 @@
 /** Estimates which samples of a shard a finding affects. Lost data cannot be read, so the estimate errs on the wide side. */
 
+import { KeyKind, kindRange } from '../block/keys.ts';
+import { blockRangeMs, compactedBlockRangeMs } from '../block/limits.ts';
 import type { KeyRange } from '../engine.ts';
-import { LogKeyKind, shardRange } from '../log/keys.ts';
-import { KeyKind, kindRange } from '../window/keys.ts';
-import { joinedWindowMs, windowMs } from '../window/limits.ts';
+import { shardRange, WalKeyKind } from '../wal/keys.ts';
 import type { Finding, TimeRange } from './incident.ts';
 
 /** What the surviving data of all shards of the store covers. */
@@ -29,7 +29,10 @@ export function mayAffectBlocks(finding: Finding, shard: number): boolean {
 
 /** The longest range that a block with this start can cover. */
 export function blockRange(startMs: number): TimeRange {
-  return { fromMs: startMs, toMs: (Math.floor(startMs / joinedWindowMs) + 1) * joinedWindowMs - 1 };
+  return {
+    fromMs: startMs,
+    toMs: (Math.floor(startMs / compactedBlockRangeMs) + 1) * compactedBlockRangeMs - 1,
+  };
 }
 
 /** Sorted, with overlapping ranges merged. */
@@ -50,7 +53,7 @@ function rangesOf(finding: Finding, shard: number, span: StoreSpan): TimeRange[]
   if (finding.kind === 'block') return [finding];
   const head = { fromMs: blockStart(span.oldestInHeadMs), toMs: span.nowMs };
   if (finding.kind !== 'keys') return [head];
-  const kinds = [LogKeyKind.Record, LogKeyKind.Definition, LogKeyKind.State, KeyKind.Tombstone];
+  const kinds = [WalKeyKind.Record, WalKeyKind.Definition, WalKeyKind.State, KeyKind.Tombstone];
   const ranges = kinds.some((kind) => touches(finding, kindRange(shard, kind))) ? [head] : [];
   // Missing pages show when a block is verified. A block whose index is gone may have left no trace.
   const index = kindRange(shard, KeyKind.Index);
@@ -63,4 +66,4 @@ function rangesOf(finding: Finding, shard: number, span: StoreSpan): TimeRange[]
   return [...ranges, { fromMs, toMs: blockRange(startOf(finding.last, 'f') ?? span.nowMs).toMs }];
 }
 
-const blockStart = (timeMs: number): number => Math.floor(timeMs / windowMs) * windowMs;
+const blockStart = (timeMs: number): number => Math.floor(timeMs / blockRangeMs) * blockRangeMs;

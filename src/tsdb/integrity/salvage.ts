@@ -1,10 +1,10 @@
 /** Copies every readable key of a damaged store to a new one. */
 import { isCorruption } from '../../disk/index.ts';
+import { behind, KeyKind } from '../block/keys.ts';
 import type { KeyOperation, OpenEngine, StoreEngine } from '../engine.ts';
-import { LogKeyKind, shardMax, shardOfKey, shardsFrom } from '../log/keys.ts';
-import { behind, KeyKind } from '../window/keys.ts';
+import { shardMax, shardOfKey, shardsFrom, WalKeyKind } from '../wal/keys.ts';
 
-const kinds = [...Object.values(LogKeyKind), ...Object.values(KeyKind)].sort((a, b) => a - b);
+const kinds = [...Object.values(WalKeyKind), ...Object.values(KeyKind)].sort((a, b) => a - b);
 /** After this many failed reads in a row, the steps over the damage double. */
 const failuresPerDoubling = 64;
 

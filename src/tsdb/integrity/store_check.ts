@@ -1,9 +1,9 @@
 /** Looks for damage in an open store. It changes no data: what it finds is repaired when the store is opened next. */
 import { errorText } from '../../base/index.ts';
 import { isCorruption } from '../../disk/index.ts';
-import { kindRange, LogKeyKind, shardRange, storeKey } from '../log/keys.ts';
-import type { WindowSet } from '../window/window_set.ts';
-import type { WindowSetDeps } from '../window/window_set_deps.ts';
+import type { BlockSet } from '../block/block_set.ts';
+import type { BlockSetDeps } from '../block/block_set_deps.ts';
+import { kindRange, shardRange, storeKey, WalKeyKind } from '../wal/keys.ts';
 import { blockDamage } from './block_repair.ts';
 import type { RepairRequest } from './incident.ts';
 import type { StoreFiles } from './store_files.ts';
@@ -17,8 +17,8 @@ export interface CheckScope {
 /** Verifies all table files, and the blocks and WAL of the given shards. Resolves with undefined when all are intact. */
 export async function checkStore(
   files: StoreFiles,
-  blocks: ReadonlyMap<number, WindowSet>,
-  deps: WindowSetDeps,
+  blocks: ReadonlyMap<number, BlockSet>,
+  deps: BlockSetDeps,
   { shards, pause }: CheckScope,
 ): Promise<RepairRequest | undefined> {
   await flushDamagedLogs(files, deps);
@@ -40,7 +40,7 @@ export async function checkStore(
 }
 
 /** The engine has the contents of its WAL files in memory too, and any compaction writes them to a table. */
-async function flushDamagedLogs(files: StoreFiles, { engine, log }: WindowSetDeps): Promise<void> {
+async function flushDamagedLogs(files: StoreFiles, { engine, log }: BlockSetDeps): Promise<void> {
   const damaged = (await files.checkLogs()).find(({ kind }) => kind !== 'torn');
   if (damaged === undefined) return;
   log.warn({ store: files.name, file: damaged.name }, 'A WAL file is damaged; rewriting it from memory');
@@ -49,20 +49,20 @@ async function flushDamagedLogs(files: StoreFiles, { engine, log }: WindowSetDep
 
 async function isShardDamaged(
   shard: number,
-  blocks: WindowSet | undefined,
-  deps: WindowSetDeps,
+  blocks: BlockSet | undefined,
+  deps: BlockSetDeps,
   pause: () => Promise<void>,
 ): Promise<boolean> {
   // A shard that failed to open has no list of blocks: all of its keys are read instead.
   const ranges =
     blocks === undefined
       ? [shardRange(shard)]
-      : Object.values(LogKeyKind).map((kind) => kindRange(shard, kind));
+      : Object.values(WalKeyKind).map((kind) => kindRange(shard, kind));
   for (const range of ranges) for await (const _ of deps.engine.blocks(range)) await pause();
-  for (const header of blocks?.windows() ?? []) {
+  for (const header of blocks?.blocks() ?? []) {
     const cause = await blockDamage(shard, header, deps, pause);
     // Compaction or retention may have removed the block while it was read.
-    if (cause !== undefined && blocks?.windows().includes(header) === true) return true;
+    if (cause !== undefined && blocks?.blocks().includes(header) === true) return true;
   }
   return false;
 }

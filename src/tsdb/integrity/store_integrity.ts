@@ -7,9 +7,9 @@
 import { type Clock, type Counter, errorText, type Logger, type Registry } from '../../base/index.ts';
 import { compactTime, type DamagedLog, isCorruption } from '../../disk/index.ts';
 import { entriesOf, type KeyRange, type OpenEngine, type StoreEngine } from '../engine.ts';
-import { shardsFrom } from '../log/keys.ts';
 import { tsdbMetrics } from '../metrics.ts';
 import { reusedMetrics } from '../reused_metrics.ts';
+import { shardsFrom } from '../wal/keys.ts';
 import { CountedEngine } from './counted_engine.ts';
 import { allKeys, formatRange, type Incident, type Loss, type RepairRequest } from './incident.ts';
 import { hex, lostRanges, mayAffectBlocks, type StoreSpan } from './lost_ranges.ts';

@@ -26,7 +26,7 @@ class Model {
     return own.map((one) => one.exemplar).sort((a, b) => a.timestampMs - b.timestampMs);
   }
 
-  add(shard: number, labels: Labels, one: StoredExemplar, windowMs: number): ExemplarVerdict {
+  add(shard: number, labels: Labels, one: StoredExemplar, blockRangeMs: number): ExemplarVerdict {
     if (this.max === 0) return ExemplarVerdict.disabled;
     const own = this.of(shard, labels);
     const newest = own.at(-1);
@@ -34,7 +34,7 @@ class Model {
     if (newest !== undefined && t === newest.timestampMs && one.value <= newest.value)
       return one.value === newest.value ? ExemplarVerdict.duplicate : ExemplarVerdict.outOfOrder;
     if (newest !== undefined && t < newest.timestampMs) {
-      if (t <= newest.timestampMs - windowMs) return ExemplarVerdict.outOfOrder;
+      if (t <= newest.timestampMs - blockRangeMs) return ExemplarVerdict.outOfOrder;
       if (own.some((other) => other.timestampMs === t)) return ExemplarVerdict.duplicate;
     }
     this.kept = [...this.kept, { shard, labels, exemplar: one }].slice(-this.max);
@@ -57,15 +57,15 @@ const command = fc.oneof(
 
 test('the ring holds what a list of the last ones holds', () => {
   fc.assert(
-    fc.property(fc.array(command, { maxLength: 80 }), fc.constantFrom(0, 10), (steps, windowMs) => {
+    fc.property(fc.array(command, { maxLength: 80 }), fc.constantFrom(0, 10), (steps, blockRangeMs) => {
       const ring = new ExemplarRing(5);
-      ring.outOfOrderWindowMs = windowMs;
+      ring.outOfOrderWindowMs = blockRangeMs;
       const model = new Model();
       for (const step of steps) {
         if (step.kind === 'add') {
           const labels = sets[step.set] as Labels;
           const one = exemplar(step.t, step.value);
-          assert.equal(ring.add(step.shard, labels, one), model.add(step.shard, labels, one, windowMs));
+          assert.equal(ring.add(step.shard, labels, one), model.add(step.shard, labels, one, blockRangeMs));
         } else if (step.kind === 'resize') {
           ring.resize(step.max);
           model.max = step.max;

@@ -101,7 +101,7 @@ export class ExemplarRing {
     fromMs: number,
     toMs: number,
   ): SeriesExemplars[] {
-    const answer: SeriesExemplars[] = [];
+    const response: SeriesExemplars[] = [];
     for (const { labels, oldest } of this.#shards.get(shard)?.values() ?? []) {
       if (!anyOf.some((matchers) => matchesAll(matchers, labels))) continue;
       const exemplars: StoredExemplar[] = [];
@@ -109,9 +109,9 @@ export class ExemplarRing {
         const { timestampMs } = entry.exemplar;
         if (timestampMs >= fromMs && timestampMs <= toMs) exemplars.push(entry.exemplar);
       }
-      if (exemplars.length > 0) answer.push({ labels, exemplars });
+      if (exemplars.length > 0) response.push({ labels, exemplars });
     }
-    return answer.sort((a, b) => a.labels.compare(b.labels));
+    return response.sort((a, b) => a.labels.compare(b.labels));
   }
 
   /** Of what there is, the last that fit are kept. */

@@ -2,7 +2,7 @@
 import type { ShardState } from './shard_table.ts';
 
 /** A window with samples that were written under an epoch. */
-export interface WindowPart {
+export interface BlockPart {
   readonly startMs: number;
   readonly epoch: number;
 }
@@ -24,18 +24,18 @@ export class HeadCut {
    * The windows of that length, a multiple of the head's, and the epochs of their samples, ascending. Where samples
    * were deleted there may be a window too many, which then is empty.
    */
-  windows(windowMs: number): readonly WindowPart[] {
+  blocks(blockRangeMs: number): readonly BlockPart[] {
     const parts = new Map<number, Set<number>>();
     const note = (timeMs: number, epoch: number): void => {
-      const startMs = Math.floor(timeMs / windowMs) * windowMs;
+      const startMs = Math.floor(timeMs / blockRangeMs) * blockRangeMs;
       const epochs = parts.get(startMs);
       if (epochs === undefined) parts.set(startMs, new Set([epoch]));
       else epochs.add(epoch);
     };
-    for (const [startMs, epochs] of this.#state.windows)
+    for (const [startMs, epochs] of this.#state.blocks)
       if (startMs < this.floorMs) for (const epoch of epochs) note(startMs, epoch);
-    for (const late of this.#state.frozen.values()) late.forEach(note);
-    const list: WindowPart[] = [];
+    for (const outOfOrder of this.#state.frozen.values()) outOfOrder.forEach(note);
+    const list: BlockPart[] = [];
     for (const [startMs, epochs] of parts) for (const epoch of epochs) list.push({ startMs, epoch });
     return list.sort((a, b) => a.startMs - b.startMs || a.epoch - b.epoch);
   }

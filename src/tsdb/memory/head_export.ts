@@ -1,14 +1,15 @@
 /** Everything that the head holds of a shard, for whoever takes it over or writes it down. */
-import type { NewSeries } from '../log/definitions.ts';
-import type { SealSeries } from '../window/window_writer.ts';
+
+import type { FlushSeries } from '../block/block_writer.ts';
+import type { NewSeries } from '../wal/definitions.ts';
 import type { HeadIndex } from './head_index.ts';
-import { type HeadSamples, Late } from './head_samples.ts';
+import { type HeadSamples, OutOfOrder } from './head_samples.ts';
 import { SampleColumn } from './sample_column.ts';
 import { pageMask } from './series_page.ts';
 import type { ShardState } from './shard_table.ts';
 
 /** One series' samples of one window that were written under one epoch. Columns are lent until the next step. */
-export interface HeadExport extends SealSeries {
+export interface HeadExport extends FlushSeries {
   readonly epoch: number;
 }
 
@@ -17,16 +18,16 @@ export function* exportSeries(
   index: HeadIndex,
   samples: HeadSamples,
   shard: number,
-  windowMs: number,
+  blockRangeMs: number,
 ): Generator<HeadExport> {
   const state = index.table.find(shard);
   if (state === undefined) return;
   const column = new SampleColumn();
-  for (const { startMs, epoch } of partsOf(state, windowMs)) {
+  for (const { startMs, epoch } of partsOf(state, blockRangeMs)) {
     for (const ref of index.refs(shard)) {
       const slot = index.series.slotOf(ref);
       if (slot < 0) continue;
-      samples.readAll(slot, startMs, startMs + windowMs - 1, Late.both, column);
+      samples.readAll(slot, startMs, startMs + blockRangeMs - 1, OutOfOrder.both, column);
       column.keepHighest();
       column.keepEpoch(epoch);
       if (column.count === 0) continue;
@@ -48,13 +49,14 @@ export function* seriesSince(index: HeadIndex, shard: number, id: number): Gener
   }
 }
 
-function partsOf(state: ShardState, windowMs: number): { startMs: number; epoch: number }[] {
+function partsOf(state: ShardState, blockRangeMs: number): { startMs: number; epoch: number }[] {
   const parts = new Map<string, { startMs: number; epoch: number }>();
   const note = (timeMs: number, epoch: number): void => {
-    const startMs = Math.floor(timeMs / windowMs) * windowMs;
+    const startMs = Math.floor(timeMs / blockRangeMs) * blockRangeMs;
     parts.set(`${startMs}/${epoch}`, { startMs, epoch });
   };
-  for (const [startMs, epochs] of state.windows) for (const epoch of epochs) note(startMs, epoch);
-  for (const late of [state.late, state.frozen]) for (const one of late.values()) one.forEach(note);
+  for (const [startMs, epochs] of state.blocks) for (const epoch of epochs) note(startMs, epoch);
+  for (const outOfOrder of [state.outOfOrder, state.frozen])
+    for (const one of outOfOrder.values()) one.forEach(note);
   return [...parts.values()].sort((a, b) => a.startMs - b.startMs || a.epoch - b.epoch);
 }

@@ -31,11 +31,11 @@ export class HeadIndex {
   readonly #seriesPerShardMax: number;
   readonly #labelRun = new Uint32Array(labelsPerSeriesMax);
 
-  constructor(symbols: SymbolTable, hashSeed: number, seriesPerShardMax: number, windowMs: number) {
+  constructor(symbols: SymbolTable, hashSeed: number, seriesPerShardMax: number, blockRangeMs: number) {
     this.series = new SeriesTable(hashSeed);
     this.pairs = new PairTable(symbols, hashSeed);
     this.postings = new Postings(this.series.keyOf, (slot) => this.series.isLive(slot));
-    this.table = new ShardTable(windowMs);
+    this.table = new ShardTable(blockRangeMs);
     this.#seriesPerShardMax = seriesPerShardMax;
   }
 

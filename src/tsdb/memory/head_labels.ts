@@ -33,7 +33,9 @@ export function* headLabels(
 function mayHaveSamples({ table }: HeadIndex, shard: number, { toMs }: LabelQuery): boolean {
   const state = table.find(shard);
   if (state === undefined) return false;
-  return toMs >= table.get(shard, Cell.floorMs) || state.cut !== undefined || table.get(shard, Cell.late) > 0;
+  return (
+    toMs >= table.get(shard, Cell.floorMs) || state.cut !== undefined || table.get(shard, Cell.outOfOrder) > 0
+  );
 }
 
 function* fromPairs(

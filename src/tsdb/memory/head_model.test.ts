@@ -53,7 +53,7 @@ const matcherSets = [
   [Matcher.create(MatchType.Equal, 'code', '')],
 ];
 const shards = [0, 7, 1000];
-const windowMs = 100;
+const blockRangeMs = 100;
 
 /** A time, or one at or beside that of a sample that is there: only there do rules meet. */
 const time = fc.record({
@@ -77,7 +77,7 @@ const range = {
 };
 const kind = <K extends string>(name: K): { kind: fc.Arbitrary<K> } => ({ kind: fc.constant(name) });
 
-const one = fc.record({ ...kind('one'), ...target, t: time, value, epoch, start, late: fc.boolean() });
+const one = fc.record({ ...kind('one'), ...target, t: time, value, epoch, start, outOfOrder: fc.boolean() });
 const burst = fc.record({
   ...kind('burst'),
   ...target,
@@ -109,7 +109,7 @@ const column = fc.record({
   dip: fc.nat(800),
 });
 const removal = fc.record({
-  kind: fc.constantFrom('cut' as const, 'lateCut' as const, 'dropCut' as const, 'dropBefore' as const),
+  kind: fc.constantFrom('cut' as const, 'outOfOrderCut' as const, 'dropCut' as const, 'dropBefore' as const),
   ...target,
   t: time,
   meanwhile: one,
@@ -137,7 +137,7 @@ class Pair {
     hashSeed: 5,
     seriesPerShardMax: 100,
     outOfOrderSamplesMax: 1e6,
-    windowMs,
+    blockRangeMs,
   });
   readonly model = new HeadModel();
   readonly cuts = new Map<number, HeadCut>();
@@ -154,22 +154,31 @@ class Pair {
     return ref;
   }
 
-  append(series: ModelSeries, t: number, code: number, epoch: number, start: number, late: boolean): Verdict {
+  append(
+    series: ModelSeries,
+    t: number,
+    code: number,
+    epoch: number,
+    start: number,
+    outOfOrder: boolean,
+  ): Verdict {
     const ref = this.ref(series);
     const pattern = bitPatterns[code];
     let verdict: Verdict;
-    if (!late) this.head.setEpoch(epoch);
+    if (!outOfOrder) this.head.setEpoch(epoch);
     if (pattern !== undefined) {
       const values = new Float64Array(BigUint64Array.of(9n, pattern).buffer);
-      verdict = late ? this.head.appendLate(ref, t, values, 1, epoch) : this.head.append(ref, t, values, 1);
+      verdict = outOfOrder
+        ? this.head.appendOutOfOrder(ref, t, values, 1, epoch)
+        : this.head.append(ref, t, values, 1);
     } else {
       const histogram = histograms[code - bitPatterns.length] ?? histogramTwin;
-      verdict = late
-        ? this.head.appendLateHistogram(ref, t, histogram, epoch)
+      verdict = outOfOrder
+        ? this.head.appendOutOfOrderHistogram(ref, t, histogram, epoch)
         : this.head.appendHistogram(ref, t, histogram);
     }
     const text = pattern?.toString(16) ?? `h${(code - bitPatterns.length) % histograms.length}`;
-    assert.equal(verdict, this.model.append(series, t, text, epoch, late));
+    assert.equal(verdict, this.model.append(series, t, text, epoch, outOfOrder));
     if (verdict === Verdict.ok || verdict === Verdict.replaced) {
       this.head.setStartTime(ref, t, start);
       series.starts.set(t, start);
@@ -204,11 +213,11 @@ class Pair {
   }
 
   merge(series: ModelSeries, fromMs: number, { value, epoch, start, step, count }: MergeCommand): void {
-    const isAnyLate = fromMs <= Math.max(this.model.floor(series.shard) - 1, ...series.samples.keys());
+    const isAnyOutOfOrder = fromMs <= Math.max(this.model.floor(series.shard) - 1, ...series.samples.keys());
     for (let k = 0; k < count; k++)
       this.append(series, fromMs + k * step, k % 5 === 4 ? 0 : value, epoch, start, true);
     this.head.endAppends();
-    if (isAnyLate) this.model.fold(series);
+    if (isAnyOutOfOrder) this.model.fold(series);
   }
 
   timeOf({ plain, sample, shift }: Time, { shard, set }: { shard: number; set: number }): number {
@@ -223,7 +232,7 @@ class Pair {
     const { shard } = step;
     const at = 't' in step ? this.timeOf(step.t, step) : 0;
     const series = (): ModelSeries => this.model.open(shard, labelSets[step.set] as Labels);
-    if (step.kind === 'one' && step.late)
+    if (step.kind === 'one' && step.outOfOrder)
       this.merge(series(), at, { ...step, kind: 'merge', step: 1, count: 1 });
     else if (step.kind === 'one') this.append(series(), at, step.value, step.epoch, step.start, false);
     else if (step.kind === 'merge') this.merge(series(), at, step);
@@ -236,10 +245,10 @@ class Pair {
         const code = k % 7 === 0 ? (step.value + 1) % bitPatterns.length : step.value;
         if (Number.isSafeInteger(t)) this.append(one, t, code, step.epoch, step.start, false);
       }
-    } else if (step.kind === 'cut' || step.kind === 'lateCut') {
-      const isLate = step.kind === 'lateCut';
-      this.cuts.set(shard, isLate ? this.head.lateCut(shard) : this.head.cut(shard, at));
-      this.model.cut(shard, isLate ? Number.NEGATIVE_INFINITY : at);
+    } else if (step.kind === 'cut' || step.kind === 'outOfOrderCut') {
+      const isOutOfOrder = step.kind === 'outOfOrderCut';
+      this.cuts.set(shard, isOutOfOrder ? this.head.outOfOrderCut(shard) : this.head.cut(shard, at));
+      this.model.cut(shard, isOutOfOrder ? Number.NEGATIVE_INFINITY : at);
       this.compareCut(shard);
     } else if (step.kind === 'dropCut' || step.kind === 'dropBefore') {
       const cut = this.cuts.get(shard);
@@ -288,11 +297,11 @@ class Pair {
       .filter(({ series, t }) => matchesAll(matchers, series.labels) && t >= from && t <= to);
     const above = inRange.filter(({ t, stands }) => t >= floor && stands);
     assert.deepEqual(this.head.select(shard, matchers, from, to).map(toRow), toRows(above));
-    const late = this.head.selectLate(shard, matchers, from, to);
+    const outOfOrder = this.head.selectOutOfOrder(shard, matchers, from, to);
     const below = inRange.filter(({ t }) => t < floor);
     const epochs = [...new Set(below.map(({ sample }) => sample.epoch))].sort((a, b) => a - b);
     assert.deepEqual(
-      late.map(({ epoch, columns }) => [epoch, columns.map(toRow)]),
+      outOfOrder.map(({ epoch, columns }) => [epoch, columns.map(toRow)]),
       epochs.map((epoch) => [epoch, toRows(below.filter(({ sample }) => sample.epoch === epoch))]),
     );
     const sets = [...new Set(inRange.map(({ series }) => series.labels))];
@@ -312,9 +321,9 @@ class Pair {
   compareCut(shard: number): void {
     const cut = this.cuts.get(shard) as HeadCut;
     const found = new Map<string, Row[]>();
-    for (const { startMs, epoch } of cut.windows(windowMs)) {
+    for (const { startMs, epoch } of cut.blocks(blockRangeMs)) {
       const rows: Row[] = [];
-      for (const part of this.head.window(cut, startMs, startMs + windowMs, epoch)) {
+      for (const part of this.head.block(cut, startMs, startMs + blockRangeMs, epoch)) {
         if (part === undefined) continue;
         const { labels, times, values, count, histograms, startTimes } = part;
         const timestamps = times.subarray(0, count);
@@ -335,15 +344,15 @@ class Pair {
       ({ series: a }, { series: b }) =>
         compareBytes(a.labels.metricName, b.labels.metricName) || a.labels.compare(b.labels),
     );
-    const windowOf = (t: number): number => Math.floor(t / windowMs) * windowMs;
-    const keys = all.map(({ t, sample }): [number, number] => [windowOf(t), sample.epoch]);
+    const blockOf = (t: number): number => Math.floor(t / blockRangeMs) * blockRangeMs;
+    const keys = all.map(({ t, sample }): [number, number] => [blockOf(t), sample.epoch]);
     keys.sort((a, b) => a[0] - b[0] || a[1] - b[1]);
     const expected = new Map<string, Row[]>();
     for (const [start, epoch] of keys)
       if (!expected.has(`${start} ${epoch}`))
         expected.set(
           `${start} ${epoch}`,
-          toRows(all.filter(({ t, sample }) => windowOf(t) === start && sample.epoch === epoch)),
+          toRows(all.filter(({ t, sample }) => blockOf(t) === start && sample.epoch === epoch)),
         );
     assert.deepEqual([...found], [...expected]);
   }
@@ -368,8 +377,8 @@ class Pair {
         series: this.model.of(shard).length,
         samples: all.length,
       });
-      const late = all.filter(({ t, sample }) => t < floor && sample.isLate);
-      assert.equal(this.head.lateCount(shard), late.length);
+      const outOfOrder = all.filter(({ t, sample }) => t < floor && sample.isOutOfOrder);
+      assert.equal(this.head.outOfOrderCount(shard), outOfOrder.length);
       const times = all.map(({ t }) => t).filter((t) => t >= floor);
       assert.equal(this.head.minTimeMs(shard), Math.min(...times));
       assert.equal(this.head.maxTimeMs(shard), Math.max(...times));
@@ -401,7 +410,7 @@ test('the head says what plain maps say, and lets go of everything', () => {
       pair.comparePoints(7, 1, 300);
       for (const shard of shards) pair.head.dropShard(shard);
       assert.equal(pair.symbols.size, 0);
-      assert.equal(pair.head.memory().runsLive, 0);
+      assert.equal(pair.head.memory().chunksLive, 0);
     }),
     { numRuns: 200 },
   );

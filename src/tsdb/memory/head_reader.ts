@@ -4,12 +4,12 @@
  * are numbers; those that were asked for lately are kept as sets, since the same queries come again and again.
  */
 import type { Labels, Lookups, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
-import { ColumnArena } from '../window/column_arena.ts';
+import { ColumnArena } from '../block/column_arena.ts';
+import type { ChunkReader } from './chunk_reader.ts';
 import type { HeadIndex } from './head_index.ts';
-import { type HeadSamples, Late } from './head_samples.ts';
+import { type HeadSamples, OutOfOrder } from './head_samples.ts';
 import { MatchCache } from './match_cache.ts';
 import { RecentLabels } from './recent_labels.ts';
-import type { RunReader } from './run_reader.ts';
 import { SampleColumn } from './sample_column.ts';
 import { compareLabels } from './series_order.ts';
 import { pageMask, SeriesExtra } from './series_page.ts';
@@ -27,14 +27,14 @@ export class HeadReader {
   readonly #column = new SampleColumn();
   readonly #labels: RecentLabels;
   readonly #matches: MatchCache;
-  readonly #runs: RunReader;
+  readonly #chunks: ChunkReader;
 
   constructor(index: HeadIndex, samples: HeadSamples) {
     this.#index = index;
     this.#samples = samples;
     this.#labels = new RecentLabels(index);
     this.#matches = new MatchCache(index);
-    this.#runs = samples.runs.reader();
+    this.#chunks = samples.chunks.reader();
   }
 
   matchCount(shard: number, matchers: readonly Matcher[]): number {
@@ -51,15 +51,15 @@ export class HeadReader {
     memory?: PartMemory,
   ): SeriesColumns[] {
     const from = Math.max(fromMs, this.#index.table.get(shard, Cell.floorMs));
-    const answer: SeriesColumns[] = [];
-    if (from > toMs) return answer;
+    const response: SeriesColumns[] = [];
+    if (from > toMs) return response;
     const { slots, labels } = this.#matches.find(shard, matchers);
     // Of most shards, when a query wants a few series.
-    if (slots.length === 0) return answer;
+    if (slots.length === 0) return response;
     const keepsLabels = labels.length > 0;
     const column = this.#column;
     const arena = new ColumnArena(memory);
-    const reader = this.#runs;
+    const reader = this.#chunks;
     reader.begin({ fromMs: from, toMs, newestAt }, arena);
     for (let k = 0; k < slots.length; k++) {
       const slot = slots[k] as number;
@@ -69,32 +69,37 @@ export class HeadReader {
         if (!reader.read(page, i)) continue;
         if (keepsLabels) labels[k] ??= this.#labels.of(slot);
         const own = keepsLabels ? (labels[k] as Labels) : this.#index.labels(slot);
-        answer.push({ labels: own, timestamps: reader.times, values: reader.values });
+        response.push({ labels: own, timestamps: reader.times, values: reader.values });
         continue;
       }
       this.#samples.read(slot, from, toMs, column);
-      if (column.count > 0) answer.push(this.#columns(slot, column, arena));
+      if (column.count > 0) response.push(this.#columns(slot, column, arena));
     }
-    return answer;
+    return response;
   }
 
   /** What is older than the shard's floor, for each epoch. */
-  selectLate(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): EpochColumns[] {
+  selectOutOfOrder(
+    shard: number,
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+  ): EpochColumns[] {
     const { table } = this.#index;
     const to = Math.min(toMs, table.get(shard, Cell.floorMs) - 1);
     if (fromMs > to) return [];
     const state = table.find(shard);
-    const isNone = state === undefined || (!state.hasCutSamples && table.get(shard, Cell.late) === 0);
+    const isNone = state === undefined || (!state.hasCutSamples && table.get(shard, Cell.outOfOrder) === 0);
     if (isNone) return [];
     const byEpoch = new Map<number, SeriesColumns[]>();
     const column = this.#column;
     const arena = new ColumnArena();
     for (const slot of this.#sorted(shard, matchers, fromMs, to)) {
-      this.#samples.readAll(slot, fromMs, to, Late.both, column);
+      this.#samples.readAll(slot, fromMs, to, OutOfOrder.both, column);
       const epochs = new Set(column.epochs.subarray(0, column.count));
       for (const epoch of epochs) {
         if (epochs.size > 1) {
-          this.#samples.readAll(slot, fromMs, to, Late.both, column);
+          this.#samples.readAll(slot, fromMs, to, OutOfOrder.both, column);
           column.keepEpoch(epoch);
         }
         const columns = this.#columns(slot, column, arena);

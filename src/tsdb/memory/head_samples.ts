@@ -1,26 +1,26 @@
 /**
- * The samples of every series: those that came in order in tails and runs (sample_runs.ts), and beside them what few
+ * The samples of every series: those that came in order in tails and runs (sample_chunks.ts), and beside them what few
  * series have: histograms, changes of epoch, start times, late samples. A bit in the series' page says which, so that a
  * plain series costs one look.
  */
 import type { FloatHistogram } from '../../model/index.ts';
 import { HistogramSamples } from './histogram_samples.ts';
-import { LateSamples } from './late_samples.ts';
+import { OutOfOrderSamples } from './out_of_order_samples.ts';
+import { SampleChunks } from './sample_chunks.ts';
 import { SampleColumn } from './sample_column.ts';
-import { SampleRuns } from './sample_runs.ts';
 import { pageMask, SeriesExtra, type SeriesPage } from './series_page.ts';
 import type { SeriesTable } from './series_table.ts';
 import { Cell, type ShardState, type ShardTable } from './shard_table.ts';
-import { StepRuns } from './step_runs.ts';
+import { StepChunks } from './step_chunks.ts';
 
 /** Which late samples a reader wants. */
-export const Late = { fresh: 1, frozen: 2, both: 3 } as const;
-export type Late = (typeof Late)[keyof typeof Late];
+export const OutOfOrder = { fresh: 1, frozen: 2, both: 3 } as const;
+export type OutOfOrder = (typeof OutOfOrder)[keyof typeof OutOfOrder];
 
 /** Undefined where nothing changes. */
 export interface SeriesSteps {
-  readonly epochs?: StepRuns | undefined;
-  readonly starts?: StepRuns | undefined;
+  readonly epochs?: StepChunks | undefined;
+  readonly starts?: StepChunks | undefined;
 }
 
 /** Late samples are folded in when they are so many, and such a share of the others: each pays for a bounded part of the rewriting. */
@@ -28,15 +28,15 @@ const foldedMin = 8;
 const foldedShareMin = 1 / 32;
 
 export class HeadSamples {
-  readonly runs: SampleRuns = new SampleRuns();
+  readonly chunks: SampleChunks = new SampleChunks();
   readonly #series: SeriesTable;
   readonly #table: ShardTable;
   readonly #histograms = new Map<number, HistogramSamples>();
-  readonly #epochs = new Map<number, StepRuns>();
-  readonly #starts = new Map<number, StepRuns>();
+  readonly #epochs = new Map<number, StepChunks>();
+  readonly #starts = new Map<number, StepChunks>();
   readonly #work = new SampleColumn();
   /** Late samples of all shards. */
-  #lateCount = 0;
+  #outOfOrderCount = 0;
 
   constructor(series: SeriesTable, table: ShardTable) {
     this.#series = series;
@@ -48,8 +48,8 @@ export class HeadSamples {
     return this.#starts.size > 0;
   }
 
-  get lateCount(): number {
-    return this.#lateCount;
+  get outOfOrderCount(): number {
+    return this.#outOfOrderCount;
   }
 
   /** Replaces what `into` holds by the series' samples in the range, for each time the one that stands. */
@@ -57,37 +57,45 @@ export class HeadSamples {
     into.clear();
     const page = this.#series.page(slot);
     const i = slot & pageMask;
-    this.runs.read(page, i, fromMs, toMs, into);
+    this.chunks.read(page, i, fromMs, toMs, into);
     const extras = page.extras[i] as number;
     if (extras === 0) return;
     if ((extras & SeriesExtra.histograms) !== 0) this.#histograms.get(slot)?.readInto(into);
-    if ((extras & SeriesExtra.late) === 0) return;
-    if (this.#readLate(slot, page, i, fromMs, toMs, Late.both, into)) into.keepHighest();
+    if ((extras & SeriesExtra.outOfOrder) === 0) return;
+    if (this.#readOutOfOrder(slot, page, i, fromMs, toMs, OutOfOrder.both, into)) into.keepHighest();
   }
 
   /** As `read`, but all samples, ascending by time and epoch, with their epochs; of the late ones those asked for. */
-  readAll(slot: number, fromMs: number, toMs: number, late: Late, into: SampleColumn): void {
+  readAll(slot: number, fromMs: number, toMs: number, outOfOrder: OutOfOrder, into: SampleColumn): void {
     into.clear();
     const page = this.#series.page(slot);
     const i = slot & pageMask;
-    this.runs.read(page, i, fromMs, toMs, into);
+    this.chunks.read(page, i, fromMs, toMs, into);
     const extras = page.extras[i] as number;
     if ((extras & SeriesExtra.histograms) !== 0) this.#histograms.get(slot)?.readInto(into);
     const isSorted =
-      (extras & SeriesExtra.late) !== 0 && this.#readLate(slot, page, i, fromMs, toMs, late, into);
+      (extras & SeriesExtra.outOfOrder) !== 0 &&
+      this.#readOutOfOrder(slot, page, i, fromMs, toMs, outOfOrder, into);
     if (!isSorted) this.#fillEpochs(slot, page, i, into);
   }
 
   /** As `readAll`, but only what was written under an epoch. */
-  readEpoch(slot: number, fromMs: number, toMs: number, late: Late, epoch: number, into: SampleColumn): void {
+  readEpoch(
+    slot: number,
+    fromMs: number,
+    toMs: number,
+    outOfOrder: OutOfOrder,
+    epoch: number,
+    into: SampleColumn,
+  ): void {
     const page = this.#series.page(slot);
     const i = slot & pageMask;
-    const hasOne = ((page.extras[i] as number) & (SeriesExtra.late | SeriesExtra.epochs)) === 0;
+    const hasOne = ((page.extras[i] as number) & (SeriesExtra.outOfOrder | SeriesExtra.epochs)) === 0;
     if (hasOne && page.epoch[i] !== epoch) {
       into.clear();
       return;
     }
-    this.readAll(slot, fromMs, toMs, late, into);
+    this.readAll(slot, fromMs, toMs, outOfOrder, into);
     if (!hasOne) into.keepEpoch(epoch);
   }
 
@@ -103,11 +111,11 @@ export class HeadSamples {
   hasSampleIn(slot: number, fromMs: number, toMs: number): boolean {
     const page = this.#series.page(slot);
     const i = slot & pageMask;
-    if (this.runs.hasSampleIn(page, i, fromMs, toMs)) return true;
-    if (((page.extras[i] as number) & SeriesExtra.late) === 0) return false;
+    if (this.chunks.hasSampleIn(page, i, fromMs, toMs)) return true;
+    if (((page.extras[i] as number) & SeriesExtra.outOfOrder) === 0) return false;
     const state = this.#state(page, i);
     return (
-      state.late.get(slot)?.hasSampleIn(fromMs, toMs) === true ||
+      state.outOfOrder.get(slot)?.hasSampleIn(fromMs, toMs) === true ||
       state.frozen.get(slot)?.hasSampleIn(fromMs, toMs) === true
     );
   }
@@ -115,14 +123,14 @@ export class HeadSamples {
   isEmpty(slot: number): boolean {
     const page = this.#series.page(slot);
     const i = slot & pageMask;
-    return page.tailCount[i] === 0 && ((page.extras[i] as number) & SeriesExtra.late) === 0;
+    return page.tailCount[i] === 0 && ((page.extras[i] as number) & SeriesExtra.outOfOrder) === 0;
   }
 
   /**
    * Replaces what `into` holds by the sample that stands at a time, with its epoch, or by nothing.
    */
   standing(slot: number, timeMs: number, into: SampleColumn): void {
-    this.readAll(slot, timeMs, timeMs, Late.both, into);
+    this.readAll(slot, timeMs, timeMs, OutOfOrder.both, into);
     into.keepHighest();
   }
 
@@ -135,7 +143,7 @@ export class HeadSamples {
     if (page.tailCount[i] === 0) return;
     let steps = this.#epochs.get(slot);
     if (steps === undefined) {
-      steps = new StepRuns();
+      steps = new StepChunks();
       this.#epochs.set(slot, steps);
       steps.set(Number.NEGATIVE_INFINITY, before);
       this.#mark(slot, SeriesExtra.epochs);
@@ -155,7 +163,7 @@ export class HeadSamples {
   }
 
   /** Keeps a late sample, or one that takes the place of another of a lower epoch. */
-  addLate(
+  addOutOfOrder(
     slot: number,
     timeMs: number,
     epoch: number,
@@ -165,16 +173,16 @@ export class HeadSamples {
   ): void {
     const page = this.#series.page(slot);
     const shard = page.shard[slot & pageMask] as number;
-    const { late } = this.#table.open(shard);
-    let samples = late.get(slot);
+    const { outOfOrder } = this.#table.open(shard);
+    let samples = outOfOrder.get(slot);
     if (samples === undefined) {
-      samples = new LateSamples();
-      late.set(slot, samples);
-      this.#mark(slot, SeriesExtra.late);
+      samples = new OutOfOrderSamples();
+      outOfOrder.set(slot, samples);
+      this.#mark(slot, SeriesExtra.outOfOrder);
     }
     samples.insert(timeMs, epoch, words, at, histogram);
-    this.#countLate(shard, 1);
-    if (timeMs < this.#table.get(shard, Cell.floorMs)) this.#table.add(shard, Cell.late, 1);
+    this.#countOutOfOrder(shard, 1);
+    if (timeMs < this.#table.get(shard, Cell.floorMs)) this.#table.add(shard, Cell.outOfOrder, 1);
     else if (timeMs < this.#table.get(shard, Cell.oldestMs)) this.#table.set(shard, Cell.oldestMs, timeMs);
   }
 
@@ -182,29 +190,29 @@ export class HeadSamples {
    * Writes a series anew with its late samples from the floor on among the others, if these are enough to be worth it; those that have
    * lost their place go. Aside they take 24 bytes each, and a new replica gets hours of them: all that is not sealed.
    */
-  foldLate(slot: number): void {
+  foldOutOfOrder(slot: number): void {
     const page = this.#series.page(slot);
     const i = slot & pageMask;
     const shard = page.shard[i] as number;
     const state = this.#state(page, i);
-    const late = state.late.get(slot);
-    if (late === undefined) return;
+    const outOfOrder = state.outOfOrder.get(slot);
+    if (outOfOrder === undefined) return;
     const floorMs = this.#table.get(shard, Cell.floorMs);
-    const count = late.count - late.countBefore(floorMs);
-    if (count < foldedMin || count < this.runs.size(page, i) * foldedShareMin) return;
+    const count = outOfOrder.count - outOfOrder.countBefore(floorMs);
+    if (count < foldedMin || count < this.chunks.size(page, i) * foldedShareMin) return;
     const column = this.#work;
     this.#readInOrder(slot, page, i, column);
     const inOrder = column.count;
-    late.readInto(column, floorMs, Number.POSITIVE_INFINITY);
+    outOfOrder.readInto(column, floorMs, Number.POSITIVE_INFINITY);
     for (let k = inOrder; k < column.count; k++)
       this.#table.enters(shard, column.times[k] as number, column.epochs[k] as number);
     column.sort();
     column.keepHighest();
-    this.#deleteLate(slot, state.late, floorMs, Number.POSITIVE_INFINITY);
+    this.#deleteOutOfOrder(slot, state.outOfOrder, floorMs, Number.POSITIVE_INFINITY);
     this.#clearInOrder(slot, page, i);
     this.#appendAll(slot, page, i, column);
     // Each late sample has steps of its own there.
-    if ((this.#extras(slot) & SeriesExtra.late) === 0)
+    if ((this.#extras(slot) & SeriesExtra.outOfOrder) === 0)
       this.#starts.get(slot)?.keepAt(column.times, column.count);
   }
 
@@ -214,7 +222,7 @@ export class HeadSamples {
     const i = slot & pageMask;
     if (((page.extras[i] as number) & SeriesExtra.startTimes) === 0) {
       if (startMs === 0) return;
-      this.#starts.set(slot, new StepRuns());
+      this.#starts.set(slot, new StepChunks());
       this.#mark(slot, SeriesExtra.startTimes);
     }
     const starts = this.#starts.get(slot);
@@ -246,17 +254,17 @@ export class HeadSamples {
   }
 
   /** Forgets in-order samples older than `floorMs`, and late ones where asked for; returns how many. */
-  dropBefore(slot: number, floorMs: number, late: Late | 0): number {
+  dropBefore(slot: number, floorMs: number, outOfOrder: OutOfOrder | 0): number {
     const page = this.#series.page(slot);
     const i = slot & pageMask;
-    let dropped = this.runs.dropBefore(page, i, floorMs);
+    let dropped = this.chunks.dropBefore(page, i, floorMs);
     this.#table.add(page.shard[i] as number, Cell.samples, -dropped);
     if (page.extras[i] === 0) return dropped;
     const state = this.#state(page, i);
-    if ((late & Late.frozen) !== 0)
-      dropped += this.#deleteLate(slot, state.frozen, Number.NEGATIVE_INFINITY, floorMs - 1);
-    if ((late & Late.fresh) !== 0)
-      dropped += this.#deleteLate(slot, state.late, Number.NEGATIVE_INFINITY, floorMs - 1);
+    if ((outOfOrder & OutOfOrder.frozen) !== 0)
+      dropped += this.#deleteOutOfOrder(slot, state.frozen, Number.NEGATIVE_INFINITY, floorMs - 1);
+    if ((outOfOrder & OutOfOrder.fresh) !== 0)
+      dropped += this.#deleteOutOfOrder(slot, state.outOfOrder, Number.NEGATIVE_INFINITY, floorMs - 1);
     this.#dropExtras(slot, page, i, floorMs);
     return dropped;
   }
@@ -267,11 +275,11 @@ export class HeadSamples {
     const i = slot & pageMask;
     const state = this.#state(page, i);
     let deleted = 0;
-    if (((page.extras[i] as number) & SeriesExtra.late) !== 0) {
-      deleted += this.#deleteLate(slot, state.late, fromMs, toMs);
-      deleted += this.#deleteLate(slot, state.frozen, fromMs, toMs);
+    if (((page.extras[i] as number) & SeriesExtra.outOfOrder) !== 0) {
+      deleted += this.#deleteOutOfOrder(slot, state.outOfOrder, fromMs, toMs);
+      deleted += this.#deleteOutOfOrder(slot, state.frozen, fromMs, toMs);
     }
-    const oldestMs = this.runs.oldestMs(page, i);
+    const oldestMs = this.chunks.oldestMs(page, i);
     if (oldestMs > toMs || page.newestMs(i) < fromMs) return deleted;
     if (oldestMs >= fromMs && page.newestMs(i) <= toMs) deleted += this.#clearInOrder(slot, page, i);
     else deleted += this.#cutOut(slot, page, i, fromMs, toMs);
@@ -291,45 +299,46 @@ export class HeadSamples {
   raiseFloor(shard: number, floorMs: number): void {
     this.#table.raiseFloor(shard, floorMs);
     const state = this.#table.find(shard);
-    if (state !== undefined) this.#recountLate(shard, state);
+    if (state !== undefined) this.#recountOutOfOrder(shard, state);
   }
 
   /** Sets late samples older than `floorMs` aside for sealing, with those of an earlier cut. */
   freeze(shard: number, floorMs: number): void {
     const state = this.#table.find(shard);
     if (state === undefined) return;
-    for (const [slot, samples] of state.late) {
+    for (const [slot, samples] of state.outOfOrder) {
       const older = samples.split(floorMs);
       if (older === undefined) continue;
-      if (samples.count === 0) state.late.delete(slot);
+      if (samples.count === 0) state.outOfOrder.delete(slot);
       const frozen = state.frozen.get(slot);
       if (frozen === undefined) state.frozen.set(slot, older);
       else frozen.join(older);
     }
-    this.#recountLate(shard, state);
+    this.#recountOutOfOrder(shard, state);
   }
 
   /** Time of the oldest sample from `floorMs` on; Infinity when there is none. */
   oldestFrom(slot: number, floorMs: number): number {
     const page = this.#series.page(slot);
     const i = slot & pageMask;
-    let oldestMs = this.runs.oldestMs(page, i);
+    let oldestMs = this.chunks.oldestMs(page, i);
     if (oldestMs < floorMs) {
       this.#work.clear();
-      if (page.newestMs(i) >= floorMs) this.runs.read(page, i, floorMs, Number.POSITIVE_INFINITY, this.#work);
+      if (page.newestMs(i) >= floorMs)
+        this.chunks.read(page, i, floorMs, Number.POSITIVE_INFINITY, this.#work);
       oldestMs = this.#work.count === 0 ? Number.POSITIVE_INFINITY : (this.#work.times[0] as number);
     }
-    if (((page.extras[i] as number) & SeriesExtra.late) === 0) return oldestMs;
-    const late = this.#state(page, i).late.get(slot);
-    return Math.min(oldestMs, late?.firstFrom(floorMs) ?? Number.POSITIVE_INFINITY);
+    if (((page.extras[i] as number) & SeriesExtra.outOfOrder) === 0) return oldestMs;
+    const outOfOrder = this.#state(page, i).outOfOrder.get(slot);
+    return Math.min(oldestMs, outOfOrder?.firstFrom(floorMs) ?? Number.POSITIVE_INFINITY);
   }
 
-  #recountLate(shard: number, { late, frozen }: ShardState): void {
+  #recountOutOfOrder(shard: number, { outOfOrder, frozen }: ShardState): void {
     const floorMs = this.#table.get(shard, Cell.floorMs);
     let count = 0;
     for (const samples of frozen.values()) count += samples.count;
-    for (const samples of late.values()) count += samples.countBefore(floorMs);
-    this.#table.set(shard, Cell.late, count);
+    for (const samples of outOfOrder.values()) count += samples.countBefore(floorMs);
+    this.#table.set(shard, Cell.outOfOrder, count);
   }
 
   #extras(slot: number): number {
@@ -345,8 +354,8 @@ export class HeadSamples {
     return this.#table.open(page.shard[i] as number);
   }
 
-  #countLate(shard: number, more: number): void {
-    this.#lateCount += more;
+  #countOutOfOrder(shard: number, more: number): void {
+    this.#outOfOrderCount += more;
     this.#table.add(shard, Cell.samples, more);
   }
 
@@ -358,19 +367,19 @@ export class HeadSamples {
   }
 
   /** Merges late samples into a column of those in order and fills its epochs; false when there are none. */
-  #readLate(
+  #readOutOfOrder(
     slot: number,
     page: SeriesPage,
     i: number,
     fromMs: number,
     toMs: number,
-    late: Late,
+    outOfOrder: OutOfOrder,
     into: SampleColumn,
   ): boolean {
     const state = this.#state(page, i);
     const inOrder = into.count;
-    if ((late & Late.frozen) !== 0) state.frozen.get(slot)?.readInto(into, fromMs, toMs);
-    if ((late & Late.fresh) !== 0) state.late.get(slot)?.readInto(into, fromMs, toMs);
+    if ((outOfOrder & OutOfOrder.frozen) !== 0) state.frozen.get(slot)?.readInto(into, fromMs, toMs);
+    if ((outOfOrder & OutOfOrder.fresh) !== 0) state.outOfOrder.get(slot)?.readInto(into, fromMs, toMs);
     if (into.count === inOrder) return false;
     const all = into.count;
     into.count = inOrder;
@@ -380,7 +389,12 @@ export class HeadSamples {
     return true;
   }
 
-  #deleteLate(slot: number, from: Map<number, LateSamples>, fromMs: number, toMs: number): number {
+  #deleteOutOfOrder(
+    slot: number,
+    from: Map<number, OutOfOrderSamples>,
+    fromMs: number,
+    toMs: number,
+  ): number {
     const samples = from.get(slot);
     if (samples === undefined) return 0;
     const page = this.#series.page(slot);
@@ -388,12 +402,12 @@ export class HeadSamples {
     const floorMs = this.#table.get(shard, Cell.floorMs);
     const below = samples.countBefore(floorMs);
     const deleted = samples.delete(fromMs, toMs);
-    this.#table.add(shard, Cell.late, samples.countBefore(floorMs) - below);
-    this.#countLate(shard, -deleted);
+    this.#table.add(shard, Cell.outOfOrder, samples.countBefore(floorMs) - below);
+    this.#countOutOfOrder(shard, -deleted);
     if (samples.count === 0) from.delete(slot);
     const state = this.#state(page, slot & pageMask);
-    if (!state.late.has(slot) && !state.frozen.has(slot))
-      page.extras[slot & pageMask] = (page.extras[slot & pageMask] as number) & ~SeriesExtra.late;
+    if (!state.outOfOrder.has(slot) && !state.frozen.has(slot))
+      page.extras[slot & pageMask] = (page.extras[slot & pageMask] as number) & ~SeriesExtra.outOfOrder;
     return deleted;
   }
 
@@ -412,14 +426,14 @@ export class HeadSamples {
     }
     const state = this.#state(page, i);
     const lateMs = Math.min(
-      state.late.get(slot)?.oldestMs ?? floorMs,
+      state.outOfOrder.get(slot)?.oldestMs ?? floorMs,
       state.frozen.get(slot)?.oldestMs ?? floorMs,
     );
     this.#starts.get(slot)?.dropBefore(Math.min(floorMs, lateMs));
   }
 
   #clearInOrder(slot: number, page: SeriesPage, i: number): number {
-    const count = this.runs.clear(page, i);
+    const count = this.chunks.clear(page, i);
     this.#table.add(page.shard[i] as number, Cell.samples, -count);
     this.#histograms.delete(slot);
     this.#epochs.delete(slot);
@@ -439,14 +453,14 @@ export class HeadSamples {
 
   /** Late samples that are newer than what a deletion left in order are in order now. */
   #straighten(slot: number, page: SeriesPage, i: number, state: ShardState): void {
-    const late = state.late.get(slot);
+    const outOfOrder = state.outOfOrder.get(slot);
     const floorMs = this.#table.get(page.shard[i] as number, Cell.floorMs);
     const fromMs = Math.max(floorMs, page.newestMs(i) + 1);
-    if (late === undefined || late.newestMs < fromMs) return;
+    if (outOfOrder === undefined || outOfOrder.newestMs < fromMs) return;
     const column = new SampleColumn();
-    late.readInto(column, fromMs, Number.POSITIVE_INFINITY);
+    outOfOrder.readInto(column, fromMs, Number.POSITIVE_INFINITY);
     column.keepHighest();
-    this.#deleteLate(slot, state.late, fromMs, Number.POSITIVE_INFINITY);
+    this.#deleteOutOfOrder(slot, state.outOfOrder, fromMs, Number.POSITIVE_INFINITY);
     for (let k = 0; k < column.count; k++)
       this.#table.enter(page.shard[i] as number, column.times[k] as number, column.epochs[k] as number);
     this.#appendAll(slot, page, i, column);
@@ -454,7 +468,7 @@ export class HeadSamples {
 
   #readInOrder(slot: number, page: SeriesPage, i: number, into: SampleColumn): void {
     into.clear();
-    this.runs.read(page, i, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, into);
+    this.chunks.read(page, i, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, into);
     this.#histograms.get(slot)?.readInto(into);
     this.#fillEpochs(slot, page, i, into);
   }
@@ -466,7 +480,7 @@ export class HeadSamples {
       const epoch = epochs[from] as number;
       while (to < count && epochs[to] === epoch) to++;
       if (page.epoch[i] !== epoch) this.changeEpoch(slot, times[from] as number, epoch);
-      this.runs.pushColumn(page, i, column, from, to);
+      this.chunks.pushColumn(page, i, column, from, to);
     }
     for (const [k, histogram] of histograms.entries())
       if (histogram !== null) this.addHistogram(slot, times[k] as number, histogram);

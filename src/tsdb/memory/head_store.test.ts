@@ -68,7 +68,7 @@ test('the past of series that have newer samples does not stay aside, so that an
   for (let n = 0; n < 20; n++) {
     const ref = head.ref(1, series(n));
     head.append(ref, 1000, one, 0);
-    for (let t = 0; t < 480; t++) assert.equal(head.appendLate(ref, t, one, 0, 0), Verdict.ok);
+    for (let t = 0; t < 480; t++) assert.equal(head.appendOutOfOrder(ref, t, one, 0, 0), Verdict.ok);
   }
   head.endAppends();
   assert.deepEqual(
@@ -81,14 +81,14 @@ test('samples kept aside are bounded over all shards', () => {
   const head = newHead();
   for (const shard of [1, 2]) head.append(head.ref(shard, series(1)), 1000, one, 0);
   for (let t = 0; t < 10; t++)
-    assert.equal(head.appendLate(head.ref(t % 2 === 0 ? 1 : 2, series(1)), t, one, 0, 0), Verdict.ok);
-  assert.equal(head.appendLate(head.ref(1, series(1)), 500, one, 0, 0), Verdict.limited);
-  assert.equal(head.appendLate(head.ref(1, series(1)), 0, one, 0, 0), Verdict.duplicate);
-  assert.equal(head.appendLate(head.ref(1, series(1)), 0, one, 1, 0), Verdict.conflict);
-  head.restore(() => assert.equal(head.appendLate(head.ref(1, series(1)), 499, one, 0, 0), Verdict.ok));
+    assert.equal(head.appendOutOfOrder(head.ref(t % 2 === 0 ? 1 : 2, series(1)), t, one, 0, 0), Verdict.ok);
+  assert.equal(head.appendOutOfOrder(head.ref(1, series(1)), 500, one, 0, 0), Verdict.limited);
+  assert.equal(head.appendOutOfOrder(head.ref(1, series(1)), 0, one, 0, 0), Verdict.duplicate);
+  assert.equal(head.appendOutOfOrder(head.ref(1, series(1)), 0, one, 1, 0), Verdict.conflict);
+  head.restore(() => assert.equal(head.appendOutOfOrder(head.ref(1, series(1)), 499, one, 0, 0), Verdict.ok));
   for (const _ of head.dropBefore(1, 500));
   assert.equal(head.stats(1).samples, 1);
-  assert.equal(head.appendLate(head.ref(2, series(1)), 500, one, 0, 0), Verdict.ok);
+  assert.equal(head.appendOutOfOrder(head.ref(2, series(1)), 500, one, 0, 0), Verdict.ok);
 });
 
 test('a window goes on while series come and go', () => {
@@ -96,7 +96,7 @@ test('a window goes on while series come and go', () => {
   for (let n = 0; n < 5; n++) head.append(head.ref(1, series(n)), 100, one, 0);
   const seen: string[] = [];
   const cut = head.cut(1, 150);
-  for (const part of head.window(cut, 0, 7_200_000, 0)) {
+  for (const part of head.block(cut, 0, 7_200_000, 0)) {
     seen.push(part?.labels.get('n') ?? 'pause');
     if (seen.length > 1) continue;
     head.dropShard(1);
@@ -123,10 +123,10 @@ test('thousands of series over many shards are found by label, and memory follow
     head.labelSets(12_345 % shards, byNumber, 0, 1e9).map((labels) => labels.get('n')),
     ['12345'],
   );
-  const { runsHeld } = head.memory();
+  const { chunksHeld } = head.memory();
   for (let shard = 0; shard < shards; shard++) for (const _ of head.dropBefore(shard, 1e9));
-  assert.ok(head.memory().runsHeld < runsHeld / 3, 'slabs are given back');
-  assert.equal(head.memory().runsLive, 0);
+  assert.ok(head.memory().chunksHeld < chunksHeld / 3, 'slabs are given back');
+  assert.equal(head.memory().chunksLive, 0);
   for (let n = 0; n < 100; n++) assert.equal(head.find(n % shards, series(n)), -1);
 });
 

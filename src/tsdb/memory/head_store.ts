@@ -1,7 +1,7 @@
 /**
  * The series in memory of all shards of a worker; a shard is a number, and one without series costs nothing. Built for
  * memory per series: label sets are runs of numbers, samples a short raw tail and compressed runs behind it,
- * postings shared by the shards, all in typed arrays (series_page.ts, sample_runs.ts, postings.ts). In the
+ * postings shared by the shards, all in typed arrays (series_page.ts, sample_chunks.ts, postings.ts). In the
  * steady state a caller holds a reference per series, and `append` then does no label work and allocates nothing.
  *
  * A shard has a floor: what is older was sealed. Samples at or above it that are newer than their series' newest are
@@ -20,20 +20,20 @@ import type {
   SeriesColumns,
   SymbolTable,
 } from '../../model/index.ts';
+import type { FlushSeries } from '../block/block_writer.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
-import type { NewSeries } from '../log/definitions.ts';
-import type { SealSeries } from '../window/window_writer.ts';
+import type { NewSeries } from '../wal/definitions.ts';
 import { headCardinality } from './head_cardinality.ts';
 import type { HeadCut } from './head_cut.ts';
 import { exportSeries, type HeadExport, seriesSince } from './head_export.ts';
-import { HeadImages } from './head_image.ts';
+import { HeadFlush } from './head_flush.ts';
 import { HeadIndex } from './head_index.ts';
 import { headLabels } from './head_labels.ts';
 import { type EpochColumns, HeadReader } from './head_reader.ts';
 import { HeadSamples } from './head_samples.ts';
-import { HeadSealing } from './head_sealing.ts';
-import { LateIntake } from './late_intake.ts';
+import { HeadSnapshots } from './head_snapshot.ts';
+import { OutOfOrderIntake } from './out_of_order_intake.ts';
 import { SampleColumn } from './sample_column.ts';
 import { pageMask, SeriesExtra, type SeriesPage, tailSamples } from './series_page.ts';
 import { Cell, cellBits } from './shard_table.ts';
@@ -48,7 +48,7 @@ export interface HeadOptions {
   /** Samples kept aside because they came late, all shards together. */
   readonly outOfOrderSamplesMax: number;
   /** Length of the windows that cuts are divided into; two hours if not given. */
-  readonly windowMs?: number;
+  readonly blockRangeMs?: number;
 }
 
 export interface HeadStats {
@@ -74,23 +74,23 @@ export interface HeadMemory {
   readonly postings: number;
   readonly symbols: number;
   /** Compressed samples: slabs as a whole, and what of them is in use. */
-  readonly runsHeld: number;
-  readonly runsLive: number;
+  readonly chunksHeld: number;
+  readonly chunksLive: number;
 }
 
-const defaultWindowMs = 2 * 3_600_000;
+const defaultBlockRangeMs = 2 * 3_600_000;
 
 /** The value of a sample that is a histogram. */
 const zeroWords = new Uint32Array(2);
 
 export class HeadStore {
-  readonly images: HeadImages;
+  readonly snapshots: HeadSnapshots;
   readonly #options: HeadOptions;
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
-  readonly #late: LateIntake;
+  readonly #outOfOrder: OutOfOrderIntake;
   readonly #reader: HeadReader;
-  readonly #sealing: HeadSealing;
+  readonly #flushing: HeadFlush;
   readonly #standing = new SampleColumn();
   #epoch = 0;
   /** The time of a sample that comes alone. */
@@ -101,13 +101,13 @@ export class HeadStore {
 
   constructor(options: HeadOptions) {
     this.#options = options;
-    const { symbols, hashSeed, seriesPerShardMax, windowMs = defaultWindowMs } = options;
-    this.#index = new HeadIndex(symbols, hashSeed, seriesPerShardMax, windowMs);
+    const { symbols, hashSeed, seriesPerShardMax, blockRangeMs = defaultBlockRangeMs } = options;
+    this.#index = new HeadIndex(symbols, hashSeed, seriesPerShardMax, blockRangeMs);
     this.#samples = new HeadSamples(this.#index.series, this.#index.table);
-    this.#late = new LateIntake(this.#samples, options.outOfOrderSamplesMax);
+    this.#outOfOrder = new OutOfOrderIntake(this.#samples, options.outOfOrderSamplesMax);
     this.#reader = new HeadReader(this.#index, this.#samples);
-    this.#sealing = new HeadSealing(this.#index, this.#samples);
-    this.images = new HeadImages(this.#index, this.#samples);
+    this.#flushing = new HeadFlush(this.#index, this.#samples);
+    this.snapshots = new HeadSnapshots(this.#index, this.#samples);
   }
 
   /**
@@ -176,7 +176,7 @@ export class HeadStore {
     if (!table.enters(shard, timeMs, epoch)) return from;
     if (values !== this.#values) this.#lookAt(values);
     const words = this.#words;
-    const { runs } = this.#samples;
+    const { chunks } = this.#samples;
     const count = seriesOf.length;
     let at = from;
     for (; at < count && times[at] === timeMs; at++) {
@@ -187,7 +187,7 @@ export class HeadStore {
       const id = page.id[i] as number;
       const isPlain = id !== 0 && page.shard[i] === shard && page.epoch[i] === epoch && page.extras[i] === 0;
       if (!isPlain || timeMs <= page.newestMs(i)) break;
-      runs.push(page, i, times, at, words, at * 2);
+      chunks.push(page, i, times, at, words, at * 2);
       ids[idsAt + at - from] = id;
     }
     if (at === from) return at;
@@ -225,7 +225,7 @@ export class HeadStore {
     if (to === from) return to;
     const oldestMs = times[from] as number;
     if (page.epoch[i] !== this.#epoch) this.#samples.changeEpoch(slot, oldestMs, this.#epoch);
-    this.#samples.runs.pushColumn(page, i, column, from, to);
+    this.#samples.chunks.pushColumn(page, i, column, from, to);
     table.add(shard, Cell.samples, to - from);
     table.set(shard, Cell.newestMs, Math.max(newestMs, table.get(shard, Cell.newestMs)));
     table.set(shard, Cell.oldestMs, Math.min(oldestMs, table.get(shard, Cell.oldestMs)));
@@ -242,27 +242,27 @@ export class HeadStore {
    * Takes a sample of any age, written under `epoch`: in order if it is at or above the floor and the series' newest,
    * aside otherwise. Where there is one at its time that epoch decides. `endAppends` has to follow.
    */
-  appendLate(ref: number, timeMs: number, values: Float64Array, index: number, epoch: number): Verdict {
+  appendOutOfOrder(ref: number, timeMs: number, values: Float64Array, index: number, epoch: number): Verdict {
     if (values !== this.#values) this.#lookAt(values);
-    return this.#appendLate(ref, timeMs, this.#words, index * 2, null, epoch);
+    return this.#appendOutOfOrder(ref, timeMs, this.#words, index * 2, null, epoch);
   }
 
-  appendLateHistogram(ref: number, timeMs: number, histogram: FloatHistogram, epoch: number): Verdict {
-    return this.#appendLate(ref, timeMs, zeroWords, 0, histogram, epoch);
+  appendOutOfOrderHistogram(ref: number, timeMs: number, histogram: FloatHistogram, epoch: number): Verdict {
+    return this.#appendOutOfOrder(ref, timeMs, zeroWords, 0, histogram, epoch);
   }
 
   /** To be called behind appends of which some may have been late, before anything is deleted or sealed. */
   endAppends(): void {
-    this.#late.end();
+    this.#outOfOrder.end();
   }
 
   /** Makes appends, and ends them, that were accepted before: none of them is refused for being one late sample too many. */
   restore(appends: () => void): void {
-    this.#late.isBounded = false;
+    this.#outOfOrder.isBounded = false;
     try {
       appends();
     } finally {
-      this.#late.isBounded = true;
+      this.#outOfOrder.isBounded = true;
       this.endAppends();
     }
   }
@@ -307,24 +307,24 @@ export class HeadStore {
 
   /** The oldest sample at or above the floor; Infinity when there is none. Walks the series after a deletion. */
   minTimeMs(shard: number): number {
-    this.#sealing.refreshTimes(shard);
+    this.#flushing.refreshTimes(shard);
     return this.#index.table.get(shard, Cell.oldestMs);
   }
 
   /** The newest sample at or above the floor; -Infinity when there is none. Walks the series after a deletion. */
   maxTimeMs(shard: number): number {
-    if (this.#index.table.find(shard)?.newestIsStale === true) this.#sealing.refreshTimes(shard);
+    if (this.#index.table.find(shard)?.newestIsStale === true) this.#flushing.refreshTimes(shard);
     return this.#index.table.get(shard, Cell.newestMs);
   }
 
   /** Oldest and newest of the samples below the floor; Infinity and -Infinity when there are none. */
   timesBelowFloor(shard: number): { minTimeMs: number; maxTimeMs: number } {
-    return this.#sealing.timesBelowFloor(shard);
+    return this.#flushing.timesBelowFloor(shard);
   }
 
   /** Samples older than the floor that are not sealed: those that came late, and those of a cut that did. */
-  lateCount(shard: number): number {
-    return this.#index.table.get(shard, Cell.late);
+  outOfOrderCount(shard: number): number {
+    return this.#index.table.get(shard, Cell.outOfOrder);
   }
 
   /**
@@ -348,8 +348,13 @@ export class HeadStore {
   }
 
   /** The same below the floor: late samples, and what of a cut is not dropped yet; for each epoch, ascending. */
-  selectLate(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): EpochColumns[] {
-    return this.#reader.selectLate(shard, matchers, fromMs, toMs);
+  selectOutOfOrder(
+    shard: number,
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+  ): EpochColumns[] {
+    return this.#reader.selectOutOfOrder(shard, matchers, fromMs, toMs);
   }
 
   /** Labels of the series with samples in `[fromMs, toMs]`, below the floor too, sorted. */
@@ -367,40 +372,40 @@ export class HeadStore {
    * in proportion to the late samples.
    */
   cut(shard: number, floorMs: number): HeadCut {
-    return this.#sealing.cut(shard, floorMs);
+    return this.#flushing.cut(shard, floorMs);
   }
 
   /** As `cut`, at the floor as it is: late samples only. */
-  lateCut(shard: number): HeadCut {
-    return this.#sealing.cut(shard, Number.NEGATIVE_INFINITY);
+  outOfOrderCut(shard: number): HeadCut {
+    return this.#flushing.cut(shard, Number.NEGATIVE_INFINITY);
   }
 
   /**
    * The cut's samples in `[startMs, endMs)` that were written under an epoch, series by metric name, then by labels.
    * The columns are lent until the next step. `undefined` is a chance to pause.
    */
-  window(
+  block(
     cut: HeadCut,
     startMs: number,
     endMs: number,
     epoch: number,
-  ): Generator<SealSeries | undefined, void> {
-    return this.#sealing.window(cut, startMs, endMs, epoch);
+  ): Generator<FlushSeries | undefined, void> {
+    return this.#flushing.block(cut, startMs, endMs, epoch);
   }
 
   /** Forgets a cut, which must be the shard's last. Each step gives the log numbers of series that went with it. */
   drop(cut: HeadCut): Generator<number[], void> {
-    return this.#sealing.drop(cut);
+    return this.#flushing.drop(cut);
   }
 
   /** Forgets all samples older than `timeMs`, late ones too, in the same steps; the floor is then at least there. */
   dropBefore(shard: number, timeMs: number): Generator<number[], void> {
-    return this.#sealing.dropBefore(shard, timeMs);
+    return this.#flushing.dropBefore(shard, timeMs);
   }
 
   /** Forgets a shard whole. */
   dropShard(shard: number): void {
-    for (const _ of this.#sealing.dropBefore(shard, Number.POSITIVE_INFINITY));
+    for (const _ of this.#flushing.dropBefore(shard, Number.POSITIVE_INFINITY));
     this.#index.table.close(shard);
   }
 
@@ -418,7 +423,7 @@ export class HeadStore {
 
   /** Takes out the shard's series without samples; their log numbers. */
   collectEmpty(shard: number): number[] {
-    return this.#sealing.collectEmpty(shard);
+    return this.#flushing.collectEmpty(shard);
   }
 
   /** Which labels make the series of some shards, or of all, many; the answer is at the end of the steps. */
@@ -428,7 +433,7 @@ export class HeadStore {
 
   /** All of a shard's samples, window by window, epoch by epoch. Columns are lent until the next step. */
   exportSeries(shard: number): Generator<HeadExport> {
-    return exportSeries(this.#index, this.#samples, shard, this.#options.windowMs ?? defaultWindowMs);
+    return exportSeries(this.#index, this.#samples, shard, this.#options.blockRangeMs ?? defaultBlockRangeMs);
   }
 
   /** The shard's series whose log number is above `id`. */
@@ -442,14 +447,14 @@ export class HeadStore {
   }
 
   memory(): HeadMemory {
-    const { heldBytes, liveBytes } = this.#samples.runs.memory;
+    const { heldBytes, liveBytes } = this.#samples.chunks.memory;
     return {
       series: this.#index.series.heldBytes + this.#index.table.heldBytes,
       pairs: this.#index.pairs.heldBytes,
       postings: this.#index.postings.heldBytes,
       symbols: this.#options.symbols.bytes,
-      runsHeld: heldBytes,
-      runsLive: liveBytes,
+      chunksHeld: heldBytes,
+      chunksLive: liveBytes,
     };
   }
 
@@ -491,7 +496,7 @@ export class HeadStore {
     }
     if (!isHot) table.enter(shard, timeMs, epoch);
     if (page.epoch[i] !== epoch) this.#samples.changeEpoch(slot, timeMs, epoch);
-    this.#samples.runs.push(page, i, times, timeAt, words, wordsAt);
+    this.#samples.chunks.push(page, i, times, timeAt, words, wordsAt);
     if (histogram !== null) this.#samples.addHistogram(slot, timeMs, histogram);
     cells[at + Cell.samples] = (cells[at + Cell.samples] as number) + 1;
     if (timeMs > (cells[at + Cell.newestMs] as number)) cells[at + Cell.newestMs] = timeMs;
@@ -509,7 +514,7 @@ export class HeadStore {
     wordsAt: number,
     histogram: FloatHistogram | null,
   ): Verdict {
-    const plain = SeriesExtra.late | SeriesExtra.histograms;
+    const plain = SeriesExtra.outOfOrder | SeriesExtra.histograms;
     let same: boolean;
     if (((page.extras[slot & pageMask] as number) & plain) === 0)
       same =
@@ -523,7 +528,7 @@ export class HeadStore {
     return same ? Verdict.duplicate : Verdict.conflict;
   }
 
-  #appendLate(
+  #appendOutOfOrder(
     ref: number,
     timeMs: number,
     words: Uint32Array,
@@ -545,7 +550,7 @@ export class HeadStore {
       this.#epoch = own;
       return verdict;
     }
-    this.#late.seek(slot, timeMs, closedMs);
-    return this.#late.take(words, wordsAt, histogram, epoch);
+    this.#outOfOrder.seek(slot, timeMs, closedMs);
+    return this.#outOfOrder.take(words, wordsAt, histogram, epoch);
   }
 }

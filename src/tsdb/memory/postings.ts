@@ -89,14 +89,14 @@ export class SlotList {
   /** Sorts what arrived since the last time and merges it in from the back. */
   #merge(keyOf: SlotKey): void {
     const slots = this.#slots;
-    const late = new Float64Array(this.#count - this.#sorted);
-    for (let i = 0; i < late.length; i++) late[i] = keyOf(slots[this.#sorted + i] as number);
-    late.sort();
+    const outOfOrder = new Float64Array(this.#count - this.#sorted);
+    for (let i = 0; i < outOfOrder.length; i++) outOfOrder[i] = keyOf(slots[this.#sorted + i] as number);
+    outOfOrder.sort();
     let old = this.#sorted - 1;
     let oldKey = old < 0 ? -1 : keyOf(slots[old] as number);
     let write = this.#count - 1;
-    for (let i = late.length - 1; i >= 0; write--) {
-      const key = late[i] as number;
+    for (let i = outOfOrder.length - 1; i >= 0; write--) {
+      const key = outOfOrder[i] as number;
       if (oldKey < key) {
         slots[write] = key % slotsMax;
         i--;

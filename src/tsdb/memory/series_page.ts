@@ -1,6 +1,6 @@
 /**
  * The state of 4,096 series as columns: 244 bytes each, no object per series. Every series has an open tail of a few
- * raw samples; older ones are in compressed runs (sample_runs.ts).
+ * raw samples; older ones are in compressed runs (sample_chunks.ts).
  */
 
 export const pageBits = 12;
@@ -12,7 +12,7 @@ export const tailSamples = 16;
 /** What few series have and is kept beside the pages. */
 export const SeriesExtra = {
   /** Late samples, frozen ones too. */
-  late: 1,
+  outOfOrder: 1,
   /** Histograms among the samples that came in order. */
   histograms: 2,
   /** More than one epoch among the samples that came in order. */
@@ -48,12 +48,12 @@ export class SeriesPage {
   readonly labelsAt: Uint32Array = new Uint32Array(pageSeries);
   readonly labelCount: Uint16Array = new Uint16Array(pageSeries);
   /** Address of the oldest run, 0 when there is none. */
-  readonly firstRun: Uint32Array = new Uint32Array(pageSeries);
+  readonly firstChunk: Uint32Array = new Uint32Array(pageSeries);
   /** Address of the newest full run, 0 when there is none; short ones follow. */
-  readonly lastFullRun: Uint32Array = new Uint32Array(pageSeries);
+  readonly lastFullChunk: Uint32Array = new Uint32Array(pageSeries);
   /** How many tails are in short runs, and the address of the newest run of all, so that none need be walked over. */
   readonly shortTails: Uint8Array = new Uint8Array(pageSeries);
-  readonly lastRun: Uint32Array = new Uint32Array(pageSeries);
+  readonly lastChunk: Uint32Array = new Uint32Array(pageSeries);
 
   /** Time of the newest sample, -Infinity when there is none. */
   newestMs(i: number): number {

@@ -6,7 +6,7 @@
  * look at the floor nor to note that there are samples of that window and epoch: three comparisons in place of both.
  */
 import type { HeadCut } from './head_cut.ts';
-import type { LateSamples } from './late_samples.ts';
+import type { OutOfOrderSamples } from './out_of_order_samples.ts';
 import { SlotList } from './postings.ts';
 
 /** Places in a shard's cells. */
@@ -23,7 +23,7 @@ export const Cell = {
   newestMs: 5,
   oldestMs: 6,
   /** Late samples that are older than the floor. */
-  late: 7,
+  outOfOrder: 7,
 } as const;
 export const cellBits = 3;
 const cellsPerShard = 1 << cellBits;
@@ -32,11 +32,11 @@ const shardsMin = 16;
 export class ShardState {
   readonly slots: SlotList = new SlotList();
   /** By slot; few series have any. */
-  readonly late: Map<number, LateSamples> = new Map();
+  readonly outOfOrder: Map<number, OutOfOrderSamples> = new Map();
   /** Late samples of a cut that is not dropped yet. */
-  readonly frozen: Map<number, LateSamples> = new Map();
+  readonly frozen: Map<number, OutOfOrderSamples> = new Map();
   /** Epochs of in-order samples by the start of their window; a deletion may leave more than there are. */
-  readonly windows: Map<number, Set<number>> = new Map();
+  readonly blocks: Map<number, Set<number>> = new Map();
   /** Series that were taken out and still stand in lists of the index. */
   readonly gone: number[] = [];
   /** Those of them that the last sweep has still to give back. */
@@ -56,7 +56,7 @@ export class ShardState {
   /** Whether samples that came in order may lie below the floor. The cut of a WAL replay is mostly empty. */
   get hasCutSamples(): boolean {
     if (this.cut === undefined) return false;
-    for (const startMs of this.windows.keys()) if (startMs < this.cut.floorMs) return true;
+    for (const startMs of this.blocks.keys()) if (startMs < this.cut.floorMs) return true;
     return false;
   }
 }
@@ -65,11 +65,11 @@ export class ShardTable {
   /** `cells[(shard << cellBits) + Cell.x]`; replaced when it grows. */
   cells: Float64Array = emptyCells(0);
   readonly #states = new Map<number, ShardState>();
-  readonly #windowMs: number;
+  readonly #blockRangeMs: number;
 
-  /** `windowMs`: the length of the windows that are noted. */
-  constructor(windowMs: number) {
-    this.#windowMs = windowMs;
+  /** `blockRangeMs`: the length of the windows that are noted. */
+  constructor(blockRangeMs: number) {
+    this.#blockRangeMs = blockRangeMs;
   }
 
   find(shard: number): ShardState | undefined {
@@ -117,21 +117,21 @@ export class ShardTable {
   enter(shard: number, timeMs: number, epoch: number): boolean {
     const floorMs = this.get(shard, Cell.floorMs);
     if (timeMs < floorMs) return false;
-    const { windows } = this.open(shard);
-    const startMs = Math.floor(timeMs / this.#windowMs) * this.#windowMs;
-    const epochs = windows.get(startMs);
-    if (epochs === undefined) windows.set(startMs, new Set([epoch]));
+    const { blocks } = this.open(shard);
+    const startMs = Math.floor(timeMs / this.#blockRangeMs) * this.#blockRangeMs;
+    const epochs = blocks.get(startMs);
+    if (epochs === undefined) blocks.set(startMs, new Set([epoch]));
     else epochs.add(epoch);
     this.set(shard, Cell.hotFromMs, Math.max(floorMs, startMs));
-    this.set(shard, Cell.hotToMs, startMs + this.#windowMs);
+    this.set(shard, Cell.hotToMs, startMs + this.#blockRangeMs);
     this.set(shard, Cell.hotEpoch, epoch);
     return true;
   }
 
   /** Notes that there may be samples of an epoch in the window that begins at `startMs`, if any of it is above the floor. */
-  noteWindow(shard: number, startMs: number, epoch: number): void {
+  noteBlock(shard: number, startMs: number, epoch: number): void {
     const floorMs = this.get(shard, Cell.floorMs);
-    if (startMs + this.#windowMs > floorMs) this.enter(shard, Math.max(startMs, floorMs), epoch);
+    if (startMs + this.#blockRangeMs > floorMs) this.enter(shard, Math.max(startMs, floorMs), epoch);
   }
 
   /** Never lowers it. */
@@ -163,10 +163,10 @@ export class ShardTable {
   }
 
   /** Windows that are older than `timeMs` have no samples in order any more. */
-  forgetWindows(shard: number, timeMs: number): void {
-    const windows = this.#states.get(shard)?.windows ?? [];
-    for (const [startMs] of windows)
-      if (startMs + this.#windowMs <= timeMs) this.#states.get(shard)?.windows.delete(startMs);
+  forgetBlocks(shard: number, timeMs: number): void {
+    const blocks = this.#states.get(shard)?.blocks ?? [];
+    for (const [startMs] of blocks)
+      if (startMs + this.#blockRangeMs <= timeMs) this.#states.get(shard)?.blocks.delete(startMs);
   }
 
   #markStale(shard: number): void {

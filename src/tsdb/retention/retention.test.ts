@@ -93,10 +93,10 @@ test('retention resumes after a jump of decades', async (context) => {
 for (const aheadMs of [60_000, 2 * hourMs, 40 * dayMs]) {
   test(`an owner whose clock is ${aheadMs} ms ahead does not block writes at its successor`, async (context) => {
     const store = await withMonth(context);
-    const { windows } = store.shard.stats();
+    const { blocks } = store.shard.stats();
     await store.append(aheadMs, 'm', true);
     await store.run(1000);
-    assert.equal(store.shard.stats().windows, windows);
+    assert.equal(store.shard.stats().blocks, blocks);
     assert.equal((await store.append()).appended, 1);
     await store.run(aheadMs - 5000);
     assert.equal((await store.append()).appended, 1);
@@ -114,14 +114,14 @@ test("a sender's own future sample makes the next one out of order, as in Promet
 
 test('the retention size counts the WAL', async (context) => {
   const store = await withMonth(context);
-  const { windows, windowBytes, logBytes } = store.shard.stats();
+  const { blocks, blocksBytes, walBytes } = store.shard.stats();
   for (const [retentionBytes, left] of [
-    [windowBytes + logBytes, windows],
-    [windowBytes + logBytes - 1, windows - 1],
+    [blocksBytes + walBytes, blocks],
+    [blocksBytes + walBytes - 1, blocks - 1],
   ] as const) {
     store.directory.configure({ retentionMs: 0, retentionBytes, outOfOrderWindowMs: 0, exemplarsMax: 0 });
     await store.run(0);
-    assert.equal(store.shard.stats().windows, left);
+    assert.equal(store.shard.stats().blocks, left);
   }
 });
 

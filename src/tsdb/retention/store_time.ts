@@ -1,7 +1,7 @@
 /** The times by which a store deletes and flushes, kept in the store across restarts. See docs/design/clocks.md. */
 import type { Clock } from '../../base/index.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
-import { storeKey } from '../log/keys.ts';
+import { storeKey } from '../wal/keys.ts';
 import { advanceConfirmed, type ConfirmedTime, confirmedAt } from './confirmed_time.ts';
 
 /** The head holds about this much anyway, so it can wait this long for a jump to be confirmed. */

@@ -5,10 +5,10 @@
  */
 import type { BatchExemplar, BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../model/index.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
-import type { NewSeries, SampleParts } from '../log/record.ts';
 import { type ExemplarRing, ExemplarVerdict } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
+import type { NewSeries, SampleParts } from '../wal/record.ts';
 import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from './verdicts.ts';
 
 /** How far ahead of this node's clock a sample may be. */
@@ -189,8 +189,8 @@ export class Admission {
     if (rules.isRepeated && this.#isThere(place, batch, i)) return SampleVerdict.duplicate;
     const { merge, outOfOrderWindowMs } = rules;
     const isCurrent = timeMs >= bounds.minValidMs;
-    const mayBeLate = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
-    if (!isCurrent && !mayBeLate) return SampleVerdict.tooOld;
+    const mayBeOutOfOrder = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
+    if (!isCurrent && !mayBeOutOfOrder) return SampleVerdict.tooOld;
     const ref = this.#resolve(place.shard, batch, refs, batch.refs[i] as number, rules.refusesNewSeries);
     if (ref < 0) return SampleVerdict.limited;
     const histogram = batch.histograms?.[i] ?? null;
@@ -200,19 +200,19 @@ export class Admission {
           ? this.#head.appendAt(ref, batch.timestamps, batch.values, i)
           : this.#head.appendHistogram(ref, timeMs, histogram);
       // A merged sample may replace one of a lower epoch or raise its epoch, so only new samples take this path.
-      const isLate = merge
+      const isOutOfOrder = merge
         ? verdict !== Verdict.ok
         : verdict === Verdict.outOfOrder || verdict === Verdict.belowFloor;
-      if (!isLate || !mayBeLate) {
-        return isLate && outOfOrderWindowMs > 0
+      if (!isOutOfOrder || !mayBeOutOfOrder) {
+        return isOutOfOrder && outOfOrderWindowMs > 0
           ? SampleVerdict.tooOld
           : (verdictOf[verdict] as SampleVerdict);
       }
     }
     const verdict =
       histogram === null
-        ? this.#head.appendLate(ref, timeMs, batch.values, i, rules.epoch)
-        : this.#head.appendLateHistogram(ref, timeMs, histogram, rules.epoch);
+        ? this.#head.appendOutOfOrder(ref, timeMs, batch.values, i, rules.epoch)
+        : this.#head.appendOutOfOrderHistogram(ref, timeMs, histogram, rules.epoch);
     // A duplicate for the sender, but the raised epoch must survive a crash.
     if (verdict === Verdict.raised) this.#keep(place, batch, refs, i);
     // Prometheus does not check out-of-order samples for conflicts: it accepts them, and queries return one of the

@@ -3,9 +3,9 @@
  * holds one epoch, because the epoch decides conflicts at the receiver.
  */
 import { type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
+import type { ExportedSeries } from '../block/block_types.ts';
 import type { HeadExport } from '../memory/head_export.ts';
 import type { HeadStore } from '../memory/head_store.ts';
-import type { ExportedSeries } from '../window/window_types.ts';
 
 export interface ExportedBatch extends WriteBatch {
   /** To be given to `append` with `bypassOutOfOrder`. */
@@ -16,11 +16,11 @@ export interface ExportedBatch extends WriteBatch {
 export async function* exportShard(
   shard: number,
   head: HeadStore,
-  sealed: AsyncIterable<ExportedSeries>,
+  flushed: AsyncIterable<ExportedSeries>,
   samplesMax: number,
 ): AsyncGenerator<ExportedBatch> {
   const batches = new Batches(samplesMax);
-  for await (const one of sealed) yield* batches.add({ ...one, count: one.times.length });
+  for await (const one of flushed) yield* batches.add({ ...one, count: one.times.length });
   for (const one of head.exportSeries(shard)) yield* batches.add(one);
   yield* batches.rest();
 }

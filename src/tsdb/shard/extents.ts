@@ -1,8 +1,9 @@
 /** Where in time a shard has samples, told without reading any. */
+
+import { compareBlocks } from '../block/block_header.ts';
+import type { BlockSet } from '../block/block_set.ts';
+import { compactedBlockRangeMs } from '../block/limits.ts';
 import type { HeadStore } from '../memory/head_store.ts';
-import { joinedWindowMs } from '../window/limits.ts';
-import { compareWindows } from '../window/window_header.ts';
-import type { WindowSet } from '../window/window_set.ts';
 
 /** A block, or a part of the head. */
 export interface Extent {
@@ -12,13 +13,13 @@ export interface Extent {
   readonly content: string | undefined;
 }
 
-export function extentsOf(shard: number, head: HeadStore, windows: WindowSet): Extent[] {
-  const blocks = windows
-    .windows()
-    .toSorted(compareWindows)
+export function extentsOf(shard: number, head: HeadStore, blocks: BlockSet): Extent[] {
+  const stored = blocks
+    .blocks()
+    .toSorted(compareBlocks)
     .map((header) => {
       const { minTimeMs, maxTimeMs, epoch, samples, pageBytes, checksum } = header;
-      const isKnown = checksum !== 0 && !windows.hasDeletions(header);
+      const isKnown = checksum !== 0 && !blocks.hasDeletions(header);
       const content = [minTimeMs, maxTimeMs, epoch, samples, pageBytes, checksum].join('/');
       return { minTimeMs, maxTimeMs, content: isKnown ? content : undefined };
     });
@@ -26,13 +27,13 @@ export function extentsOf(shard: number, head: HeadStore, windows: WindowSet): E
   const inMemory = [inOrder, head.timesBelowFloor(shard)].flatMap(({ minTimeMs, maxTimeMs }) =>
     headExtents(shard, head, minTimeMs, maxTimeMs),
   );
-  return [...blocks, ...inMemory];
+  return [...stored, ...inMemory];
 }
 
 /** Leaves out long gaps: after a wrong clock, the head can span years. */
 function headExtents(shard: number, head: HeadStore, minTimeMs: number, maxTimeMs: number): Extent[] {
   if (minTimeMs > maxTimeMs) return [];
-  if (maxTimeMs - minTimeMs <= joinedWindowMs) return [{ minTimeMs, maxTimeMs, content: undefined }];
+  if (maxTimeMs - minTimeMs <= compactedBlockRangeMs) return [{ minTimeMs, maxTimeMs, content: undefined }];
   const middleMs = Math.floor((minTimeMs + maxTimeMs) / 2);
   const within = (fromMs: number, toMs: number): Extent[] =>
     head.labelSets(shard, [], fromMs, toMs).length === 0 ? [] : headExtents(shard, head, fromMs, toMs);

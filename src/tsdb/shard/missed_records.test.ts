@@ -80,16 +80,16 @@ test('records are unavailable once flushed from the WAL, or after a deletion', (
     await owner.delete([Matcher.create(MatchType.Equal, '__name__', 'a')], beginMs, beginMs);
     assert.equal(await owner.recordsSince(early, 1), undefined);
     assert.equal(await catchUp(owner, replica, owner.lastSequence, 1), 0);
-    const late = owner.lastSequence;
+    const outOfOrder = owner.lastSequence;
     for (let minute = 40; minute < 200; minute++) await scrape(owner, minute);
-    assert.equal((await owner.recordsSince(late, 1))?.records.length, 1);
-    await owner.sealNow();
-    assert.equal(await owner.recordsSince(late, 1), undefined);
+    assert.equal((await owner.recordsSince(outOfOrder, 1))?.records.length, 1);
+    await owner.flushHead();
+    assert.equal(await owner.recordsSince(outOfOrder, 1), undefined);
     await scrape(owner, 400);
     assert.equal((await owner.recordsSince(owner.lastSequence - 1, 1))?.records.length, 1);
   }));
 
-test('closing a store ends a handoff\'s read', async () => {
+test("closing a store ends a handoff's read", async () => {
   const directory = await openStoreDirectory('a', storeOptions({ openEngine: new MemoryDisk().openEngine }));
   const store = await directory.openShard(1);
   for (let minute = 0; minute < 3; minute++) await scrape(store, minute);

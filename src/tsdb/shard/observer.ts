@@ -3,8 +3,8 @@
  * reserved name: it is logged, replicated and replayed in order with the samples, and needs no format of its own.
  */
 import type { BatchMetadata, Labels, WriteBatch } from '../../model/index.ts';
-import { type NewSeries, noSamples, type SampleParts } from '../log/record.ts';
 import type { HeadStore } from '../memory/head_store.ts';
+import { type NewSeries, noSamples, type SampleParts } from '../wal/record.ts';
 
 export const notePrefix = '\0';
 

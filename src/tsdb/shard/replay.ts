@@ -5,10 +5,10 @@
  * record order.
  */
 import type { BatchMetadata, Labels, Matcher } from '../../model/index.ts';
-import type { RecordSink, ReplayColumns } from '../log/record.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
+import type { RecordSink, ReplayColumns } from '../wal/record.ts';
 import { IdTable } from './id_table.ts';
 import type { ReplayLot } from './replay_lot.ts';
 
@@ -33,7 +33,7 @@ export class HeadReplay implements RecordSink {
   #hasStartTimes = false;
   #skipped = 0;
   #replayed = 0;
-  #hasImage = false;
+  #hasSnapshot = false;
   /** IDs of series with only flushed samples. */
   #emptied: number[] = [];
 
@@ -71,13 +71,13 @@ export class HeadReplay implements RecordSink {
   finish(): void {
     this.#drain();
     // What was in a head snapshot may be flushed.
-    if (this.#hasImage) this.#emptied = this.#head.collectEmpty(this.#shard);
+    if (this.#hasSnapshot) this.#emptied = this.#head.collectEmpty(this.#shard);
   }
 
-  image(part: Uint8Array, fromMs: number): void {
-    this.#hasImage = true;
+  snapshot(part: Uint8Array, fromMs: number): void {
+    this.#hasSnapshot = true;
     const refOf = (id: number): number => this.#refOf(this.#numbers.get(id));
-    if (this.#head.images.take(part, { shard: this.#shard, fromMs, refOf })) this.#hasStartTimes = true;
+    if (this.#head.snapshots.take(part, { shard: this.#shard, fromMs, refOf })) this.#hasStartTimes = true;
   }
 
   define(id: number, labels: Labels): void {
@@ -123,7 +123,7 @@ export class HeadReplay implements RecordSink {
         return;
       }
       for (let i = head.appendColumn(ref, column, from); i < column.count; ) {
-        head.appendLate(ref, column.times[i] as number, column.values, i, epoch);
+        head.appendOutOfOrder(ref, column.times[i] as number, column.values, i, epoch);
         i = head.appendColumn(ref, column, i + 1);
       }
     });
@@ -144,10 +144,10 @@ export class HeadReplay implements RecordSink {
       let verdict: Verdict;
       if (histogram === null) {
         verdict = head.append(ref, timeMs, values, i);
-        if (verdict !== Verdict.ok) verdict = head.appendLate(ref, timeMs, values, i, epoch);
+        if (verdict !== Verdict.ok) verdict = head.appendOutOfOrder(ref, timeMs, values, i, epoch);
       } else {
         verdict = head.appendHistogram(ref, timeMs, histogram);
-        if (verdict !== Verdict.ok) verdict = head.appendLateHistogram(ref, timeMs, histogram, epoch);
+        if (verdict !== Verdict.ok) verdict = head.appendOutOfOrderHistogram(ref, timeMs, histogram, epoch);
       }
       if (isTaken(verdict)) head.setStartTime(ref, timeMs, startTimes?.[i] ?? 0);
     }

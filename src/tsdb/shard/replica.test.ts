@@ -4,12 +4,12 @@ import fc from 'fast-check';
 import { ByteWriter } from '../../base/index.ts';
 import { Labels, Matcher, MatchType, type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
-import { encodeDeletion, encodeSamples, type SampleParts } from '../log/record.ts';
 import { FaultyDisk } from '../testing/faulty_disk.ts';
 import { batchOf, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { printSamples, readAll } from '../testing/read_back.ts';
 import { beginMs, floats, histograms, hourMs, labelSets, tickMs } from '../testing/shard_commands.ts';
+import { encodeDeletion, encodeSamples, type SampleParts } from '../wal/record.ts';
 import { ReplicaBatches } from './replica_batches.ts';
 import type { ShardStore } from './shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from './store_directory.ts';
@@ -167,9 +167,9 @@ async function perform(pair: Pair, step: Step): Promise<void> {
       return;
     }
     case 'sealOwner':
-      return pair.owner.sealNow();
+      return pair.owner.flushHead();
     case 'sealReplica':
-      return pair.replica.sealNow();
+      return pair.replica.flushHead();
     case 'restartReplica':
       return pair.startReplica();
   }

@@ -5,8 +5,8 @@
 import { ByteFormatError, systemRandom } from '../../base/index.ts';
 import { type LabelSets, LabelSetTable, type Labels, type WriteBatch } from '../../model/index.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
-import type { NewSeries, RecordExemplar } from '../log/record.ts';
-import { RecordReader, type SamplesRecord } from '../log/record_reader.ts';
+import type { NewSeries, RecordExemplar } from '../wal/record.ts';
+import { RecordReader, type SamplesRecord } from '../wal/record_reader.ts';
 import { IdTable } from './id_table.ts';
 
 /** In place of a series' place, or of the store's reference. */

@@ -1,10 +1,10 @@
 /**
- * The records that replicas receive in addition to WAL records (docs/formats/log-frame.md); replica_batches.ts reads
+ * The records that replicas receive in addition to WAL records (docs/formats/wal-frame.md); replica_batches.ts reads
  * them. All are encoded in the caller's writer.
  */
 import type { ByteWriter } from '../../base/index.ts';
 import type { BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../model/index.ts';
-import { encodeSamples, type NewSeries, noSamples, type SampleParts } from '../log/record.ts';
+import { encodeSamples, type NewSeries, noSamples, type SampleParts } from '../wal/record.ts';
 import { SampleVerdict } from './verdicts.ts';
 
 /** Series that one record defines: some hundred KB. */

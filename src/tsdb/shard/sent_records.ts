@@ -5,7 +5,7 @@
  */
 import type { ByteWriter } from '../../base/index.ts';
 import type { Labels, WriteBatch } from '../../model/index.ts';
-import { encodeSamples, type NewSeries } from '../log/record.ts';
+import { encodeSamples, type NewSeries } from '../wal/record.ts';
 import { assertConsistent } from './admission.ts';
 
 /** The reference that number 0 would have; -1 stands for none. */

@@ -18,10 +18,10 @@ import type { ShardStore } from './shard_store.ts';
 import { openStoreDirectory } from './store_directory.ts';
 
 const number = 3;
-const windowMs = 2 * hourMs;
+const blockRangeMs = 2 * hourMs;
 /** Blocks that the store has, the one in memory included. */
-const windows = 5;
-const nowMs = beginMs + windows * windowMs;
+const blocks = 5;
+const nowMs = beginMs + blocks * blockRangeMs;
 const fresh = { __name__: 'fresh' };
 
 interface Damage {
@@ -54,7 +54,7 @@ function openStore(disk: MemoryDisk, spy: LogSpy): Promise<OpenedStore> {
   const clock = new ManualClock(nowMs);
   const retentionMs = 1000 * hourMs;
   const conditions = { openEngine, clock, retentionMs, outOfOrderWindowMs: 20 * hourMs, log: spy.logger };
-  return openStoreDirectory('', storeOptions({ ...conditions, imageSamplesMin: 1 }));
+  return openStoreDirectory('', storeOptions({ ...conditions, snapshotSamplesMin: 1 }));
 }
 
 /**
@@ -71,17 +71,17 @@ async function populate(disk: MemoryDisk): Promise<string[]> {
     await shard.append(sender.batch(specs, atMs, epoch > 1), { epoch, nowMs, bypassOutOfOrder: epoch > 1 });
   };
   for (let t = beginMs; t < nowMs; t += 2 * tickMs) {
-    const isLast = t >= nowMs - windowMs;
+    const isLast = t >= nowMs - blockRangeMs;
     const specs = [...labelSets.keys()]
       .filter((series) => !isLast || series < 3)
       .map((series) => ({ series, back: 0, value: (t / tickMs + series) % 9, start: series === 1 ? 1 : 0 }));
     await append(t, specs);
     await shard.maintain(t);
   }
-  await append(beginMs + windowMs, [{ series: 0, back: 0, value: 3, start: 0 }], 2);
+  await append(beginMs + blockRangeMs, [{ series: 0, back: 0, value: 3, start: 0 }], 2);
   await shard.maintain(nowMs);
   const matchers = [Matcher.create(MatchType.Equal, 'code', '200')];
-  await shard.delete(matchers, beginMs + windowMs / 2, beginMs + windowMs + windowMs / 2);
+  await shard.delete(matchers, beginMs + blockRangeMs / 2, beginMs + blockRangeMs + blockRangeMs / 2);
   for (let t = nowMs; t < nowMs + 6 * tickMs; t += tickMs) {
     await append(t, [
       { series: 0, back: 0, value: 1, start: 0 },
@@ -136,7 +136,7 @@ async function examine(disk: MemoryDisk, exam: Examination, kind: string, damage
     store = await openStore(disk, spy);
     const shard = await store.openShard(number);
     const mayReturn = isDeletionLost(kind, damage);
-    const { found, refused } = await readWindows(shard);
+    const { found, refused } = await readBlocks(shard);
     const missing = exam.check(found, mayReturn);
     const isSilent = damage.isGone === true;
     assert.ok(
@@ -148,7 +148,7 @@ async function examine(disk: MemoryDisk, exam: Examination, kind: string, damage
     await goOn(shard);
     await store.close();
     store = await openStore(disk, spy);
-    const again = await readWindows(await store.openShard(number));
+    const again = await readBlocks(await store.openShard(number));
     exam.check(again.found, mayReturn);
     const freshSeen = again.found.filter((one) => one.startsWith('fresh'));
     assert.ok(
@@ -177,13 +177,13 @@ function assertNamed(error: unknown): void {
 }
 
 /** What can be read, block by block, and what can't. */
-async function readWindows(shard: ShardStore): Promise<{ found: string[]; refused: unknown[] }> {
+async function readBlocks(shard: ShardStore): Promise<{ found: string[]; refused: unknown[] }> {
   const found: string[] = [];
   const refused: unknown[] = [];
-  for (let from = beginMs; from < nowMs + 3 * windowMs; from += windowMs) {
+  for (let from = beginMs; from < nowMs + 3 * blockRangeMs; from += blockRangeMs) {
     try {
-      found.push(...printSamples(samplesOf(await shard.select([], from, from + windowMs - 1))));
-      await labelsOf(shard, undefined, [], from, from + windowMs - 1);
+      found.push(...printSamples(samplesOf(await shard.select([], from, from + blockRangeMs - 1))));
+      await labelsOf(shard, undefined, [], from, from + blockRangeMs - 1);
     } catch (error) {
       refused.push(error);
     }

@@ -63,7 +63,7 @@ const read = async (shard: ShardStore): Promise<string[]> =>
 async function populated(scene: Scene): Promise<{ shard: ShardStore; before: string[] }> {
   const shard = await scene.open();
   await shard.append(batchOf([up, nowMs - 2, 1], [up, nowMs - 1, 1]), { epoch: 2, nowMs });
-  await shard.sealNow();
+  await shard.flushHead();
   const handedOver = { nowMs, bypassOutOfOrder: true };
   await shard.append(batchOf([up, nowMs - 2, 2]), { epoch: 3, ...handedOver });
   await shard.append(batchOf([up, nowMs - 1, 3]), { epoch: 1, ...handedOver });
@@ -100,8 +100,8 @@ for (const [name, deletion] of Object.entries(deletions)) {
         // What a crash left of it goes with what is flushed.
         const newer = batchOf([up, nowMs + 1, 6]);
         await again.append(newer, { epoch: 9, nowMs, bypassOutOfOrder: true });
-        await again.sealNow();
-        assert.equal(again.stats().logBytes, 0, `${writes} writes`);
+        await again.flushHead();
+        assert.equal(again.stats().walBytes, 0, `${writes} writes`);
         assert.deepEqual(scene.memory.keys.filter(isRecord), [], `${writes} writes`);
       }
       assert.ok(done > 0 && done < writesMax, `${done} were done`);
@@ -128,10 +128,10 @@ test('a shard that was deleted is gone from the disk, and flushing that was unde
   for (let turns = 0; turns < 12; turns++) {
     const scene = new Scene();
     const { shard } = await populated(scene);
-    const sealing = shard.sealNow();
+    const flushing = shard.flushHead();
     for (let i = 0; i < turns; i++) await Promise.resolve();
     await shard.deleteAll();
-    await sealing;
+    await flushing;
     await shard.maintain(nowMs);
     assert.deepEqual(await read(shard), [], `${turns} turns`);
     assert.deepEqual(await scene.directory?.listShards(), []);

@@ -27,10 +27,10 @@ async function filled(disk = new MemoryDisk()): Promise<{ directory: StoreDirect
           return [labels, (half * hourMs) / 2, 1] as const;
         });
       await shard.append(batchOf(...rows), { epoch: 1, nowMs });
-      if (half === 11) await shard.sealNow();
+      if (half === 11) await shard.flushHead();
     }
   }
-  for (const shard of shards) assert.ok(shard.stats().series > 0 && shard.stats().windows > 1);
+  for (const shard of shards) assert.ok(shard.stats().series > 0 && shard.stats().blocks > 1);
   return { directory, shards };
 }
 
@@ -84,7 +84,7 @@ test('what is remembered of all blocks of a shard gives way to a new block and t
   };
   await expect([]);
   await shard.append(batchOf([{ job: 'new', pod: 'a' }, 8 * hourMs, 1]), { epoch: 1, nowMs });
-  await shard.sealNow();
+  await shard.flushHead();
   await expect(['a']);
   await shard.delete(matchers, 0, nowMs);
   await expect([]);

@@ -1,14 +1,15 @@
 /** Label names and values of many shards at once. The shards of a store share a head, which is read once for all. */
+
+import type { BlockSet } from '../block/block_set.ts';
+import type { Pace } from '../block/pace.ts';
 import { FoundLabels, type LabelQuery } from '../label_query.ts';
 import type { HeadStore } from '../memory/head_store.ts';
-import type { Pace } from '../window/pace.ts';
-import type { WindowSet } from '../window/window_set.ts';
 
 /** Where the labels of one shard are. */
 export interface LabelSource {
   readonly shard: number;
   readonly head: Pick<HeadStore, 'labels'>;
-  readonly windows: Pick<WindowSet, 'labels' | 'addKnownLabels'>;
+  readonly blocks: Pick<BlockSet, 'labels' | 'addKnownLabels'>;
   readonly pace: () => Pace;
 }
 
@@ -39,10 +40,10 @@ export async function findLabels(
       if (rest !== undefined) await rest;
     }
   }
-  const withBlocks = sources.filter(({ windows }) => !windows.addKnownLabels(query, found));
+  const withBlocks = sources.filter(({ blocks }) => !blocks.addKnownLabels(query, found));
   found.trim(limit);
-  const read = ({ shard, windows }: LabelSource): Promise<void> =>
-    windows.labels(query, found).catch(onError && ((error: unknown) => onError(shard, error)));
+  const read = ({ shard, blocks }: LabelSource): Promise<void> =>
+    blocks.labels(query, found).catch(onError && ((error: unknown) => onError(shard, error)));
   for (let from = 0; from < withBlocks.length; from += shardsAtOnce) {
     await Promise.all(withBlocks.slice(from, from + shardsAtOnce).map(read));
     found.trim(limit);

@@ -10,11 +10,11 @@ import type {
   SeriesColumns,
   WriteBatch,
 } from '../../model/index.ts';
+import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
-import type { RecordPage } from '../log/record_pages.ts';
 import type { ChargeRead } from '../sample_bytes.ts';
-import type { WindowCopy, WindowIntake } from '../window/window_copy.ts';
+import type { RecordPage } from '../wal/record_pages.ts';
 import type { ExportedBatch } from './export.ts';
 import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
@@ -53,7 +53,7 @@ export interface AppendOptions {
 export type Replicate = (record: Uint8Array, mayWait: boolean) => Promise<void> | undefined;
 
 /** Forwards a block to the other replicas. */
-export type PassOn = (copy: WindowCopy) => Promise<void>;
+export type PassOn = (copy: BlockCopy) => Promise<void>;
 
 export interface ExemplarSeries {
   readonly labels: Labels;
@@ -72,9 +72,9 @@ export interface ShardStats {
   readonly headMinTimeMs: number;
   /** -Infinity when there are no samples. */
   readonly maxTimeMs: number;
-  readonly logBytes: number;
-  readonly windows: number;
-  readonly windowBytes: number;
+  readonly walBytes: number;
+  readonly blocks: number;
+  readonly blocksBytes: number;
 }
 
 export interface ShardStore {
@@ -89,7 +89,7 @@ export interface ShardStore {
   append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome>;
   /**
    * From now on `replicate` gets a copy of each sample record, in WAL order and in the format of
-   * docs/formats/log-frame.md without its frame, and `append` waits for its result. Samples that a batch repeats are
+   * docs/formats/wal-frame.md without its frame, and `append` waits for its result. Samples that a batch repeats are
    * sent again under epoch 0, since a previous owner may have crashed before sending them. Undefined stops it.
    */
   setReplicator(replicate: Replicate | undefined): void;
@@ -108,7 +108,7 @@ export interface ShardStore {
   recordsSince(sequence: number, bytesMax: number): Promise<RecordPage | undefined>;
   /**
    * Series sorted by labels, samples with fromMs <= t <= toMs; series without samples in range are left out. Rejects
-   * with WindowError (`window_damaged`) when something that the result needs can't be read. With lookups as `needed`,
+   * with BlockError (`window_damaged`) when something that the result needs can't be read. With lookups as `needed`,
    * samples that are not the newest at any of their instants may be left out. With `'totals'`, each series may come
    * as one sum, in any order. With `memory` the columns are cut from that, and good until it is used again. What lies
    * in memory alone is given at once.
@@ -143,18 +143,18 @@ export interface ShardStore {
    */
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void>;
   /**
-   * All data for another replica: blocks come first and as they are, for `receiveWindow`, each to be read before the
+   * All data for another replica: blocks come first and as they are, for `receiveBlock`, each to be read before the
    * next is asked for; the rest in batches of at most `samplesMax` samples, each of one epoch.
    */
-  copy(samplesMax: number): AsyncIterable<ExportedBatch | WindowCopy>;
+  copy(samplesMax: number): AsyncIterable<ExportedBatch | BlockCopy>;
   /**
    * Starts receiving a block from another replica's `copy`, given its header; undefined if the same block is here.
-   * `passOn` gets it before it becomes readable, and may reject it. Rejects with WindowError (`window_damaged`) if
+   * `passOn` gets it before it becomes readable, and may reject it. Rejects with BlockError (`window_damaged`) if
    * the header can't be read.
    */
-  receiveWindow(head: Uint8Array, passOn?: PassOn): Promise<WindowIntake | undefined>;
+  receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined>;
   /** Whether the same block is here. */
-  hasWindow(head: Uint8Array): Promise<boolean>;
+  hasBlock(head: Uint8Array): Promise<boolean>;
   /** The shard's keys and values as they are at the first step; written to an empty store they are the same shard. */
   snapshot(): AsyncIterable<Entry>;
   /**
@@ -167,5 +167,5 @@ export interface ShardStore {
   /** Deletes older samples ahead of the retention time. */
   expireBefore(timeMs: number): Promise<void>;
   /** Flushes everything in memory, due or not; nothing older than the newest sample's block is taken in order then. */
-  sealNow(): Promise<void>;
+  flushHead(): Promise<void>;
 }

@@ -2,11 +2,12 @@
  * A shard's decisions that depend on the time: which samples it accepts, when its head is flushed, and what has
  * expired. With a StoreTime they hold up against a wrong clock, the node's own or another replica's.
  */
+
+import { blockRangeMs } from '../block/limits.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import type { StoreTime } from '../retention/store_time.ts';
-import { windowMs } from '../window/limits.ts';
 import { type AdmitRules, futureToleranceMs, lagMaxMs } from './admission.ts';
-import { dueFloorMs, lateSealCount } from './sealing.ts';
+import { dueFloorMs, outOfOrderFlushCount } from './block_flush.ts';
 import type { AppendOptions } from './shard_store.ts';
 
 /** What the configuration may change while the store is open; shared by the shards of a store. */
@@ -25,13 +26,13 @@ export interface ShardTimeDeps {
 }
 
 /** With so many blocks in memory, appends wait for the flushing. */
-const openWindowsMax = 4;
+const openBlocksMax = 4;
 /** Timestamps this little ahead of the clock are ordinary skew. */
 const skewMs = 1_000;
 /** A head with more samples per series is flushed whatever the clock says, so that its memory stays bounded. */
 const heldPerSeriesMax = 20_000;
 /** While the floor is in the future every sample is out of order, in all shards at once, and they share one limit. */
-const lateSealCountAhead = 20_000;
+const outOfOrderFlushCountAhead = 20_000;
 
 export class ShardTime {
   readonly #shard: number;
@@ -113,10 +114,13 @@ export class ShardTime {
   /**
    * Out-of-order samples alone justify a flush only when they are many, since it creates blocks that need compaction.
    */
-  isSealDue(nowMs: number): boolean {
+  isFlushDue(nowMs: number): boolean {
     const { head } = this.#deps;
     const floorMs = head.floorMs(this.#shard);
-    if (head.lateCount(this.#shard) > (floorMs > nowMs ? lateSealCountAhead : lateSealCount)) return true;
+    if (
+      head.outOfOrderCount(this.#shard) > (floorMs > nowMs ? outOfOrderFlushCountAhead : outOfOrderFlushCount)
+    )
+      return true;
     const dueMs = this.dueMs(nowMs);
     return dueMs > floorMs && head.minTimeMs(this.#shard) < dueMs;
   }
@@ -124,10 +128,10 @@ export class ShardTime {
   /** Flushing has fallen behind. */
   isOverfull(): boolean {
     const { head } = this.#deps;
-    if (head.lateCount(this.#shard) > lateSealCount * 4) return true;
+    if (head.outOfOrderCount(this.#shard) > outOfOrderFlushCount * 4) return true;
     const floorMs = head.floorMs(this.#shard);
     const sinceMs = floorMs === Number.NEGATIVE_INFINITY ? head.minTimeMs(this.#shard) : floorMs;
-    const fullAtMs = sinceMs + openWindowsMax * windowMs;
+    const fullAtMs = sinceMs + openBlocksMax * blockRangeMs;
     return head.maxTimeMs(this.#shard) > fullAtMs && this.horizonMs > fullAtMs;
   }
 }

@@ -20,7 +20,7 @@ test('a copy opens as a store with the same samples, flushed or not', () =>
         t,
       ];
       await shard.append(batchOf(row(1000), row(2000)), { epoch: 1, nowMs: 2000 });
-      await shard.sealNow();
+      await shard.flushHead();
       await shard.append(batchOf(row(9_000_000)), { epoch: 1, nowMs: 9_000_000 });
     }
     await copyStore(join(path, 'b'), shards, openLevelEngine);

@@ -18,6 +18,12 @@ import {
   systemRandom,
 } from '../../base/index.ts';
 import { formatDuration, PastChanges, SymbolTable } from '../../model/index.ts';
+import type { BlockSet } from '../block/block_set.ts';
+import type { BlockSetDeps } from '../block/block_set_deps.ts';
+import { ByteCache } from '../block/byte_cache.ts';
+import { blockMetrics } from '../block/metrics.ts';
+import { Pace } from '../block/pace.ts';
+import { enforceSize } from '../block/size_retention.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { OpenEngine, StoreEngine } from '../engine.ts';
 import { isDiskTrouble, StoreError, storeErrorCodes } from '../errors.ts';
@@ -28,30 +34,24 @@ import { type CheckScope, checkStore } from '../integrity/store_check.ts';
 import type { StoreIntegrity } from '../integrity/store_integrity.ts';
 import { joinedRanges } from '../joined_ranges.ts';
 import { openLevelEngine } from '../level_engine.ts';
-import { kindRange, LogKeyKind, shardOfKey, shardsFrom, storeKey } from '../log/keys.ts';
-import { type LogMetrics, logMetrics } from '../log/metrics.ts';
-import { ShardLog } from '../log/shard_log.ts';
 import { exemplarMetrics } from '../memory/exemplar_metrics.ts';
 import { ExemplarRing } from '../memory/exemplar_ring.ts';
 import { HeadStore } from '../memory/head_store.ts';
 import { type TsdbMetrics, tsdbMetrics } from '../metrics.ts';
 import { ReopenableEngine } from '../reopenable_engine.ts';
 import { StoreTime } from '../retention/store_time.ts';
-import { ByteCache } from '../window/byte_cache.ts';
-import { windowMetrics } from '../window/metrics.ts';
-import { Pace } from '../window/pace.ts';
-import { enforceSize } from '../window/size_retention.ts';
-import type { WindowSet } from '../window/window_set.ts';
-import type { WindowSetDeps } from '../window/window_set_deps.ts';
+import { kindRange, shardOfKey, shardsFrom, storeKey, WalKeyKind } from '../wal/keys.ts';
+import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
+import { ShardWal } from '../wal/shard_wal.ts';
 import { Admission } from './admission.ts';
-import { HeadImaging, ImagePace } from './imaging.ts';
 import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
 import type { ShardStore } from './shard_store.ts';
 import type { ShardRules } from './shard_time.ts';
+import { HeadSnapshotter, SnapshotPace } from './snapshotter.ts';
 import { TsdbShard } from './tsdb_shard.ts';
 
-/** The layout of keys in a store; see docs/formats/log-frame.md. */
+/** The layout of keys in a store; see docs/formats/wal-frame.md. */
 const storeFormatVersion = 2;
 /** Versions that this program reads, and marks as its own. */
 const olderVersions: readonly number[] = [1];
@@ -62,7 +62,7 @@ const replaysMax = 4;
 const exemplarsMaxDefault = 100_000;
 const cacheBytesDefault: number = 64 << 20;
 /** Samples of all shards that wait in memory because they came out of order. */
-const lateSamplesMax = 4_000_000;
+const outOfOrderSamplesMax = 4_000_000;
 const symbolLimits = { symbolsMax: 2 ** 26, bytesMax: 2 ** 31 } as const;
 
 /** What may change while the store is open. */
@@ -91,7 +91,7 @@ export interface StoreOptions extends Partial<StoreSettings> {
   /** Of pages and indexes that were read lately. */
   readonly cacheBytes?: number;
   /** A shard with fewer samples than these that are in its WAL alone needs no new head snapshot. */
-  readonly imageSamplesMin?: number;
+  readonly snapshotSamplesMin?: number;
   /** Whether jumps of the clock need confirmation before data is deleted or flushed. Requires `confirmTime`. */
   readonly distrustsClock?: boolean;
   /** While this returns true, new series are refused. */
@@ -101,7 +101,7 @@ export interface StoreOptions extends Partial<StoreSettings> {
 }
 
 /** Retention that trims the head does so every minute. */
-const expiryLogStepMs = 3_600_000;
+const expiryWalStepMs = 3_600_000;
 
 export interface RetentionStatus {
   /** Blocks and WAL. */
@@ -178,13 +178,13 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly #clock: Clock;
   readonly #metrics: TsdbMetrics;
   readonly #pastChanges: PastChanges;
-  readonly #logMetrics: LogMetrics;
+  readonly #walMetrics: WalMetrics;
   readonly #commit: GroupCommit;
   readonly #head: HeadStore;
   readonly #exemplars: ExemplarRing;
   readonly #admission: Admission;
   readonly #payload = new ByteWriter(16 * 1024);
-  readonly #windowDeps: WindowSetDeps;
+  readonly #blockDeps: BlockSetDeps;
   readonly #rules: ShardRules;
   readonly #time: StoreTime | undefined;
   #retentionBytes: number;
@@ -192,9 +192,9 @@ class EngineStoreDirectory implements StoreDirectory {
   #loggedExpiryMs = Number.NEGATIVE_INFINITY;
   sizeWeight = 1;
   readonly #maintenance: Maintenance;
-  readonly #imagePace: ImagePace;
+  readonly #snapshotPace: SnapshotPace;
   readonly #shards = new Map<number, Promise<TsdbShard>>();
-  readonly #windows = new Map<number, WindowSet>();
+  readonly #blocks = new Map<number, BlockSet>();
   /** Shards whose WALs have become shorter. */
   readonly #truncated = new Set<number>();
   /** Shards that are being opened, and what those before them have gathered their samples in. */
@@ -214,7 +214,7 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#clock = options.clock ?? systemClock;
     this.#metrics = tsdbMetrics(registry);
     this.#pastChanges = options.pastChanges ?? new PastChanges();
-    this.#logMetrics = logMetrics(registry, this.#metrics);
+    this.#walMetrics = walMetrics(registry, this.#metrics);
     const clock = this.#clock;
     this.#commit = new GroupCommit({
       engine,
@@ -229,7 +229,7 @@ class EngineStoreDirectory implements StoreDirectory {
       symbols: new SymbolTable(symbolLimits),
       hashSeed: systemRandom().below(2 ** 32),
       seriesPerShardMax: seriesMax,
-      outOfOrderSamplesMax: lateSamplesMax,
+      outOfOrderSamplesMax,
     });
     this.#exemplars = new ExemplarRing(
       options.exemplarsMax ?? exemplarsMaxDefault,
@@ -243,16 +243,16 @@ class EngineStoreDirectory implements StoreDirectory {
     };
     this.#time = options.distrustsClock === true ? new StoreTime(clock, this.#rules) : undefined;
     this.#retentionBytes = options.retentionBytes ?? 0;
-    this.#windowDeps = {
+    this.#blockDeps = {
       engine,
       cache: new ByteCache(options.cacheBytes ?? cacheBytesDefault),
       clock,
       log,
       breathe: () => nextTurn(systemClock),
-      metrics: windowMetrics(registry),
+      metrics: blockMetrics(registry),
       onDamage: (shard) => options.integrity?.suspects.add(shard),
     };
-    this.#imagePace = new ImagePace(clock);
+    this.#snapshotPace = new SnapshotPace(clock);
     this.#maintenance = new Maintenance(() => clock.nowMs(), log);
   }
 
@@ -300,7 +300,7 @@ class EngineStoreDirectory implements StoreDirectory {
 
   #logExpiry(): void {
     const beforeMs = this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
-    if (beforeMs <= this.#loggedExpiryMs + expiryLogStepMs) return;
+    if (beforeMs <= this.#loggedExpiryMs + expiryWalStepMs) return;
     this.#loggedExpiryMs = beforeMs;
     const { retentionMs } = this.#rules;
     const limits = {
@@ -331,7 +331,7 @@ class EngineStoreDirectory implements StoreDirectory {
   async retentionStatus(): Promise<RetentionStatus> {
     const stats = (await this.#openShards()).map((store) => ({ shard: store.shard, ...store.stats() }));
     return {
-      bytes: stats.reduce((sum, { logBytes, windowBytes }) => sum + logBytes + windowBytes, 0),
+      bytes: stats.reduce((sum, { walBytes, blocksBytes }) => sum + walBytes + blocksBytes, 0),
       confirmedMs: this.#time?.confirmedMs ?? this.#clock.nowMs(),
       expiredBeforeMs: this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY,
       retainedFromMs: this.#time?.retainedFromMs(this.#retentionBytes) ?? Number.NEGATIVE_INFINITY,
@@ -344,22 +344,22 @@ class EngineStoreDirectory implements StoreDirectory {
       const shard = await opening.catch(() => undefined);
       if (shard !== undefined) await this.#maintenance.request(shard);
     }
-    if (this.#retentionBytes > 0 && this.#windows.size > 0)
+    if (this.#retentionBytes > 0 && this.#blocks.size > 0)
       await this.#enforceSize(this.#retentionBytes * this.sizeWeight);
     this.#logExpiry();
     await this.#saveTime();
-    await this.#compactLogs();
+    await this.#compactWals();
   }
 
   /**
    * Most writes are WAL records that are deleted hours later, and LevelDB frees their space only when it compacts
    * their key range. Without this, three bytes per sample would stay, beside less than one in blocks.
    */
-  async #compactLogs(): Promise<void> {
+  async #compactWals(): Promise<void> {
     const shards = [...this.#truncated].sort((a, b) => a - b);
     this.#truncated.clear();
     const ranges = shards.flatMap((shard) =>
-      [LogKeyKind.Image, LogKeyKind.Record].map((kind) => kindRange(shard, kind)),
+      [WalKeyKind.Snapshot, WalKeyKind.Record].map((kind) => kindRange(shard, kind)),
     );
     try {
       for await (const range of joinedRanges(ranges, this.#engine)) {
@@ -374,8 +374,8 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async #enforceSize(bytesMax: number): Promise<void> {
     try {
-      const walBytes = (await this.#openShards()).reduce((sum, shard) => sum + shard.stats().logBytes, 0);
-      await enforceSize([...this.#windows.values()], Math.max(0, bytesMax - walBytes), (endMs) => {
+      const walBytes = (await this.#openShards()).reduce((sum, shard) => sum + shard.stats().walBytes, 0);
+      await enforceSize([...this.#blocks.values()], Math.max(0, bytesMax - walBytes), (endMs) => {
         this.#time?.noteExpiredEarly(endMs, this.#retentionBytes);
         this.#pastChanges.note(0, this.#clock.nowMs());
       });
@@ -395,7 +395,7 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality> {
     const steps = this.#head.cardinality(shards, topMax);
-    const pace = new Pace(this.#clock, this.#windowDeps.breathe);
+    const pace = new Pace(this.#clock, this.#blockDeps.breathe);
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) return step.value;
       await pace.pause();
@@ -405,7 +405,7 @@ class EngineStoreDirectory implements StoreDirectory {
   check(scope: CheckScope): Promise<RepairRequest | undefined> {
     const { integrity } = this.#options;
     assert(integrity !== undefined, 'a store that is checked has access to its files');
-    return checkStore(integrity.files, this.#windows, this.#windowDeps, scope);
+    return checkStore(integrity.files, this.#blocks, this.#blockDeps, scope);
   }
 
   setLowSpace(reason: string | undefined): void {
@@ -432,7 +432,7 @@ class EngineStoreDirectory implements StoreDirectory {
       await this.#commit.close();
     } finally {
       for (const shard of shards) await shard.close();
-      for (const windows of this.#windows.values()) await windows.settle();
+      for (const blocks of this.#blocks.values()) await blocks.settle();
       await this.#engine.close();
     }
   }
@@ -450,30 +450,30 @@ class EngineStoreDirectory implements StoreDirectory {
   async #openAndReplay(shard: number): Promise<TsdbShard> {
     const startedMs = this.#clock.monotonicMs();
     const { integrity } = this.#options;
-    const windows = await openBlocks(shard, this.#windowDeps, integrity);
+    const blocks = await openBlocks(shard, this.#blockDeps, integrity);
     const store = new TsdbShard(shard, {
       engine: this.#engine,
       commit: this.#commit,
       head: this.#head,
       exemplars: this.#exemplars,
       admission: this.#admission,
-      log: new ShardLog(shard, {
+      log: new ShardWal(shard, {
         commit: this.#commit,
-        metrics: this.#logMetrics,
+        metrics: this.#walMetrics,
         log: this.#options.log,
         onDamage:
           integrity && ((cause, removed) => integrity.recordWalDamage(shard, cause, this.#engine, removed)),
       }),
       payload: this.#payload,
-      windows,
+      blocks,
       metrics: this.#metrics,
       pastChanges: this.#pastChanges,
       rules: this.#rules,
       time: this.#time,
       isMemoryLow: this.#options.isMemoryLow ?? (() => false),
       clock: this.#clock,
-      breathe: this.#windowDeps.breathe,
-      imaging: new HeadImaging(this.#imagePace, this.#options.imageSamplesMin),
+      breathe: this.#blockDeps.breathe,
+      snapshotter: new HeadSnapshotter(this.#snapshotPace, this.#options.snapshotSamplesMin),
       requestMaintenance: (due) => this.#maintenance.request(due),
       onTruncated: (one) => this.#truncated.add(one),
     });
@@ -484,7 +484,7 @@ class EngineStoreDirectory implements StoreDirectory {
       await store.close();
       throw error;
     }
-    this.#windows.set(shard, windows);
+    this.#blocks.set(shard, blocks);
     this.#metrics.replaySeconds.inc((this.#clock.monotonicMs() - startedMs) / 1000);
     return store;
   }

@@ -16,35 +16,34 @@ import type {
   SeriesColumns,
   WriteBatch,
 } from '../../model/index.ts';
+import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
+import type { BlockHeader } from '../block/block_header.ts';
+import type { BlockSet } from '../block/block_set.ts';
+import { blockRangeMs, blocksOfDayMax, compactedBlockRangeMs, importedEpoch } from '../block/limits.ts';
+import { Pace } from '../block/pace.ts';
+import type { Overlay } from '../block/select_blocks.ts';
+import { assertDeletion } from '../block/tombstone.ts';
 import type { Cardinality } from '../cardinality.ts';
 import { type Entry, entriesOf, type StoreEngine } from '../engine.ts';
 import type { GroupCommit } from '../group_commit.ts';
-import { DamagedImageError } from '../log/head_image_log.ts';
-import { shardRange } from '../log/keys.ts';
-import { encodeDeletion, encodeSamples } from '../log/record.ts';
-import type { RecordPage } from '../log/record_pages.ts';
-import type { RecordOptions, ShardLog } from '../log/shard_log.ts';
-import type { Sealed } from '../log/state.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { TsdbMetrics } from '../metrics.ts';
 import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
-import { blocksOfDayMax, importedEpoch, joinedWindowMs, windowMs } from '../window/limits.ts';
-import { Pace } from '../window/pace.ts';
-import type { Overlay } from '../window/select_windows.ts';
-import { assertDeletion } from '../window/tombstone.ts';
-import type { WindowCopy, WindowIntake } from '../window/window_copy.ts';
-import type { WindowHeader } from '../window/window_header.ts';
-import type { WindowSet } from '../window/window_set.ts';
+import { DamagedSnapshotError } from '../wal/head_snapshot_store.ts';
+import { shardRange } from '../wal/keys.ts';
+import { encodeDeletion, encodeSamples } from '../wal/record.ts';
+import type { RecordPage } from '../wal/record_pages.ts';
+import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
+import type { Flushed } from '../wal/state.ts';
 import { type Admission, assertEpoch, oldestOf } from './admission.ts';
+import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
 import { type ExportedBatch, exportShard } from './export.ts';
 import { type Extent, extentsOf } from './extents.ts';
-import type { HeadImaging } from './imaging.ts';
 import { type ShardObserver, withNotes } from './observer.ts';
 import { HeadReplay } from './replay.ts';
 import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
-import { dropped, sealCut } from './sealing.ts';
 import { ShardCounts } from './shard_counts.ts';
 import type { LabelSource } from './shard_labels.ts';
 import type {
@@ -56,6 +55,7 @@ import type {
   ShardStore,
 } from './shard_store.ts';
 import { ShardTime, type ShardTimeDeps } from './shard_time.ts';
+import type { HeadSnapshotter } from './snapshotter.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
 export interface ShardDeps extends ShardTimeDeps {
@@ -63,16 +63,16 @@ export interface ShardDeps extends ShardTimeDeps {
   readonly commit: GroupCommit;
   readonly exemplars: ExemplarRing;
   readonly admission: Admission;
-  readonly log: ShardLog;
+  readonly log: ShardWal;
   /** Where records are put together, one after the other: shared by the shards of a store, as it grows to the largest. */
   readonly payload: ByteWriter;
-  readonly windows: WindowSet;
+  readonly blocks: BlockSet;
   readonly metrics: TsdbMetrics;
   readonly pastChanges: PastChanges;
   readonly clock: Clock;
   readonly breathe: () => Promise<void>;
   /** The shard's own. */
-  readonly imaging: HeadImaging;
+  readonly snapshotter: HeadSnapshotter;
   /** Asks for `maintain` soon, because something is due; at most one of a store runs at a time. */
   readonly requestMaintenance: (shard: TsdbShard) => Promise<void>;
   /** Records of the shard's WAL were deleted. */
@@ -98,7 +98,7 @@ export class TsdbShard implements ShardStore {
    * The WAL sequence at the last deletion or received block: records up to here do not describe the shard's contents.
    */
   #unloggedThrough = 0;
-  #isSealing = false;
+  #isFlushing = false;
   /** A flush failed: the samples that it cut off are still in memory below the floor. */
   #isCutOpen = false;
   /** The shard was deleted in memory, but perhaps not on disk. */
@@ -118,7 +118,7 @@ export class TsdbShard implements ShardStore {
     try {
       await this.#replay(lot);
     } catch (error) {
-      if (!(error instanceof DamagedImageError)) throw error;
+      if (!(error instanceof DamagedSnapshotError)) throw error;
       this.#forgetMemory();
       lot.clear();
       await this.#replay(lot);
@@ -129,10 +129,10 @@ export class TsdbShard implements ShardStore {
   async #replay(lot: ReplayLot): Promise<void> {
     const { head, log, exemplars, engine } = this.#deps;
     const replay = new HeadReplay(this.shard, head, exemplars, this.#metadata, lot);
-    await log.replay(engine, replay, (sealed) => head.cut(this.shard, sealed.floorMs));
+    await log.replay(engine, replay, (flushed) => head.cut(this.shard, flushed.floorMs));
     replay.finish();
     this.#gone = replay.unmadeIds();
-    this.#deps.imaging.note(replay.replayed);
+    this.#deps.snapshotter.note(replay.replayed);
   }
 
   async append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
@@ -157,7 +157,7 @@ export class TsdbShard implements ShardStore {
         ? admitted
         : withNotes(this.observer, { ...place, head: this.#deps.head, batch, parts: admitted });
     this.#counts.appended(outcome, batch);
-    this.#deps.imaging.note(outcome.appended);
+    this.#deps.snapshotter.note(outcome.appended);
     if (outcome.appended > 0) {
       this.#time.noteAppend(options.nowMs);
       this.#deps.pastChanges.note(oldestOf(batch.timestamps), options.nowMs);
@@ -171,7 +171,7 @@ export class TsdbShard implements ShardStore {
     const written = this.#write(options.epoch, newestMs, encode, { mayWait });
     const replicated = this.#replicate?.(copyOf(this.#deps.payload), mayWait);
     const repeated = outcome.duplicates > 0 ? this.#repeat(batch, outcome) : undefined;
-    if (!this.#isCutOpen && (this.#isImageDue() || this.#isSealDue(options.nowMs)))
+    if (!this.#isCutOpen && (this.#isSnapshotDue() || this.#isFlushDue(options.nowMs)))
       void this.#deps.requestMaintenance(this);
     await (replicated === undefined ? written : Promise.all([written, replicated, repeated]));
     return outcome;
@@ -224,14 +224,14 @@ export class TsdbShard implements ShardStore {
     memory?: PartMemory,
     charge?: ChargeRead,
   ): SeriesColumns[] | Promise<SeriesColumns[]> {
-    const { head, windows } = this.#deps;
+    const { head, blocks } = this.#deps;
     const takesTotals = needed === 'totals';
     const newest = head.select(this.shard, matchers, fromMs, toMs, takesTotals ? undefined : needed, memory);
     charge?.(sampleBytes(newest));
-    const late = head.selectLate(this.shard, matchers, fromMs, toMs);
-    if (late.length === 0 && !windows.mayMatch(matchers, fromMs, toMs)) return newest;
-    const overlays: Overlay[] = [{ epoch: Number.POSITIVE_INFINITY, columns: newest }, ...late];
-    return windows.select(matchers, fromMs, toMs, overlays, { memory, charge, takesTotals });
+    const outOfOrder = head.selectOutOfOrder(this.shard, matchers, fromMs, toMs);
+    if (outOfOrder.length === 0 && !blocks.mayMatch(matchers, fromMs, toMs)) return newest;
+    const overlays: Overlay[] = [{ epoch: Number.POSITIVE_INFINITY, columns: newest }, ...outOfOrder];
+    return blocks.select(matchers, fromMs, toMs, overlays, { memory, charge, takesTotals });
   }
 
   matchCount(matchers: readonly Matcher[]): number {
@@ -240,9 +240,9 @@ export class TsdbShard implements ShardStore {
 
   async series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
     const newest = this.#deps.head.labelSets(this.shard, matchers, fromMs, toMs);
-    const sealed = await this.#deps.windows.series(matchers, fromMs, toMs);
-    if (sealed.length === 0) return newest;
-    const all = new Map(sealed.map((labels) => [labels.key(), labels]));
+    const flushed = await this.#deps.blocks.series(matchers, fromMs, toMs);
+    if (flushed.length === 0) return newest;
+    const all = new Map(flushed.map((labels) => [labels.key(), labels]));
     for (const labels of newest) all.set(labels.key(), labels);
     return [...all.values()].sort((a, b) => a.compare(b));
   }
@@ -251,7 +251,7 @@ export class TsdbShard implements ShardStore {
     return {
       shard: this.shard,
       head: this.#deps.head,
-      windows: this.#deps.windows,
+      blocks: this.#deps.blocks,
       pace: () => this.#pace(),
     };
   }
@@ -274,29 +274,29 @@ export class TsdbShard implements ShardStore {
   }
 
   stats(): ShardStats {
-    const { head, log, windows } = this.#deps;
+    const { head, log, blocks } = this.#deps;
     const { series, samples } = head.stats(this.shard);
-    const late = head.timesBelowFloor(this.shard);
-    const sealed = windows.stats();
-    const headMinTimeMs = Math.min(head.minTimeMs(this.shard), late.minTimeMs);
+    const outOfOrder = head.timesBelowFloor(this.shard);
+    const flushed = blocks.stats();
+    const headMinTimeMs = Math.min(head.minTimeMs(this.shard), outOfOrder.minTimeMs);
     return {
       series,
-      samples: samples + sealed.samples,
-      minTimeMs: Math.min(headMinTimeMs, sealed.minTimeMs),
+      samples: samples + flushed.samples,
+      minTimeMs: Math.min(headMinTimeMs, flushed.minTimeMs),
       headMinTimeMs,
-      maxTimeMs: Math.max(head.maxTimeMs(this.shard), late.maxTimeMs, sealed.maxTimeMs),
-      logBytes: log.bytes,
-      windows: sealed.windows,
-      windowBytes: sealed.bytes,
+      maxTimeMs: Math.max(head.maxTimeMs(this.shard), outOfOrder.maxTimeMs, flushed.maxTimeMs),
+      walBytes: log.bytes,
+      blocks: flushed.blocks,
+      blocksBytes: flushed.bytes,
     };
   }
 
   extents(): Extent[] {
-    return extentsOf(this.shard, this.#deps.head, this.#deps.windows);
+    return extentsOf(this.shard, this.#deps.head, this.#deps.blocks);
   }
 
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void> {
-    const { commit, head, log, windows } = this.#deps;
+    const { commit, head, log, blocks } = this.#deps;
     // During a flush, the deleted samples might or might not be in the new block.
     return this.#changes.make(async () => {
       commit.assertReady();
@@ -305,7 +305,7 @@ export class TsdbShard implements ShardStore {
       const newestMs = Math.min(toMs, Math.max(head.maxTimeMs(this.shard), head.floorMs(this.shard)));
       // One step in memory and one write on disk, so that a sample that lost a conflict never becomes visible. If the
       // disk refuses, the deletion stays in effect and is written later.
-      await windows.delete(matchers, fromMs, toMs, (alongside) => {
+      await blocks.delete(matchers, fromMs, toMs, (alongside) => {
         this.#unloggedThrough = log.lastSequence;
         this.#deps.pastChanges.note(fromMs, this.#deps.clock.nowMs());
         if (head.delete(this.shard, matchers, fromMs, toMs) === 0)
@@ -316,19 +316,19 @@ export class TsdbShard implements ShardStore {
     });
   }
 
-  async *copy(samplesMax: number): AsyncGenerator<ExportedBatch | WindowCopy> {
+  async *copy(samplesMax: number): AsyncGenerator<ExportedBatch | BlockCopy> {
     assert(samplesMax >= 1, `batches of at most ${samplesMax} samples`);
-    const { head, windows } = this.#deps;
-    const copied = new Set<WindowHeader>();
+    const { head, blocks } = this.#deps;
+    const copied = new Set<BlockHeader>();
     // Most of it is in blocks that change no more: flushing and deletions need not wait for these.
-    yield* windows.copies(copied);
+    yield* blocks.copies(copied);
     const leave = await this.#changes.read();
     try {
-      yield* windows.copies(copied);
+      yield* blocks.copies(copied);
       yield* exportShard(
         this.shard,
         head,
-        windows.exportSeries(({ header }) => !copied.has(header)),
+        blocks.exportSeries(({ header }) => !copied.has(header)),
         samplesMax,
       );
     } finally {
@@ -336,10 +336,10 @@ export class TsdbShard implements ShardStore {
     }
   }
 
-  async receiveWindow(head: Uint8Array, passOn?: PassOn): Promise<WindowIntake | undefined> {
+  async receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {
     this.#deps.commit.assertHasRoom();
-    const { windows, pastChanges, clock, log } = this.#deps;
-    return windows.receive(head, {
+    const { blocks, pastChanges, clock, log } = this.#deps;
+    return blocks.receive(head, {
       before: async ({ startMs, lengthMs, epoch }, copy) => {
         await passOn?.(copy);
         // It loses to every sample in the head anyway, and writers may still be sending samples of its range.
@@ -354,10 +354,10 @@ export class TsdbShard implements ShardStore {
         this.#unloggedThrough = log.lastSequence + 1;
         pastChanges.note(minTimeMs, clock.nowMs());
         if (epoch !== importedEpoch) this.observer?.blockReceived(minTimeMs, maxTimeMs);
-        const dayMs = minTimeMs - (minTimeMs % joinedWindowMs);
-        const ofDay = windows
-          .windows()
-          .filter(({ startMs }) => startMs - (startMs % joinedWindowMs) === dayMs);
+        const dayMs = minTimeMs - (minTimeMs % compactedBlockRangeMs);
+        const ofDay = blocks
+          .blocks()
+          .filter(({ startMs }) => startMs - (startMs % compactedBlockRangeMs) === dayMs);
         if (ofDay.length >= blocksOfDayMax) void this.#deps.requestMaintenance(this);
       },
     });
@@ -366,15 +366,15 @@ export class TsdbShard implements ShardStore {
   async #raiseFloor(floorMs: number): Promise<void> {
     const { head, log } = this.#deps;
     if (floorMs <= head.floorMs(this.shard)) return;
-    await this.#seal(floorMs);
+    await this.#flush(floorMs);
     if (floorMs <= head.floorMs(this.shard)) return;
     // There was nothing to flush.
     head.cut(this.shard, floorMs);
     await this.#truncate(log.lastSequence, floorMs);
   }
 
-  hasWindow(head: Uint8Array): Promise<boolean> {
-    return this.#deps.windows.has(head);
+  hasBlock(head: Uint8Array): Promise<boolean> {
+    return this.#deps.blocks.has(head);
   }
 
   async *snapshot(): AsyncIterable<Entry> {
@@ -384,18 +384,18 @@ export class TsdbShard implements ShardStore {
   }
 
   async deleteAll(): Promise<void> {
-    const { commit, log, windows } = this.#deps;
+    const { commit, log, blocks } = this.#deps;
     commit.assertReady();
     this.#incarnation++;
     this.#deps.pastChanges.note(0, this.#deps.clock.nowMs());
     this.#forgetMemory();
     this.#gone = [];
     this.#isCutOpen = false;
-    this.#deps.imaging.forget();
+    this.#deps.snapshotter.forget();
     log.beginDeleteAll();
     this.#isEraseDue = true;
     await this.#erase();
-    await windows.settle();
+    await blocks.settle();
   }
 
   /**
@@ -410,8 +410,8 @@ export class TsdbShard implements ShardStore {
   }
 
   async #eraseOnce(): Promise<void> {
-    const { log, windows } = this.#deps;
-    await windows.dropAll((removals) => log.writeDeleted(removals));
+    const { log, blocks } = this.#deps;
+    await blocks.dropAll((removals) => log.writeDeleted(removals));
     try {
       await log.sweep();
     } finally {
@@ -421,34 +421,34 @@ export class TsdbShard implements ShardStore {
   }
 
   maintain(nowMs: number): Promise<void> {
-    const { commit, windows } = this.#deps;
+    const { commit, blocks } = this.#deps;
     return this.#changes.make(async () => {
       if (this.#isEraseDue) await this.#erase();
-      if (this.#isSealDue(nowMs)) await this.#seal(this.#time.dueMs(nowMs));
+      if (this.#isFlushDue(nowMs)) await this.#flush(this.#time.dueMs(nowMs));
       // A deletion that the disk has refused must not reach it in part, through a compacted block.
       for (let round = 0; round < compactionsMax && !commit.isInTrouble; round++)
-        if (!(await windows.compact(Math.min(nowMs, this.#time.horizonMs)))) break;
+        if (!(await blocks.compact(Math.min(nowMs, this.#time.horizonMs)))) break;
       await this.#dropBefore(this.#time.expiryMs(nowMs));
-      if (this.#isImageDue() && !this.#isCutOpen && !commit.isInTrouble) await this.#makeImage();
+      if (this.#isSnapshotDue() && !this.#isCutOpen && !commit.isInTrouble) await this.#makeSnapshot();
     });
   }
 
-  #isImageDue(): boolean {
-    return this.#deps.imaging.isDue(this.#deps.head, this.shard);
+  #isSnapshotDue(): boolean {
+    return this.#deps.snapshotter.isDue(this.#deps.head, this.shard);
   }
 
-  async #makeImage(): Promise<void> {
+  async #makeSnapshot(): Promise<void> {
     const { clock, log, metrics } = this.#deps;
     const incarnation = this.#incarnation;
     const beganMs = clock.monotonicMs();
-    await this.#deps.imaging.run({
+    await this.#deps.snapshotter.run({
       ...this.#deps,
       shard: this.shard,
       pace: this.#pace(),
       isCurrent: () => incarnation === this.#incarnation,
-      define: () => this.#letGo(log.sealed),
+      define: () => this.#letGo(log.flushed),
     });
-    metrics.imageSeconds.observe((clock.monotonicMs() - beganMs) / 1000);
+    metrics.snapshotSeconds.observe((clock.monotonicMs() - beganMs) / 1000);
   }
 
   /** Deletes what is older than the retention time: in memory to the sample, on the disk by whole blocks. */
@@ -461,9 +461,9 @@ export class TsdbShard implements ShardStore {
     return this.#changes.make(() => this.#dropBefore(timeMs));
   }
 
-  sealNow(): Promise<void> {
+  flushHead(): Promise<void> {
     const newestMs = this.#deps.head.maxTimeMs(this.shard);
-    return this.#changes.make(() => this.#seal((Math.floor(newestMs / windowMs) + 1) * windowMs));
+    return this.#changes.make(() => this.#flush((Math.floor(newestMs / blockRangeMs) + 1) * blockRangeMs));
   }
 
   /** Ends exports that are in progress. */
@@ -477,7 +477,7 @@ export class TsdbShard implements ShardStore {
     await this.#changes.settled();
     this.#forgetMemory();
     this.#deps.log.forget();
-    this.#deps.windows.forget();
+    this.#deps.blocks.forget();
   }
 
   #forgetMemory(): void {
@@ -500,12 +500,12 @@ export class TsdbShard implements ShardStore {
   }
 
   /** Flushes what is older than `floorMs`, and what came out of order or was left behind by a round that failed. */
-  async #seal(floorMs: number): Promise<void> {
+  async #flush(floorMs: number): Promise<void> {
     const { commit, head, log } = this.#deps;
-    const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.lateCount(this.shard) > 0;
+    const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.outOfOrderCount(this.shard) > 0;
     if (!isAnythingOld && !this.#isCutOpen) return;
     commit.assertReady();
-    this.#isSealing = true;
+    this.#isFlushing = true;
     this.#isCutOpen = true;
     try {
       const cut = head.cut(this.shard, floorMs);
@@ -513,15 +513,15 @@ export class TsdbShard implements ShardStore {
       const incarnation = this.#incarnation;
       const isCurrent = (): boolean => incarnation === this.#incarnation;
       const parts = { ...this.#deps, shard: this.shard, pace: this.#pace(), isCurrent };
-      const gone = await sealCut(parts, cut, throughSequence);
+      const gone = await flushCut(parts, cut, throughSequence);
       if (!isCurrent()) return;
       for (const id of gone) this.#gone.push(id);
       this.#isCutOpen = false;
       this.#countSeries();
       await this.#truncate(throughSequence, cut.floorMs);
-      if (log.image.exists && isCurrent()) this.#deps.imaging.renew();
+      if (log.snapshot.exists && isCurrent()) this.#deps.snapshotter.renew();
     } finally {
-      this.#isSealing = false;
+      this.#isFlushing = false;
     }
   }
 
@@ -530,7 +530,7 @@ export class TsdbShard implements ShardStore {
     this.#deps.onTruncated(this.shard);
   }
 
-  async #letGo({ throughSequence, floorMs }: Sealed): Promise<void> {
+  async #letGo({ throughSequence, floorMs }: Flushed): Promise<void> {
     const { head, log } = this.#deps;
     const gone = this.#gone;
     const live = head.liveSince(this.shard, log.checkpointId);
@@ -541,25 +541,25 @@ export class TsdbShard implements ShardStore {
   /** In memory first, so that expired samples are hidden even if the disk refuses deletions. */
   async #dropBefore(floorMs: number): Promise<void> {
     if (floorMs === Number.NEGATIVE_INFINITY) return;
-    const { head, log, windows } = this.#deps;
-    const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.lateCount(this.shard) > 0;
+    const { head, log, blocks } = this.#deps;
+    const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.outOfOrderCount(this.shard) > 0;
     const hasOldHead =
       isAnythingOld &&
       Math.min(head.minTimeMs(this.shard), head.timesBelowFloor(this.shard).minTimeMs) < floorMs;
-    if (hasOldHead || windows.oldestEndMs <= floorMs) this.#deps.time?.noteExpired(floorMs);
+    if (hasOldHead || blocks.oldestEndMs <= floorMs) this.#deps.time?.noteExpired(floorMs);
     const incarnation = this.#incarnation;
     if (isAnythingOld) {
       const steps = head.dropBefore(this.shard, floorMs);
       for (const id of await dropped(steps, this.#pace())) this.#gone.push(id);
       this.#countSeries();
     }
-    await windows.dropBefore(floorMs);
+    await blocks.dropBefore(floorMs);
     if (isAnythingOld && incarnation === this.#incarnation) await this.#truncate(log.lastSequence, floorMs);
   }
 
-  #isSealDue(nowMs: number): boolean {
+  #isFlushDue(nowMs: number): boolean {
     // While a round is under way there is nothing to decide, and finding the oldest sample takes long.
-    return !this.#isSealing && (this.#isCutOpen || this.#time.isSealDue(nowMs));
+    return !this.#isFlushing && (this.#isCutOpen || this.#time.isFlushDue(nowMs));
   }
 
   #pace(): Pace {

@@ -1,12 +1,12 @@
 /** Sorted label names, or the values of one label, of a single shard or set of blocks. */
 import type { Matcher } from '../../model/index.ts';
+import type { BlockSet } from '../block/block_set.ts';
 import { FoundLabels } from '../label_query.ts';
 import { findLabels } from '../shard/shard_labels.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
-import type { WindowSet } from '../window/window_set.ts';
 
 export async function labelsOf(
-  source: ShardStore | WindowSet,
+  source: ShardStore | BlockSet,
   name: string | undefined,
   matchers: readonly Matcher[],
   fromMs: number,

@@ -4,5 +4,5 @@ import { storeOptions } from './fixtures.ts';
 import type { OpenedStore, StoreConditions } from './shard_world.ts';
 
 export function openModelStore(path: string, conditions: StoreConditions): Promise<OpenedStore> {
-  return openStoreDirectory(path, storeOptions({ ...conditions, imageSamplesMin: 1 }));
+  return openStoreDirectory(path, storeOptions({ ...conditions, snapshotSamplesMin: 1 }));
 }

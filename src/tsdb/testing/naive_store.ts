@@ -12,7 +12,7 @@ export const futureToleranceMs: number = 10 * 60_000;
 
 export interface NaiveRules {
   /** What one sealing covers. Samples more than half of it older than the shard's newest are not taken in order. */
-  readonly windowMs: number;
+  readonly blockRangeMs: number;
   readonly outOfOrderWindowMs: number;
   readonly retentionMs: number;
 }
@@ -156,7 +156,7 @@ export class NaiveShard {
   /** Another replica has handed over windows with these, the last of which ends there. */
   receive(samples: readonly (NaiveSample & { readonly epoch: number })[], endMs: number): void {
     for (const sample of samples) this.#insert(sample, sample.epoch);
-    this.endSealing(endMs);
+    this.endFlush(endMs);
   }
 
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): void {
@@ -176,7 +176,7 @@ export class NaiveShard {
   }
 
   /** The floor is somewhere between what it was and `highMs` from now on. */
-  beginSealing(highMs: number): void {
+  beginFlush(highMs: number): void {
     this.#floor = { low: this.#floor.low, high: Math.max(this.#floor.high, highMs) };
   }
 
@@ -185,17 +185,19 @@ export class NaiveShard {
    * older than what stays in memory, for it is sealed then, or was before.
    */
   sureFloor(isForced: boolean): number {
-    const { windowMs } = this.#rules;
+    const { blockRangeMs } = this.#rules;
     const newest = this.#newestInMemory();
-    const openMs = Math.floor((isForced ? newest + windowMs : newest - windowMs / 2) / windowMs) * windowMs;
+    const openMs =
+      Math.floor((isForced ? newest + blockRangeMs : newest - blockRangeMs / 2) / blockRangeMs) *
+      blockRangeMs;
     let sure = Number.NEGATIVE_INFINITY;
     this.#forEachPlace((_, t, { optional }) => {
-      if (t < openMs && !optional) sure = Math.max(sure, (Math.floor(t / windowMs) + 1) * windowMs);
+      if (t < openMs && !optional) sure = Math.max(sure, (Math.floor(t / blockRangeMs) + 1) * blockRangeMs);
     });
     return sure;
   }
 
-  endSealing(lowMs: number): void {
+  endFlush(lowMs: number): void {
     this.#floor = { low: Math.max(this.#floor.low, lowMs), high: Math.max(this.#floor.high, lowMs) };
   }
 
@@ -205,7 +207,7 @@ export class NaiveShard {
   }
 
   /** What may be sealed may be gone from now on. */
-  expireSealed(): void {
+  expireFlushed(): void {
     this.expire(this.#floor.high);
   }
 
@@ -291,14 +293,14 @@ export class NaiveShard {
 
   #judge(sample: NaiveSample, options: NaiveAppend, newestOfAll: Between): Set<number> {
     const { t } = sample;
-    const { retentionMs, windowMs, outOfOrderWindowMs } = this.#rules;
+    const { retentionMs, blockRangeMs, outOfOrderWindowMs } = this.#rules;
     const allowed = new Set<number>();
     if (!options.merge && t > options.nowMs + futureToleranceMs)
       return allowed.add(SampleVerdict.tooFarInFuture);
     if (t < options.nowMs - retentionMs) return allowed.add(SampleVerdict.tooOld);
-    if (options.merge) return this.#judgeLate(sample, options, allowed);
-    const validLow = Math.max(this.#floor.low, newestOfAll.low - windowMs / 2);
-    const validHigh = Math.max(this.#floor.high, newestOfAll.high - windowMs / 2);
+    if (options.merge) return this.#judgeOutOfOrder(sample, options, allowed);
+    const validLow = Math.max(this.#floor.low, newestOfAll.low - blockRangeMs / 2);
+    const validHigh = Math.max(this.#floor.high, newestOfAll.high - blockRangeMs / 2);
     const newest = this.#newestOf(sample);
     if (t >= validLow && t > newest.low) allowed.add(SampleVerdict.ok);
     if (t >= validLow && t >= newest.low && t <= newest.high) this.#addSame(sample, allowed);
@@ -310,11 +312,11 @@ export class NaiveShard {
       return allowed;
     }
     if (t < newestOfAll.high - outOfOrderWindowMs) allowed.add(SampleVerdict.tooOld);
-    if (t >= newestOfAll.low - outOfOrderWindowMs) this.#judgeLate(sample, options, allowed);
+    if (t >= newestOfAll.low - outOfOrderWindowMs) this.#judgeOutOfOrder(sample, options, allowed);
     return allowed;
   }
 
-  #judgeLate(sample: NaiveSample, { epoch, merge }: NaiveAppend, allowed: Set<number>): Set<number> {
+  #judgeOutOfOrder(sample: NaiveSample, { epoch, merge }: NaiveAppend, allowed: Set<number>): Set<number> {
     // Handed over it is a conflict; a late one Prometheus takes without looking.
     const lost = merge ? SampleVerdict.conflict : SampleVerdict.duplicate;
     const place = this.#place(sample);

@@ -1,7 +1,7 @@
 /** Another replica of a shard, which has stored samples of its own and hands them over as sealed windows. */
 import assert from 'node:assert/strict';
+import type { BlockCopy } from '../block/block_copy.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
-import type { WindowCopy } from '../window/window_copy.ts';
 import type { NaiveSample } from './naive_store.ts';
 import { Sender } from './sample_sender.ts';
 import { labelSets, type SampleSpec } from './shard_commands.ts';
@@ -16,7 +16,7 @@ export interface GivenSample extends NaiveSample {
 }
 
 /** Has the `giver` store these, seal, join and hand them over; gives them all, also those that others have outdone. */
-export async function giveWindows(
+export async function giveBlocks(
   giver: ShardStore,
   taker: ShardStore,
   parts: readonly OwnSamples[],
@@ -28,24 +28,24 @@ export async function giveWindows(
     await giver.append(sender.batch(samples, tickMs, true), { epoch, nowMs, bypassOutOfOrder: true });
     for (const sample of sender.samples(samples, tickMs)) given.push({ ...sample, epoch });
   }
-  await giver.sealNow();
+  await giver.flushHead();
   await giver.maintain(nowMs);
   for await (const part of giver.copy(1)) {
     assert.ok('head' in part, 'all is sealed');
-    await copyWindow(part, taker);
+    await copyBlock(part, taker);
   }
   return given;
 }
 
 /** Has a store take a window that another gives. One that has to look at its disk first may want it to come again. */
-export async function copyWindow(copy: WindowCopy, taker: ShardStore, isAgain = false): Promise<void> {
-  const intake = await taker.receiveWindow(copy.head);
+export async function copyBlock(copy: BlockCopy, taker: ShardStore, isAgain = false): Promise<void> {
+  const intake = await taker.receiveBlock(copy.head);
   if (intake === undefined) return;
   for await (const piece of copy.pieces()) await intake.put(piece);
   try {
     await intake.end();
   } catch (error) {
     if (isAgain || (error as { code?: string }).code !== 'window_unreadable') throw error;
-    await copyWindow(copy, taker, true);
+    await copyBlock(copy, taker, true);
   }
 }

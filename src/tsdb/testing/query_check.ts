@@ -23,7 +23,7 @@ export interface Examination {
 }
 
 /** Asks for a part first, so that what the whole brings into caches is not what answers. */
-export async function checkAnswers(shard: ShardStore, exam: Examination): Promise<void> {
+export async function checkResponses(shard: ShardStore, exam: Examination): Promise<void> {
   const { matchers, fromMs, toMs, label } = exam.query;
   const isRetained = ({ t }: ReadSample): boolean => t >= exam.retainedFromMs;
   const part = samplesOf(await shard.select(matchers, fromMs, toMs)).filter(isRetained);

@@ -14,7 +14,7 @@ export const hourMs: number = 60 * minuteMs;
 /** All times are multiples of it, so that samples meet. */
 export const tickMs: number = 10 * minuteMs;
 /** Samples that are so much older lie in a window that is over. */
-const sealedTicks: number = (3 * hourMs) / tickMs;
+const flushedTicks: number = (3 * hourMs) / tickMs;
 /** The start of a day, and so of a window. */
 export const beginMs = 1_700_006_400_000;
 
@@ -123,7 +123,7 @@ export type Step =
 
 export type Work =
   | { readonly kind: 'maintain' }
-  | (OfShard & { readonly kind: 'sealNow' })
+  | (OfShard & { readonly kind: 'flushHead' })
   | (OfShard & { readonly kind: 'deleteAll' });
 
 export type Command =
@@ -225,7 +225,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 const work: fc.Arbitrary<Work> = fc.oneof(
   { weight: 4, arbitrary: fc.record({ kind: fc.constant('maintain' as const) }) },
-  { weight: 4, arbitrary: fc.record({ kind: fc.constant('sealNow' as const), shard }) },
+  { weight: 4, arbitrary: fc.record({ kind: fc.constant('flushHead' as const), shard }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('deleteAll' as const), shard }) },
 );
 const reopen = fc.record({ kind: fc.constant('reopen' as const) });
@@ -278,7 +278,7 @@ const command: fc.Arbitrary<Command> = fc.oneof(
           epoch: fc.constantFrom(0, 1_000, 2_000, 3_000),
           samples: fc.array(
             // What is sealed is over.
-            sample.map((one) => ({ ...one, back: Math.abs(one.back) + sealedTicks })),
+            sample.map((one) => ({ ...one, back: Math.abs(one.back) + flushedTicks })),
             { minLength: 1, maxLength: 6 },
           ),
         }),

@@ -9,9 +9,9 @@ import { SampleVerdict } from '../shard/verdicts.ts';
 import { ManualClock } from './fixtures.ts';
 import { MemoryDisk } from './memory_engine.ts';
 import { type NaiveAppend, type NaiveSample, NaiveShard, type ReadSample } from './naive_store.ts';
-import { copyWindow, giveWindows } from './other_replica.ts';
+import { copyBlock, giveBlocks } from './other_replica.ts';
 import { PossibleStates } from './possible_states.ts';
-import { checkAnswers, type KnownSeries } from './query_check.ts';
+import { checkResponses, type KnownSeries } from './query_check.ts';
 import { readAll } from './read_back.ts';
 import { Sender } from './sample_sender.ts';
 import {
@@ -30,7 +30,7 @@ import {
 import { TroubledDisk } from './troubled_engine.ts';
 import { assertDiskTrouble, checkCounts, heard, know } from './world_support.ts';
 
-export const modelWindowMs: number = 2 * hourMs;
+export const modelBlockRangeMs: number = 2 * hourMs;
 const dayMs: number = 24 * hourMs;
 /** The numbers of the two shards. */
 const shardNumbers = [3, 0xfffe];
@@ -87,7 +87,7 @@ export class ShardWorld {
     this.#scenario = scenario;
     this.#disk = new TroubledDisk(ground.openEngine);
     const { outOfOrderWindowMs, retentionMs } = scenario;
-    const rules = { windowMs: modelWindowMs, outOfOrderWindowMs, retentionMs };
+    const rules = { blockRangeMs: modelBlockRangeMs, outOfOrderWindowMs, retentionMs };
     this.#tracks = shardNumbers.map(() => ({
       states: new PossibleStates(this.#disk, new NaiveShard(rules)),
       known: new Map(),
@@ -131,7 +131,7 @@ export class ShardWorld {
           command.shard,
         );
       case 'maintain':
-      case 'sealNow':
+      case 'flushHead':
       case 'deleteAll':
         return this.#work(command);
       default:
@@ -228,12 +228,12 @@ export class ShardWorld {
       return this.#opened().maintain();
     }
     const shard = await this.#shard(work.shard);
-    return work.kind === 'sealNow' ? shard.sealNow() : shard.deleteAll();
+    return work.kind === 'flushHead' ? shard.flushHead() : shard.deleteAll();
   }
 
   /** Lets the model know what is about to happen; gives what lets it know that it has. */
   #expectWork(work: Exclude<Work, { kind: 'deleteAll' }>): () => void {
-    const isForced = work.kind === 'sealNow';
+    const isForced = work.kind === 'flushHead';
     const retainedMs = this.#clock.nowMs() - this.#scenario.retentionMs;
     const finishes: (() => void)[] = [];
     for (const [i, { states }] of this.#tracks.entries()) {
@@ -241,11 +241,11 @@ export class ShardWorld {
       this.#drift(i);
       const sure = Math.min(...states.all.map((state) => state.sureFloor(isForced)));
       const newest = Math.max(...states.all.map(({ newestEverMs }) => newestEverMs));
-      const mostMs = (Math.floor(newest / modelWindowMs) + 1) * modelWindowMs;
-      if (isForced) states.drift((state) => state.beginSealing(mostMs));
+      const mostMs = (Math.floor(newest / modelBlockRangeMs) + 1) * modelBlockRangeMs;
+      if (isForced) states.drift((state) => state.beginFlush(mostMs));
       finishes.push(() => {
         for (const state of states.all) {
-          state.endSealing(sure);
+          state.endFlush(sure);
           if (!isForced) state.expired(Math.floor(retainedMs / dayMs) * dayMs);
         }
       });
@@ -275,7 +275,7 @@ export class ShardWorld {
   /** A change that fails may have been made all the same. */
   async #tryChange(change: Step | Work): Promise<void> {
     try {
-      if (change.kind === 'maintain' || change.kind === 'sealNow') {
+      if (change.kind === 'maintain' || change.kind === 'flushHead') {
         this.#expectWork(change);
         await this.#startWork(change);
         return;
@@ -290,7 +290,7 @@ export class ShardWorld {
   }
 
   #mayHave(change: Step | Work): void {
-    if (change.kind === 'maintain' || change.kind === 'sealNow' || change.kind === 'read') return;
+    if (change.kind === 'maintain' || change.kind === 'flushHead' || change.kind === 'read') return;
     const { states, sender, known } = this.#track(change.shard);
     const nowMs = this.#clock.nowMs();
     states.change((state) => {
@@ -448,9 +448,11 @@ export class ShardWorld {
     const { retentionMs, retentionBytes } = this.#scenario;
     states.drift((state) => {
       const presentMs = Math.max(state.newestEverMs, nowMs);
-      state.beginSealing(Math.floor((presentMs - modelWindowMs / 2) / modelWindowMs) * modelWindowMs);
+      state.beginFlush(
+        Math.floor((presentMs - modelBlockRangeMs / 2) / modelBlockRangeMs) * modelBlockRangeMs,
+      );
       state.expire(nowMs - retentionMs);
-      if (retentionBytes > 0) state.expireSealed();
+      if (retentionBytes > 0) state.expireFlushed();
     });
   }
 
@@ -468,7 +470,7 @@ export class ShardWorld {
     const track = this.#track(shard);
     const [fromMs, toMs] = this.#range(query);
     const store = await this.#shard(shard);
-    await checkAnswers(store, {
+    await checkResponses(store, {
       query: { matchers: matchersOf(query.matchers), fromMs, toMs, label: query.label },
       known: track.known,
       retainedFromMs: this.#clock.nowMs() - this.#scenario.retentionMs,
@@ -486,7 +488,7 @@ export class ShardWorld {
     const before = this.#track(shard).states.all.map((state) => state.clone());
     for await (const batch of store.copy(samplesMax)) {
       if ('head' in batch) {
-        await copyWindow(batch, taker);
+        await copyBlock(batch, taker);
         continue;
       }
       assert.ok(batch.refs.length <= samplesMax, `${batch.refs.length} samples in a batch of ${samplesMax}`);
@@ -508,13 +510,13 @@ export class ShardWorld {
     const own = parts.map(({ epoch, samples }) => ({ epoch: epoch + ++this.#otherEpochs, samples }));
     const store = await this.#shard(shard);
     const times = { nowMs: this.#clock.nowMs(), tickMs: this.#nowTick() };
-    const given = await giveWindows(await other.openShard(1), store, own, times);
+    const given = await giveBlocks(await other.openShard(1), store, own, times);
     await other.close();
     const { states, known } = this.#track(shard);
     for (const sample of given) know(known, sample);
     const newestMs = Math.max(...given.map(({ t }) => t));
     states.change((state) => {
-      state.receive(given, (Math.floor(newestMs / modelWindowMs) + 1) * modelWindowMs);
+      state.receive(given, (Math.floor(newestMs / modelBlockRangeMs) + 1) * modelBlockRangeMs);
       return [state];
     });
   }
@@ -561,8 +563,8 @@ export class ShardWorld {
     for (const shard of shardNumbers.keys()) {
       await this.#work({ kind: 'deleteAll', shard });
       await this.#observe(shard);
-      const { samples, series, windows } = (await this.#shard(shard)).stats();
-      assert.deepEqual([samples, series, windows], [0, 0, 0], 'a deleted shard is empty');
+      const { samples, series, blocks } = (await this.#shard(shard)).stats();
+      assert.deepEqual([samples, series, blocks], [0, 0, 0], 'a deleted shard is empty');
     }
     assert.deepEqual(await this.#opened().listShards(), [], 'a deleted shard has nothing on the disk');
   }

@@ -187,20 +187,20 @@ export function storeSuite(factory: StoreFactory): void {
         // Records are deleted by the block.
         for (let t = 1001; t < 1100; t++) await shard.append(batchOf([up, t, 1]), now);
         await shard.append(batchOf([up, 9000, 2]), now);
-        const { logBytes } = shard.stats();
+        const { walBytes } = shard.stats();
         await shard.maintain(12_000);
         assert.deepEqual(printColumns(await shard.select([], ...everything)), [
           'up{job="a"} 9000=4000000000000000',
         ]);
         assert.equal(shard.stats().series, 1);
-        assert.ok(shard.stats().logBytes < logBytes);
+        assert.ok(shard.stats().walBytes < walBytes);
         const tooOld = await shard.append(batchOf([up, 1000, 1]), { epoch: 1, nowMs: 12_000 });
         assert.equal(counts(tooOld), 'tooOld=1');
         const again = await reopen();
         assert.deepEqual(printColumns(await again.select([], ...everything)), [
           'up{job="a"} 9000=4000000000000000',
         ]);
-        assert.equal(again.stats().logBytes, shard.stats().logBytes || again.stats().logBytes);
+        assert.equal(again.stats().walBytes, shard.stats().walBytes || again.stats().walBytes);
       },
       { retentionMs: 10_000 },
     ),

@@ -84,7 +84,7 @@ export function troubleSuite(tested: TestedEngine): void {
       await assert.rejects(shard.append(batchOf([up, 2000, 1]), now), refused);
       await assert.rejects(shard.append(batchOf([up, 2000, 1]), now), refused);
       await assert.rejects(shard.append(batchOf([up, 3000, 1]), now), refused);
-      await assert.rejects(shard.sealNow(), refused);
+      await assert.rejects(shard.flushHead(), refused);
       assert.equal((await times(shard))[0], 1000);
       assert.equal(await metric('torchring_tsdb_failing_stores'), 1);
       clock.advance(1000);

@@ -5,7 +5,7 @@ import type { NaiveSample } from './naive_store.ts';
 import type { KnownSeries } from './query_check.ts';
 
 /** Real time that something may take that should end by itself. */
-const patienceMs = 5_000;
+const waitMaxMs = 5_000;
 
 export type End<T> = { readonly value: T } | { readonly error: unknown };
 
@@ -50,7 +50,7 @@ export async function heard<T>(promise: Promise<T>): Promise<End<T>> {
     (value): End<T> => ({ value }),
     (error: unknown): End<T> => ({ error }),
   );
-  const endMs = performance.now() + patienceMs;
+  const endMs = performance.now() + waitMaxMs;
   let isPending = true;
   void ended.then(() => {
     isPending = false;

@@ -52,11 +52,11 @@ const statusesExpected: ReadonlySet<number> = new Set([
 /** Writes as long as it is let, in chunks or with a length; resolves with the status, 0 when there was none. */
 async function stream(port: number, path: string, isChunked: boolean): Promise<number> {
   const socket = connect(port, '127.0.0.1');
-  let answer = '';
+  let response = '';
   // One of the two that are waited for stays each time.
   socket.setMaxListeners(0);
   socket.on('data', (data) => {
-    answer += data.toString('latin1', 0, Math.max(0, 100 - answer.length));
+    response += data.toString('latin1', 0, Math.max(0, 100 - response.length));
   });
   socket.on('error', () => socket.destroy());
   const type = path.includes('otlp') ? 'application/json' : 'application/x-protobuf';
@@ -64,7 +64,7 @@ async function stream(port: number, path: string, isChunked: boolean): Promise<n
   const length = isChunked ? 'Transfer-Encoding: chunked' : `Content-Length: ${streamedBytes}`;
   socket.write(`POST ${path} HTTP/1.1\r\nHost: x\r\nContent-Type: ${type}\r\n${encoding}${length}\r\n\r\n`);
   const piece = Buffer.alloc(1 << 20, '[');
-  for (let sent = 0; sent < streamedBytes && !socket.destroyed && answer === ''; sent += piece.length) {
+  for (let sent = 0; sent < streamedBytes && !socket.destroyed && response === ''; sent += piece.length) {
     const head = isChunked ? `${piece.length.toString(16)}\r\n` : '';
     socket.write(head);
     const isRoom = socket.write(piece);
@@ -73,7 +73,7 @@ async function stream(port: number, path: string, isChunked: boolean): Promise<n
     await new Promise((resolve) => setImmediate(resolve));
   }
   socket.destroy();
-  return Number(answer.split(' ')[1] ?? 0);
+  return Number(response.split(' ')[1] ?? 0);
 }
 
 /** Connections that say a little and then nothing, or a byte now and then. */
@@ -94,15 +94,16 @@ function slowLoris(port: number): Socket[] {
   });
 }
 
-function judge(request: RawRequest, answer: Awaited<ReturnType<typeof rawHttp>>): string | undefined {
+function judge(request: RawRequest, response: Awaited<ReturnType<typeof rawHttp>>): string | undefined {
   const { method = 'GET', path } = request;
   const what = `${method} ${path.slice(0, 200)} (${request.body?.length ?? 0} bytes)`;
   const isJson =
-    answer.headers.get('content-type') === 'application/json' && !answer.headers.has('content-encoding');
-  if (!statusesExpected.has(answer.status)) return `${answer.status} ${what}: ${answer.body.slice(0, 200)}`;
-  if (answer.status < 400 || !isJson || answer.body === '') return undefined;
-  const { error } = JSON.parse(answer.body) as { error?: string };
-  return typeof error === 'string' ? undefined : `${answer.status} ${what}: no error text`;
+    response.headers.get('content-type') === 'application/json' && !response.headers.has('content-encoding');
+  if (!statusesExpected.has(response.status))
+    return `${response.status} ${what}: ${response.body.slice(0, 200)}`;
+  if (response.status < 400 || !isJson || response.body === '') return undefined;
+  const { error } = JSON.parse(response.body) as { error?: string };
+  return typeof error === 'string' ? undefined : `${response.status} ${what}: no error text`;
 }
 
 function configOf(port: number): string {
@@ -122,10 +123,10 @@ async function probe(node: HttpNode): Promise<number | string> {
   const signal = AbortSignal.timeout(probeMsMax);
   try {
     for (;;) {
-      const answer = await fetch(`${node.url}/api/v1/query?query=1%2B1`, { signal });
-      const text = await answer.text();
-      if (answer.status === 200) return performance.now() - start;
-      if (answer.status !== 503) return `a good query got ${answer.status} ${text}`;
+      const response = await fetch(`${node.url}/api/v1/query?query=1%2B1`, { signal });
+      const text = await response.text();
+      if (response.status === 200) return performance.now() - start;
+      if (response.status !== 503) return `a good query got ${response.status} ${text}`;
     }
   } catch (error) {
     return `a good query got ${String(error)}: ${node.log()}`;
@@ -142,8 +143,8 @@ async function batchOf(
   );
   await Promise.all(
     requests.map(async (request) => {
-      const answer = await rawHttp(node.port, request);
-      note(answer.status, judge(request, answer));
+      const response = await rawHttp(node.port, request);
+      note(response.status, judge(request, response));
     }),
   );
 }
@@ -202,7 +203,7 @@ export async function attack(
 /** How many scrapes of hostile targets there were, by what `up` has. */
 async function scrapesOf(node: HttpNode): Promise<number> {
   const query = encodeURIComponent('sum(count_over_time(up[1h]))');
-  const answer = await fetch(`${node.url}/api/v1/query?query=${query}`);
-  const { data } = (await answer.json()) as { data: { result: { value: [number, string] }[] } };
+  const response = await fetch(`${node.url}/api/v1/query?query=${query}`);
+  const { data } = (await response.json()) as { data: { result: { value: [number, string] }[] } };
   return Number(data.result[0]?.value[1] ?? 0);
 }

@@ -43,7 +43,7 @@ const bytes = exposition(
   family('n', types.histogram, [[label('a', 'b'), message(7, ...nativeFields, bucket(1, 3))]]),
 );
 
-type Answer = (random: Random, response: ServerResponse) => void;
+type Reply = (random: Random, response: ServerResponse) => void;
 
 function endless(response: ServerResponse): void {
   const piece = 'endless{a="b"} 1\n'.repeat(10_000);
@@ -67,7 +67,7 @@ const repeated = (random: Random): string => {
   ]);
 };
 
-const answers: readonly Answer[] = [
+const responses: readonly Reply[] = [
   (random, response) => response.end(broken(random, Buffer.from(text))),
   (random, response) => response.end(broken(random, Buffer.from(text))),
   (random, response) => response.end(broken(random, bytes)),
@@ -92,7 +92,7 @@ export async function serveHostile(random: Random): Promise<Server> {
   const server = createServer((_, response) => {
     response.on('error', () => response.destroy());
     response.setHeader('content-type', pick(random, formats));
-    pick(random, answers)(random, response);
+    pick(random, responses)(random, response);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   return server;

@@ -5,7 +5,7 @@
 import { seededRandom, systemClock } from '../../../src/base/index.ts';
 import { Engine } from '../../../src/promql/index.ts';
 import { GivenStorage } from '../../../src/promql/testing/storage.ts';
-import { type ApiAnswer, api, difference, engineAnswer } from '../compare.ts';
+import { type ApiResponse, api, difference, engineResponse } from '../compare.ts';
 import { intervalMs, randomData, requestsOf, rounds } from './data.ts';
 import { randomLanguageQuery } from './language.ts';
 
@@ -175,7 +175,7 @@ export async function compareRandom(url: string, options: RandomOptions): Promis
     const query = randomLanguageQuery(random, random.below(depthMost) + 1, startMs / 1000);
     const range = drawRange(random.below(4), random.below(rounds - 20), startMs);
     const real = comparable(await ask(url, query, range));
-    const ours = comparable(await engineAnswer(engine, storage, query, range));
+    const ours = comparable(await engineResponse(engine, storage, query, range));
     storage.requests.length = 0;
     if (real.status === 'success' && ours.status === 'success') valid++;
     const compared = { tolerance: 1e-9, ordered: false };
@@ -183,11 +183,11 @@ export async function compareRandom(url: string, options: RandomOptions): Promis
     const isComparable = difference(ours, ours, compared) === undefined;
     const asking = options.living === undefined ? nodes : await options.living(asked);
     for (const node of isComparable ? asking : []) {
-      const answer = comparable(await ask(node, query, range));
+      const reply = comparable(await ask(node, query, range));
       // With two errors in one expression, the node that hits one first reports it, and data moves between nodes.
       const isMoving = options.living !== undefined;
-      if (isMoving && answer.errorType === 'execution' && ours.errorType === 'execution') continue;
-      const what = difference(answer, ours, compared);
+      if (isMoving && reply.errorType === 'execution' && ours.errorType === 'execution') continue;
+      const what = difference(reply, ours, compared);
       const request = `${node} ${JSON.stringify(range)}`;
       if (what !== undefined) differences.push({ query, request, what: `than in one place: ${what}` });
     }
@@ -244,7 +244,7 @@ async function write(url: string, body: Uint8Array<ArrayBuffer>): Promise<void> 
   if (!response.ok) throw new Error(`remote write: ${response.status} ${await response.text()}`);
 }
 
-function ask(url: string, query: string, { instant, startMs, endMs, stepMs }: Range): Promise<ApiAnswer> {
+function ask(url: string, query: string, { instant, startMs, endMs, stepMs }: Range): Promise<ApiResponse> {
   const seconds = (ms: number): string => String(ms / 1000);
   if (instant) return api(url, 'query', { query, time: seconds(startMs) });
   return api(url, 'query_range', {
@@ -264,7 +264,7 @@ const aboutUnreachable = /^nodes? .* unreachable; /;
  * Annotations are unordered, with at most ten of a kind. Which two duplicate series an error lists, and for which
  * group, depends on the storage order.
  */
-function comparable({ status, errorType = '', error = '', data, warnings, infos }: ApiAnswer): ApiAnswer {
+function comparable({ status, errorType = '', error = '', data, warnings, infos }: ApiResponse): ApiResponse {
   if (status !== 'success') {
     const told = error
       .replace(aroundErrors, '')

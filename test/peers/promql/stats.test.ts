@@ -68,8 +68,8 @@ test('queries look at and hold as many samples as at a real Prometheus, step by 
       ...{ query, stats: 'all', step: '20' },
       ...{ start: String(range.startMs / 1000), end: String(range.endMs / 1000) },
     });
-    const answer = await fetch(`${url}/api/v1/query_range`, { method: 'POST', body });
-    const { data: real } = (await answer.json()) as { data: { stats: { samples: Samples } } };
+    const response = await fetch(`${url}/api/v1/query_range`, { method: 'POST', body });
+    const { data: real } = (await response.json()) as { data: { stats: { samples: Samples } } };
     const { stats } = await engine.evaluate(
       query,
       range,

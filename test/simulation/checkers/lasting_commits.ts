@@ -19,7 +19,7 @@ export function lastingCommits(): Checker {
       judgedIndex = entry.index;
       // While the voters change there is more than one quorum.
       if (raft.log.config.index > raft.commitIndex) return;
-      const voters = [...nodes].filter(({ disk }) => raft.voters.includes(disk.birth?.selfId ?? ''));
+      const voters = [...nodes].filter(({ disk }) => raft.voters.includes(disk.bootstrap?.selfId ?? ''));
       for (const candidate of voters) {
         const { disk } = candidate;
         if (disk.snapshotIndex >= entry.index || disk.termAt(entry.index) === entry.term) continue;

@@ -6,7 +6,7 @@ export function oneGroup(): Checker {
   return {
     promise: 'one control group',
     stepped({ id, disk }) {
-      const groupId = disk.birth?.group?.groupId;
+      const groupId = disk.bootstrap?.group?.groupId;
       if (groupId === undefined || groupId === known?.groupId) return;
       if (known !== undefined) {
         throw new Violation(`${known.id} is in group ${known.groupId}, ${id} in ${groupId}`);

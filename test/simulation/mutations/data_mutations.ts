@@ -7,7 +7,7 @@ const inSource =
 const owner = inSource('replication/replication');
 const follower = inSource('replication/followed_shards');
 const stream = inSource('replication/follower_stream');
-const handOver = inSource('replication/hand_over');
+const handOver = inSource('replication/handoff');
 const scrapes = inSource('actors/scrape/scrape_manager');
 const tableView = inSource('shards/table_view');
 
@@ -25,11 +25,11 @@ export const dataMutations: readonly Mutation[] = [
   broken(
     'gives up on a late replica and does not shrink the set',
     owner(
-      'if (isLate) this.#patience.noteLate(node, nowMs);',
+      'if (isLate) this.#timeouts.noteLate(node, nowMs);',
       'if (isLate) return awaited.forEach(({ stream }) => stream.release());',
     ),
   ),
-  broken('a replica joins before it is level', owner('each.stream.isLevel && ', '')),
+  broken('a replica joins before it is level', owner('each.stream.isCaughtUp && ', '')),
   broken('hands a shard over to who is not level', {
     file: 'ring/table.ts',
     find: 'present.filter((id) => this.#survivors.includes(id));',
@@ -39,9 +39,9 @@ export const dataMutations: readonly Mutation[] = [
   broken('resubmits within the out-of-order window only', handOver('{ handOverEpoch: batch.epoch }', '{}')),
   broken(
     'resubmits no sealed windows',
-    handOver('await this.#giveWindow(shard, owner, epoch, part);', 'continue;'),
+    handOver('await this.#handOffBlock(shard, owner, epoch, part);', 'continue;'),
   ),
-  broken('copies a shard without its sealed windows', stream('await this.#copyWindow(part, copied)', "'ok'")),
+  broken('copies a shard without its sealed windows', stream('await this.#copyBlock(part, copied)', "'ok'")),
   broken(
     'resumes a log too late',
     owner('stream.resume(since, ', 'stream.resume(this.#hosted.store(shard).lastSequence, '),

@@ -144,7 +144,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'promises itself to two births',
     edits: [
-      { file: 'raft/birth.ts', find: 'promise === undefined && this.#attempt', replace: 'this.#attempt' },
+      { file: 'raft/bootstrap.ts', find: 'promise === undefined && this.#attempt', replace: 'this.#attempt' },
     ],
   },
   {
@@ -271,7 +271,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'answers: a node without a majority does not say so',
-    edits: [{ file: view, find: 'isFrozen: !this.hasMajority', replace: 'isFrozen: false' }],
+    edits: [{ file: view, find: 'isFrozen: !this.hasQuorum', replace: 'isFrozen: false' }],
   },
   {
     name: 'answers: what the table does not know of is read nowhere',

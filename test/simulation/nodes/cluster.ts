@@ -1,9 +1,9 @@
 /** A virtual cluster put together: time, the network, targets and nodes. */
 import { delay } from '../../../src/base/index.ts';
 import type { NodeRole, ShardEntry, ShardTable } from '../../../src/cluster/index.ts';
-import { VirtualLines } from './lines.ts';
 import { VirtualNetwork } from './network.ts';
 import { type NodeParts, type NodeShape, VirtualNode } from './node.ts';
+import { VirtualStreams } from './streams.ts';
 import { scrapeIntervalMs, VirtualTargets } from './targets.ts';
 import { VirtualTransports } from './transport.ts';
 import { World } from './world.ts';
@@ -50,7 +50,10 @@ export class VirtualCluster {
       isConnected: () => world.clock.monotonicMs() - this.#apartMs > scrapeIntervalMs,
       fault: (text) => this.fault(text),
     });
-    const [transports, lines] = [new VirtualTransports(this.network), new VirtualLines(world, this.network)];
+    const [transports, lines] = [
+      new VirtualTransports(this.network),
+      new VirtualStreams(world, this.network),
+    ];
     const log = (line: string): void => this.note(line);
     this.#parts = {
       world,
@@ -127,14 +130,14 @@ export class VirtualCluster {
   whole(): Promise<void> {
     return this.until('every shard has its copies', () => {
       const copies = Math.min(this.shape.copies, this.withData.length);
-      const hasCopies = ({ replicas, inSync, holders }: ShardEntry): boolean =>
+      const hasReplicas = ({ replicas, inSync, holders }: ShardEntry): boolean =>
         inSync.length === copies && holders.length === 0 && replicas.every((id) => inSync.includes(id));
       const { length } = this.nodes;
       const voters = this.nodes.filter(({ id, cluster }) => cluster?.member(id)?.meta.voter === true);
       return (
         voters.length >= (length >= 5 ? 5 : Math.min(length, 3)) &&
         this.nodes.every((node) => this.#isSettled(node)) &&
-        this.table.shards.every(hasCopies)
+        this.table.shards.every(hasReplicas)
       );
     });
   }

@@ -66,9 +66,9 @@ export class VirtualDisk {
 
   /** Leaves what src/cluster/storage/recovery.ts does. */
   damageRaftLog(): void {
-    const groupId = this.#control.birth?.group?.groupId ?? '';
+    const groupId = this.#control.bootstrap?.group?.groupId ?? '';
     this.#control = new SimDisk(false);
-    this.#control.saveBirth({ selfId: '', group: { groupId, voters: [] }, promise: undefined });
+    this.#control.saveBootstrap({ selfId: '', group: { groupId, voters: [] }, promise: undefined });
     this.#notes.add('lostPower').add('unlistedData');
   }
 
@@ -104,8 +104,8 @@ export class VirtualDisk {
     return {
       load: async () => disk.load(),
       persist: (persist) => this.#write(process, () => disk.persist(persist)),
-      loadBirth: async () => disk.birth,
-      saveBirth: (record) => this.#write(process, () => disk.saveBirth(record)),
+      loadBootstrap: async () => disk.bootstrap,
+      saveBootstrap: (record) => this.#write(process, () => disk.saveBootstrap(record)),
       hasNote: async (note) => notes.has(note),
       setNote: (note, holds) => this.#write(process, () => (holds ? notes.add(note) : notes.delete(note))),
       close: async () => undefined,

@@ -21,9 +21,9 @@ const ofThree = (seed: number, copies: number, injury: Injury): HistoryOptions =
 });
 
 test(`${seeds} seeded clusters of whole nodes lose nothing that was acknowledged, and scrape each target once`, async () => {
-  let answers = 0;
-  for (let seed = 1; seed <= seeds; seed++) answers += (await passed(drawHistory(seed))).completeAnswers;
-  assert.ok(answers > 10 * seeds, `only ${answers} answers were complete: the runs prove little`);
+  let responses = 0;
+  for (let seed = 1; seed <= seeds; seed++) responses += (await passed(drawHistory(seed))).completeAnswers;
+  assert.ok(responses > 10 * seeds, `only ${responses} answers were complete: the runs prove little`);
 });
 
 test('a seed replays exactly', async () => {

@@ -54,8 +54,8 @@ export function drawHistory(seed: number, rounds = 1): HistoryOptions {
     const first = pick(random, [...passingInjuries, ...moves, ...losses]);
     if (losses.some((loss) => loss === first) || random.below(2) === 0) return [first];
     // Shards stay fully replicated while they move, unless one of two nodes is drained.
-    const hasCopies = first === 'join' || (first === 'drain' && nodes > 2);
-    return [first, hasCopies && random.below(3) === 0 ? 'cutPower' : pick(random, passingInjuries)];
+    const hasReplicas = first === 'join' || (first === 'drain' && nodes > 2);
+    return [first, hasReplicas && random.below(3) === 0 ? 'cutPower' : pick(random, passingInjuries)];
   };
   return {
     ...{ seed, nodes, shards: 8, targets: 3 },
@@ -152,19 +152,19 @@ class History {
     for (; ; await cluster.pause(200)) {
       const node = cluster.world.oneOf(cluster.withData);
       const sentMs = clock.monotonicMs();
-      const patienceMs = cluster.world.between(1_000, 10_000);
+      const waitMaxMs = cluster.world.between(1_000, 10_000);
       const outcome = await Promise.race([
         node.ingest(write.batch).catch(() => undefined),
-        cluster.pause(patienceMs),
+        cluster.pause(waitMaxMs),
       ]);
       if (outcome?.unavailable !== 0) continue;
       if (outcome.firstError !== undefined) cluster.fault(`${node.id} refuses: ${outcome.firstError}`);
       cluster.note(`${node.id} acknowledges write ${write.value}`);
       this.#acknowledged++;
       // One of two nodes is a quorum by itself when the other has given up its vote.
-      const mayHaveMajority =
+      const mayHaveQuorum =
         cluster.nodes.length > 2 || cluster.nodes.some((one) => one.cluster?.group()?.voters.length === 1);
-      if (mayHaveMajority && node.wasFrozenSince(sentMs)) this.#apart.push(write);
+      if (mayHaveQuorum && node.wasFrozenSince(sentMs)) this.#apart.push(write);
       else write.owedSinceMs = clock.monotonicMs();
       return;
     }
@@ -178,15 +178,15 @@ class History {
     const expr = isRaw ? allSamples : `sum by (instance) (count_over_time(${allSamples}))`;
     // A query of recent data is small and is read locally; one of old data is executed by the owners.
     const agoMs = random.below(2) * 2 * hourMs;
-    const answer = await node
+    const response = await node
       .query(expr.replace(']', `] @ ${clock.nowMs() / 1000}`), clock.nowMs() - agoMs)
       .catch(() => undefined);
-    if (answer === undefined) return false;
+    if (response === undefined) return false;
     this.#completeAnswers++;
     for (const instance of this.#ledger.instances) {
       const fault = isRaw
-        ? this.#ledger.faultOfSamples(instance, answer, askedMs)
-        : this.#ledger.faultOfCount(instance, answer, askedMs);
+        ? this.#ledger.faultOfSamples(instance, response, askedMs)
+        : this.#ledger.faultOfCount(instance, response, askedMs);
       const asked = `asked at ${(askedMs / 1000).toFixed(3)}`;
       if (fault !== undefined)
         this.#cluster.fault(`the answer of ${node.id}, ${asked}: S${this.#shardOf(instance)} ${fault}`);

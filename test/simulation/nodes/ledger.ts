@@ -33,10 +33,10 @@ export class Ledger {
   }
 
   /** What is wrong with the samples of an instance in an answer that was asked for at `askedMs`: lost, changed, or there twice. */
-  faultOfSamples(instance: string, answer: readonly Series[], askedMs: number): string | undefined {
+  faultOfSamples(instance: string, response: readonly Series[], askedMs: number): string | undefined {
     const writes = this.#writes.get(instance) ?? new Map<number, Write>();
     const seen = new Set<number>();
-    for (const [seconds, value] of pointsOf(instance, answer)) {
+    for (const [seconds, value] of pointsOf(instance, response)) {
       const timeMs = Math.round(seconds * 1000);
       if (seen.has(timeMs)) return `has write ${value} twice`;
       if (writes.get(timeMs)?.value !== Number(value)) return `has ${value} at ${timeMs}, which nobody wrote`;
@@ -49,14 +49,14 @@ export class Ledger {
   }
 
   /** The same of an answer that has their number. */
-  faultOfCount(instance: string, answer: readonly Series[], askedMs: number): string | undefined {
+  faultOfCount(instance: string, response: readonly Series[], askedMs: number): string | undefined {
     const writes = [...(this.#writes.get(instance)?.values() ?? [])];
     const owed = writes.filter(({ owedSinceMs }) => owedSinceMs < askedMs).length;
-    const count = pointsOf(instance, answer).reduce((sum, [, value]) => sum + Number(value), 0);
+    const count = pointsOf(instance, response).reduce((sum, [, value]) => sum + Number(value), 0);
     if (count >= owed && count <= writes.length) return undefined;
     return `counts ${count} samples of ${writes.length} written and ${owed} acknowledged`;
   }
 }
 
-const pointsOf = (instance: string, answer: readonly Series[]): Series['values'] =>
-  answer.filter(({ metric }) => metric['instance'] === instance).flatMap(({ values }) => values);
+const pointsOf = (instance: string, response: readonly Series[]): Series['values'] =>
+  response.filter(({ metric }) => metric['instance'] === instance).flatMap(({ values }) => values);

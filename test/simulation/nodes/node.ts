@@ -22,14 +22,14 @@ import { createContext } from '../../../src/node/wiring/context.ts';
 import { type NodeServices, startServices } from '../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../src/node/worker/start_worker.ts';
 import { decodeSeries, type EvaluationRange } from '../../../src/promql/index.ts';
-import { openAnswer } from '../../../src/query/answer.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/payload.ts';
+import { openResponse } from '../../../src/query/response.ts';
 import { type ActorSystem, connectThread } from '../../../src/runtime/index.ts';
-import type { ApiAnswer } from '../../peers/compare.ts';
+import type { ApiResponse } from '../../peers/compare.ts';
 import type { Series } from '../../replication/client.ts';
 import { loadVirtualConfig, type VirtualConfig, virtualFlags } from './config.ts';
 import { VirtualDisk } from './disk.ts';
-import type { VirtualLines } from './lines.ts';
+import type { VirtualStreams } from './streams.ts';
 import type { VirtualTargets } from './targets.ts';
 import type { VirtualTransports } from './transport.ts';
 import { VirtualProcess, type World } from './world.ts';
@@ -53,7 +53,7 @@ export interface NodeShape extends VirtualConfig {
 export interface NodeParts {
   readonly world: World;
   readonly transports: VirtualTransports;
-  readonly lines: VirtualLines;
+  readonly lines: VirtualStreams;
   readonly targets: VirtualTargets;
   readonly log: (line: string) => void;
   /** Called with each committed table that the node uses. */
@@ -188,7 +188,7 @@ export class VirtualNode {
         this.kill();
         void this.start();
       },
-      openDoor: async (_, door) => lines.open(host, door),
+      openListener: async (_, listener) => lines.open(host, listener),
       createClient: async () => targets.clientOf(host),
     });
   }
@@ -275,7 +275,7 @@ export class VirtualNode {
   }
 
   /** Rejects with the query's error, too. */
-  answer(expr: string, range: EvaluationRange): Promise<ApiAnswer> {
+  answer(expr: string, range: EvaluationRange): Promise<ApiResponse> {
     return this.#serve(async ({ services: { queries } }) => {
       const spec = { expr, ...range, limits: this.#settings.limits, partialResponse: true, seriesMax: 0 };
       const { data, warnings, infos } = await queries.query(spec, new AbortController().signal, {});
@@ -312,14 +312,14 @@ export class VirtualNode {
       const envelope = { tableVersion: Number.MAX_SAFE_INTEGER, deadlineMs: askMs };
       const payload = encodeSelect(envelope, { matchers: [], fromMs: 0, toMs }, 0);
       const { signal } = new AbortController();
-      const answers = await workers.execute({
+      const responses = await workers.execute({
         kind: ExecuteKind.Select,
         shards: [shard],
         payload,
         deadlineMs: askMs,
         signal,
       });
-      return answers.flatMap((answer) => decodeSeries(openAnswer(answer).payload));
+      return responses.flatMap((answer) => decodeSeries(openResponse(answer).payload));
     });
   }
 }
@@ -339,5 +339,5 @@ const settingsOf = (options: ClusterOptions, workers: number): WorkerSettings =>
   fsync: 'interval',
   limits: { samplesMax: 50_000_000, timeoutMs: askMs, lookbackMs: 300_000 },
   features: {},
-  door: { host: '', identity: identityOf(options) },
+  listener: { host: '', identity: identityOf(options) },
 });

@@ -160,7 +160,7 @@ class VirtualCalls implements Calls {
       if (!peer.process.hasLostPower) way(() => this.#underWay.has(cancel) && run());
     };
     const refuse = (): void => back(() => fail(unavailable));
-    const answer = async (): Promise<void> => {
+    const response = async (): Promise<void> => {
       try {
         const value = await serve(peer.handlers, { from: host.id, signal: neverAborted }, back);
         back(() => {
@@ -177,7 +177,7 @@ class VirtualCalls implements Calls {
       if (!peer.isOpen) return back(() => fail(unavailable, 'connect ECONNREFUSED'));
       peer.serving.add(refuse);
       peer.connections.set(host, () => peer.process.hasLostPower || way(() => this.#onDisconnect(address)));
-      peer.process.enter(() => void answer());
+      peer.process.enter(() => void response());
     });
     return promise;
   }

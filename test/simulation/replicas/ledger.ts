@@ -126,7 +126,7 @@ export class Ledger {
   }
 
   /** Which live replica has not caught up yet; undefined if all have. */
-  notLevel(ids: readonly string[]): string | undefined {
+  notCaughtUp(ids: readonly string[]): string | undefined {
     for (const [shard, { replicas, inSync, holders }] of this.#newest?.shards.entries() ?? []) {
       const behind = replicas.find((id) => !inSync.includes(id));
       if (behind !== undefined) return `${behind} has not caught up with shard ${shard}`;

@@ -10,8 +10,8 @@ import { provisionalTable } from '../../../src/cluster/ring/provisional.ts';
 import type { ShardEntry, ShardTable } from '../../../src/cluster/ring/shard_table.ts';
 import type { SimCluster } from '../sim_cluster.ts';
 import type { SimNode } from '../sim_node.ts';
-import { Answers } from './answers.ts';
 import { Ledger } from './ledger.ts';
+import { Responses } from './responses.ts';
 import { Scrapers } from './scrapers.ts';
 import { settlementOf } from './settlement.ts';
 
@@ -61,7 +61,7 @@ export class Replicas {
   readonly #cluster: SimCluster;
   readonly #random: Random;
   readonly #lives = new WeakMap<GroupNode, Life>();
-  readonly #answers: Answers;
+  readonly #answers: Responses;
   readonly #scrapers: Scrapers;
   #writes = true;
   #surveys = 0;
@@ -71,7 +71,7 @@ export class Replicas {
     this.#cluster = cluster;
     this.#random = seededRandom(cluster.options.seed ^ 0xda7a);
     this.ledger = new Ledger(cluster.options.shards);
-    this.#answers = new Answers(cluster, this.ledger, this.tableOf);
+    this.#answers = new Responses(cluster, this.ledger, this.tableOf);
     this.#scrapers = new Scrapers(cluster, this.ledger, this.tableOf);
   }
 
@@ -90,8 +90,8 @@ export class Replicas {
   /** For a healed cluster: which node lacks data or cannot serve a complete result; undefined if none. */
   notConverged(): string | undefined {
     const { nodes } = this.#cluster;
-    const notLevel = this.ledger.notLevel(nodes.map(({ id }) => id));
-    if (notLevel !== undefined) return notLevel;
+    const notCaughtUp = this.ledger.notCaughtUp(nodes.map(({ id }) => id));
+    if (notCaughtUp !== undefined) return notCaughtUp;
     const warned = nodes.find((node) => !this.#answers.isComplete(node));
     if (warned !== undefined) return `${warned.id} answers with a warning`;
     for (const node of nodes) this.#answers.ask(node, true);

@@ -10,7 +10,7 @@ import { SimCluster } from '../sim_cluster.ts';
 import type { SimNode } from '../sim_node.ts';
 
 const hostsMax = 9;
-const patienceMs = 60_000;
+const waitMaxMs = 60_000;
 
 export class Scenario {
   readonly #cluster: SimCluster;
@@ -37,7 +37,7 @@ export class Scenario {
 
   /** Lets time pass no further than to the moment at which something is so. */
   tickUntil(isSo: () => boolean): void {
-    const untilMs = this.#nowMs + patienceMs;
+    const untilMs = this.#nowMs + waitMaxMs;
     while (!isSo()) {
       this.#nowMs = this.#cluster.queue.nextMs;
       assert.ok(this.#nowMs <= untilMs, 'it never comes to be so');

@@ -9,7 +9,7 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { GossipPacketSchema, GossipResponseSchema } from "./gossip_pb.ts";
 import { file_torchring_v1_gossip } from "./gossip_pb.ts";
-import type { BirthMessageSchema, BirthResponseSchema, ProposeRequestSchema, ProposeResponseSchema, RaftBatchResponseSchema, RaftBatchSchema } from "./raft_pb.ts";
+import type { BootstrapMessageSchema, BootstrapResponseSchema, ProposeRequestSchema, ProposeResponseSchema, RaftBatchResponseSchema, RaftBatchSchema } from "./raft_pb.ts";
 import { file_torchring_v1_raft } from "./raft_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -17,14 +17,14 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/node.proto.
  */
 export const file_torchring_v1_node: GenFile = /*@__PURE__*/
-  fileDesc("Chd0b3JjaHJpbmcvdjEvbm9kZS5wcm90bxIMdG9yY2hyaW5nLnYxIhwKCkxpbmVQYWNrZXQSDgoGZnJhbWVzGAEgASgMIoMBCghFbnZlbG9wZRIMCgRmcm9tGAEgASgJEhIKCmFjdG9yX3BhdGgYAiABKAkSDAoEa2luZBgDIAEoCRIPCgdwYXlsb2FkGAQgASgMEhMKC2RlYWRsaW5lX21zGAUgASgNEg0KBWVycm9yGAYgASgJEhIKCmVycm9yX2NvZGUYByABKAkibAoMU3RvcmVSZXF1ZXN0EgoKAmlkGAEgASgNEioKBndyaXRlcxgCIAMoCzIaLnRvcmNocmluZy52MS5Xcml0ZVJlcXVlc3QSJAoGY29waWVzGAMgASgLMhQudG9yY2hyaW5nLnYxLkNvcGllcyI6CgZDb3BpZXMSDgoGc2hhcmRzGAEgAygNEg4KBmZyYW1lcxgCIAEoDBIQCghpc19hbG9uZRgDIAEoCCJ8CgtTdG9yZUFuc3dlchIKCgJpZBgBIAEoDRIsCgdyZXN1bHRzGAIgAygLMhsudG9yY2hyaW5nLnYxLldyaXRlUmVzcG9uc2USEAoIc3RhdHVzZXMYAyADKAwSEgoKZXJyb3JfY29kZRgEIAEoCRINCgVlcnJvchgFIAEoCSKZAQoMV3JpdGVSZXF1ZXN0Eg0KBXNoYXJkGAEgASgNEg0KBWVwb2NoGAIgASgEEhsKE2J5cGFzc19vdXRfb2Zfb3JkZXIYAyABKAgSDQoFYmF0Y2gYBCABKAwSFAoMcGxhY2VkX3NpbmNlGAUgASgEEhMKC2lzX3Byb21pc2VkGAYgASgIEhQKDGhhc19tYWpvcml0eRgHIAEoCCKOAgoNV3JpdGVSZXNwb25zZRIQCghhcHBlbmRlZBgBIAEoDRISCgpkdXBsaWNhdGVzGAIgASgNEhQKDG91dF9vZl9vcmRlchgDIAEoDRIPCgd0b29fb2xkGAQgASgNEhkKEXRvb19mYXJfaW5fZnV0dXJlGAUgASgNEhEKCWNvbmZsaWN0cxgGIAEoDRITCgtmaXJzdF9lcnJvchgHIAEoCRIPCgdsaW1pdGVkGAggASgNEhkKEWV4ZW1wbGFyc19yZWZ1c2VkGAkgASgNEh4KFmV4ZW1wbGFyc19vdXRfb2Zfb3JkZXIYCiABKA0SEgoKZXJyb3JfY29kZRgLIAEoCRINCgVlcnJvchgMIAEoCSKzAQoORXhlY3V0ZVJlcXVlc3QSDAoEa2luZBgBIAEoCRIOCgZzaGFyZHMYAiADKA0SDwoHcGF5bG9hZBgDIAEoDBIXCg9zaWduX29mX2xpZmVfbXMYBCABKA0SEwoLdHJhY2VwYXJlbnQYBSABKAkSEwoLcGllY2VfYnl0ZXMYBiABKA0SCgoCaWQYByABKA0SDwoHaXNfb3ZlchgIIAEoCBISCgp3YW50c196c3RkGAkgASgIIqEBCgxFeGVjdXRlQ2h1bmsSDwoHcGF5bG9hZBgBIAEoDBISCgppc19hdF93b3JrGAIgASgIEhQKDGFuc3dlcl9ieXRlcxgDIAEoBBIKCgJpZBgEIAEoDRIPCgdpc19sYXN0GAUgASgIEhIKCmVycm9yX2NvZGUYBiABKAkSDQoFZXJyb3IYByABKAkSFgoOdW5wYWNrZWRfYnl0ZXMYCCABKAQy5QMKC05vZGVTZXJ2aWNlEkIKBkdvc3NpcBIaLnRvcmNocmluZy52MS5Hb3NzaXBQYWNrZXQaHC50b3JjaHJpbmcudjEuR29zc2lwUmVzcG9uc2USQAoEUmFmdBIXLnRvcmNocmluZy52MS5SYWZ0QmF0Y2gaHy50b3JjaHJpbmcudjEuUmFmdEJhdGNoUmVzcG9uc2USQAoFQmlydGgSGi50b3JjaHJpbmcudjEuQmlydGhNZXNzYWdlGhsudG9yY2hyaW5nLnYxLkJpcnRoUmVzcG9uc2USRgoHUHJvcG9zZRIcLnRvcmNocmluZy52MS5Qcm9wb3NlUmVxdWVzdBodLnRvcmNocmluZy52MS5Qcm9wb3NlUmVzcG9uc2USOQoHRGVsaXZlchIWLnRvcmNocmluZy52MS5FbnZlbG9wZRoWLnRvcmNocmluZy52MS5FbnZlbG9wZRJCCgVTdG9yZRIaLnRvcmNocmluZy52MS5TdG9yZVJlcXVlc3QaGS50b3JjaHJpbmcudjEuU3RvcmVBbnN3ZXIoATABEkcKB0V4ZWN1dGUSHC50b3JjaHJpbmcudjEuRXhlY3V0ZVJlcXVlc3QaGi50b3JjaHJpbmcudjEuRXhlY3V0ZUNodW5rKAEwATJPCg1Xb3JrZXJTZXJ2aWNlEj4KBExpbmUSGC50b3JjaHJpbmcudjEuTGluZVBhY2tldBoYLnRvcmNocmluZy52MS5MaW5lUGFja2V0KAEwAWIGcHJvdG8z", [file_torchring_v1_gossip, file_torchring_v1_raft]);
+  fileDesc("Chd0b3JjaHJpbmcvdjEvbm9kZS5wcm90bxIMdG9yY2hyaW5nLnYxIhwKCkxpbmVQYWNrZXQSDgoGZnJhbWVzGAEgASgMIoMBCghFbnZlbG9wZRIMCgRmcm9tGAEgASgJEhIKCmFjdG9yX3BhdGgYAiABKAkSDAoEa2luZBgDIAEoCRIPCgdwYXlsb2FkGAQgASgMEhMKC2RlYWRsaW5lX21zGAUgASgNEg0KBWVycm9yGAYgASgJEhIKCmVycm9yX2NvZGUYByABKAkibAoMU3RvcmVSZXF1ZXN0EgoKAmlkGAEgASgNEioKBndyaXRlcxgCIAMoCzIaLnRvcmNocmluZy52MS5Xcml0ZVJlcXVlc3QSJAoGY29waWVzGAMgASgLMhQudG9yY2hyaW5nLnYxLkNvcGllcyI6CgZDb3BpZXMSDgoGc2hhcmRzGAEgAygNEg4KBmZyYW1lcxgCIAEoDBIQCghpc19hbG9uZRgDIAEoCCJ8CgtTdG9yZUFuc3dlchIKCgJpZBgBIAEoDRIsCgdyZXN1bHRzGAIgAygLMhsudG9yY2hyaW5nLnYxLldyaXRlUmVzcG9uc2USEAoIc3RhdHVzZXMYAyADKAwSEgoKZXJyb3JfY29kZRgEIAEoCRINCgVlcnJvchgFIAEoCSKXAQoMV3JpdGVSZXF1ZXN0Eg0KBXNoYXJkGAEgASgNEg0KBWVwb2NoGAIgASgEEhsKE2J5cGFzc19vdXRfb2Zfb3JkZXIYAyABKAgSDQoFYmF0Y2gYBCABKAwSFAoMcGxhY2VkX3NpbmNlGAUgASgEEhMKC2lzX3Byb21pc2VkGAYgASgIEhIKCmhhc19xdW9ydW0YByABKAgijgIKDVdyaXRlUmVzcG9uc2USEAoIYXBwZW5kZWQYASABKA0SEgoKZHVwbGljYXRlcxgCIAEoDRIUCgxvdXRfb2Zfb3JkZXIYAyABKA0SDwoHdG9vX29sZBgEIAEoDRIZChF0b29fZmFyX2luX2Z1dHVyZRgFIAEoDRIRCgljb25mbGljdHMYBiABKA0SEwoLZmlyc3RfZXJyb3IYByABKAkSDwoHbGltaXRlZBgIIAEoDRIZChFleGVtcGxhcnNfcmVmdXNlZBgJIAEoDRIeChZleGVtcGxhcnNfb3V0X29mX29yZGVyGAogASgNEhIKCmVycm9yX2NvZGUYCyABKAkSDQoFZXJyb3IYDCABKAkiswEKDkV4ZWN1dGVSZXF1ZXN0EgwKBGtpbmQYASABKAkSDgoGc2hhcmRzGAIgAygNEg8KB3BheWxvYWQYAyABKAwSFwoPc2lnbl9vZl9saWZlX21zGAQgASgNEhMKC3RyYWNlcGFyZW50GAUgASgJEhMKC3BpZWNlX2J5dGVzGAYgASgNEgoKAmlkGAcgASgNEg8KB2lzX292ZXIYCCABKAgSEgoKd2FudHNfenN0ZBgJIAEoCCKjAQoMRXhlY3V0ZUNodW5rEg8KB3BheWxvYWQYASABKAwSEgoKaXNfYXRfd29yaxgCIAEoCBIWCg5yZXNwb25zZV9ieXRlcxgDIAEoBBIKCgJpZBgEIAEoDRIPCgdpc19sYXN0GAUgASgIEhIKCmVycm9yX2NvZGUYBiABKAkSDQoFZXJyb3IYByABKAkSFgoOdW5wYWNrZWRfYnl0ZXMYCCABKAQy7QMKC05vZGVTZXJ2aWNlEkIKBkdvc3NpcBIaLnRvcmNocmluZy52MS5Hb3NzaXBQYWNrZXQaHC50b3JjaHJpbmcudjEuR29zc2lwUmVzcG9uc2USQAoEUmFmdBIXLnRvcmNocmluZy52MS5SYWZ0QmF0Y2gaHy50b3JjaHJpbmcudjEuUmFmdEJhdGNoUmVzcG9uc2USSAoFQmlydGgSHi50b3JjaHJpbmcudjEuQm9vdHN0cmFwTWVzc2FnZRofLnRvcmNocmluZy52MS5Cb290c3RyYXBSZXNwb25zZRJGCgdQcm9wb3NlEhwudG9yY2hyaW5nLnYxLlByb3Bvc2VSZXF1ZXN0Gh0udG9yY2hyaW5nLnYxLlByb3Bvc2VSZXNwb25zZRI5CgdEZWxpdmVyEhYudG9yY2hyaW5nLnYxLkVudmVsb3BlGhYudG9yY2hyaW5nLnYxLkVudmVsb3BlEkIKBVN0b3JlEhoudG9yY2hyaW5nLnYxLlN0b3JlUmVxdWVzdBoZLnRvcmNocmluZy52MS5TdG9yZUFuc3dlcigBMAESRwoHRXhlY3V0ZRIcLnRvcmNocmluZy52MS5FeGVjdXRlUmVxdWVzdBoaLnRvcmNocmluZy52MS5FeGVjdXRlQ2h1bmsoATABMk8KDVdvcmtlclNlcnZpY2USPgoETGluZRIYLnRvcmNocmluZy52MS5MaW5lUGFja2V0GhgudG9yY2hyaW5nLnYxLkxpbmVQYWNrZXQoATABYgZwcm90bzM", [file_torchring_v1_gossip, file_torchring_v1_raft]);
 
 /**
  * @generated from message torchring.v1.LinePacket
  */
 export type LinePacket = Message<"torchring.v1.LinePacket"> & {
   /**
-   * Questions and answers: src/cluster/lines/line.ts.
+   * Questions and answers: src/cluster/streams/worker_stream.ts.
    *
    * @generated from field: bytes frames = 1;
    */
@@ -246,9 +246,9 @@ export type WriteRequest = Message<"torchring.v1.WriteRequest"> & {
   /**
    * The sender has one: what an owner without a majority stores alone does not count for it.
    *
-   * @generated from field: bool has_majority = 7;
+   * @generated from field: bool has_quorum = 7;
    */
-  hasMajority: boolean;
+  hasQuorum: boolean;
 };
 
 /**
@@ -424,9 +424,9 @@ export type ExecuteChunk = Message<"torchring.v1.ExecuteChunk"> & {
   /**
    * In the first of several pieces: the bytes of the whole answer. Its other pieces follow.
    *
-   * @generated from field: uint64 answer_bytes = 3;
+   * @generated from field: uint64 response_bytes = 3;
    */
-  answerBytes: bigint;
+  responseBytes: bigint;
 
   /**
    * @generated from field: uint32 id = 4;
@@ -492,8 +492,8 @@ export const NodeService: GenService<{
    */
   birth: {
     methodKind: "unary";
-    input: typeof BirthMessageSchema;
-    output: typeof BirthResponseSchema;
+    input: typeof BootstrapMessageSchema;
+    output: typeof BootstrapResponseSchema;
   },
   /**
    * @generated from rpc torchring.v1.NodeService.Propose

@@ -34,14 +34,14 @@ async function fails(query: string, message: RegExp): Promise<void> {
   await assert.rejects(engine.evaluate(query, range, { storage }, signal), { message }, query);
 }
 
-test('of matching errors at several steps, the first step\'s is reported', async () => {
+test("of matching errors at several steps, the first step's is reported", async () => {
   // Several on the left from the second step on, on the right at the third.
   await fails('left + on (i) right', manyMatches);
   // At the second step there are several on the right already, which are looked at before matches are.
   await fails('right + on (i) left', duplicates);
 });
 
-test('if both operands fail, the left one\'s error is reported, even if the right one is evaluated first', async () => {
+test("if both operands fail, the left one's error is reported, even if the right one is evaluated first", async () => {
   const [left, right] = ['left + on (i) right', 'right + on (i) left'];
   await fails(`(${left}) * (${right})`, manyMatches);
   await fails(`(${right}) * (${left})`, duplicates);
@@ -49,7 +49,7 @@ test('if both operands fail, the left one\'s error is reported, even if the righ
   await fails(`sum(max_over_time((${right})[1m:1m]) * on (i) (${left}))`, duplicates);
 });
 
-test('if a subquery and a scalar argument both fail, the subquery\'s error is reported', async () => {
+test("if a subquery and a scalar argument both fail, the subquery's error is reported", async () => {
   const [left, right] = ['left + on (i) right', 'right + on (i) left'];
   await fails(`quantile_over_time(scalar(${right}), (${left})[2m:1m])`, manyMatches);
   await fails(`predict_linear((${right})[2m:1m], scalar(${left}))`, duplicates);

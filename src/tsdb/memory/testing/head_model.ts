@@ -9,7 +9,7 @@ export interface ModelSample {
   readonly epoch: number;
   readonly value: string;
   /** Not in its series' order of appending. */
-  isLate: boolean;
+  isOutOfOrder: boolean;
   /** Part of a cut. */
   isCut: boolean;
 }
@@ -52,12 +52,12 @@ export class HeadModel {
     return series;
   }
 
-  append(series: ModelSeries, t: number, value: string, epoch: number, late: boolean): Verdict {
+  append(series: ModelSeries, t: number, value: string, epoch: number, outOfOrder: boolean): Verdict {
     const floor = this.floor(series.shard);
     const newest = Math.max(...series.samples.keys());
     if (t >= floor && t > newest) return this.#add(series, t, value, epoch, false);
     const standing = series.samples.get(t)?.at(-1);
-    if (!late) {
+    if (!outOfOrder) {
       if (t < floor) return Verdict.belowFloor;
       if (t < newest) return Verdict.outOfOrder;
       return standing?.value === value ? Verdict.duplicate : Verdict.conflict;
@@ -69,9 +69,9 @@ export class HeadModel {
     return same ? Verdict.raised : Verdict.replaced;
   }
 
-  #add(series: ModelSeries, t: number, value: string, epoch: number, isLate: boolean): Verdict {
+  #add(series: ModelSeries, t: number, value: string, epoch: number, isOutOfOrder: boolean): Verdict {
     const there = series.samples.get(t) ?? [];
-    there.push({ epoch, value, isLate, isCut: false });
+    there.push({ epoch, value, isOutOfOrder, isCut: false });
     series.samples.set(t, there);
     return Verdict.ok;
   }
@@ -79,10 +79,11 @@ export class HeadModel {
   /** Enough late samples from the floor on are in order from now on, and what they have replaced is gone. */
   fold({ samples, shard }: ModelSeries): void {
     const above = [...samples].filter(([t]) => t >= this.floor(shard));
-    const late = above.flatMap(([, there]) => there).filter(({ isLate }) => isLate).length;
-    const inOrder = [...samples.values()].flat().filter(({ isLate }) => !isLate).length;
-    if (late < 8 || late * 32 < inOrder) return;
-    for (const [t, there] of above) samples.set(t, [{ ...(there.at(-1) as ModelSample), isLate: false }]);
+    const outOfOrder = above.flatMap(([, there]) => there).filter(({ isOutOfOrder }) => isOutOfOrder).length;
+    const inOrder = [...samples.values()].flat().filter(({ isOutOfOrder }) => !isOutOfOrder).length;
+    if (outOfOrder < 8 || outOfOrder * 32 < inOrder) return;
+    for (const [t, there] of above)
+      samples.set(t, [{ ...(there.at(-1) as ModelSample), isOutOfOrder: false }]);
   }
 
   cut(shard: number, floor: number): void {
@@ -122,12 +123,12 @@ export class HeadModel {
 
   /** Late samples that are newer than all in order become those. */
   #straighten({ samples, shard }: ModelSeries): void {
-    const inOrder = [...samples].filter(([, there]) => there.some(({ isLate }) => !isLate));
+    const inOrder = [...samples].filter(([, there]) => there.some(({ isOutOfOrder }) => !isOutOfOrder));
     const newest = Math.max(...inOrder.map(([t]) => t));
     for (const [t, there] of samples) {
       if (t <= newest || t < this.floor(shard)) continue;
       const standing = there.at(-1) as ModelSample;
-      samples.set(t, [{ ...standing, isLate: false }]);
+      samples.set(t, [{ ...standing, isOutOfOrder: false }]);
     }
   }
 

@@ -1,0 +1,110 @@
+/** A worker's handler for remote write, OTLP and remote read requests. */
+
+import { type Clock, errorText, type Logger, type Registry } from '../../base/index.ts';
+import type { Router } from '../../ingest/index.ts';
+import { nothingWritten, RemoteWrites, remoteWriteOutcome } from '../../ingest/index.ts';
+import type { Replicas } from '../../query/index.ts';
+import { federate, RemoteReads } from '../../reads/index.ts';
+import {
+  createRemoteWriteMetrics,
+  loadOtlp,
+  type RemoteWriteMetrics,
+  type TranslatedOtlp,
+} from '../../remote/index.ts';
+import type { ReplyTo } from '../../runtime/index.ts';
+import { settle } from '../../runtime/index.ts';
+import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../shards/index.ts';
+
+interface Deps {
+  readonly router: Pick<Router, 'ingest'>;
+  readonly replicasFor: (deadlineMs: number) => Replicas;
+  /** The maximum size of a response's samples in bytes; 0 means no limit. */
+  readonly memoryMax: number;
+  readonly registry: Registry;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export class RemoteHandler {
+  readonly #deps: Deps;
+  readonly #metrics: RemoteWriteMetrics;
+  readonly #writes: RemoteWrites;
+  readonly #reads: RemoteReads;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#metrics = createRemoteWriteMetrics(deps.registry);
+    this.#writes = new RemoteWrites(deps.router, this.#metrics);
+    this.#reads = new RemoteReads(deps);
+  }
+
+  receive(message: RemoteMessage): void {
+    switch (message.type) {
+      case 'remoteWrite':
+        settle(this.#writes.write(message.request), message.replyTo);
+        break;
+      case 'otlp':
+        settle(this.#otlp(message.request), message.replyTo);
+        break;
+      case 'remoteRead':
+        settleBytes(this.#reads.start(message.id, message.spec), message.replyTo, bodyOf);
+        break;
+      case 'remoteReadNext':
+        settleBytes(this.#reads.next(message.id), message.replyTo, ({ bytes }) => bytes);
+        break;
+      case 'remoteReadEnd':
+        this.#reads.end(message.id);
+        break;
+      case 'federate':
+        settleBytes(
+          federate(message.spec, this.#deps.replicasFor, this.#deps.memoryMax),
+          message.replyTo,
+          bodyOf,
+        );
+        break;
+    }
+  }
+
+  /**
+   * Data that cannot be translated is logged and the rest is stored, as in Prometheus. Senders would otherwise retry
+   * for ever.
+   */
+  async #otlp({ body, rules }: OtlpRequest): Promise<RemoteWriteOutcome> {
+    let translated: TranslatedOtlp;
+    try {
+      const { receiveOtlp } = await loadOtlp();
+      translated = await receiveOtlp(body, rules);
+    } catch (error) {
+      return { status: 400, message: errorText(error), ...nothingWritten };
+    }
+    const { batch, refused, firstError } = translated;
+    if (firstError !== undefined)
+      this.#deps.log.warn({ refused, err: firstError }, 'Dropped OTLP metrics that cannot be translated');
+    const outcome = remoteWriteOutcome(
+      { batch, rejected: 0 },
+      await this.#deps.router.ingest(batch, { isPromised: true }),
+    );
+    const labels = { protocol: 'otlp' };
+    this.#metrics.samples.inc(labels, outcome.samplesWritten + outcome.histogramsWritten);
+    this.#metrics.refused.inc(labels, outcome.refused + refused);
+    return outcome;
+  }
+}
+
+const bodyOf = (response: object): Uint8Array | undefined =>
+  'body' in response && response.body instanceof Uint8Array ? response.body : undefined;
+
+/** Replies with the promise's outcome, and transfers its bytes to the caller. */
+function settleBytes<T>(
+  promise: Promise<T>,
+  replyTo: ReplyTo<T>,
+  bytesOf: (response: T) => Uint8Array | undefined,
+): void {
+  promise.then(
+    (response) => {
+      const buffer = bytesOf(response)?.buffer;
+      replyTo.ok(response, buffer instanceof ArrayBuffer && buffer.byteLength > 0 ? [buffer] : []);
+    },
+    (error: unknown) => replyTo.fail(error instanceof Error ? error : new Error(String(error))),
+  );
+}

@@ -1,0 +1,597 @@
+/**
+ * The blocks of one shard: flushing, reading, deletion, compaction, retention. Changes are serialized. Readers use
+ * the blocks that existed when they began, whose keys stay until they finish. A block appears and disappears with a
+ * synced write of its header, so a crash leaves the state before or after a change.
+ */
+
+import { assert, type Counter, errorText } from '../../base/index.ts';
+import type { Labels, Matcher, SeriesColumns } from '../../model/index.ts';
+import type { Cardinality } from '../cardinality.ts';
+import type { KeyOperation } from '../engine.ts';
+import type { FoundLabels, LabelQuery } from '../label_query.ts';
+import { Block } from './block.ts';
+import { type Catalog, type Generations, openCatalog } from './block_catalog.ts';
+import { type BlockCopy, BlockIntake, copyOfBlock, isHeadOf, readHead } from './block_copy.ts';
+import { type BlockHeader, compareBlocks, nameOfBlock } from './block_header.ts';
+import type { BlockSetDeps } from './block_set_deps.ts';
+import { type BlockStats, statsOf } from './block_stats.ts';
+import type { ExportedSeries, FlushRequest, IsWanted, ReceiveHooks, SpanPlan } from './block_types.ts';
+import { BlockWriter, type FlushPlan, type SeriesSource } from './block_writer.ts';
+import { countCardinality } from './cardinality.ts';
+import { frameChunk, Section } from './chunk_frame.ts';
+import { epochOf, mergedStream, planCompaction } from './compaction.ts';
+import { BlockError, blockErrorCodes, isDamage } from './errors.ts';
+import { blockKey, isSameBlock, KeyKind, kindRange, tombstoneKey } from './keys.ts';
+import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
+import { blockRangeMs, compactedBlockRangeMs, importedEpoch, tombstonesMax } from './limits.ts';
+import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
+import { Pace } from './pace.ts';
+import { mayMatch, type Overlay, selectBlocks } from './select_blocks.ts';
+import { type ReadOptions, selectTotals } from './select_totals.ts';
+import { SharedFindings } from './shared_findings.ts';
+import { covers, createTombstone, encodeTombstone, type Tombstone } from './tombstone.ts';
+
+/** How long compaction leaves blocks alone that it could not read. */
+const blockedMs = 3_600_000;
+
+export class BlockSet {
+  readonly shard: number;
+  readonly #deps: BlockSetDeps;
+  #blocks: readonly Block[] = [];
+  #tombstones: readonly Tombstone[] = [];
+  /** Of the blocks that were read last. */
+  #lastRead = SharedFindings.none;
+  #generations: Generations;
+  /** The sequence of the last requested block: a deletion must also cover a block that still waits for its turn. */
+  #sequence = 0;
+  /** Blocks up to this sequence are dropped, or about to be. */
+  #hiddenThrough = 0;
+  /** Deletions that hold and may not be on the disk yet. */
+  #unwritten: readonly Tombstone[] = [];
+  #tombstoneNumber = 0;
+  #damaged = 0;
+  #changing: Promise<unknown> = Promise.resolve();
+  #changes = 0;
+  /** A write failed, so that what is on the disk is not known; it is read again before the next change. */
+  #isUncertain = false;
+  /** The block being received from another replica. */
+  #arriving: BlockIntake | undefined;
+  readonly #retiring = new Set<Promise<void>>();
+  readonly #metrics: BlockMetrics | undefined;
+  readonly #gauges: SetGauges;
+  /** Blocks that compaction could not read, and when it tries again. */
+  readonly #blockedUntilMs = new WeakMap<Block, number>();
+
+  private constructor(shard: number, deps: BlockSetDeps, generations: Generations) {
+    this.shard = shard;
+    this.#deps = deps;
+    this.#generations = generations;
+    this.#metrics = deps.metrics;
+    this.#gauges = new SetGauges(deps.metrics);
+  }
+
+  /** Throws BlockError (`window_damaged`) when a deletion can't be read; blocks that can't be are left out. */
+  static async open(shard: number, deps: BlockSetDeps): Promise<BlockSet> {
+    const catalog = await openCatalog(shard, deps.engine, deps.log);
+    const set = new BlockSet(shard, deps, catalog.generations);
+    set.#adopt(catalog);
+    set.#tell();
+    return set;
+  }
+
+  /** Flushes one block; undefined when there was no sample. Rejects with what the engine or `series` threw. */
+  flush(request: FlushRequest): Promise<BlockHeader | undefined> {
+    const { startMs, epoch, series, alongside = [] } = request;
+    assert(
+      startMs % blockRangeMs === 0,
+      `a window starts at ${startMs} ms, not at a multiple of ${blockRangeMs}`,
+    );
+    const span = { startMs, lengthMs: blockRangeMs, epoch, alongside, sequence: ++this.#sequence };
+    return this.#exclusively(() =>
+      timed(this.#deps, 'flushSeconds', () => this.#write(span, [], () => series)),
+    );
+  }
+
+  /** Whether a series that passes the matchers may have a sample in the range, both ends included. Reads nothing. */
+  mayMatch(matchers: readonly Matcher[], fromMs: number, toMs: number): boolean {
+    return mayMatch(this.#within(fromMs, toMs), matchers);
+  }
+
+  /**
+   * Series sorted by labels with samples in [fromMs, toMs]. `overlays` have passed matchers and range already; they
+   * are merged as blocks written after all others, to which no deletion applies, and share their buffers with the
+   * result. Which blocks are read is decided before this returns its promise. Throws BlockError (`window_damaged`).
+   */
+  select(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    overlays: readonly Overlay[] = [],
+    { memory, charge, takesTotals = false }: ReadOptions = {},
+  ): Promise<SeriesColumns[]> {
+    const select = takesTotals ? selectTotals : selectBlocks;
+    return this.#reading(fromMs, toMs, (all, tombstones, pace) =>
+      select(all, tombstones, { matchers, fromMs, toMs, overlays, memory, charge }, pace),
+    );
+  }
+
+  /**
+   * Every series of every block, block by block in the order of time, without what was deleted; blocks are those of
+   * the first `next`. Samples of one instant may come several times: the higher epoch wins, and within one epoch the
+   * first that comes. Blocks that are not wanted are left out. Throws BlockError (`window_damaged`).
+   */
+  async *exportSeries(isWanted?: IsWanted): AsyncGenerator<ExportedSeries> {
+    const tombstones = this.#tombstones;
+    const pace = this.#pace();
+    for await (const block of this.#countingDamage(this.#held(isWanted))) {
+      const { epoch } = block.header;
+      const merged = this.#countingDamage(mergedStream([block], tombstones, pace));
+      for await (const series of merged) yield { ...series, epoch };
+    }
+  }
+
+  /** Blocks that no deletion applies to and `copied` has not, for another replica's `receive`; puts them into `copied`. */
+  copies(copied: Set<BlockHeader>): AsyncGenerator<BlockCopy> {
+    return this.#countingDamage(this.#copies(copied));
+  }
+
+  async *#copies(copied: Set<BlockHeader>): AsyncGenerator<BlockCopy> {
+    const isWhole = ({ header }: Block): boolean => !copied.has(header) && !this.hasDeletions(header);
+    for await (const block of this.#held(isWhole)) {
+      const copy = await copyOfBlock(block, this.#deps.engine);
+      yield { ...copy, pieces: () => this.#countingDamage(copy.pieces()) };
+      // What was deleted since is in the copy: it comes again, as series.
+      if (isWhole(block)) copied.add(block.header);
+    }
+  }
+
+  /** Gives the blocks in the order of time, asking for each when its turn comes; their keys stay until it is done. */
+  async *#held(isWanted: IsWanted = () => true): AsyncGenerator<Block> {
+    const blocks = this.#shown.toSorted((a, b) => compareBlocks(a.header, b.header));
+    for (const { source } of blocks) source.enter();
+    try {
+      for (const block of blocks) if (await isWanted(block)) yield block;
+    } finally {
+      for (const { source } of blocks) source.leave();
+    }
+  }
+
+  async *#countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
+    try {
+      yield* items;
+    } catch (error) {
+      this.#countDamage(error);
+      throw error;
+    }
+  }
+
+  /**
+   * Takes a block in that another store's `copies` gave; undefined when the same is here. Throws BlockError
+   * (`window_damaged`).
+   */
+  async receive(head: Uint8Array, { before, after }: ReceiveHooks = {}): Promise<BlockIntake | undefined> {
+    if (await this.has(head)) return undefined;
+    const foreign = readHead(head);
+    const generation = this.#generations.take(foreign.startMs);
+    const header = { ...foreign, generation, sequence: ++this.#sequence };
+    const block = new Block(this.shard, header, this.#deps);
+    const end = async (put: KeyOperation): Promise<void> => {
+      await before?.(header, await copyOfBlock(block, this.#deps.engine));
+      await this.#exclusively(async () => {
+        // Everything was deleted meanwhile, or what had come of it swept away, or another one has come.
+        if (this.#arriving !== intake)
+          throw new BlockError(blockErrorCodes.unreadable, 'a copied block must be sent again');
+        this.#arriving = undefined;
+        try {
+          await this.#deps.engine.write([put], true);
+        } catch (error) {
+          this.#isUncertain = true;
+          throw error;
+        }
+        this.#blocks = [...this.#blocks, block];
+        after?.(header);
+      });
+    };
+    void this.#abandonArriving();
+    const intake = new BlockIntake(this.shard, header, this.#deps.engine, end);
+    this.#arriving = intake;
+    return intake;
+  }
+
+  hasDeletions(header: BlockHeader): boolean {
+    return this.#tombstones.some((one) => covers(one, header));
+  }
+
+  /** Whether there is the same block as a copied one. What can't be read is not, nor an import that was deleted from. */
+  async has(head: Uint8Array): Promise<boolean> {
+    const { startMs, epoch } = readHead(head);
+    const isIntact = (header: BlockHeader): boolean => epoch !== importedEpoch || !this.hasDeletions(header);
+    try {
+      for await (const block of this.#held(({ header }) => header.startMs === startMs && isIntact(header)))
+        if (await isHeadOf(head, block, this.#deps.engine)) return true;
+    } catch (error) {
+      this.#countDamage(error);
+      if (!isDamage(error)) throw error;
+    }
+    return false;
+  }
+
+  /** What can't be deleted now is swept before the next change. */
+  async #abandonArriving(): Promise<void> {
+    const intake = this.#arriving;
+    this.#arriving = undefined;
+    await intake?.abandon().catch(() => {
+      this.#isUncertain = true;
+    });
+  }
+
+  /** Whether there is a block, or one on its way, that the deletion applies to. */
+  #isOfUse(tombstone: Tombstone): boolean {
+    const headers = this.#blocks.map(({ header }) => header);
+    if (this.#arriving !== undefined) headers.push(this.#arriving.header);
+    return headers.some((header) => covers(tombstone, header));
+  }
+
+  /**
+   * Sorted label sets of series that have samples before and behind, or in, the range within one block. No page is
+   * read, so a series with a gap around the whole range is listed too.
+   */
+  series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
+    return this.#listing(matchers, fromMs, toMs, listSeries);
+  }
+
+  /** Adds the label names or values of `series(...)` to `found`. */
+  labels({ name, matchers, fromMs, toMs }: LabelQuery, found: FoundLabels): Promise<void> {
+    return this.#listing(matchers, fromMs, toMs, (listing, all) => listLabels(name, listing, found, all));
+  }
+
+  /** As `labels`, if that needs no read. Returns whether it did. */
+  addKnownLabels(query: LabelQuery, found: FoundLabels): boolean {
+    const all = this.#within(query.fromMs, query.toMs);
+    return all.blocks.length === 0 || (this.#tombstones.length === 0 && addKnownLabels(all, query, found));
+  }
+
+  /** The most frequent metrics, labels and pairs of the newest block; undefined when there is no block. */
+  async cardinality(topMax: number): Promise<Cardinality | undefined> {
+    const newest = [...this.#shown].sort((a, b) => b.header.maxTimeMs - a.header.maxTimeMs)[0];
+    if (newest === undefined) return undefined;
+    return this.#holding([newest], (pace) => countCardinality(newest, topMax, pace));
+  }
+
+  /**
+   * Deletes the matching series' flushed samples in the closed time range. Takes effect in memory at once, and on disk
+   * when the promise resolves. `write` is called at once; if it fails, the deletion stays in memory and is written
+   * later. Throws BlockError (`window_bad_deletion`, `window_tombstones_full`) before calling it.
+   */
+  async delete(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    write: (operations: readonly KeyOperation[]) => Promise<void> = (operations) =>
+      this.#deps.engine.write(operations, true),
+  ): Promise<void> {
+    // A block that is being written counts: it holds what was there before the deletion.
+    const throughSequence = this.#sequence;
+    const tombstone = createTombstone({
+      number: ++this.#tombstoneNumber,
+      matchers,
+      fromMs,
+      toMs,
+      throughSequence,
+    });
+    if (this.#changes === 0 && !this.#isOfUse(tombstone)) return write([]);
+    if (this.#tombstones.length >= tombstonesMax) {
+      const reason = `${tombstonesMax} deletions wait for compaction`;
+      throw new BlockError(blockErrorCodes.tombstonesFull, reason);
+    }
+    this.#tombstones = [...this.#tombstones, tombstone];
+    this.#unwritten = [...this.#unwritten, tombstone];
+    this.#tell();
+    await write([this.#tombstonePut(tombstone)]);
+    this.#unwritten = this.#unwritten.filter((one) => one !== tombstone);
+  }
+
+  #tombstonePut(tombstone: Tombstone): KeyOperation {
+    const key = tombstoneKey(this.shard, tombstone.number);
+    return { type: 'put', key, value: frameChunk(key, Section.Tombstone, encodeTombstone(tombstone)) };
+  }
+
+  /** Compacts the oldest group that is due; false if none is. An unreadable group throws, then waits an hour. */
+  compact(nowMs: number): Promise<boolean> {
+    const sequence = ++this.#sequence;
+    return this.#exclusively(async () => {
+      await this.#forgetTombstones();
+      const isBlocked = (block: Block): boolean => (this.#blockedUntilMs.get(block) ?? nowMs) > nowMs;
+      const group = planCompaction(this.#shown, this.#tombstones, nowMs, isBlocked);
+      if (group.length === 0) return false;
+      const isCleanup = group.some(({ header }) => this.hasDeletions(header));
+      try {
+        await timed(this.#deps, 'compactionSeconds', () => this.#join(group, sequence), isCleanup);
+      } catch (error) {
+        this.#countDamage(error);
+        if (isDamage(error)) for (const block of group) this.#blockedUntilMs.set(block, nowMs + blockedMs);
+        throw error;
+      }
+      await this.#forgetTombstones();
+      return true;
+    });
+  }
+
+  /** Drops blocks that hold nothing at or behind `floorMs`; gives their bytes. */
+  dropBefore(floorMs: number): Promise<number> {
+    const choose = (): Block[] => this.#blocks.filter(({ endMs }) => endMs <= floorMs);
+    return this.#drop(choose, this.#metrics?.timeRetentions);
+  }
+
+  /** Drops the blocks that end first, and all that end with them; gives their bytes, 0 when there were none. */
+  dropOldest(): Promise<number> {
+    const choose = (): Block[] => this.#blocks.filter(({ endMs }) => endMs === this.oldestEndMs);
+    return this.#drop(choose, this.#metrics?.sizeRetentions);
+  }
+
+  /**
+   * Drops everything, a block that is being written or waits to be too. Nobody reads it any more when this returns
+   * its promise; on the disk it goes by one call of `write`, which is to be synced and may write more. When that
+   * fails all of it is still on the disk, and the same is to be asked for again.
+   */
+  dropAll(
+    write: (removals: readonly KeyOperation[]) => Promise<void> = (removals) =>
+      this.#deps.engine.write(removals, true),
+  ): Promise<void> {
+    const throughSequence = this.#sequence;
+    this.#hiddenThrough = throughSequence;
+    const abandoned = this.#abandonArriving();
+    return this.#exclusively(async () => {
+      await abandoned;
+      const gone = this.#blocks.filter(({ header }) => header.sequence <= throughSequence);
+      await this.#remove(gone, write);
+      // A write that a failing disk completed late may have left keys that are not tracked.
+      await this.#deps.engine.clear(kindRange(this.shard, KeyKind.Tombstone));
+    });
+  }
+
+  /** Where the oldest block ends; Infinity when there is none. */
+  get oldestEndMs(): number {
+    return Math.min(Number.POSITIVE_INFINITY, ...this.#blocks.map(({ endMs }) => endMs));
+  }
+
+  get #shown(): readonly Block[] {
+    const through = this.#hiddenThrough;
+    return through === 0 ? this.#blocks : this.#blocks.filter(({ header }) => header.sequence > through);
+  }
+
+  get bytes(): number {
+    return this.#shown.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** The blocks, in no particular order. */
+  blocks(): readonly BlockHeader[] {
+    return this.#shown.map(({ header }) => header);
+  }
+
+  stats(): BlockStats {
+    return statsOf(this.blocks(), {
+      bytes: this.bytes,
+      tombstones: this.#tombstones.length,
+      damaged: this.#damaged,
+    });
+  }
+
+  /** Takes the set's part out of the metrics; it is not used any more. */
+  forget(): void {
+    this.#gauges.withdraw();
+  }
+
+  /** Resolves when no change and no clean-up is under way any more; readers must have left. */
+  async settle(): Promise<void> {
+    await this.#changing;
+    await Promise.all(this.#retiring);
+  }
+
+  #adopt({ headers, tombstones, damaged }: Catalog): void {
+    const known = new Map(this.#blocks.map((block) => [nameOfBlock(block.header), block]));
+    // Tombstones that are not written yet.
+    const outOfOrder = this.#unwritten.filter(
+      (one) => !tombstones.some(({ number }) => number === one.number),
+    );
+    // A header that was read once is still right where it can't be read now.
+    const kept = this.#blocks.filter(({ header }) => damaged.some((id) => isSameBlock(id, header)));
+    const found = headers.map(
+      (header) => known.get(nameOfBlock(header)) ?? new Block(this.shard, header, this.#deps),
+    );
+    this.#blocks = [...found, ...kept];
+    this.#tombstones = [...tombstones, ...outOfOrder];
+    this.#damaged = damaged.length - kept.length;
+    for (const { sequence } of headers) this.#sequence = Math.max(this.#sequence, sequence);
+    for (const { number, throughSequence } of tombstones) {
+      this.#sequence = Math.max(this.#sequence, throughSequence);
+      this.#tombstoneNumber = Math.max(this.#tombstoneNumber, number);
+    }
+  }
+
+  /** One change after the other. */
+  #exclusively<T>(change: () => Promise<T>): Promise<T> {
+    this.#changes++;
+    const run = async (): Promise<T> => {
+      try {
+        await this.#ascertain();
+        return await change();
+      } finally {
+        this.#changes--;
+        this.#tell();
+      }
+    };
+    const result = this.#changing.then(run, run);
+    // The caller hears of a failure; the next change begins either way.
+    this.#changing = result.catch(() => undefined);
+    return result;
+  }
+
+  async #ascertain(): Promise<void> {
+    if (!this.#isUncertain) return;
+    await Promise.all(this.#retiring);
+    const { engine, log } = this.#deps;
+    // A write may have landed although it failed. Data that is served must survive a power loss: a synced delete of
+    // an unused key flushes everything before it.
+    await engine.write([{ type: 'del', key: tombstoneKey(this.shard, 0) }], true);
+    const catalog = await openCatalog(this.shard, engine, log);
+    this.#generations = catalog.generations;
+    this.#arriving = undefined;
+    this.#adopt(catalog);
+    this.#isUncertain = false;
+  }
+
+  async #join(group: readonly Block[], sequence: number): Promise<void> {
+    const startMs = Math.min(...group.map(({ header }) => header.startMs));
+    const lengthMs = Math.max(...group.map(({ endMs }) => endMs)) - startMs;
+    assert(lengthMs <= compactedBlockRangeMs, `a window of ${lengthMs} ms is too long`);
+    const epoch = epochOf(group);
+    const tombstones = this.#tombstones;
+    for (const { source } of group) source.enter();
+    try {
+      await this.#write({ startMs, lengthMs, epoch, sequence, alongside: [] }, group, (pace) =>
+        mergedStream(group, tombstones, pace),
+      );
+    } finally {
+      for (const { source } of group) source.leave();
+    }
+  }
+
+  async #write(
+    { alongside, ...span }: SpanPlan,
+    replaced: readonly Block[],
+    series: (pace: Pace) => SeriesSource,
+  ): Promise<BlockHeader | undefined> {
+    const { engine } = this.#deps;
+    const generation = this.#generations.take(span.startMs);
+    const plan: FlushPlan = { ...span, shard: this.shard, generation };
+    const pace = this.#pace();
+    let header: BlockHeader | undefined;
+    try {
+      const removals = replaced.map((block) => this.#headerRemoval(block));
+      header = await new BlockWriter(plan, engine, pace).write(series(pace), [...removals, ...alongside]);
+    } catch (error) {
+      this.#isUncertain = true;
+      throw error;
+    }
+    if (header !== undefined) this.#metrics?.compactions.inc();
+    const added = header === undefined ? [] : [new Block(this.shard, header, this.#deps)];
+    this.#blocks = [...this.#blocks.filter((block) => !replaced.includes(block)), ...added];
+    this.#retire(replaced);
+    return header;
+  }
+
+  #drop(choose: () => readonly Block[], counter?: Counter): Promise<number> {
+    return this.#exclusively(async () => {
+      await this.#forgetTombstones();
+      const gone = choose();
+      if (gone.length === 0) return 0;
+      const beganMs = this.#deps.clock.monotonicMs();
+      await this.#remove(gone, (removals) => this.#deps.engine.write(removals, true));
+      this.#metrics?.retentionSeconds.observe((this.#deps.clock.monotonicMs() - beganMs) / 1000);
+      counter?.inc();
+      return gone.reduce((sum, { bytes }) => sum + bytes, 0);
+    });
+  }
+
+  async #remove(
+    gone: readonly Block[],
+    write: (removals: readonly KeyOperation[]) => Promise<void>,
+  ): Promise<void> {
+    try {
+      await write(gone.map((block) => this.#headerRemoval(block)));
+    } catch (error) {
+      this.#isUncertain = true;
+      throw error;
+    }
+    this.#blocks = this.#blocks.filter((block) => !gone.includes(block));
+    this.#retire(gone);
+    await this.#forgetTombstones();
+  }
+
+  #headerRemoval({ header }: Block): KeyOperation {
+    return { type: 'del', key: blockKey(this.shard, KeyKind.Index, header, 0) };
+  }
+
+  /** Their keys go when their readers have left; what can't be deleted now is swept before the next change. */
+  #retire(blocks: readonly Block[]): void {
+    for (const { source, header } of blocks) {
+      const retiring = source
+        .retire()
+        .catch((error: unknown) => {
+          this.#isUncertain = true;
+          const fields = { shard: this.shard, startMs: header.startMs, reason: errorText(error) };
+          this.#deps.log.warn(fields, 'Failed to delete an obsolete block; retrying');
+        })
+        .finally(() => this.#retiring.delete(retiring));
+      this.#retiring.add(retiring);
+    }
+  }
+
+  /** Those that cover no block any more. */
+  async #forgetTombstones(): Promise<void> {
+    const done = this.#tombstones.filter((tombstone) => !this.#isOfUse(tombstone));
+    if (done.length === 0) return;
+    const operations = done.map(
+      ({ number }): KeyOperation => ({ type: 'del', key: tombstoneKey(this.shard, number) }),
+    );
+    await this.#deps.engine.write(operations, false);
+    this.#tombstones = this.#tombstones.filter((tombstone) => !done.includes(tombstone));
+    this.#unwritten = this.#unwritten.filter((tombstone) => !done.includes(tombstone));
+  }
+
+  #countDamage(error: unknown): void {
+    if (!isDamage(error)) return;
+    this.#metrics?.damagedReads.inc();
+    this.#deps.onDamage?.(this.shard);
+  }
+
+  #tell(): void {
+    this.#gauges.tell(this.stats());
+  }
+
+  #pace(): Pace {
+    return new Pace(this.#deps.clock, this.#deps.breathe);
+  }
+
+  #within(fromMs: number, toMs: number): SharedFindings {
+    const all = this.#lastRead.within(this.#shown, fromMs, toMs);
+    // Queries of the head alone would displace it all the time.
+    if (all.blocks.length > 0) this.#lastRead = all;
+    return all;
+  }
+
+  #reading<T>(
+    fromMs: number,
+    toMs: number,
+    read: (all: SharedFindings, tombstones: readonly Tombstone[], pace: Pace) => Promise<T>,
+  ): Promise<T> {
+    const all = this.#within(fromMs, toMs);
+    const tombstones = this.#tombstones;
+    return this.#holding(all.blocks, (pace) => read(all, tombstones, pace));
+  }
+
+  #listing<T>(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    list: (listing: Listing, all: SharedFindings) => Promise<T>,
+  ): Promise<T> {
+    return this.#reading(fromMs, toMs, (all, tombstones, pace) =>
+      list({ blocks: all.blocks, tombstones, matchers, fromMs, toMs, pace }, all),
+    );
+  }
+
+  async #holding<T>(blocks: readonly Block[], read: (pace: Pace) => Promise<T>): Promise<T> {
+    for (const { source } of blocks) source.enter();
+    try {
+      return await read(this.#pace());
+    } catch (error) {
+      this.#countDamage(error);
+      throw error;
+    } finally {
+      for (const { source } of blocks) source.leave();
+      if (this.#metrics !== undefined) this.#deps.cache.report(this.#metrics);
+    }
+  }
+}

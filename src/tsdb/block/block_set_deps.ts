@@ -1,0 +1,17 @@
+import type { Clock, Logger } from '../../base/index.ts';
+import type { StoreEngine } from '../engine.ts';
+import type { ByteCache } from './byte_cache.ts';
+import type { BlockMetrics } from './metrics.ts';
+
+/** What the sets of one store share. */
+export interface BlockSetDeps {
+  readonly engine: StoreEngine;
+  readonly cache: ByteCache;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Lets other business of the thread run; called between slices of long work. */
+  readonly breathe: () => Promise<void>;
+  readonly metrics?: BlockMetrics;
+  /** A read of one of the shard's blocks failed. */
+  readonly onDamage?: (shard: number) => void;
+}

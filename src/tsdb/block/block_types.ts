@@ -1,0 +1,49 @@
+/** What goes into a set of blocks, and what comes out of it series by series. */
+import type { FloatHistogram, Labels } from '../../model/index.ts';
+import type { KeyOperation } from '../engine.ts';
+import type { Block } from './block.ts';
+import type { BlockCopy } from './block_copy.ts';
+import type { BlockHeader } from './block_header.ts';
+import type { SeriesSource } from './block_writer.ts';
+
+export interface FlushRequest {
+  /** A multiple of `windowMs`; the block covers `windowMs` from there. */
+  readonly startMs: number;
+  /** The highest epoch under which the samples were written. */
+  readonly epoch: number;
+  /** In the order of `compareMetricFirst`, each once, within the block; undefined where there may be a pause. */
+  readonly series: SeriesSource;
+  /** Written in one with the block's header; alone when there is no sample. */
+  readonly alongside?: readonly KeyOperation[];
+}
+
+/** Whether a block is to be exported. */
+export type IsWanted = (block: Block) => boolean;
+
+/** One series of one block, as `exportSeries` gives it. */
+export interface ExportedSeries {
+  /** Under which its samples were written, unless `epochs` has that of each. */
+  readonly epoch: number;
+  readonly epochs?: Float64Array | undefined;
+  readonly labels: Labels;
+  readonly times: Float64Array;
+  readonly values: Float64Array;
+  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
+  readonly startTimes?: Float64Array | undefined;
+}
+
+export interface ReceiveHooks {
+  /** Called when all of a copied block has come, before anybody reads it. */
+  readonly before?: (header: BlockHeader, copy: BlockCopy) => Promise<void>;
+  /** Called when it is one of the shard's. */
+  readonly after?: (header: BlockHeader) => void;
+}
+
+/** A block that is to be written, by flushing or by joining others. */
+export interface SpanPlan {
+  readonly startMs: number;
+  readonly lengthMs: number;
+  readonly epoch: number;
+  readonly sequence: number;
+  readonly alongside: readonly KeyOperation[];
+}

@@ -1,0 +1,26 @@
+/** What a log counts: its size, which all tsdb metrics have, and what it found damaged. */
+import type { Counter, Registry } from '../../base/index.ts';
+import type { TsdbMetrics } from '../metrics.ts';
+import { reusedMetrics } from '../reused_metrics.ts';
+
+export interface WalMetrics extends Pick<TsdbMetrics, 'walBytes' | 'walRecords' | 'logCorruptions'> {
+  readonly damagedEntries: Counter;
+  readonly skippedSamples: Counter;
+}
+
+export function walMetrics(registry: Registry, shared: TsdbMetrics): WalMetrics {
+  const { counter } = reusedMetrics(registry);
+  return {
+    walBytes: shared.walBytes,
+    walRecords: shared.walRecords,
+    logCorruptions: shared.logCorruptions,
+    damagedEntries: counter(
+      'torchring_tsdb_log_damaged_entries_total',
+      'Unreadable series definitions, flush states and metadata in the WAL.',
+    ),
+    skippedSamples: counter(
+      'torchring_tsdb_log_skipped_samples_total',
+      'WAL samples skipped because their series is unknown.',
+    ),
+  };
+}

@@ -1,0 +1,134 @@
+/**
+ * What is known in memory of a log's records: one entry per up to 32 neighbours, so a few bytes a record. Enough to
+ * say how large the log is and which records nobody needs any more, and to name their keys without reading them.
+ */
+import type { KeyRange } from '../engine.ts';
+import { type RecordPosition, recordKey } from './keys.ts';
+import type { Flushed } from './state.ts';
+
+const groupRecordsMax = 32;
+
+/** Records under one key epoch whose sequences follow one another. */
+export interface RecordGroup {
+  readonly epoch: number;
+  readonly firstSequence: number;
+  count: number;
+  /** Of keys and values. */
+  bytes: number;
+  /** Time of the newest sample. */
+  newestMs: number;
+}
+
+export class RecordGroups {
+  #blocks: RecordGroup[] = [];
+  #bytes = 0;
+  #records = 0;
+  /** Whether the last block may still grow. */
+  #open = false;
+
+  /** Bytes of all keys and values. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get records(): number {
+    return this.#records;
+  }
+
+  /** How many entries there are. */
+  get size(): number {
+    return this.#blocks.length;
+  }
+
+  add({ epoch, sequence }: RecordPosition, newestMs: number, bytes: number): void {
+    this.#bytes += bytes;
+    this.#records++;
+    const last = this.#open ? this.#blocks.at(-1) : undefined;
+    const follows =
+      last !== undefined &&
+      last.count < groupRecordsMax &&
+      last.epoch === epoch &&
+      last.firstSequence + last.count === sequence;
+    if (!follows) {
+      this.#blocks.push({ epoch, firstSequence: sequence, count: 1, bytes, newestMs });
+      this.#open = true;
+      return;
+    }
+    last.count++;
+    last.bytes += bytes;
+    if (newestMs > last.newestMs) last.newestMs = newestMs;
+  }
+
+  /** Where the record is; undefined when it is gone. */
+  find(sequence: number): RecordPosition | undefined {
+    const block = this.#blocks.findLast(({ firstSequence }) => firstSequence <= sequence);
+    if (block === undefined || sequence >= block.firstSequence + block.count) return undefined;
+    return { epoch: block.epoch, sequence };
+  }
+
+  /** All of them as they are now; none grows any more. */
+  closed(): readonly RecordGroup[] {
+    this.#open = false;
+    return this.#blocks.slice();
+  }
+
+  /** Takes back what `closed` gave, behind which others follow. */
+  restore(blocks: readonly RecordGroup[]): void {
+    for (const block of blocks) {
+      this.#blocks.push(block);
+      this.#bytes += block.bytes;
+      this.#records += block.count;
+    }
+    this.#open = false;
+  }
+
+  /** The blocks all of whose records are within `throughSequence` and older than `floorMs`; none of them grows any more. */
+  expired(throughSequence: number, floorMs: number): RecordGroup[] {
+    this.#open = false;
+    const flushed = { throughSequence, floorMs };
+    return this.#blocks.filter((block) => isExpired(block, flushed));
+  }
+
+  /** Takes out those of the blocks that are there. */
+  remove(blocks: readonly RecordGroup[]): void {
+    const removed = new Set(blocks);
+    this.#blocks = this.#blocks.filter((block) => {
+      if (!removed.has(block)) return true;
+      this.#bytes -= block.bytes;
+      this.#records -= block.count;
+      return false;
+    });
+  }
+
+  clear(): void {
+    this.#blocks = [];
+    this.#bytes = 0;
+    this.#records = 0;
+    this.#open = false;
+  }
+}
+
+/** Whether all of a block's records are within a sequence and older than a floor. */
+export function isExpired({ firstSequence, count, newestMs }: RecordGroup, flushed: Flushed): boolean {
+  return firstSequence + count - 1 <= flushed.throughSequence && newestMs < flushed.floorMs;
+}
+
+export function* positionsOf({ epoch, firstSequence, count }: RecordGroup): Generator<RecordPosition> {
+  for (let i = 0; i < count; i++) yield { epoch, sequence: firstSequence + i };
+}
+
+/** The keys of blocks, neighbours together. */
+export function rangesOf(shard: number, blocks: readonly RecordGroup[]): KeyRange[] {
+  const ranges: KeyRange[] = [];
+  let end: RecordPosition | undefined;
+  for (const { epoch, firstSequence, count } of blocks) {
+    const to = { epoch, sequence: firstSequence + count };
+    const from =
+      end?.epoch === epoch && end.sequence === firstSequence
+        ? (ranges.pop() as KeyRange).from
+        : recordKey(shard, { epoch, sequence: firstSequence });
+    ranges.push({ from, to: recordKey(shard, to) });
+    end = to;
+  }
+  return ranges;
+}

@@ -1,0 +1,128 @@
+/**
+ * The map of the rooms: which room may import which, and which folders are pure. ARCHITECTURE.md draws it; this file is the law.
+ * A room may always import what the rooms it lists may import.
+ */
+export const moduleImports: Readonly<Record<string, readonly string[]>> = {
+  'proto/gen': [],
+  'src/base': [],
+  'src/model': ['src/base'],
+  'src/disk': ['src/base'],
+  'src/runtime': ['src/base'],
+  'src/config': ['src/model'],
+  'src/http': ['src/config'],
+  'src/tracing': ['src/http', 'proto/gen'],
+  'src/tsdb': ['src/disk', 'src/model'],
+  'src/promql': ['src/model'],
+  'src/scrape': ['src/http'],
+  'src/discovery': ['src/http'],
+  'src/operator': [],
+  'src/template': ['src/model'],
+  'src/rules': ['src/config', 'src/template'],
+  'src/ruletest': ['src/promql', 'src/rules'],
+  'src/alertmanager': ['src/http', 'src/template'],
+  'src/pushgateway': ['src/cluster', 'src/remote'],
+  'src/remote': ['src/disk', 'src/config', 'proto/gen'],
+  'src/rpc': ['src/model', 'src/runtime', 'proto/gen'],
+  'src/cluster': ['src/disk', 'src/rpc'],
+  'src/query': ['src/promql', 'proto/gen'],
+  'src/shards': ['src/cluster', 'src/query', 'src/remote', 'src/runtime', 'src/tsdb'],
+  'src/ingest': ['src/shards'],
+  'src/reads': ['src/shards'],
+  'src/replication': ['src/ingest'],
+  'src/remote_storage': ['src/promdata', 'src/scrape', 'src/shards'],
+  'src/promdata': ['src/remote'],
+  'src/migrate': ['src/promdata', 'src/scrape', 'src/transfer'],
+  'src/transfer': ['src/replication'],
+  'src/backup': ['src/http', 'src/transfer'],
+  'src/alerting': ['src/alertmanager', 'src/cluster', 'src/rules'],
+  'src/actors': [
+    'src/alerting',
+    'src/discovery',
+    'src/reads',
+    'src/remote_storage',
+    'src/replication',
+    'src/scrape',
+    'src/tracing',
+    'src/transfer',
+  ],
+  'src/api': ['src/model'],
+  'src/web': ['src/api', 'src/config'],
+  'src/exporters': ['src/http', 'src/web'],
+  'src/drill': ['src/api', 'src/http', 'src/remote'],
+  'src/compare': ['src/http', 'src/promql', 'src/rules'],
+  'src/node': ['src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
+  'src/cli': [
+    'src/migrate',
+    'src/compare',
+    'src/drill',
+    'src/backup',
+    'src/exporters',
+    'src/node',
+    'src/ruletest',
+  ],
+};
+
+/**
+ * Second doors of rooms, re-exports like their index.ts: what the control thread takes from a room whose work is done by
+ * the workers. Through the index it would load hundreds of modules that it never runs.
+ */
+export const extraEntryPoints: readonly string[] = [
+  'src/promql/language.ts',
+  'src/remote/settings.ts',
+  'src/scrape/settings.ts',
+];
+
+/** Folders whose code is a function of its arguments: no I/O, clock, timers or randomness of their own. */
+export const pureFolders: readonly string[] = [
+  'src/cluster/gossip',
+  'src/cluster/ring',
+  'src/cluster/raft',
+  'src/cluster/control',
+];
+
+/** Folders where only `src/base` may touch the clock, timers and randomness directly. */
+export const injectedTimeFolders: readonly string[] = [
+  'src/model',
+  'src/runtime',
+  'src/tsdb',
+  'src/promql',
+  'src/http',
+  'src/scrape',
+  'src/discovery',
+  'src/template',
+  'src/rules',
+  'src/alertmanager',
+  'src/remote',
+  'src/cluster',
+  'src/config',
+  'src/rpc',
+  'src/query',
+  'src/shards',
+  'src/ingest',
+  'src/reads',
+  'src/replication',
+  'src/remote_storage',
+  'src/transfer',
+  'src/alerting',
+  'src/pushgateway',
+  'src/actors',
+];
+
+/** A file's room, or undefined outside the rooms (tests of the whole, benches, scripts). */
+export function moduleOf(path: string): string | undefined {
+  return Object.keys(moduleImports).find((module) => path.startsWith(`${module}/`));
+}
+
+/** Every room that `module` may import, itself excluded. */
+export function reachable(module: string): ReadonlySet<string> {
+  const found = new Set<string>();
+  const visit = (from: string): void => {
+    for (const next of moduleImports[from] ?? []) {
+      if (found.has(next)) continue;
+      found.add(next);
+      visit(next);
+    }
+  };
+  visit(module);
+  return found;
+}
