@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const release = { version: '0.1.0', commit: '870ef4f1bd9d07b572c9a513d16ecea348fd313f' } as const;
+export const release = { version: '0.2.0', commit: '4fbe1a3c8bb6585bcf9d6880ac066487e0c654ba' } as const;
 
 const root = join(import.meta.dirname, '../..');
 
@@ -18,7 +18,7 @@ export function installRelease(): string {
   );
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  const paths = ['bin', 'src', 'proto', 'package.json', 'package-lock.json', 'tsconfig.json'];
+  const paths = ['bin', 'build', 'src', 'proto', 'package.json', 'package-lock.json', 'tsconfig.json'];
   const archive = execFileSync('git', ['archive', release.commit, ...paths], {
     cwd: root,
     maxBuffer: 1 << 28,
