@@ -67,7 +67,8 @@ export class NotificationHistory {
   async record({ intent, alerts }: NotifyRequest, failure: NotifyFailure | undefined): Promise<void> {
     if (!isReplicated(this.#cluster)) return;
     const nowMs = Math.floor(this.#clock.nowMs());
-    const { receiver, integration, index, groupKey, groupLabels, reason } = intent;
+    const { receiver, integration, groupKey, groupLabels, reason } = intent;
+    const index = intent.position ?? intent.index;
     const firing = alerts.filter(({ endsAtMs }) => endsAtMs === undefined).length;
     const record: StoredRecord = {
       id: `${nowMs}-${intent.key}`,

@@ -1,6 +1,7 @@
 /** `GET /api/v2/alerts/delivery`: for each active alert and each integration on its routes, why it has or has not paged. */
 import type { AggregationGroup } from './aggregation_group.ts';
-import type { Dispatcher, IntegrationStatus } from './dispatcher.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import type { IntegrationStatus } from './receivers.ts';
 import { type AlertFilter, alertsView, type GettableAlert } from './views.ts';
 
 interface Explanation {

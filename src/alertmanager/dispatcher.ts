@@ -11,7 +11,14 @@ import { compareAlerts, isResolved, type StoredAlert } from './alert.ts';
 import { AlertStore } from './alert_store.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import { decideNotification } from './dedup.ts';
-import type { DispatcherEffect, DispatcherEvent, NotifyFailure, NotifyRequest } from './effects.ts';
+import {
+  type DispatcherEffect,
+  type DispatcherEvent,
+  type NotifyFailure,
+  type NotifyRequest,
+  warning,
+} from './effects.ts';
+import { type LoggedIntegration, withLogKeys } from './log_slots.ts';
 import type { AlertmanagerMetrics } from './metrics.ts';
 import { Muting } from './muting.ts';
 import {
@@ -25,7 +32,7 @@ import {
   type NotificationRecord,
   type Outcome,
 } from './notification_log.ts';
-import { type Integration, integrationsOf } from './receivers.ts';
+import { type Integration, type IntegrationStatus, integrationsByReceiver } from './receivers.ts';
 import { alertsOfIntent, deadlineMs, deliveredOutcome, notifiedAlert, requestFor } from './requests.ts';
 import { RouteNode } from './route.ts';
 import type { Silence } from './silence.ts';
@@ -67,14 +74,6 @@ interface InFlight {
   phase: Phase;
 }
 
-/** The state of one integration for one group. Sets hold the fingerprints of firing alerts. */
-export interface IntegrationStatus extends Integration {
-  readonly notified: ReadonlySet<string>;
-  readonly notifiedAtMs: number;
-  readonly sending: ReadonlySet<string>;
-  readonly error: string | undefined;
-}
-
 interface UncommittedOutcome {
   readonly record: Outcome;
   /** The record was proposed, and the result is pending. */
@@ -95,6 +94,7 @@ export class Dispatcher {
   readonly #running = new Map<string, string>();
   /** Outcomes that could not be committed yet, by integration and group; they count as committed here. */
   readonly #uncommitted = new Map<string, UncommittedOutcome>();
+  #slotCount = 0;
   #startAtMs = 0;
   #resumeAtMs: number | undefined;
   #lastGcMs = 0;
@@ -270,11 +270,11 @@ export class Dispatcher {
    * older.
    */
   #firstFlushMs(group: AggregationGroup, alert: StoredAlert, nowMs: number): number {
-    const { groupWaitMs, groupIntervalMs, receiver } = group.route.options;
+    const { groupWaitMs, groupIntervalMs } = group.route.options;
     const earliest = Math.max(nowMs, this.#startAtMs);
     let lastMs: number | undefined;
-    for (const integration of this.#integrations.get(receiver) ?? []) {
-      const entry = this.#entry({ ...integration, groupKey: group.key });
+    for (const { target } of this.#loggedIntegrations(group)) {
+      const entry = this.#entry(target);
       // Without firing alerts the incident was over, and this is another.
       if (entry === undefined || entry.firing.length === 0) continue;
       lastMs = Math.max(lastMs ?? entry.timestampMs, entry.timestampMs);
@@ -329,13 +329,13 @@ export class Dispatcher {
     const waiting: string[] = [];
     let blocked = false;
     if (alerts.length > 0) {
-      for (const integration of this.#integrations.get(options.receiver) ?? []) {
+      for (const logged of this.#loggedIntegrations(group)) {
         // Decided again at the next flush, when the outcome of the running notification is known.
-        if (this.#running.has(integrationId({ ...integration, groupKey: group.key }))) {
+        if (this.#running.has(integrationId(logged.target))) {
           blocked = true;
           continue;
         }
-        const begun = this.#decide(group, integration, alerts, nowMs);
+        const begun = this.#decide(group, logged, alerts, nowMs);
         if (begun === undefined) continue;
         effects.push(begun.effect);
         waiting.push(begun.key);
@@ -348,11 +348,10 @@ export class Dispatcher {
   /** Begins a notification of one integration; undefined if there is nothing to send. */
   #decide(
     group: AggregationGroup,
-    integration: Integration,
+    { integration, target }: LoggedIntegration,
     alerts: readonly StoredAlert[],
     nowMs: number,
   ): { key: string; effect: DispatcherEffect } | undefined {
-    const target: IntegrationKey = { ...keyOf(integration), groupKey: group.key };
     const firing = alerts.filter((alert) => !isResolved(alert, nowMs)).map((alert) => alert.fingerprint);
     const resolved = alerts.filter((alert) => isResolved(alert, nowMs)).map((alert) => alert.fingerprint);
     const entry = this.#entry(target);
@@ -377,6 +376,7 @@ export class Dispatcher {
       .map((alert) => notifiedAlert(alert, !isResolved(alert, nowMs), nowMs));
     const intent: Intent = {
       ...target,
+      position: integration.index,
       key: idempotencyKey(target, firing, resolved, entry),
       groupLabels: group.labels.toRecord(),
       reason: decision.reason,
@@ -402,6 +402,15 @@ export class Dispatcher {
     const { intent } = flight.request;
     this.#inFlight.set(intent.key, flight);
     this.#running.set(integrationId(intent), intent.key);
+    this.#slotCount = Math.max(this.#slotCount, intent.index + 1);
+  }
+
+  #loggedIntegrations({ route, key }: AggregationGroup): LoggedIntegration[] {
+    return withLogKeys(this.#integrations.get(route.options.receiver) ?? [], key, {
+      count: Math.max(this.#options.log.slotCount, this.#slotCount),
+      occupant: (slot) =>
+        this.#inFlight.get(this.#running.get(integrationId(slot)) ?? '')?.request.intent ?? this.#entry(slot),
+    });
   }
 
   #entry(target: IntegrationKey): LogEntry | undefined {
@@ -530,8 +539,7 @@ export class Dispatcher {
   }
 
   statusOf(group: AggregationGroup): IntegrationStatus[] {
-    return (this.#integrations.get(group.route.options.receiver) ?? []).map((integration) => {
-      const target = { ...integration, groupKey: group.key };
+    return this.#loggedIntegrations(group).map(({ integration, target }) => {
       const [id, entry] = [integrationId(target), this.#entry(target)];
       return {
         ...integration,
@@ -583,16 +591,4 @@ export class Dispatcher {
   receiversOf(labels: Labels): string[] {
     return this.#root.match(labels).map((route) => route.options.receiver);
   }
-}
-
-function integrationsByReceiver(config: AlertmanagerConfig): Map<string, readonly Integration[]> {
-  return new Map(config.receivers.map((receiver) => [receiver.name, integrationsOf(receiver)]));
-}
-
-function keyOf(integration: Integration): Omit<IntegrationKey, 'groupKey'> {
-  return { receiver: integration.receiver, integration: integration.integration, index: integration.index };
-}
-
-function warning(message: string, fields: Readonly<Record<string, unknown>>): DispatcherEffect {
-  return { kind: 'log', level: 'warn', message, fields };
 }

@@ -58,3 +58,7 @@ export type DispatcherEffect =
       readonly message: string;
       readonly fields: Readonly<Record<string, unknown>>;
     };
+
+export function warning(message: string, fields: Readonly<Record<string, unknown>>): DispatcherEffect {
+  return { kind: 'log', level: 'warn', message, fields };
+}

@@ -21,9 +21,11 @@ export interface IntegrationKey {
   readonly receiver: string;
   /** `webhook`, ... */
   readonly integration: string;
-  /** Position among the receiver's integrations of that kind. */
+  /** The slot among the receiver's integrations of that kind; see log_slots.ts. */
   readonly index: number;
   readonly groupKey: string;
+  /** A digest of the integration's settings. Not part of the key, and absent in records of release 0.2.0. */
+  readonly settings?: string | undefined;
 }
 
 export interface LogEntry extends IntegrationKey {
@@ -50,6 +52,8 @@ export interface NotifiedAlert {
 export interface Intent extends IntegrationKey {
   /** The idempotency key. */
   readonly key: string;
+  /** The integration's position in the configuration. Default: `index`. */
+  readonly position?: number;
   readonly groupLabels: Readonly<Record<string, string>>;
   readonly reason: NotifyReason;
   readonly firing: readonly string[];
@@ -103,6 +107,8 @@ export class NotificationLog {
   readonly #entries = new Map<string, LogEntry>();
   readonly #intents = new Map<string, Intent>();
   #lastSweepMs = 0;
+  /** No entry has a slot from this number on. */
+  slotCount = 0;
 
   entry(key: IntegrationKey): LogEntry | undefined {
     return this.#entries.get(entryKey(key));
@@ -125,8 +131,13 @@ export class NotificationLog {
       return;
     }
     this.#intents.delete(record.key);
-    if (record.entry !== undefined) this.#entries.set(entryKey(record.entry), record.entry);
+    if (record.entry !== undefined) this.#put(record.entry);
     this.#sweep(record.atMs);
+  }
+
+  #put(entry: LogEntry): void {
+    this.#entries.set(entryKey(entry), entry);
+    this.slotCount = Math.max(this.slotCount, entry.index + 1);
   }
 
   #sweep(nowMs: number): void {
@@ -150,7 +161,7 @@ export class NotificationLog {
       throw new LogFormatError(`version ${snapshot.version} is not known here`);
     }
     const log = new NotificationLog();
-    for (const entry of snapshot.entries) log.#entries.set(entryKey(entry), entry);
+    for (const entry of snapshot.entries) log.#put(entry);
     for (const intent of snapshot.intents) log.#intents.set(intent.key, intent);
     log.#lastSweepMs = snapshot.lastSweepMs;
     return log;
@@ -164,6 +175,7 @@ export function entryAfter(intent: Intent, atMs: number, retentionMs: number = e
     integration: intent.integration,
     index: intent.index,
     groupKey: intent.groupKey,
+    settings: intent.settings,
     firing: intent.firing,
     resolved: intent.resolved,
     timestampMs: atMs,

@@ -1,4 +1,5 @@
 /** The integrations of a receiver, derived from the notifier registry. */
+import { hash } from 'node:crypto';
 import type { CommonConfig, Notifier } from './notifiers/notifier.ts';
 import * as registry from './notifiers/registry.ts';
 
@@ -16,6 +17,8 @@ export interface Integration {
   readonly receiver: string;
   readonly integration: string;
   readonly index: number;
+  /** A digest of its settings. */
+  readonly settings: string;
   readonly sendResolved: boolean;
 }
 
@@ -33,11 +36,29 @@ export function notifiersOf(receiver: NotifierConfigs): ConfiguredNotifier[] {
   });
 }
 
+export const settingsDigest = (config: CommonConfig): string =>
+  hash('sha256', JSON.stringify(config), 'base64url').slice(0, 12);
+
 export function integrationsOf(receiver: NotifierConfigs & { readonly name: string }): Integration[] {
   return notifiersOf(receiver).map(({ integration, index, config }) => ({
     receiver: receiver.name,
     integration,
     index,
+    settings: settingsDigest(config),
     sendResolved: config.sendResolved,
   }));
+}
+
+export function integrationsByReceiver(config: {
+  readonly receivers: readonly Parameters<typeof integrationsOf>[0][];
+}): Map<string, readonly Integration[]> {
+  return new Map(config.receivers.map((receiver) => [receiver.name, integrationsOf(receiver)]));
+}
+
+/** The state of one integration for one group. Sets hold the fingerprints of firing alerts. */
+export interface IntegrationStatus extends Integration {
+  readonly notified: ReadonlySet<string>;
+  readonly notifiedAtMs: number;
+  readonly sending: ReadonlySet<string>;
+  readonly error: string | undefined;
 }

@@ -34,16 +34,15 @@ export class RouteNode {
   readonly children: readonly RouteNode[];
   /** Matchers along the path: the first half of a group key. Equal siblings share it. */
   readonly key: string;
-  /** Unique within the tree. */
+  /** Unique within the tree. Only routes with the same matchers and receiver are told apart by their order. */
   readonly id: string;
 
-  constructor(config: Route, parent?: RouteNode, position = 0) {
+  constructor(config: Route, parent?: RouteNode, seen: Map<string, number> = new Map()) {
     const inherited = parent?.options ?? rootDefaults;
     this.matchers = compileMatchers(config.matchers);
     this.continues = config.continue;
     const own = matchersText(this.matchers);
     this.key = parent === undefined ? own : `${parent.key}/${own}`;
-    this.id = parent === undefined ? own : `${parent.id}/${own}/${position}`;
     const groupsItself = config.groupBy !== undefined && !config.groupByAll;
     this.options = {
       receiver: config.receiver === '' ? inherited.receiver : config.receiver,
@@ -55,7 +54,12 @@ export class RouteNode {
       muteTimeIntervals: config.muteTimeIntervals,
       activeTimeIntervals: config.activeTimeIntervals,
     };
-    this.children = config.routes.map((child, i) => new RouteNode(child, this, i));
+    const { receiver } = this.options;
+    const identity = JSON.stringify([this.key, receiver]);
+    const equalsBefore = seen.get(identity) ?? 0;
+    seen.set(identity, equalsBefore + 1);
+    this.id = `${identity}${equalsBefore}`;
+    this.children = config.routes.map((child) => new RouteNode(child, this, seen));
   }
 
   /** Depth first, the first matching child wins unless it continues; the node itself when no child matches. */

@@ -18,6 +18,7 @@ export {
 } from './metrics.ts';
 export { clockToleranceMs, NodeClock } from './node_clock.ts';
 export { nextTurn, Pace } from './pace.ts';
+export { predecessors } from './pairing.ts';
 export { type Problem, Problems } from './problems.ts';
 export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';

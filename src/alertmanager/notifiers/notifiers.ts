@@ -7,7 +7,7 @@ import type { AlertmanagerConfig } from '../config.ts';
 import type { NotifyFailure, NotifyRequest } from '../effects.ts';
 import { type FailureReason, NotifyError } from '../errors.ts';
 import type { AlertmanagerMetrics } from '../metrics.ts';
-import { type ConfiguredNotifier, notifiersByName, notifiersOf } from '../receivers.ts';
+import { type ConfiguredNotifier, notifiersByName, notifiersOf, settingsDigest } from '../receivers.ts';
 import { Notification } from './notification.ts';
 import { createPostClient, type PostClient } from './post_client.ts';
 import { ServiceHttp } from './service_http.ts';
@@ -30,6 +30,7 @@ export interface NotifiersDeps {
 /** Each target has its own connections, so one that hangs delays no other. */
 interface Target extends ConfiguredNotifier {
   readonly client: PostClient;
+  readonly settings: string;
 }
 
 /** The integrations of one configuration; closed when it is replaced. */
@@ -45,6 +46,7 @@ export class Notifiers {
     this.#templates = new NotificationTemplates(config.templateFiles ?? [], () => deps.clock.nowMs());
     const target = (each: ConfiguredNotifier): Target => ({
       ...each,
+      settings: settingsDigest(each.config),
       client: createPostClient(each.config.httpConfig ?? config.global.httpConfig),
     });
     this.#targets = new Map(
@@ -134,10 +136,11 @@ export class Notifiers {
     receiverData: Record<string, string>,
   ): () => Promise<void> {
     const { clock, metrics } = this.#deps;
-    const { integration, receiver, index } = intent;
-    const target = this.#targets
-      .get(receiver)
-      ?.find((each) => each.integration === integration && each.index === index);
+    const { integration, receiver, settings } = intent;
+    const index = intent.position ?? intent.index;
+    const ofKind = this.#targets.get(receiver)?.filter((each) => each.integration === integration) ?? [];
+    // A reload may have reordered the integrations since the intent was made.
+    const target = ofKind.find((each) => each.settings === settings) ?? ofKind[index];
     if (target === undefined) {
       return () =>
         Promise.reject(new Error(`receiver ${JSON.stringify(receiver)} has no ${integration}[${index}]`));

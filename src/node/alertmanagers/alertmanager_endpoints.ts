@@ -5,7 +5,7 @@
 import { posix } from 'node:path';
 import { DiscoveryManager } from '../../actors/index.ts';
 import { createPostClient, type PostClient } from '../../alertmanager/index.ts';
-import { errorText, Gauge, type Registry } from '../../base/index.ts';
+import { errorText, Gauge, predecessors, type Registry } from '../../base/index.ts';
 import type { DiscoveryDeps } from '../../discovery/index.ts';
 import { fromFlat, LabelsBuilder } from '../../model/index.ts';
 import type { ActorSystem } from '../../runtime/index.ts';
@@ -37,8 +37,26 @@ interface Endpoints {
   readonly dropped: readonly string[];
 }
 
-/** As Prometheus calls the section in its metrics. */
-const sectionName = (index: number): string => `config-${index}`;
+/**
+ * Names the sections as Prometheus does in its metrics. A section keeps its name when others are added or removed:
+ * discovery keeps a name's targets until its new settings have found theirs, and those must not get another section's
+ * credentials.
+ */
+function sectionNames(
+  before: ReadonlyMap<string, Section>,
+  endpoints: readonly AlertmanagerEndpointConfig[],
+): string[] {
+  const names = new Map([...before].map(([name, { endpoint }]) => [endpoint, name]));
+  const kept = predecessors(
+    [...names.keys()],
+    endpoints,
+    (endpoint) => JSON.stringify(endpoint),
+    (endpoint) => JSON.stringify(endpoint.serviceDiscoveryConfigs),
+    () => '',
+  ).map((endpoint) => endpoint && names.get(endpoint));
+  const unused = endpoints.map((_, index) => `config-${index}`).filter((name) => !kept.includes(name));
+  return kept.map((name) => name ?? (unused.shift() as string));
+}
 
 export class AlertmanagerEndpoints {
   readonly #own: () => string | undefined;
@@ -71,9 +89,10 @@ export class AlertmanagerEndpoints {
 
   configure(endpoints: readonly AlertmanagerEndpointConfig[]): void {
     const before = this.#sections;
+    const names = sectionNames(before, endpoints);
     this.#sections = new Map(
       endpoints.map((endpoint, index) => [
-        sectionName(index),
+        names[index] as string,
         {
           endpoint,
           relabeler: new Relabeler(endpoint.relabelConfigs),
@@ -86,7 +105,7 @@ export class AlertmanagerEndpoints {
     for (const name of this.#found.keys()) if (!this.#sections.has(name)) this.#found.delete(name);
     this.#discovery.configure(
       endpoints.map(({ serviceDiscoveryConfigs }, index) => ({
-        jobName: sectionName(index),
+        jobName: names[index] as string,
         serviceDiscoveryConfigs,
       })),
     );
