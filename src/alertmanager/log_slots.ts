@@ -24,12 +24,14 @@ export function withLogKeys(
   slots: Slots,
 ): LoggedIntegration[] {
   const taken = new Set<string>();
+  const siblings = integrations.length > 1 ? integrations.map(({ settings }) => settings) : undefined;
   const keyAt = ({ receiver, integration, settings }: Integration, index: number): IntegrationKey => ({
     receiver,
     integration,
     index,
     groupKey,
     settings,
+    siblings,
   });
   const take = (each: Integration, index: number): IntegrationKey | undefined => {
     const slot = `${each.integration} ${index}`;
@@ -45,7 +47,10 @@ export function withLogKeys(
     for (let index = 0; index < slots.count && keys[i] === undefined; index++) keys[i] = takeOwn(each, index);
   }
   // An edited integration continues the entry at its position, as do entries without a digest.
-  for (const [i, each] of integrations.entries()) keys[i] ??= take(each, each.index);
+  for (const [i, each] of integrations.entries()) {
+    const isOfSibling = slots.occupant(keyAt(each, each.index))?.siblings?.includes(each.settings) === true;
+    if (!isOfSibling) keys[i] ??= take(each, each.index);
+  }
   return integrations.map((integration, i) => {
     let target = keys[i];
     for (let index = 0; target === undefined; index++) {

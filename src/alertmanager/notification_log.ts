@@ -26,6 +26,8 @@ export interface IntegrationKey {
   readonly groupKey: string;
   /** A digest of the integration's settings. Not part of the key, and absent in records of release 0.2.0. */
   readonly settings?: string | undefined;
+  /** The digests of all integrations of the receiver at that time, if it had several. */
+  readonly siblings?: readonly string[] | undefined;
 }
 
 export interface LogEntry extends IntegrationKey {
@@ -176,6 +178,7 @@ export function entryAfter(intent: Intent, atMs: number, retentionMs: number = e
     index: intent.index,
     groupKey: intent.groupKey,
     settings: intent.settings,
+    siblings: intent.siblings,
     firing: intent.firing,
     resolved: intent.resolved,
     timestampMs: atMs,

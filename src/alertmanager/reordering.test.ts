@@ -78,7 +78,7 @@ test('log entries of release 0.2.0, which have no digest, belong to the webhook 
   const { entries, ...snapshot } = hooks.line.log.snapshot();
   hooks.line.log = NotificationLog.restore({
     ...snapshot,
-    entries: entries.map(({ settings, ...entry }) => entry),
+    entries: entries.map(({ settings, siblings, ...entry }) => entry),
   });
   hooks.line.elect();
   assert.equal(hooks.notified(), '');
