@@ -4,7 +4,7 @@ import type { Clock } from '../base/index.ts';
 import type { ClusterNode } from '../cluster/index.ts';
 import { AnchoredRegex } from '../model/index.ts';
 import { EntryQueue } from './entry_queue.ts';
-import { isReplicated, putJson, readJson } from './replication.ts';
+import { putJson, readJson } from './replication.ts';
 
 const shownAlertsMax = 5;
 const fingerprintsMax = 1_000;
@@ -48,7 +48,7 @@ export interface HistoryQuery {
   readonly limit: number;
 }
 
-type Cluster = Pick<ClusterNode, 'nodeId' | 'keyed' | 'supports' | 'propose'>;
+type Cluster = Pick<ClusterNode, 'nodeId' | 'keyed' | 'propose'>;
 
 export class NotificationHistory {
   readonly #cluster: Cluster;
@@ -65,7 +65,6 @@ export class NotificationHistory {
 
   /** Without a quorum the record waits in memory. Never rejects: history must not hold up notifications. */
   async record({ intent, alerts }: NotifyRequest, failure: NotifyFailure | undefined): Promise<void> {
-    if (!isReplicated(this.#cluster)) return;
     const nowMs = Math.floor(this.#clock.nowMs());
     const { receiver, integration, groupKey, groupLabels, reason } = intent;
     const index = intent.position ?? intent.index;

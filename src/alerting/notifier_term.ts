@@ -17,14 +17,14 @@ import { AlertRecords } from './alert_records.ts';
 import { EntryQueue, fitsCommand } from './entry_queue.ts';
 import type { NotificationHistory } from './history.ts';
 import { entryFor } from './notification_records.ts';
-import { isReplicated, putJson } from './replication.ts';
+import { putJson } from './replication.ts';
 
 /** How long requests in flight may continue after the term. The next leader waits longer before it repeats them. */
 const graceMs = 3_000;
 const drainPollMs = 20;
 
 export interface NotifierTermDeps {
-  readonly cluster: Pick<ClusterNode, 'keyed' | 'supports' | 'proposer'>;
+  readonly cluster: Pick<ClusterNode, 'keyed' | 'proposer'>;
   readonly history: Pick<NotificationHistory, 'record'>;
   readonly send: (
     request: NotifyRequest,
@@ -53,17 +53,9 @@ export class NotifierTerm {
   constructor(role: NotifierTerm['role'], deps: NotifierTermDeps) {
     this.role = role;
     this.#deps = deps;
-    this.#queue = new EntryQueue((updates) => this.#propose(updates), deps.clock);
-  }
-
-  #propose(updates: readonly EntryUpdate[]): Promise<unknown> {
-    const { cluster } = this.#deps;
-    if (isReplicated(cluster)) return cluster.proposer.proposeAsLeader({ kind: 'updateEntries', updates });
-    const entries = updates.flatMap((update) =>
-      update.space === 'notification' && 'put' in update ? [update.put] : [],
-    );
-    return Promise.all(
-      entries.map((entry) => cluster.proposer.proposeAsLeader({ kind: 'recordNotification', entry })),
+    this.#queue = new EntryQueue(
+      (updates) => deps.cluster.proposer.proposeAsLeader({ kind: 'updateEntries', updates }),
+      deps.clock,
     );
   }
 
@@ -73,11 +65,11 @@ export class NotifierTerm {
 
   /** Resolves once a new leader would know these alerts. Rejects when the term ends first. */
   async saveAlerts(alerts: readonly StoredAlert[], removed: readonly string[]): Promise<void> {
-    const { cluster, clock } = this.#deps;
+    const { clock } = this.#deps;
     if (this.role === 'standIn') {
       for (const alert of alerts) this.#unsaved.set(alert.fingerprint, alert);
       for (const fingerprint of removed) this.#unsaved.delete(fingerprint);
-    } else if (isReplicated(cluster)) {
+    } else {
       await this.#queue.write(this.#records.updatesFor(alerts, removed, clock.nowMs()));
     }
   }
@@ -98,16 +90,10 @@ export class NotifierTerm {
 
   #updateFor(record: NotificationRecord, log: NotificationLog): EntryUpdate | undefined {
     // A new leader takes the alerts of an intent from the replicated ones.
-    const forms = isReplicated(this.#deps.cluster)
-      ? [withoutAlerts(record)]
-      : [record, withoutAlerts(record)];
-    let key = '';
-    for (const form of forms) {
-      const put = entryFor(form, log);
-      if (put === undefined) return undefined;
-      if (fitsCommand({ space: 'notification', put })) return { space: 'notification', put };
-      key = put.key;
-    }
+    const put = entryFor(withoutAlerts(record), log);
+    if (put === undefined) return undefined;
+    if (fitsCommand({ space: 'notification', put })) return { space: 'notification', put };
+    const { key } = put;
     this.#deps.log.warn(
       { group: key.slice(0, 500) },
       'Alert group is too large for the replicated notification log; a new leader may repeat its notification. Split it with group_by',

@@ -1,4 +1,4 @@
-/** When alerting state is replicated, and how its entries are encoded. */
+/** How the replicated alerting entries are encoded, and how full their spaces are. */
 import type { Problem } from '../base/index.ts';
 import {
   type ClusterNode,
@@ -10,7 +10,6 @@ import {
 
 type Entries = Pick<ClusterNode, 'keyed'>;
 
-const feature = 'alert-state';
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -25,18 +24,6 @@ export function putJson(space: EntrySpace, key: string, value: unknown, expiresA
 
 export function readJson<T>({ payload }: KeyedEntry): T {
   return JSON.parse(decoder.decode(payload)) as T;
-}
-
-/** The leader commits this once all members support replication. Unlike `supports`, it holds while a member is down. */
-export const featureMark: EntryUpdate = putJson('feature', feature, { version: 1 }, neverMs);
-
-export function hasFeatureMark(cluster: Entries): boolean {
-  return cluster.keyed('feature').get(feature) !== undefined;
-}
-
-/** False while a member may run release 0.1.0. */
-export function isReplicated(cluster: Pick<ClusterNode, 'keyed' | 'supports'>): boolean {
-  return hasFeatureMark(cluster) || cluster.supports(feature);
 }
 
 /** Warns before entries are evicted. */

@@ -9,7 +9,7 @@ import { Labels } from '../model/index.ts';
 import type { Alert, AlertingRule, SharedGroupState } from '../rules/index.ts';
 import { inBatches } from './entry_queue.ts';
 import type { QuorumWatch } from './quorum_watch.ts';
-import { isReplicated, putJson, readJson } from './replication.ts';
+import { putJson, readJson } from './replication.ts';
 
 const commitDeadlineMs = 2_000;
 /** Prometheus' default lifetime. A short resend delay must not make a failover under load look like a resolve. */
@@ -21,7 +21,7 @@ const entryLifetimeMs = 7 * dayMs;
 export interface RuleStateDeps {
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'table' | 'members' | 'keyed' | 'supports' | 'propose' | 'isFrozen' | 'isProvisional'
+    'nodeId' | 'table' | 'members' | 'keyed' | 'propose' | 'isFrozen' | 'isProvisional'
   >;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone'>;
   readonly clock: Clock;
@@ -115,7 +115,7 @@ export class ReplicatedRuleState implements SharedGroupState {
     this.#epoch = epoch;
     const loaded = this.#load();
     for (const [rule, prefix] of this.#prefixes) {
-      if (!isContinued && isReplicated(cluster)) rule.replaceAlerts(loaded.get(prefix) ?? []);
+      if (!isContinued) rule.replaceAlerts(loaded.get(prefix) ?? []);
       for (const alert of rule.alerts) alert.lastSentAtMs = undefined;
     }
     void this.#removeDetached();
@@ -158,9 +158,9 @@ export class ReplicatedRuleState implements SharedGroupState {
   }
 
   async #write(prefix: string, alerts: readonly Alert[]): Promise<void> {
-    const { cluster, clock } = this.#deps;
+    const { clock } = this.#deps;
     if (alerts.length === 0 && !this.#saved.has(prefix)) return;
-    if (!this.#hasQuorum || this.isSuspended || !isReplicated(cluster)) return;
+    if (!this.#hasQuorum || this.isSuspended) return;
     const nowMs = clock.nowMs();
     const saved = this.#saved.get(prefix) ?? new Map<string, string>();
     const wanted = new Map(alerts.map((alert) => [alert.labels.key(), signatureOf(alert, nowMs)]));

@@ -37,13 +37,11 @@ export interface AlertmanagerOptions extends DecodeOptions {
 export interface LoadedAlertmanagerConfig extends AlertmanagerConfig {
   /** The parsed document, with every secret replaced by `<secret>`. */
   readonly shownYaml: string;
-  /** Only for the configuration hash of release 0.1.0. */
-  readonly hashedText: string;
   /** Top-level sections that are present and valid, but not implemented. */
   readonly ignoredSections: readonly string[];
 }
 
-type DecodedConfig = Omit<LoadedAlertmanagerConfig, 'shownYaml' | 'hashedText'>;
+type DecodedConfig = Omit<LoadedAlertmanagerConfig, 'shownYaml'>;
 type AllNotifiers = Required<NotifierConfigs>;
 type PendingLists = {
   readonly [K in keyof AllNotifiers]: readonly Pending<AllNotifiers[K][number]>[];
@@ -337,10 +335,10 @@ export function parseAlertmanagerConfig(
   options: AlertmanagerOptions,
 ): LoadedAlertmanagerConfig {
   const decoder = decode.optional(mainConfig(options.validateTemplate ?? (() => undefined)));
-  const { value, shownYaml, hashedText } = decodeYaml(text, decoder, options);
+  const { value, shownYaml } = decodeYaml(text, decoder, options);
   if (value === undefined) {
     const problem = { line: 1, column: 1, field: 'route', message: 'no route provided in config' };
     throw new ConfigError(options.file, [problem]);
   }
-  return { ...value, shownYaml, hashedText };
+  return { ...value, shownYaml };
 }

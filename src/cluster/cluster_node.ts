@@ -4,7 +4,7 @@
  */
 import { type Clock, type Logger, Problems, type Random, type Registry } from '../base/index.ts';
 import { type Calls, PeerClient } from '../rpc/index.ts';
-import { type Capability, MemberCapabilities } from './capabilities.ts';
+import { type ClusterVersion, clusterVersions, oldestVersion } from './control/cluster_version.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
@@ -102,7 +102,6 @@ export class ClusterNode {
   #provisional: ShardTable | undefined;
   #stopped = false;
   readonly #voterChanges: VoterChanges;
-  readonly #capabilities = new MemberCapabilities();
 
   constructor(options: ClusterOptions, deps: ClusterDeps) {
     this.nodeId = options.nodeId;
@@ -209,9 +208,13 @@ export class ClusterNode {
   get readyForService(): boolean {
     return this.table() !== undefined;
   }
-  /** Whether every member, including those that are down, is known to have it. Changes come with `onMembers` or `onTable`. */
-  supports(capability: Capability): boolean {
-    return this.#capabilities.common.has(capability);
+  /** The committed cluster version, which never goes back. Changes come with `onMembers`. */
+  get version(): number {
+    return this.#parts?.group.node.version ?? oldestVersion;
+  }
+  /** Whether every member, including those that are down, understands the formats of this release. */
+  hasVersion(version: ClusterVersion): boolean {
+    return this.version >= clusterVersions[version];
   }
   /** The replicated entries of one space. */
   keyed(space: EntrySpace): KeyedEntries {
@@ -403,6 +406,7 @@ export class ClusterNode {
       ...this.#deps,
       problems: this.problems,
       clusterId: () => this.#parts?.group.node.groupId ?? '',
+      clusterVersion: () => this.version,
       member: (id) => this.member(id),
     });
     const { pool, server } = await openTransport(this.#options, handlers, this.#deps, admission);
@@ -500,7 +504,6 @@ export class ClusterNode {
     if (membership === undefined || group === undefined) return;
     const members = membership.members();
     const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
-    this.#updateCapabilities();
     group.step({ kind: 'peers', peers: living.map(({ meta }) => meta) });
     this.#updateSide();
     this.#subscribers.notify((hooks) => hooks.onMembers?.(members));
@@ -518,10 +521,6 @@ export class ClusterNode {
       this.#provisional = undefined;
       this.#tableChanged();
     }
-  }
-
-  #updateCapabilities(): void {
-    this.#capabilities.update(this.members(), this.#isCurrent ? this.controlMembers() : undefined);
   }
 
   #planTakeOver(): void {
@@ -550,7 +549,6 @@ export class ClusterNode {
   }
 
   #stateChanged(changes: ReadonlySet<ControlChange>): void {
-    if (changes.has('table') || changes.has('members')) this.#updateCapabilities();
     for (const change of changes) {
       if (change === 'table') this.#tableChanged();
       else if (change === 'members') this.#subscribers.notify((hooks) => hooks.onMembers?.(this.members()));

@@ -1,6 +1,6 @@
-export { type Capability, capabilities } from './capabilities.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
 export { spaceLimits } from './control/bounded_space.ts';
+export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';

@@ -1,5 +1,5 @@
 /** The metadata that a node announces when it starts. */
-import { capabilities } from './capabilities.ts';
+import { capabilitiesOfRelease02 } from './compat/capabilities.ts';
 import type { MemberMeta } from './gossip/types.ts';
 import type { ClusterOptions } from './options.ts';
 import { protocolMax, protocolMin } from './protocol.ts';
@@ -25,7 +25,7 @@ export function ownMeta(
     role,
     protocolMin,
     protocolMax,
-    capabilities,
+    capabilities: capabilitiesOfRelease02,
     // They open when there are other nodes.
     streamPorts: [],
     ...rest,

@@ -5,16 +5,10 @@ import { EnvelopeSchema, ExecuteRequestSchema } from '../../proto/gen/torchring/
 import { ProposeRequestSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import { CodedError, Problems, Registry, silentLogger, systemClock } from '../base/index.ts';
 import { type NodeHandlers, transportErrorCodes } from '../rpc/index.ts';
-import type { Member } from './gossip/types.ts';
+import type { GossipPacket, MemberMeta } from './gossip/types.ts';
 import type { ClusterOptions } from './options.ts';
 import { PeerAdmission } from './peer_admission.ts';
 import { openGrpcTransport, type Transport } from './wire/transport.ts';
-
-const members: Readonly<Record<string, unknown>> = {
-  old: { state: 'alive', meta: { groupId: 'ours', capabilities: [] } },
-  dead: { state: 'dead', meta: { groupId: 'ours', capabilities: [] } },
-  upgraded: { state: 'alive', meta: { groupId: 'ours', capabilities: ['problems'] } },
-};
 
 function admitted(): never {
   throw new CodedError('admitted', 'the request reached its handler');
@@ -30,7 +24,8 @@ async function open(
   const admission = new PeerAdmission({
     ...deps,
     clusterId,
-    member: (id) => members[id] as Member | undefined,
+    clusterVersion: () => 2,
+    member: () => undefined,
   });
   const handlers = new Proxy({} as NodeHandlers, { get: () => admitted });
   const options = { nodeId, clusterName: 'c', secret } as ClusterOptions;
@@ -54,16 +49,13 @@ async function outcomes({ pool }: Transport, port: number): Promise<unknown[]> {
   return [...new Set(await Promise.all(calls.map((call) => call.catch(({ code }: CodedError) => code))))];
 }
 
-test('data calls need the cluster ID, except from a live member that runs release 0.1.0', async (context) => {
+test('data calls need the cluster ID', async (context) => {
   const { refused, notServed } = transportErrorCodes;
   const port = await (await open(context, 'host', () => 'ours')).server.start('127.0.0.1:0');
   const cases = [
     ['upgraded', 'ours', 'admitted'],
     ['upgraded', 'theirs', refused],
     ['upgraded', '', notServed],
-    ['old', '', 'admitted'],
-    ['dead', '', notServed],
-    ['unknown', '', notServed],
   ] as const;
   for (const [nodeId, clusterId, outcome] of cases)
     assert.deepEqual(await outcomes(await open(context, nodeId, () => clusterId), port), [outcome], nodeId);
@@ -81,4 +73,37 @@ test('streams that were opened before a node had its cluster ID are checked agai
   assert.deepEqual(await outcomes(caller, port), [transportErrorCodes.notServed]);
   ids.caller = 'ours';
   assert.deepEqual(await outcomes(caller, port), ['admitted']);
+});
+
+test('a node of release 0.1.0 is refused, and one of 0.2.0 once the cluster version has been raised', async () => {
+  let clusterVersion = 1;
+  const problems = Problems.of(new Registry());
+  const admission = new PeerAdmission({
+    ...{ clock: systemClock, log: silentLogger, problems },
+    ...{ clusterId: () => 'ours', clusterVersion: () => clusterVersion, member: () => undefined },
+  });
+  const handlers = admission.guard(new Proxy({} as NodeHandlers, { get: () => admitted }));
+  const caller = { from: 'b', clusterId: 'ours', signal: new AbortController().signal };
+  const propose = () => handlers.propose(create(ProposeRequestSchema), caller);
+  const claims = (from: string, ...releases: Partial<MemberMeta>[]): number | undefined => {
+    const updates = releases.map((meta) => ({
+      state: 'alive',
+      meta: { id: 'b', groupId: 'ours', startedAtMs: 1, ...meta },
+    }));
+    return admission.filterGossip({ from, updates } as unknown as GossipPacket)?.updates.length;
+  };
+  const [first, second, third] = [
+    { protocolMax: 1, capabilities: [] },
+    { protocolMax: 1, capabilities: ['problems'] },
+    { protocolMax: 2, capabilities: ['problems'] },
+  ];
+  assert.deepEqual([claims('relay', first), claims('b', first), claims('b')], [0, undefined, undefined]);
+  await assert.rejects(propose(), /b runs release 0.1.0.* to 0.2.0 first, or stop all nodes/);
+  assert.equal(claims('b', second), 1);
+  await assert.rejects(propose(), { code: 'admitted' });
+  clusterVersion = 2;
+  assert.equal(claims('b', second), undefined);
+  await assert.rejects(propose(), /b runs an older release than the cluster/);
+  assert.equal(claims('b', third), 1);
+  await assert.rejects(propose(), { code: 'admitted' });
 });

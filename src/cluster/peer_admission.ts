@@ -1,6 +1,7 @@
 /**
  * Keeps clusters apart that have the same name and secret. The cluster ID is the ID that the Raft group chose at
- * bootstrap; it is checked on every request. See docs/design/identity-and-upgrades.md.
+ * bootstrap; it is checked on every request. Also refuses nodes whose release is too old for this cluster.
+ * See docs/design/identity-and-upgrades.md.
  */
 import type { Clock, Logger, Problem, Problems } from '../base/index.ts';
 import {
@@ -11,7 +12,8 @@ import {
   TransportError,
   transportErrorCodes,
 } from '../rpc/index.ts';
-import { type GossipPacket, isLiving, type Member } from './gossip/types.ts';
+import { oldestVersion } from './control/cluster_version.ts';
+import { type GossipPacket, isLiving, type Member, type MemberMeta } from './gossip/types.ts';
 
 /** How long a refusal stays listed as a problem. Gossip retries an address more often than this. */
 const listedMs = 60_000;
@@ -22,7 +24,20 @@ interface Deps {
   readonly problems: Problems;
   /** Empty until this node has bootstrapped or joined a cluster. */
   readonly clusterId: () => string;
+  readonly clusterVersion: () => number;
   readonly member: (nodeId: string) => Member | undefined;
+}
+
+/** Why a node's release cannot take part in this cluster; undefined if it can. */
+function releaseRefusal(
+  { id, capabilities, protocolMax }: MemberMeta,
+  clusterVersion: number,
+): string | undefined {
+  if (protocolMax === oldestVersion && capabilities.length === 0)
+    return `${id} runs release 0.1.0, which cannot share a cluster with this one. Upgrade every node to 0.2.0 first, or stop all nodes and start them on the new release`;
+  if (protocolMax < clusterVersion)
+    return `${id} runs an older release than the cluster has been upgraded to, and cannot read its Raft log. Start ${id} on the release of the other nodes`;
+  return undefined;
 }
 
 export class PeerAdmission {
@@ -30,6 +45,9 @@ export class PeerAdmission {
   readonly #throttle: LogThrottle;
   /** The latest refusal in each direction, by problem code. */
   readonly #refusals = new Map<string, { readonly message: string; readonly atMs: number }>();
+
+  /** By node ID: the processes that were refused for their release. Most of their packets do not show it. */
+  readonly #outdated = new Map<string, { readonly reason: string; readonly startedAtMs: number }>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -46,7 +64,7 @@ export class PeerAdmission {
     return {
       gossip: async (request, caller) => handlers.gossip(request, this.#notForeign(caller)),
       birth: async (request, caller) => handlers.birth(request, this.#notForeign(caller)),
-      raft: async (request, caller) => handlers.raft(request, this.#notForeign(caller)),
+      raft: async (request, caller) => handlers.raft(request, this.#notOutdated(this.#notForeign(caller))),
       propose: async (request, caller) => handlers.propose(request, this.#member(caller)),
       deliver: async (request, caller) => handlers.deliver(request, this.#member(caller)),
       store: async (request, caller) => handlers.store(request, this.#member(caller)),
@@ -54,19 +72,39 @@ export class PeerAdmission {
     };
   }
 
-  /** Removes claims about members of other clusters. Undefined when the sender itself belongs to another cluster. */
+  /** Removes claims about members of other clusters or outdated releases. Undefined when the sender itself is one. */
   filterGossip(packet: GossipPacket): GossipPacket | undefined {
     const { clusterId } = this;
     const updates = [];
     for (const update of packet.updates) {
-      const mismatch = clusterIdMismatch(clusterId, update.meta.groupId);
-      if (mismatch === undefined) updates.push(update);
-      else if (update.meta.id === packet.from) {
+      const { meta, state } = update;
+      const mismatch = clusterIdMismatch(clusterId, meta.groupId);
+      if (mismatch !== undefined && meta.id === packet.from) {
         this.#reportForeign(packet.from, mismatch);
         return undefined;
       }
+      const reason = isLiving(state) ? releaseRefusal(meta, this.#deps.clusterVersion()) : undefined;
+      if (meta.id === packet.from) {
+        if (reason === undefined) this.#outdated.delete(meta.id);
+        else this.#outdated.set(meta.id, { reason, startedAtMs: meta.startedAtMs });
+      }
+      if (mismatch === undefined && reason === undefined) updates.push(update);
     }
-    return { ...packet, updates };
+    return this.#refuseOutdated(packet.from) === undefined ? { ...packet, updates } : undefined;
+  }
+
+  /** Reports and returns the reason if the node's current process is outdated. */
+  #refuseOutdated(from: string): string | undefined {
+    const outdated = this.#outdated.get(from);
+    if (outdated === undefined) return undefined;
+    if ((this.#deps.member(from)?.meta.startedAtMs ?? 0) > outdated.startedAtMs) {
+      this.#outdated.delete(from);
+      return undefined;
+    }
+    const { reason } = outdated;
+    this.#record('outdated_node', `Refused a node: ${reason}`);
+    if (this.#throttle.allows(from)) this.#deps.log.warn({ from }, `Refused a node: ${reason}`);
+    return reason;
   }
 
   /** Records that a peer refused this node's gossip. */
@@ -81,14 +119,16 @@ export class PeerAdmission {
     throw new TransportError(transportErrorCodes.refused, mismatch);
   }
 
+  #notOutdated(caller: CallContext): CallContext {
+    const reason = this.#refuseOutdated(caller.from);
+    if (reason === undefined) return caller;
+    throw new TransportError(transportErrorCodes.refused, reason);
+  }
+
   #member(caller: CallContext): CallContext {
     const { clusterId } = this;
+    this.#notOutdated(this.#notForeign(caller));
     if (clusterId === '' || caller.clusterId === clusterId) return caller;
-    this.#notForeign(caller);
-    // Release 0.1.0 sends no cluster ID with its calls, but announces it in gossip.
-    const known = this.#deps.member(caller.from);
-    const isOldMember = known?.meta.groupId === clusterId && known.meta.capabilities.length === 0;
-    if (isOldMember && isLiving(known.state)) return caller;
     throw new TransportError(transportErrorCodes.notServed, `${caller.from} has not joined this cluster`);
   }
 

@@ -3,9 +3,10 @@
  * ranges overlap. What an older node would misread, not merely ignore, makes a new version.
  */
 import type { ClusterIdentity } from '../rpc/index.ts';
+import { newestVersion, oldestVersion } from './control/cluster_version.ts';
 
-export const protocolMin = 1;
-export const protocolMax = 1;
+export const protocolMin: number = oldestVersion;
+export const protocolMax: number = newestVersion;
 
 /** The identity with which a node calls its peers. */
 export function identityOf({

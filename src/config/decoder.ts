@@ -7,7 +7,7 @@ import type { MapNode, ScalarNode, YamlNode } from './document.ts';
 import { parseYaml } from './document.ts';
 import { ConfigError, type ConfigProblem } from './errors.ts';
 import { isNullScalar } from './scalar_value.ts';
-import { renderYaml, textToHash } from './shown_yaml.ts';
+import { renderYaml } from './shown_yaml.ts';
 
 export interface Decoder<T> {
   /** What null stands for. */
@@ -39,8 +39,6 @@ export interface Decoded<T> {
   readonly value: T;
   /** The parsed document, with every secret replaced by `<secret>`. */
   readonly shownYaml: string;
-  /** Only for the configuration hash of release 0.1.0. */
-  readonly hashedText: string;
 }
 
 /** Nodes that a decoder may visit per node written, aliases counted each time; more is an alias bomb. */
@@ -145,18 +143,13 @@ export function decodeYaml<T>(
       context.problems.toSorted((a, b) => a.line - b.line),
     );
   }
-  const decoded = {
+  return {
     value,
     // Lazy: rule and target files are never shown.
     get shownYaml() {
       return renderYaml(tree.root, context.secrets);
     },
-    get hashedText() {
-      return textToHash(tree.text, context.secrets);
-    },
   };
-  // It contains the file's comments, so it is left out when the result is copied or logged.
-  return Object.defineProperty(decoded, 'hashedText', { enumerable: false });
 }
 
 /** The entry of a mapping, if written. */

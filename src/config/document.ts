@@ -15,8 +15,6 @@ export interface ScalarNode {
   readonly plain: boolean;
   /** `!!int`, `!!binary`, ... or empty. */
   readonly tag: string;
-  /** Offsets of the value in the text, quotes included. */
-  readonly range: readonly [number, number];
 }
 
 export interface MapEntry {
@@ -41,8 +39,6 @@ export interface ListNode {
 export type YamlNode = ScalarNode | MapNode | ListNode;
 
 export interface YamlTree {
-  /** The normalized text, to which the nodes' offsets refer. */
-  readonly text: string;
   /** undefined: the text holds no document. */
   readonly root: YamlNode | undefined;
   readonly problems: readonly ConfigProblem[];
@@ -65,7 +61,7 @@ export function parseYaml(written: string): YamlTree {
   const builder = new TreeBuilder(text, lines);
   for (const { offset, message } of errors) builder.problem(offset, message);
   const root = document !== undefined && errors.length === 0 ? builder.root(document) : undefined;
-  return { text, root, problems: builder.problems, nodes: builder.nodes };
+  return { root, problems: builder.problems, nodes: builder.nodes };
 }
 
 class TreeBuilder {
@@ -134,15 +130,13 @@ class TreeBuilder {
   }
 
   #scalar(source: Scalar.Parsed): ScalarNode {
-    const [start, end] = source.range;
     const plain = source.type === undefined || source.type === 'PLAIN';
     return {
       kind: 'scalar',
-      ...this.#place(start),
+      ...this.#place(source.range[0]),
       text: scalarText(source, this.#text),
       plain,
       tag: shortTag(source.tag),
-      range: [start, end],
     };
   }
 
@@ -213,7 +207,6 @@ class TreeBuilder {
       text: '',
       plain: true,
       tag: '',
-      range: [offset, offset],
     };
   }
 }

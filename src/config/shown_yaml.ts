@@ -1,4 +1,4 @@
-/** The forms of a configuration that leave the process. Neither contains the values of secret fields. */
+/** The form of a configuration that leaves the process, without the values of secret fields. */
 import type { Node, Scalar } from 'yaml';
 import type { ScalarNode, YamlNode } from './document.ts';
 import { isNullScalar } from './scalar_value.ts';
@@ -31,21 +31,4 @@ export function renderYaml(root: YamlNode | undefined, secrets: readonly ScalarN
     return Object.assign(new yaml.YAMLMap(), { items });
   };
   return yaml.stringify(convert(root), { schema: 'failsafe', lineWidth: 0, indentSeq: false });
-}
-
-/**
- * The input of release 0.1.0's configuration hash, which nodes compare during an upgrade. It keeps comments, so it must
- * never be shown.
- */
-export function textToHash(text: string, secrets: readonly ScalarNode[]): string {
-  let result = '';
-  let at = 0;
-  for (const { range } of secrets.toSorted((a, b) => a.range[0] - b.range[0])) {
-    // The same secret is seen twice when an alias repeats it.
-    if (range[0] < at || range[0] === range[1]) continue;
-    const lineEnd = text.charAt(range[1] - 1) === '\n' ? '\n' : '';
-    result += `${text.slice(at, range[0])}${hidden}${lineEnd}`;
-    at = range[1];
-  }
-  return (result + text.slice(at)).replace(/(\w:\/\/[^\s/:@]*:)[^\s/@]+@/g, '$1xxxxx@');
 }

@@ -15,7 +15,7 @@ export type Outcome =
   | { readonly kind: 'retry' }
   | { readonly kind: 'refused'; readonly status: number; readonly message: string };
 
-type Cluster = Pick<ClusterNode, 'isLeader' | 'term' | 'keyed' | 'supports' | 'proposer'>;
+type Cluster = Pick<ClusterNode, 'isLeader' | 'term' | 'keyed' | 'proposer'>;
 
 interface Waiting {
   readonly change: Change;
@@ -28,11 +28,8 @@ const batchBytes = 128 * 1024;
 const updateOverheadBytes = 40;
 const waitingMax = 512;
 const sweepIntervalMs = 1_000;
-/** Records that all members have had the capability, which gossip cannot tell after a restart with a member down. */
+/** Each leader commits this before it reads the groups. Release 0.2.0 also reads it as proof that all members support pushes. */
 const inUseMarker = { key: 'in-use', payload: Buffer.from('true'), expiresAtMs: neverMs };
-
-export const isSupported = (cluster: Cluster): boolean =>
-  cluster.supports('pushgateway') || cluster.keyed('pushState').get(inUseMarker.key) !== undefined;
 
 export class Committer {
   readonly #cluster: Cluster;
@@ -52,7 +49,6 @@ export class Committer {
   /** The change is proposed in `term` or never, so that a delayed message cannot undo later changes. */
   async submit(change: Change, term: number): Promise<Outcome> {
     if (!this.#leadsIn(term) || this.#waiting.length >= waitingMax) return { kind: 'retry' };
-    if (!isSupported(this.#cluster)) return { kind: 'retry' };
     const outcome = new Promise<Outcome>((resolve) => this.#waiting.push({ change, term, resolve }));
     if (!this.#isRunning) void this.#drain();
     return outcome;

@@ -29,7 +29,6 @@ function leader(fault?: 'lost' | 'late'): Committer {
     cluster: {
       isLeader: () => true,
       term: () => 2,
-      supports: () => true,
       keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
       proposer: {
         probeQuorum: () => assert.fail('not used'),

@@ -3,7 +3,7 @@ import { delay, errorText, Gate } from '../base/index.ts';
 import { parseDuration } from '../model/index.ts';
 import { federateContentType, negotiateFederateFormat } from '../remote/settings.ts';
 import type { Change } from './changes.ts';
-import { Committer, isSupported, type Outcome } from './committer.ts';
+import { Committer, type Outcome } from './committer.ts';
 import { decompress } from './decompress.ts';
 import { InconsistentPush, PushError } from './errors.ts';
 import { renderExposition } from './exposition.ts';
@@ -147,7 +147,7 @@ export class Gateway {
     let unansweredTerm = -1;
     for (let leftMs = commitDeadlineMs; leftMs > 0; leftMs = Math.floor(endMs - clock.monotonicMs())) {
       const [leader, term] = [cluster.leader(), cluster.term()];
-      if (leader !== undefined && term > unansweredTerm && isSupported(cluster)) {
+      if (leader !== undefined && term > unansweredTerm) {
         const outcome = await submitTo(leader, change, term, leftMs).catch(() => undefined);
         if (outcome === undefined) unansweredTerm = term;
         else if (outcome.kind === 'committed') return;
@@ -157,9 +157,7 @@ export class Gateway {
     }
     throw new PushError(
       503,
-      isSupported(cluster) || cluster.isFrozen
-        ? 'no quorum confirmed the change in time; it may or may not be applied, and can be sent again'
-        : 'the Pushgateway is unavailable until every node of the cluster has been upgraded',
+      'no quorum confirmed the change in time; it may or may not be applied, and can be sent again',
     );
   }
 }

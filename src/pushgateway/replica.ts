@@ -2,7 +2,6 @@
 import { type Clock, errorText, type Logger } from '../base/index.ts';
 import type { ClusterNode, KeyedEntry } from '../cluster/index.ts';
 import type { WriteBatch } from '../model/index.ts';
-import { isSupported } from './committer.ts';
 import { PushError } from './errors.ts';
 import { decodeGroup, type Group } from './group.ts';
 import { Sampler } from './sampler.ts';
@@ -63,7 +62,7 @@ export class Replica {
     const intervalMs = this.#deps.honoringIntervalMs();
     const nowMs = Math.floor(clock.nowMs());
     const untilMs = cluster.keyed('pushState').get(scrapedKey)?.expiresAtMs ?? 0;
-    if (intervalMs === 0 || untilMs > nowMs + 2 * intervalMs || !isSupported(cluster)) return;
+    if (intervalMs === 0 || untilMs > nowMs + 2 * intervalMs) return;
     const put = { key: scrapedKey, payload: Buffer.from('true'), expiresAtMs: nowMs + 3 * intervalMs };
     cluster
       .propose({ kind: 'updateEntries', updates: [{ space: 'pushState', put }] })

@@ -25,7 +25,6 @@ function reachesOf(expr: Expr): readonly SelectorReach[] | undefined {
   return reachesByTree.get(expr);
 }
 
-/** Every node must support the capability `query-batches`. */
 export async function runBatch(
   queries: readonly BatchedQuery[],
   shared: Omit<CoordinatedQuery, 'expr'>,

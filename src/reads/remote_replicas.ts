@@ -80,8 +80,8 @@ interface Deps {
 export class RemoteReplicas implements Replicas {
   readonly near: NearReplicas;
   readonly unevenRetention: readonly UnevenRetention[];
-  readonly takesBatches: boolean;
-  readonly takesJoins: boolean;
+  readonly takesBatches = true;
+  readonly takesJoins = true;
   readonly #view: ClusterView;
   readonly #deps: Deps;
   readonly #deadlineMs: number;
@@ -92,8 +92,6 @@ export class RemoteReplicas implements Replicas {
   constructor(deps: Deps, deadlineMs: number, query: AskingQuery = {}) {
     this.#query = query;
     this.unevenRetention = deps.hosted.unevenRetention;
-    this.takesBatches = deps.view.supports('query-batches');
-    this.takesJoins = deps.view.supports('broadcast-joins');
     this.near = new OwnShards(deps.view, deps.hosted);
     this.#view = deps.view;
     this.#deps = deps;

@@ -3,7 +3,13 @@
  * it when it is stale.
  */
 import { type Clock, CodedError, type Timer } from '../base/index.ts';
-import { type Capability, emptyTable, type ShardTable, sampleEpoch } from '../cluster/index.ts';
+import {
+  type ClusterVersion,
+  clusterVersions,
+  emptyTable,
+  type ShardTable,
+  sampleEpoch,
+} from '../cluster/index.ts';
 import { type Assignment, type NodeSet, StaleTableError } from '../query/index.ts';
 import { actorErrorCodes } from './errors.ts';
 import type { ClusterState, StreamListeners } from './messages.ts';
@@ -141,9 +147,15 @@ export class ClusterView {
     return this.#state.live;
   }
 
-  /** Whether every member, including those that are down, is known to have the capability. */
-  supports(capability: Capability): boolean {
-    return this.#state.capabilities?.includes(capability) === true;
+  /** Whether every member, including those that are down, understands the formats of this release. */
+  hasVersion(version: ClusterVersion): boolean {
+    return (this.#state.version ?? Number.POSITIVE_INFINITY) >= clusterVersions[version];
+  }
+
+  /** Whether this node understands the formats of this release. False if it is unknown. */
+  peerHasVersion(nodeId: string, version: ClusterVersion): boolean {
+    const { memberVersions } = this.#state;
+    return memberVersions === undefined || (memberVersions.get(nodeId) ?? 0) >= clusterVersions[version];
   }
 
   /** Whether any other node is there. */

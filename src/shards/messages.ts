@@ -1,5 +1,5 @@
 /** What a worker is told about the cluster, and what it requests from the control thread. */
-import type { Capability, ShardTable } from '../cluster/index.ts';
+import type { ShardTable } from '../cluster/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 
@@ -24,8 +24,10 @@ export interface ClusterState {
   readonly disks?: ReadonlyMap<string, number>;
   /** Of other nodes, as far as they have any. */
   readonly listeners?: ReadonlyMap<string, StreamListeners>;
-  /** The capabilities that every member is known to have. */
-  readonly capabilities?: readonly Capability[];
+  /** The committed cluster version. Absent: that of this release. */
+  readonly version?: number;
+  /** By member: the highest version that it understands. Absent: all run this release. */
+  readonly memberVersions?: ReadonlyMap<string, number>;
   /** There is no quorum. */
   readonly isFrozen?: boolean;
   /** The table was made locally, without a quorum. */

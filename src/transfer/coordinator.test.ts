@@ -5,15 +5,13 @@ import { type CoordinatorDeps, coordinateTransfer } from './coordinator.ts';
 import { decodeMessage, encodeMessage } from './protocol.ts';
 
 /** One shard on three nodes, which respond as given. */
-async function coordinate(request: object, responses: Record<string, object>, isUpgraded = true) {
+async function coordinate(request: object, responses: Record<string, object>) {
   const calls: string[] = [];
   const nodes = ['a', 'b', 'c'];
   const deps = {
     clock: systemClock,
     cluster: {
       table: () => ({ version: 1, shards: [{ owner: 'a', inSync: nodes, replicas: nodes }] }),
-      supports: () => isUpgraded,
-      members: () => [{ state: 'dead', meta: { capabilities: [] } }],
       member: () => ({ state: 'alive' }),
     },
     execute: async (node: string, payload: Uint8Array) => {
@@ -52,9 +50,7 @@ test('reads go to the in-sync replica with the longest history', async () => {
   assert.equal((await coordinate({ ...read, replica: 'gone' }, {})).calls, 'a');
 });
 
-test('nothing is written during a rolling upgrade, or for a malformed request', async () => {
-  await assert.rejects(coordinate(write, {}, false), { code: 'unavailable', message: /upgrade all nodes/ });
-  assert.equal((await coordinate({ type: 'count', fromMs: 0, toMs: 1 }, {}, false)).calls, 'a');
+test('a malformed request is refused', async () => {
   for (const request of [{ ...write, shard: 1 }, { ...write, mode: 'x' }, { type: 'read' }, { type: 'x' }])
     await assert.rejects(coordinate(request, {}), { code: 'bad_data' });
 });

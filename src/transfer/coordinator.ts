@@ -9,14 +9,13 @@ import {
   decodeRequest,
   encodeMessage,
   isForCluster,
-  type Request,
   type Responses,
   type ShardRequest,
   unavailable,
 } from './protocol.ts';
 
 export interface CoordinatorDeps {
-  readonly cluster: Pick<ClusterNode, 'table' | 'supports' | 'member' | 'members' | 'nodeId'>;
+  readonly cluster: Pick<ClusterNode, 'table' | 'member' | 'nodeId'>;
   readonly clock: Clock;
   readonly state: StateKeeper;
   readonly retention: () => Pick<ClusterInfo, 'retentionMs' | 'retentionBytes'>;
@@ -30,8 +29,6 @@ export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDep
   const table = cluster.table();
   if (table === undefined || table.version === 0) throw unavailable('the node has no shard table yet');
   const { header: request, body } = decodeRequest(bytes, table.shards.length);
-  if (!isSupported(request, cluster))
-    throw unavailable('not every node is known to support bulk transfer; start and upgrade all nodes');
   if (isForCluster(request)) return encodeMessage(await respondForCluster(request, table, deps));
   const { owner, inSync } = table.shards[request.shard] as ShardEntry;
   if (owner === '') throw unavailable(`shard ${request.shard} has no owner`);
@@ -57,15 +54,6 @@ export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDep
   const lacking = checks.find((check) => countsOf(check).added > added);
   if (lacking === undefined) return response;
   return request.mode === 'check' ? lacking : call(owner, { ...request, mode: 'always' });
-}
-
-/** After a restart, nothing is known of a member that stays down. That must not prevent a backup, which it takes no part in. */
-function isSupported({ type }: Request, cluster: CoordinatorDeps['cluster']): boolean {
-  if (cluster.supports('transfer')) return true;
-  if (type === 'write' || type === 'restoreState') return false;
-  return cluster
-    .members()
-    .every(({ state, meta }) => state !== 'alive' || meta.capabilities.includes('transfer'));
 }
 
 function respondForCluster(request: ClusterRequest, table: ShardTable, deps: CoordinatorDeps): object {

@@ -213,7 +213,7 @@ export class SimNode {
       expect: this.#world.options.expect,
       role: 'node',
       protocolMin: 1,
-      protocolMax: 1,
+      protocolMax: 2,
       hasUnlistedData: this.#hasUnlistedData,
       streamPorts: [],
       capabilities: [],

@@ -39,8 +39,6 @@ export type AlertLeaderMessage =
       readonly isHandoff?: boolean;
       readonly replyTo: ReplyTo<void>;
     }
-  /** Replication has become possible. */
-  | { readonly type: 'saveAll' }
   | { readonly type: 'retrying'; readonly key: string; readonly message: string }
   | { readonly type: 'config'; readonly config: AlertmanagerConfig }
   | { readonly type: 'silences' }
@@ -132,9 +130,6 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         if (message.fence !== undefined && this.#deps.isFencedOff(message.fence))
           message.replyTo.ok(undefined);
         else this.#receiveAlerts(message, context);
-        break;
-      case 'saveAll':
-        this.#carryOut([{ kind: 'saveAlerts', alerts: this.#dispatcher.alerts, removed: [] }], context);
         break;
       case 'retrying':
         this.#step({ kind: 'retrying', key: message.key, message: message.message }, context);

@@ -38,9 +38,7 @@ class World {
       system,
       link: new NodeLink(system, this.network.transport(id), id),
       cluster: {
-        supports: () => false,
         table: () => undefined,
-        member: () => undefined,
         proposer: { proposeAsLeader: async () => undefined, probeQuorum: async () => 'lost' },
         nodeId: id,
         leader: () => this.leader,

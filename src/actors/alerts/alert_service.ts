@@ -9,9 +9,6 @@ import {
   AlertRecords,
   type AlertsViewKind,
   type AlertsViewQuery,
-  featureMark,
-  hasFeatureMark,
-  isReplicated,
   LeaderHandoff,
   NotificationHistory,
   NotifierTerm,
@@ -62,9 +59,7 @@ export interface AlertServiceDeps {
     | 'keyed'
     | 'propose'
     | 'proposer'
-    | 'supports'
     | 'table'
-    | 'member'
     | 'transferLeadership'
   >;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
@@ -98,7 +93,6 @@ export class AlertService {
   #leads = false;
   #notifier: string | undefined;
   #term: NotifierTerm | undefined;
-  #isMarking = false;
   #isStopping = false;
   readonly #handoff: LeaderHandoff;
   readonly history: NotificationHistory;
@@ -121,15 +115,12 @@ export class AlertService {
     deps.cluster.subscribe({
       onLeading: (leads) => {
         this.#leads = leads;
-        this.#markReplicated();
         this.#reconcile();
       },
       onLeader: () => this.#follow(),
       onTable: () => this.#follow(),
-      onMembers: () => this.#markReplicated(),
       onEntries: (space) => {
         if (space === 'silence') this.#actor?.tell({ type: 'silences' });
-        if (space === 'feature') this.#actor?.tell({ type: 'saveAll' });
       },
     });
   }
@@ -146,23 +137,8 @@ export class AlertService {
     const { notifier } = this;
     if (notifier !== this.#notifier && notifier !== undefined) this.#deps.resendAlerts();
     this.#notifier = notifier;
-    this.#markReplicated();
     this.#reconcile();
     this.#handoff.send();
-  }
-
-  #markReplicated(): void {
-    const { cluster, log } = this.#deps;
-    if (!this.#leads || this.#isMarking || hasFeatureMark(cluster) || !isReplicated(cluster)) return;
-    this.#isMarking = true;
-    cluster
-      .propose({ kind: 'updateEntries', updates: [featureMark] })
-      .catch((error: unknown) =>
-        log.debug({ err: errorText(error) }, 'Failed to enable alert replication; retrying'),
-      )
-      .finally(() => {
-        this.#isMarking = false;
-      });
   }
 
   /** Lets notifications in flight finish and be recorded, so that the next leader does not repeat them. */
@@ -294,24 +270,14 @@ export class AlertService {
 
   /** The view of the leader's dispatcher. Without a leader, the alerts as last replicated. */
   async view(what: AlertsViewKind, query: AlertsViewQuery): Promise<unknown> {
-    const { cluster } = this.#deps;
     this.#configured();
-    if (
-      what === 'delivery' &&
-      cluster.member(this.notifier ?? '')?.meta.capabilities.includes('alert-state') === false
-    ) {
-      throw new CodedError(
-        'unavailable',
-        `delivery status is unavailable until the leader, ${this.notifier}, is upgraded`,
-      );
-    }
     try {
       return await this.#leaderRef().ask<unknown>(
         (replyTo) => ({ type: 'view', what, query, replyTo }),
         viewDeadlineMs,
       );
     } catch (error) {
-      if (!isLeaderless(error) || !hasFeatureMark(cluster) || what === 'delivery') throw error;
+      if (!isLeaderless(error) || what === 'delivery') throw error;
       return this.#replicatedView(what, query);
     }
   }

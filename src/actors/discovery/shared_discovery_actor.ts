@@ -37,8 +37,7 @@ interface Follow {
   readonly type: 'follow';
   /** The version that the follower has, empty at first. */
   readonly known: string;
-  /** Release 0.1.0 neither sends nor reads this, and exchanges whole lists. */
-  readonly cursor?: Cursor;
+  readonly cursor: Cursor;
   readonly replyTo: ReplyTo<FollowResponse>;
 }
 
@@ -109,7 +108,6 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   }
 
   #answer({ known, cursor }: Follow, current: FollowResponse): FollowResponse {
-    if (cursor === undefined) return current;
     const base = this.#versions.get(known) ?? [];
     const resumed = this.#versions.get(cursor.version);
     return resumed === undefined

@@ -3,7 +3,7 @@
  * its key hashes to. The committed table thus ensures that a group runs once, and a new owner first asks the old one
  * to stop it.
  */
-import { isReplicated, ReplicatedRuleState, type RuleStateDeps } from '../../alerting/index.ts';
+import { ReplicatedRuleState, type RuleStateDeps } from '../../alerting/index.ts';
 import { errorText, type Logger } from '../../base/index.ts';
 import type { ShardFence, ShardTable } from '../../cluster/index.ts';
 import {
@@ -29,7 +29,6 @@ import {
 const viewDeadlineMs = 5_000;
 
 interface Configured {
-  readonly id: string;
   readonly config: RuleGroupConfig;
   readonly options: RuleGroupOptions;
 }
@@ -50,8 +49,6 @@ export class RuleManager {
   readonly #virtual: VirtualActors<RuleGroupMessage>;
   #configured = new Map<string, Configured>();
   readonly #placement = new KeyPlacement();
-  /** Release 0.1.0 places groups by their full path, so all nodes do while it may be running. */
-  #isPlacedById = false;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -83,25 +80,10 @@ export class RuleManager {
 
   /** Takes a new set of groups; those that go on keep their state. */
   configure(groups: readonly RuleGroupConfig[], options: RuleGroupOptions): void {
-    this.#place([...groupsById(groups)].map(([id, config]) => ({ id, config, options })));
-  }
-
-  /** Call when the members or their capabilities may have changed. */
-  followUpgrade(): void {
-    const { replication } = this.#deps;
-    const isPlacedById = replication !== undefined && isReplicated(replication.cluster);
-    if (isPlacedById === this.#isPlacedById) return;
-    this.#isPlacedById = isPlacedById;
-    this.#place([...this.#configured.values()]);
-  }
-
-  #place(groups: readonly Configured[]): void {
     const before = this.#configured;
+    this.#configured = new Map([...groupsById(groups)].map(([id, config]) => [id, { config, options }]));
     const pathKey = ({ config }: Configured): string => ruleGroupKey(config.file, config.name);
-    const paths = new Set(groups.map(pathKey));
-    this.#configured = new Map(
-      groups.map((group) => [this.#isPlacedById ? group.id : pathKey(group), group]),
-    );
+    const paths = new Set([...this.#configured.values()].map(pathKey));
     for (const key of this.#virtual.localKeys) {
       const [old, now] = [before.get(key), this.#configured.get(key)];
       if (now === undefined) {
@@ -114,7 +96,6 @@ export class RuleManager {
   }
 
   setTable(table: ShardTable): void {
-    this.followUpgrade();
     this.#placement.setTable(table);
     this.#settle(this.#virtual.placementChanged());
   }
@@ -138,7 +119,7 @@ export class RuleManager {
   views(): Promise<(RuleGroupView & { readonly id?: string })[]> {
     return Promise.all(
       this.#runningKeys.map(async (key) => ({
-        ...(this.#isPlacedById ? { id: key } : {}),
+        id: key,
         ...(await this.#virtual
           .ref(key)
           .ask<RuleGroupView>((replyTo) => ({ type: 'view', replyTo }), viewDeadlineMs)),

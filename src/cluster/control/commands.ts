@@ -17,7 +17,7 @@ import {
 } from './members.ts';
 import { type PlacementReport, readReport, writeReport } from './placement_rules.ts';
 
-/** What keyed entries are for. The position is the space's number in the log: append only, behind a capability. */
+/** What keyed entries are for. The position is the space's number in the log: append only, behind a cluster version. */
 export const entrySpaces = [
   'notification',
   'silence',
@@ -49,7 +49,7 @@ export interface ShardFence {
 }
 
 export type ControlCommand =
-  /** Applies all updates atomically, or none if the fence's shard has another epoch. Release 0.1.0 cannot read it. */
+  /** Applies all updates atomically, or none if the fence's shard has another epoch.  */
   | { readonly kind: 'updateEntries'; readonly updates: readonly EntryUpdate[]; readonly fence?: ShardFence }
   /** Applied only if it follows the current version. `members` are those that the table was computed for. */
   | { readonly kind: 'setTable'; readonly table: ShardTable; readonly members: readonly MemberFacts[] }
@@ -96,7 +96,9 @@ export type ControlCommand =
   /** No effect unless the node is a member. */
   | { readonly kind: 'reportPlacement'; readonly report: PlacementReport }
   /** Removes what expired before this time; the leader proposes it, so that all drop the same. */
-  | { readonly kind: 'expire'; readonly nowMs: number };
+  | { readonly kind: 'expire'; readonly nowMs: number }
+  /** Raises the cluster version; never lowers it. Proposed only when every member understands that version. */
+  | { readonly kind: 'raiseVersion'; readonly version: number };
 
 /** Version 1 had only a shard's owner and pending handoffs, and the members' IDs. It is read, not written. */
 const commandVersion = 2;
@@ -116,6 +118,7 @@ const kinds = [
   'recordDeletion',
   'powerLost',
   'updateEntries',
+  'raiseVersion',
 ] as const;
 const shardsMax = 65_536;
 
@@ -171,6 +174,9 @@ export function encodeCommand(command: ControlCommand): Uint8Array {
       break;
     case 'expire':
       writer.varint(command.nowMs);
+      break;
+    case 'raiseVersion':
+      writer.varint(command.version);
       break;
   }
   return writer.finish();
@@ -229,6 +235,8 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
       return { kind, ...readUpdates(reader) };
     case 'expire':
       return { kind, nowMs: reader.varint() };
+    case 'raiseVersion':
+      return { kind, version: reader.varint() };
   }
 }
 

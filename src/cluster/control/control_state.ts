@@ -9,6 +9,7 @@ import { ClusterFormatError } from '../../rpc/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
 import { BoundedSpace, spaceLimits } from './bounded_space.ts';
+import { oldestVersion } from './cluster_version.ts';
 import {
   type ControlCommand,
   type EntrySpace,
@@ -36,16 +37,14 @@ import {
 } from './members.ts';
 import { PlacementAgreement } from './placement_rules.ts';
 
-/** Version 1 had tables and members as version 1 of commands; it is read, not written. */
-const plainVersion = 2;
-/** With placement rules at the end; written only where there are any, since older nodes can't read it. */
+/** Each snapshot version appends one part to the previous one. Version 1 had tables and members as version 1 commands. */
 const placementVersion = 3;
-/** With each shard's last leave after that; written only where a replica has ever left. */
 const leaveVersion = 4;
-/** With deletions after that; written only where there are any. */
 const deletionVersion = 5;
-/** With a list of the later spaces after that; written only where one of them has entries. */
-const snapshotVersion = 6;
+/** Written until the cluster version is raised, because release 0.2.0 reads no later one. */
+const spacesVersion = 6;
+/** With the cluster version. */
+const snapshotVersion = 7;
 /** Present in every snapshot version. */
 const firstSpaces = ['notification', 'silence'] as const;
 const laterSpaces = entrySpaces.slice(entrySpaces.indexOf('deletion') + 1);
@@ -53,6 +52,8 @@ const laterSpaces = entrySpaces.slice(entrySpaces.indexOf('deletion') + 1);
 export type ControlChange = 'table' | 'members' | EntrySpace;
 
 export class ControlState {
+  /** The cluster version. */
+  version: number = oldestVersion;
   /** Undefined until the first one is committed. */
   table: ShardTable | undefined;
   /** Every node that a table was ever computed for, sorted by ID. */
@@ -126,6 +127,10 @@ export class ControlState {
         return [];
       case 'expire':
         return this.#expire(command.nowMs);
+      case 'raiseVersion':
+        if (command.version <= this.version) return [];
+        this.version = command.version;
+        return ['members'];
     }
   }
 
@@ -234,23 +239,21 @@ export class ControlState {
 
   snapshot(): Uint8Array {
     const writer = new ByteWriter();
-    const version = this.#snapshotVersion();
+    const version = this.version > oldestVersion ? snapshotVersion : spacesVersion;
     writer.u8(version);
     writer.u8(this.table === undefined ? 0 : 1);
     if (this.table !== undefined) writeTable(writer, this.table);
     writeList(writer, this.members, writeMember);
     for (const space of firstSpaces) this.#writeSpace(writer, space);
-    if (version >= placementVersion) this.placement.write(writer, this.table?.placement);
-    if (version >= leaveVersion) {
-      for (const { lastLeave } of this.table?.shards ?? []) writer.varint(lastLeave ?? 0);
-    }
-    if (version >= deletionVersion) this.#writeSpace(writer, 'deletion');
-    if (version >= snapshotVersion) {
-      writeList(writer, this.#laterSpacesInUse(), (_, space) => {
-        writer.u8(entrySpaces.indexOf(space));
-        this.#writeSpace(writer, space);
-      });
-    }
+    this.placement.write(writer, this.table?.placement);
+    for (const { lastLeave } of this.table?.shards ?? []) writer.varint(lastLeave ?? 0);
+    this.#writeSpace(writer, 'deletion');
+    const inUse = laterSpaces.filter((space) => this.#spaces[space].size > 0);
+    writeList(writer, inUse, (_, space) => {
+      writer.u8(entrySpaces.indexOf(space));
+      this.#writeSpace(writer, space);
+    });
+    if (version >= snapshotVersion) writer.varint(this.version);
     return writer.finish();
   }
 
@@ -269,19 +272,8 @@ export class ControlState {
 
   #readLaterSpaces(reader: ByteReader, version: number): void {
     if (version >= deletionVersion) this.#readSpace(reader, 'deletion');
-    if (version >= snapshotVersion)
+    if (version >= spacesVersion)
       readList(reader, () => this.#readSpace(reader, readChoice(reader, entrySpaces)));
-  }
-
-  #laterSpacesInUse(): EntrySpace[] {
-    return laterSpaces.filter((space) => this.#spaces[space].size > 0);
-  }
-
-  #snapshotVersion(): number {
-    if (this.#laterSpacesInUse().length > 0) return snapshotVersion;
-    if (this.#spaces.deletion.size > 0) return deletionVersion;
-    if (this.table?.shards.some(({ lastLeave }) => lastLeave !== undefined)) return leaveVersion;
-    return this.placement.isEmpty && this.table?.placement === undefined ? plainVersion : placementVersion;
   }
 
   /** Replaces the state with the snapshot. Throws ClusterFormatError, after which the state must be discarded. */
@@ -305,6 +297,7 @@ export class ControlState {
         this.table = { ...this.table, shards };
       }
       this.#readLaterSpaces(reader, version);
+      this.version = version >= snapshotVersion ? reader.varint() : oldestVersion;
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new ClusterFormatError(`cannot decode a Raft snapshot: ${why}`, { cause });

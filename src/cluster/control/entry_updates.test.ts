@@ -15,7 +15,6 @@ const keys = (state: ControlState, space: EntryUpdate['space']) =>
 
 test('one command writes and removes entries of several spaces, and a snapshot keeps them', () => {
   const state = new ControlState();
-  assert.equal(state.snapshot()[0], 2, 'release 0.1.0 reads a snapshot without such entries');
   const updates = [put('alert', 'a'), put('alert', 'b'), put('deletion', 'd')];
   assert.deepEqual(apply(state, { kind: 'updateEntries', updates }), ['alert', 'deletion']);
   apply(state, { kind: 'updateEntries', updates: [{ space: 'alert', remove: 'a' }] });

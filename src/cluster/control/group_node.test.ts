@@ -7,7 +7,17 @@ import { type GroupEffect, GroupNode, type GroupPeer } from './group_node.ts';
 
 const peer = (raftId: string, groupId: string): GroupPeer => {
   const id = raftId.slice(0, 1);
-  return { id, raftId, groupId, expect: 1, zone: '', role: 'node', advertiseAddress: id, startedAtMs: 1 };
+  return {
+    id,
+    raftId,
+    groupId,
+    protocolMax: 2,
+    expect: 1,
+    zone: '',
+    role: 'node',
+    advertiseAddress: id,
+    startedAtMs: 1,
+  };
 };
 
 test('a new leader replicates its log to members that it knew before it joined the Raft group', () => {

@@ -18,6 +18,7 @@ import { RaftCore, type Role } from '../raft/raft_core.ts';
 import { newRaftId, nodeOf } from '../raft/raft_id.ts';
 import type { Config, Entry, RaftEffect, RaftMessage, ReadPoint, StoredRaft } from '../raft/types.ts';
 import type { ShardTable } from '../ring/shard_table.ts';
+import { AnnouncedVersions, newestVersion, oldestVersion } from './cluster_version.ts';
 import { decodeCommand, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
 import { TableKeeper } from './table_keeper.ts';
@@ -51,6 +52,7 @@ export interface GroupPeer {
   /** Empty when its operator named none. */
   readonly zone: string;
   readonly role: NodeRole;
+  readonly protocolMax: number;
   readonly isDiskFull?: boolean;
   readonly isStopping?: boolean;
   /** Two members at one address: the older is gone, and gossip has not noticed yet. */
@@ -93,6 +95,16 @@ function raftIdOf(nodeId: string, bootstrap: BootstrapRecord | undefined): strin
   return bootstrap.group?.voters.includes(nodeId) ? nodeId : undefined;
 }
 
+/** An uncommitted entry counts too: it was proposed only once every member understood the version. */
+function versionIn(entries: readonly Entry[], decode: typeof decodeCommand): number {
+  let version = oldestVersion;
+  for (const { command } of entries) {
+    const decoded = command.length > 0 ? decode(command) : undefined;
+    if (decoded?.kind === 'raiseVersion') version = Math.max(version, decoded.version);
+  }
+  return version;
+}
+
 export class GroupNode {
   readonly state: ControlState = new ControlState();
   /** This node's Raft ID, which identifies it together with its disk. */
@@ -103,6 +115,9 @@ export class GroupNode {
   readonly #bootstrap: Bootstrap;
   readonly #keeper: TableKeeper;
   readonly #voterKeeper: VoterKeeper;
+  readonly #versions = new AnnouncedVersions();
+  readonly #versionAtStart: number;
+  #proposedVersion = 0;
   #raft: RaftCore | undefined;
   #peers: readonly GroupPeer[] = [];
   #bootstrapPeers: readonly BootstrapPeer[] = [];
@@ -128,6 +143,7 @@ export class GroupNode {
     this.#settings = settings;
     this.#stored = stored.raft;
     this.#random = random;
+    this.#versionAtStart = versionIn(stored.raft.entries, settings.decode ?? decodeCommand);
     this.selfId = raftIdOf(settings.nodeId, stored.bootstrap) ?? newRaftId(settings.nodeId, random);
     this.#bootstrap = new Bootstrap({ ...settings, selfId: this.selfId }, stored.bootstrap, random);
     if (stored.bootstrap?.selfId !== this.selfId) {
@@ -154,6 +170,10 @@ export class GroupNode {
   /** A number that changes with the first table that no longer relies on the node's previous disk. */
   diskOf(nodeId: string): number {
     return Math.max(this.#disksKnownFrom, this.#disks.get(nodeId) ?? 0);
+  }
+  /** The cluster version. After a restart it is known from the log, without a leader. */
+  get version(): number {
+    return Math.max(this.#versionAtStart, this.state.version);
   }
   get isVoter(): boolean {
     return this.#raft?.voters.includes(this.selfId) === true;
@@ -270,6 +290,7 @@ export class GroupNode {
     for (const effect of this.#raft?.takeEffects() ?? []) {
       if (effect.kind === 'leader') {
         this.#keeper.reset();
+        this.#proposedVersion = 0;
         effects.push({ ...effect, leader: this.leader });
       } else effects.push(effect);
     }
@@ -358,8 +379,17 @@ export class GroupNode {
     if ((isTurn || this.#resigning.size > 0) && this.leadsFully) this.#keepVoters(this.#raft);
     this.#leaderlessTicks = this.leader === undefined ? this.#leaderlessTicks + 1 : 0;
     if (!this.leadsFully) return;
-    const command = this.#keeper.tick(this.state, this.group?.voters ?? []);
+    const voters = this.group?.voters ?? [];
+    // First, so that a new cluster has its version before its first table.
+    if (this.state.version < newestVersion) this.#raiseVersion(voters);
+    const command = this.#keeper.tick(this.state, voters);
     if (command !== undefined) this.propose(encodeCommand(command));
+  }
+
+  #raiseVersion(voters: readonly string[]): void {
+    const version = Math.max(this.version, this.#versions.common(this.state.members, voters));
+    if (version <= Math.max(this.state.version, this.#proposedVersion)) return;
+    if (this.propose(encodeCommand({ kind: 'raiseVersion', version }))) this.#proposedVersion = version;
   }
 
   /** Of two voters, the other may return with an empty disk and a new Raft ID, so that its old ID never votes again. */
@@ -435,6 +465,7 @@ export class GroupNode {
 
   #setPeers(peers: readonly GroupPeer[]): void {
     this.#peers = peers;
+    this.#versions.observe(peers, this.state.members);
     this.#bootstrapPeers = peers.map(({ raftId, groupId, expect }) => ({ id: raftId, groupId, expect }));
     this.#updatePeers();
   }

@@ -250,10 +250,8 @@ export class GossipNode {
     switch (body.kind) {
       case 'ping':
         // A ping for another id that lived at this address must not keep it alive.
-        if (body.target === '' || body.target === this.#meta.id) {
-          this.#repeatCapabilities(updates);
+        if (body.target === '' || body.target === this.#meta.id)
           this.#send(fromAddress, { kind: 'ack', sequence: body.sequence });
-        }
         break;
       case 'ack':
         this.#prober.ack(body.sequence);
@@ -276,11 +274,6 @@ export class GossipNode {
       case 'updates':
         break;
     }
-  }
-
-  #repeatCapabilities(heard: readonly MemberUpdate[]): void {
-    if (heard.some(({ meta }) => meta.id === this.#meta.id && this.#lacksCapabilities(meta)))
-      this.#queue.add(this.#selfUpdate('alive'));
   }
 
   #respondToDigest(theirs: readonly number[], address: string, nowMs: number): void {
@@ -312,16 +305,11 @@ export class GossipNode {
     const updates = this.#queue.take(transmitsMax);
     // A suspect is told so first of all (Lifeguard's buddy system): it can refute in its answer.
     const target = body.kind === 'ping' ? this.#members.get(body.target) : undefined;
-    // So is a member without capabilities: if a relay dropped them, its answer restores them.
-    if (target !== undefined && (target.state === 'suspect' || this.#lacksCapabilities(target.meta))) {
+    if (target?.state === 'suspect') {
       const { meta, state, incarnation } = target;
       updates.unshift({ meta, state, incarnation, by: this.#meta.id, ageMs: 0 });
     }
     this.#push(address, body, updates);
-  }
-
-  #lacksCapabilities({ capabilities }: MemberMeta): boolean {
-    return capabilities.length === 0 && this.#meta.capabilities.length > 0;
   }
 
   #push(address: string, body: GossipBody, updates: readonly MemberUpdate[]): void {
@@ -347,8 +335,7 @@ export class GossipNode {
     const { member, previous } = outcome;
     if (member.state === 'suspect') this.#suspicions.set(id, new Suspicion(nowMs, update.by));
     else this.#suspicions.delete(id);
-    if (isNews)
-      this.#queue.add({ ...update, meta: member.meta, state: member.state, incarnation: member.incarnation });
+    if (isNews) this.#queue.add(update);
     this.#effects.push({ kind: 'changed', member, previous });
     return true;
   }

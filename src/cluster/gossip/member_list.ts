@@ -3,7 +3,7 @@ import { type Random, shuffle } from '../../base/index.ts';
 import { bucketOf } from './digest.ts';
 import { membersMax } from './options.ts';
 import { overrides } from './precedence.ts';
-import { isLiving, type Member, type MemberMeta, type MemberState, type MemberUpdate } from './types.ts';
+import { isLiving, type Member, type MemberState, type MemberUpdate } from './types.ts';
 
 export class MemberList {
   readonly #selfId: string;
@@ -56,18 +56,11 @@ export class MemberList {
     nowMs: number,
   ): { member: Member; previous: MemberState | undefined } | undefined {
     const known = this.#members.get(update.meta.id);
-    if (known !== undefined && !overrides(update, known)) {
-      const meta = withCapabilities(known.meta, update.meta);
-      return meta === known.meta ? undefined : this.#set({ ...known, meta }, known);
-    }
+    if (known !== undefined && !overrides(update, known)) return undefined;
     if (known === undefined && this.#members.size >= membersMax && !this.#evict()) return undefined;
-    const { state, incarnation, ageMs } = update;
-    const meta = known === undefined ? update.meta : withCapabilities(update.meta, known.meta);
-    return this.#set({ meta, state, incarnation, sinceMs: nowMs - ageMs }, known);
-  }
-
-  #set(member: Member, known: Member | undefined): { member: Member; previous: MemberState | undefined } {
-    this.#members.set(member.meta.id, member);
+    const { meta, state, incarnation, ageMs } = update;
+    const member = { meta, state, incarnation, sinceMs: nowMs - ageMs };
+    this.#members.set(meta.id, member);
     this.#living = undefined;
     this.#gone = undefined;
     return { member, previous: known?.state };
@@ -126,10 +119,4 @@ export class MemberList {
     }
     return false;
   }
-}
-
-/** Restores capabilities that a relay running release 0.1.0 dropped, from another claim about the same process. */
-function withCapabilities(meta: MemberMeta, { startedAtMs, capabilities }: MemberMeta): MemberMeta {
-  const wereDropped = meta.startedAtMs === startedAtMs && meta.capabilities.length < capabilities.length;
-  return wereDropped ? { ...meta, capabilities } : meta;
 }

@@ -36,7 +36,7 @@ export interface MemberMeta {
   readonly isStopping?: boolean;
   /** For each store, the port on which its worker accepts worker streams; empty if it accepts none. */
   readonly streamPorts: readonly number[];
-  /** Fixed for the life of the process. Empty for release 0.1.0, which also drops them from the claims that it relays. */
+  /** Read by release 0.2.0. Empty for release 0.1.0. */
   readonly capabilities: readonly string[];
 }
 

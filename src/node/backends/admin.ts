@@ -27,7 +27,7 @@ const longestMs = 10 * 365 * 86_400_000;
 
 /** The wire form: a deletion has a key, a snapshot has a name, and each node knows its own directory. */
 type AdminAction =
-  /** Does nothing, but fails where admin operations are disabled. Release 0.1.0 ignores it. */
+  /** Does nothing, but fails where admin operations are disabled. */
   | { readonly type: 'check' }
   | { readonly type: 'delete'; readonly key: string; readonly deletion: Deletion }
   | { readonly type: 'cleanTombstones' }

@@ -1,6 +1,6 @@
 /** The backend of the Alertmanager API. The leader handles alerts, and the Raft group stores silences. */
 import type { AlertService } from '../../actors/index.ts';
-import { type AlertsViewQuery, isReplicated, type SilenceStore } from '../../alerting/index.ts';
+import type { AlertsViewQuery, SilenceStore } from '../../alerting/index.ts';
 import {
   type AlertmanagerConfig,
   asCanary,
@@ -17,7 +17,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 import { alertmanagerVersion, version } from '../version.ts';
 
 export interface AlertmanagerParts {
-  readonly cluster: Pick<ClusterNode, 'leader' | 'members' | 'keyed' | 'supports'>;
+  readonly cluster: Pick<ClusterNode, 'leader' | 'members'>;
   readonly alerts: Pick<AlertService, 'isConfigured' | 'post' | 'view'> & {
     readonly history: Pick<AlertService['history'], 'list'>;
   };
@@ -95,9 +95,6 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 
   async postCanaryAlerts(alerts: readonly unknown[]): Promise<void> {
-    // A leader of release 0.1.0 would route them.
-    if (!isReplicated(this.#parts.cluster))
-      throw new CodedError('not_supported', 'canary alerts are unavailable until all nodes are upgraded');
     await this.postAlerts(alerts.map(asCanary));
   }
 

@@ -43,8 +43,6 @@ function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBacken
     cluster: {
       leader: () => 'a',
       members: () => [],
-      keyed: () => ({ get: () => undefined, entries: () => [].values() }),
-      supports: () => false,
     },
     alerts: {
       isConfigured: true,
@@ -70,12 +68,6 @@ test('expiring a silence ends it, and expiring it again succeeds without a chang
   await backend.expireSilence(silenceID);
   assert.equal(proposals(), before);
   await assert.rejects(backend.expireSilence('unknown'), { code: 'silence_not_found' });
-});
-
-test('canary alerts are refused while a node may run a release that would route them', async () => {
-  const { clock, store } = silenceWorld();
-  const posted = alertmanager(store, clock).postCanaryAlerts([{ labels: { alertname: 'A' } }]);
-  await assert.rejects(posted, /until all nodes are upgraded/);
 });
 
 test('a filter that is not a matcher is refused', async () => {

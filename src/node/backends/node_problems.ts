@@ -6,13 +6,13 @@ import type { Reports } from './reports.ts';
 
 const deadlineMs = 1_000;
 
-/** Errors first, then by node. A node that does not respond in time, or runs release 0.1.0, contributes nothing. */
+/** Errors first, then by node. A node that does not respond in time contributes nothing. */
 export async function collectProblems(
   members: readonly Member[],
   reports: Pick<Reports, 'from'>,
 ): Promise<NonNullable<ClusterView['problems']>> {
   const nodes = members
-    .filter(({ state, meta }) => state === 'alive' && meta.capabilities.includes('problems'))
+    .filter(({ state }) => state === 'alive')
     .map(({ meta }) => meta.id)
     .sort();
   const lists = await Promise.all(

@@ -17,8 +17,8 @@ export interface WorkerCardinality {
   readonly valuesByLabel: readonly Count[];
   readonly minTimeMs: number | null;
   readonly maxTimeMs: number | null;
-  /** Null if the head is empty. Release 0.1.0 does not send it. */
-  readonly headMinTimeMs?: number | null;
+  /** Null if the head is empty. */
+  readonly headMinTimeMs: number | null;
 }
 
 interface ValueCount extends Count {
@@ -75,11 +75,7 @@ export class ValueCounter {
     parts: readonly WorkerCardinality[],
     lookup: (spec: LookupSpec) => Promise<Reply>,
   ): Promise<CountedValues> {
-    const fromMs = Math.min(
-      ...parts.flatMap(
-        (part) => (part.headMinTimeMs === undefined ? part.minTimeMs : part.headMinTimeMs) ?? [],
-      ),
-    );
+    const fromMs = Math.min(...parts.flatMap(({ headMinTimeMs }) => headMinTimeMs ?? []));
     const toMs = Math.max(...parts.flatMap(({ maxTimeMs }) => maxTimeMs ?? []));
     if (fromMs > toMs) return { values: [], warnings: [] };
     const candidates = largest(summed(parts.map(({ valuesByLabel }) => valuesByLabel)), countedLabelsMax);

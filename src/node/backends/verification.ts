@@ -18,12 +18,6 @@ export function verifyCluster(
     const member = cluster.members().find(({ meta }) => meta.id === node);
     if (member?.state !== 'alive' && member?.state !== 'suspect')
       return { ...blank, state: 'failed', findings: ['the node is down'] };
-    if (!member.meta.capabilities.includes('scrub'))
-      return {
-        ...blank,
-        state: 'failed',
-        findings: ['the node runs an older release, which cannot verify its data'],
-      };
     try {
       return summed(
         node,

@@ -61,16 +61,13 @@ export const gogcDefault = 75;
 const pathPattern = /^[^*]*(\*[^/]*)?$/;
 
 interface RawConfig
-  extends Omit<
-    PrometheusConfig,
-    'scrapeConfigs' | 'jobPlaces' | 'runtimeGogc' | 'shownYaml' | 'hashedText' | 'tracing'
-  > {
+  extends Omit<PrometheusConfig, 'scrapeConfigs' | 'jobPlaces' | 'runtimeGogc' | 'shownYaml' | 'tracing'> {
   readonly runtime: { readonly gogc: number };
   readonly scrapeConfigs: readonly Pending[];
   readonly tracing: PrometheusConfig['tracing'];
 }
 
-type Main = Omit<PrometheusConfig, 'shownYaml' | 'hashedText' | 'jobPlaces'>;
+type Main = Omit<PrometheusConfig, 'shownYaml' | 'jobPlaces'>;
 
 const mainConfig: ObjectDecoder<Main> = decode.section<RawConfig, Main>(
   {
@@ -147,11 +144,10 @@ function checkNames(
 
 /** Reads the text of a prometheus.yml. Throws ConfigError with everything that is wrong. */
 export function parsePrometheusConfig(text: string, options: DecodeOptions): PrometheusConfig {
-  const { value, shownYaml, hashedText } = decodeYaml(text, mainConfig, options, mainConfig.initial());
+  const { value, shownYaml } = decodeYaml(text, mainConfig, options, mainConfig.initial());
   return {
     ...value,
     shownYaml,
-    hashedText,
     jobPlaces: placesOf(value.scrapeConfigs, options.file, shownYaml),
   };
 }

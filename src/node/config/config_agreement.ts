@@ -9,7 +9,6 @@ import type { ClusterNode, Member } from '../../cluster/index.ts';
 import { type ActorRef, type ActorSystem, type NodeLink, type ReplyTo, settle } from '../../runtime/index.ts';
 import { KeyPlacement } from '../../shards/index.ts';
 import { type ConfigSummary, differences } from './config_summary.ts';
-import { announceComparableHash } from './legacy_hash.ts';
 import type { LoadedConfig } from './load_config.ts';
 
 const kind = 'config';
@@ -21,14 +20,14 @@ const reloadDeadlineMs = 60_000;
 type Message =
   | {
       readonly type: 'summary';
-      readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'legacyHash' | 'summary'>>;
+      readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'summary'>>;
     }
   | { readonly type: 'reload'; readonly replyTo: ReplyTo<string> };
 
 interface Deps {
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems' | 'setConfigHash'
+    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
   >;
   readonly system: ActorSystem;
   readonly link: NodeLink;
@@ -40,7 +39,6 @@ interface Deps {
 }
 
 const isUp = ({ state }: Member): boolean => state === 'alive' || state === 'suspect';
-const takesPart = ({ meta }: Member): boolean => meta.capabilities.includes('config-agreement');
 
 export class ConfigAgreement {
   readonly #deps: Deps;
@@ -49,7 +47,6 @@ export class ConfigAgreement {
   /** By configuration hash. */
   readonly #summaries = new Map<string, ConfigSummary>();
   readonly #unsubscribe: () => void;
-  readonly #stopAnnouncing: () => void;
   #timer: Timer | undefined;
   #isStopped = false;
   #reported = '';
@@ -66,7 +63,6 @@ export class ConfigAgreement {
       { kind, create: () => ({ receive: (message) => this.#receive(message) }) },
       kind,
     );
-    this.#stopAnnouncing = announceComparableHash(deps.cluster, deps.config);
     this.#unsubscribe = deps.cluster.subscribe({
       onMembers: () => this.#plan(),
       onTable: () => this.#plan(),
@@ -76,14 +72,13 @@ export class ConfigAgreement {
   stop(): void {
     this.#isStopped = true;
     this.#unsubscribe();
-    this.#stopAnnouncing();
     this.#timer?.cancel();
   }
 
   #receive(message: Message): void {
     const { config, reload } = this.#deps;
-    const { hash, legacyHash, summary } = config();
-    if (message.type === 'summary') message.replyTo.ok({ hash, legacyHash, summary });
+    const { hash, summary } = config();
+    if (message.type === 'summary') message.replyTo.ok({ hash, summary });
     else
       settle(
         reload().then(() => config().hash),
@@ -113,13 +108,6 @@ export class ConfigAgreement {
   async #reload(member: Member): Promise<ReloadResult> {
     const { id: node, role } = member.meta;
     if (!isUp(member)) return { node, role, status: 'down', error: 'the node is down or unreachable' };
-    if (!takesPart(member))
-      return {
-        node,
-        role,
-        status: 'failed',
-        error: 'its release cannot be reloaded by a peer; send it SIGHUP or POST /-/reload',
-      };
     try {
       const configHash = await this.#ref(node).ask<string>(
         (replyTo) => ({ type: 'reload', replyTo }),
@@ -132,9 +120,7 @@ export class ConfigAgreement {
   }
 
   #compared(): Member[] {
-    return this.#deps.cluster
-      .members()
-      .filter((member) => isUp(member) && takesPart(member) && member.meta.role !== 'witness');
+    return this.#deps.cluster.members().filter((member) => isUp(member) && member.meta.role !== 'witness');
   }
 
   #plan(): void {
@@ -161,10 +147,11 @@ export class ConfigAgreement {
   }
 
   async #fetchSummary(nodeId: string): Promise<void> {
-    const { hash, legacyHash, summary } = await this.#ref(nodeId).ask<
-      Pick<LoadedConfig, 'hash' | 'legacyHash' | 'summary'>
-    >((replyTo) => ({ type: 'summary', replyTo }), summaryDeadlineMs);
-    this.#summaries.set(hash, summary).set(legacyHash, summary);
+    const { hash, summary } = await this.#ref(nodeId).ask<Pick<LoadedConfig, 'hash' | 'summary'>>(
+      (replyTo) => ({ type: 'summary', replyTo }),
+      summaryDeadlineMs,
+    );
+    this.#summaries.set(hash, summary);
   }
 
   #report(found: readonly string[]): void {

@@ -35,7 +35,7 @@ class World {
         nodeId: 'a',
         table: () => this.table,
         isFrozen: false,
-        supports: () => false,
+        version: 2,
         diskOf: () => 0,
         hasUnlistedData: () => false,
         isProvisional: false,

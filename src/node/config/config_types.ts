@@ -79,8 +79,6 @@ export interface PrometheusConfig {
   readonly remoteWrite: readonly RemoteWriteConfig[];
   readonly remoteRead: readonly RemoteReadConfig[];
   readonly otlp: OtlpConfig;
-  /** Only for the configuration hash of release 0.1.0. */
-  readonly hashedText: string;
   /** The parsed file, with every secret replaced by `<secret>`. */
   readonly shownYaml: string;
 }

@@ -30,8 +30,6 @@ export interface LoadedConfig {
   readonly alertmanager: (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
   /** Equal on nodes that were given the same files. */
   readonly hash: string;
-  /** The hash as release 0.1.0 computes it. */
-  readonly legacyHash: string;
   readonly summary: ConfigSummary;
   /** One sentence for each setting that has no effect, because it is unsupported or a file is missing. */
   readonly notYetEffective: readonly string[];
@@ -64,7 +62,6 @@ export async function loadConfig(
     ruleGroups,
     alertmanager,
     hash: digestOf(summary),
-    legacyHash: digestOf([prometheus.hashedText, JSON.stringify(ruleGroups), alertmanager?.hashedText ?? '']),
     summary,
     notYetEffective: [
       ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),

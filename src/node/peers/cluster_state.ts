@@ -1,11 +1,11 @@
 /** The cluster state that is sent to the shard workers. */
 
-import { type ClusterNode, capabilities, type MemberMeta, type ShardTable } from '../../cluster/index.ts';
+import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts';
 import type { ClusterState, StreamListeners } from '../../shards/index.ts';
 
 export type KnownCluster = Pick<
   ClusterNode,
-  'nodeId' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional' | 'supports'
+  'nodeId' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional' | 'version'
 >;
 
 /** The live members and their shards, with the `table` that the workers must use. */
@@ -20,7 +20,8 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     live: live.map(({ meta }) => meta.id),
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),
-    capabilities: capabilities.filter((name) => cluster.supports(name)),
+    version: cluster.version,
+    memberVersions: new Map(members.map(({ meta }) => [meta.id, meta.protocolMax])),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),
   };

@@ -1,6 +1,6 @@
 /** Reports a cluster port without authentication, and members that hold back the features of this version. */
 import type { Logger, Problem } from '../../base/index.ts';
-import { type ClusterNode, capabilities } from '../../cluster/index.ts';
+import { type ClusterNode, memberHasVersion } from '../../cluster/index.ts';
 import type { NodeFlags } from '../flags/flags.ts';
 
 const unauthenticated: Problem = {
@@ -32,12 +32,12 @@ export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
 }
 
 function pendingUpgrade(cluster: ClusterNode): Problem[] {
-  const unused = capabilities.filter((name) => !cluster.supports(name));
+  if (cluster.hasVersion('0.3')) return [];
   const behind = cluster
     .controlMembers()
     .filter(({ status }) => status !== 'forgotten')
     .map(({ id }) => id)
-    .filter((id) => unused.some((name) => cluster.member(id)?.meta.capabilities.includes(name) !== true));
+    .filter((id) => !memberHasVersion(cluster.member(id)?.meta, '0.3'));
   if (behind.length === 0) return [];
   const message = `New cluster features stay off until these members run this version or are forgotten: ${behind.join(', ')}`;
   return [{ code: 'upgrade_pending', severity: 'warning', message }];

@@ -8,7 +8,7 @@ import { type ClusterNode, isLiving } from '../../cluster/index.ts';
 interface Deps {
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'isFrozen' | 'supports' | 'announceStop' | 'table' | 'member' | 'subscribe'
+    'nodeId' | 'isFrozen' | 'announceStop' | 'table' | 'member' | 'subscribe'
   >;
   readonly clock: Clock;
   readonly log: Logger;
@@ -27,7 +27,6 @@ export async function releaseOwnership({ cluster, clock, log }: Deps): Promise<v
   const isDone = (): boolean =>
     cluster.isFrozen ||
     cluster.table()?.shards.some(({ owner, inSync }) => owner === nodeId && inSync.some(canOwn)) !== true;
-  if (!cluster.supports('stopping')) return;
   cluster.announceStop();
   const { promise, resolve } = Promise.withResolvers<void>();
   const check = (): void => {

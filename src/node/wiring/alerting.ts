@@ -55,9 +55,6 @@ export function wireAlerting(
     ...capacityProblems(cluster),
     ...alerts.silentLeader.problems(),
   ]);
-  context.onStop(
-    cluster.subscribe({ onMembers: () => rules.followUpgrade(), onEntries: () => rules.followUpgrade() }),
-  );
   context.onStop(() => quorum.stop());
   context.onStop(() => alerts.stop());
   return { rules, alerts, silences };

@@ -13,7 +13,7 @@ export function wireMonitors(context: ClusterContext, reports: Reports): void {
   const peers = (): string[] =>
     cluster
       .members()
-      .filter(({ state, meta }) => state === 'alive' && meta.capabilities.includes('clocks'))
+      .filter(({ state }) => state === 'alive')
       .map(({ meta }) => meta.id)
       .filter((id) => id !== cluster.nodeId)
       .sort();

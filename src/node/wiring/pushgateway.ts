@@ -55,8 +55,8 @@ export function wirePushgateway(context: ClusterContext, config: Config): () => 
     timer = clock.after(tickMs, tick);
     sample();
     // The node that writes the samples has no timer if it runs without the flags.
-    const writer = cluster.member(cluster.standIn() ?? cluster.leader() ?? '')?.meta;
-    if (writer?.capabilities.includes('pushgateway')) refOf(writer.id).tell({ type: 'sample' });
+    const writer = cluster.standIn() ?? cluster.leader();
+    if (writer !== undefined) refOf(writer).tell({ type: 'sample' });
   };
   let timer = clock.after(tickMs, tick);
   context.onStop(() => timer.cancel());

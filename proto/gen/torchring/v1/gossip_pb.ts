@@ -124,7 +124,7 @@ export type MemberMeta = Message<"torchring.v1.MemberMeta"> & {
   streamPorts: number[];
 
   /**
-   * The wire formats and Raft commands that the node understands beyond those of release 0.1.0.
+   * Feature names that release 0.2.0 requires of every member. Later releases use protocol_max.
    *
    * @generated from field: repeated string capabilities = 19;
    */

@@ -201,7 +201,7 @@ export type PartialPart = Message<"torchring.v1.PartialPart"> & {
   isEssential: boolean;
 
   /**
-   * For each join of the aggregation, its broadcast side. Needs the capability broadcast-joins.
+   * For each join of the aggregation, its broadcast side.
    *
    * @generated from field: repeated bytes sides = 12;
    */
@@ -260,7 +260,6 @@ export const LookupPartSchema: GenMessage<LookupPart> = /*@__PURE__*/
 
 /**
  * Which selectors match a series with a sample in their range. The answer has a byte for each: 1 or 0.
- * Needs the capability query-batches.
  *
  * @generated from message torchring.v1.PresencePart
  */

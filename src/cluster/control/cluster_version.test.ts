@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { seededRandom } from '../../base/index.ts';
+import { defaultRaftOptions, tickMs } from '../raft/options.ts';
+import { type Entry, emptyRaft } from '../raft/types.ts';
+import { AnnouncedVersions } from './cluster_version.ts';
+import { ControlState } from './control_state.ts';
+import { GroupNode } from './group_node.ts';
+import type { ControlMember } from './members.ts';
+
+const member = (id: string, status: ControlMember['status'] = 'active'): ControlMember => ({
+  id,
+  zone: '',
+  role: 'node',
+  status,
+});
+
+test('the common version counts live nodes, voters, and members that are down unless they are forgotten', () => {
+  const versions = new AnnouncedVersions();
+  const members = [member('a'), member('b')];
+  const common = (alive: Record<string, number>, known = members, voters = ['a']): number => {
+    const peers = Object.entries(alive).map(([id, protocolMax]) => ({ id, protocolMax }));
+    versions.observe(peers, known);
+    return versions.common(known, voters);
+  };
+  assert.equal(common({ a: 2 }), 1, 'b has not been seen');
+  assert.equal(common({ a: 2 }, [member('a'), member('b', 'forgotten')]), 2);
+  assert.equal(common({ a: 2, b: 1 }), 1);
+  assert.equal(common({ a: 2, b: 2, joining: 1 }), 1);
+  assert.equal(common({ a: 2 }), 2, 'b went down after its upgrade');
+  assert.equal(common({ a: 2 }, members, ['a', 'unseen']), 1);
+  assert.equal(common({ a: 9, b: 9 }), 2, 'never beyond this release');
+});
+
+test('the version never goes back, and snapshots stay readable for release 0.2.0 until it is raised', () => {
+  const state = new ControlState();
+  assert.equal(state.snapshot()[0], 6);
+  assert.deepEqual(state.apply({ kind: 'raiseVersion', version: 2 }), ['members']);
+  assert.deepEqual(state.apply({ kind: 'raiseVersion', version: 1 }), []);
+  const restored = new ControlState();
+  restored.restore(state.snapshot());
+  assert.equal(restored.version, 2);
+});
+
+test('snapshots of versions 2 to 5 are read', () => {
+  // No table, no members, no notifications and one silence; then the parts that each version appends.
+  const start = [0, 0, 0, 1, 1, 0x73, 0, 5];
+  const endings = { 2: [], 3: [0, 0], 4: [0, 0], 5: [0, 0, 0] };
+  for (const [version, ending] of Object.entries(endings)) {
+    const state = new ControlState();
+    state.restore(Uint8Array.from([Number(version), ...start, ...ending]));
+    assert.deepEqual([state.version, state.get('silence', 's')?.expiresAtMs], [1, 5]);
+  }
+});
+
+test('a new cluster commits its version before its first table, and a restart knows it without a leader', () => {
+  const settings = { nodeId: 'a', expect: 1, hasSeeds: false, shards: 4, raft: defaultRaftOptions };
+  const node = new GroupNode(settings, { bootstrap: undefined, raft: emptyRaft }, seededRandom(1));
+  const self = { id: 'a', raftId: node.selfId, groupId: '', expect: 1, zone: '', role: 'node' } as const;
+  node.step({ kind: 'peers', peers: [{ ...self, advertiseAddress: 'a', startedAtMs: 1, protocolMax: 2 }] });
+  const entries: Entry[] = [];
+  for (let tick = 1; tick < 100 && node.state.table === undefined; tick++) {
+    node.step({ kind: 'tick', nowMs: tick * tickMs });
+    for (const effect of node.takeEffects()) {
+      if (effect.kind === 'persist') entries.push(...effect.persist.entries);
+      if (effect.kind === 'apply') node.apply(effect);
+    }
+  }
+  assert.deepEqual([node.state.table?.version, node.version], [1, 2]);
+  const stored = { bootstrap: undefined, raft: { ...emptyRaft, entries } };
+  assert.equal(new GroupNode(settings, stored, seededRandom(2)).version, 2);
+});

@@ -1,0 +1,45 @@
+/**
+ * The cluster version gates new wire formats and Raft commands during a rolling upgrade. Each node announces the
+ * highest version that it understands as `protocolMax`. The leader commits the lowest of all members, and the
+ * committed version never goes back.
+ */
+import type { ControlMember } from './members.ts';
+
+/** The protocol number of each release that introduced formats. A released number never changes. */
+export const clusterVersions = { '0.2': 1, '0.3': 2 } as const;
+export type ClusterVersion = keyof typeof clusterVersions;
+
+/** The version of a cluster that has not committed one. */
+export const oldestVersion: number = clusterVersions['0.2'];
+export const newestVersion: number = clusterVersions['0.3'];
+
+/** False for an unknown member. */
+export function memberHasVersion(
+  meta: { readonly protocolMax: number } | undefined,
+  version: ClusterVersion,
+): boolean {
+  return meta !== undefined && meta.protocolMax >= clusterVersions[version];
+}
+
+/** Remembers what each node announced last, so that a member that went down after its upgrade holds nothing back. */
+export class AnnouncedVersions {
+  readonly #announced = new Map<string, number>();
+  #alive: readonly string[] = [];
+
+  observe(
+    alive: readonly { readonly id: string; readonly protocolMax: number }[],
+    members: readonly ControlMember[],
+  ): void {
+    this.#alive = alive.map(({ id }) => id);
+    const known = new Set(members.map(({ id }) => id));
+    for (const id of this.#announced.keys()) if (!known.has(id)) this.#announced.delete(id);
+    for (const { id, protocolMax } of alive) this.#announced.set(id, protocolMax);
+  }
+
+  /** The highest version that all nodes understand. Members that are down count, because they will replay the log. */
+  common(members: readonly ControlMember[], voters: readonly string[]): number {
+    const expected = members.filter(({ status }) => status !== 'forgotten').map(({ id }) => id);
+    const ids = [...expected, ...voters, ...this.#alive];
+    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? oldestVersion));
+  }
+}
