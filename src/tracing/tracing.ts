@@ -1,4 +1,4 @@
-/** The node's tracer. It follows the `tracing` section of prometheus.yml across reloads, and does nothing without one. */
+/** One thread's tracer. It follows the `tracing` section of prometheus.yml across reloads, and does nothing without one. */
 import { isDeepStrictEqual } from 'node:util';
 import { Counter, type Logger, type Registry } from '../base/index.ts';
 import type { TracingConfig } from './config.ts';

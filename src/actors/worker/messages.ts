@@ -20,6 +20,7 @@ import type { RemoteStorageSettings } from '../../remote_storage/index.ts';
 import type { ReplyTo } from '../../runtime/index.ts';
 import type { ScrapeConfig } from '../../scrape/index.ts';
 import type { ClusterState, RemoteMessage, StoreAction } from '../../shards/index.ts';
+import type { TracingConfig } from '../../tracing/index.ts';
 import type { AppendOutcome, StoreSettings } from '../../tsdb/index.ts';
 
 /** One source's targets of a job, as discovery found them. */
@@ -49,6 +50,7 @@ export interface ScrapeSettings {
   readonly timestampToleranceMs?: number;
   readonly storage: StoreSettings;
   readonly remoteStorage?: RemoteStorageSettings;
+  readonly tracing?: TracingConfig | undefined;
 }
 
 export type ReportKind =

@@ -27,6 +27,7 @@ import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../.
 import { settle } from '../../runtime/index.ts';
 import type { ClusterState, ClusterView, HostedShards, Neighbours } from '../../shards/index.ts';
 import { actOnStores, actorErrorCodes } from '../../shards/index.ts';
+import type { Tracing } from '../../tracing/index.ts';
 import { WorkerTransfers } from '../../transfer/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
@@ -57,6 +58,7 @@ export interface WorkerParts {
   readonly queries: Queries;
   readonly lookups: Lookups;
   readonly executions: Executions;
+  readonly tracer: Tracing;
   readonly registry: Registry;
   readonly clock: NodeClock;
   readonly log: Logger;
@@ -200,6 +202,8 @@ class WorkerBehavior implements Behavior<Message> {
     view.setSettleTime(settings.settleMs);
     hosted.configure(settings.storage);
     queries.setSubqueryStep(settings.evaluationIntervalMs);
+    // The control thread opens the same exporter and logs a failure.
+    await this.#parts.tracer.configure(settings.tracing).catch(() => undefined);
     // First, so that the samples of new targets are sent.
     await this.#parts.remoteStorage.configure(settings.remoteStorage);
     return scrapes.configure(settings);

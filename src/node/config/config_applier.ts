@@ -183,6 +183,7 @@ export class ConfigApplier {
       timestampToleranceMs: scrapeAdjustTimestamps ? scrapeTimestampToleranceMs : 0,
       storage: storageSettings(prometheus.storage, this.#flags),
       remoteStorage: remoteStorageSettings(prometheus, this.#flags),
+      tracing: prometheus.tracing,
     };
     await worker.ask<void>((replyTo) => ({ type: 'scrape', settings, replyTo }), configureDeadlineMs);
     this.#taken.set(worker, config);

@@ -47,6 +47,7 @@ import {
   storesOfWorker,
   streamKinds,
 } from '../../shards/index.ts';
+import { Tracing } from '../../tracing/index.ts';
 import {
   DiskStoreFiles,
   type EngineName,
@@ -102,6 +103,8 @@ export interface WorkerDeps {
 }
 
 const shutdownDeadlineMs = 5_000;
+/** How long a stop waits for the trace collector. */
+const lastSpansMs = 2_000;
 
 /** Resolves, when every shard is replayed, with the function that stops the worker. Rejects with StoreError. */
 export async function startWorker(
@@ -123,7 +126,8 @@ export async function startWorker(
     { ...settings, workerIndex: index, isMemoryLow, ...diskAccess(settings, deps) },
     { system, clock, log, registry },
   );
-  const shared = { control, clock, random, log, registry };
+  const tracer = new Tracing({ nodeId, version, log, registry });
+  const shared = { control, clock, random, log, registry, tracer };
   const view = new ClusterView(nodeId, layout.shards, clock);
   const neighbours: Neighbours = new Neighbours(view, settings.listener, {
     ...shared,
@@ -169,8 +173,14 @@ export async function startWorker(
     for (const part of [remoteStorage, parts.repair, neighbours, handOver, router, replication, antiEntropy])
       part.stop();
     await system.shutdown(shutdownDeadlineMs);
-    await hosted.close();
+    await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
   };
+}
+
+function sendLastSpans(tracer: Tracing, clock: Clock): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const timer = clock.after(lastSpansMs, resolve);
+  return Promise.race([tracer.stop(), promise]).finally(() => timer.cancel());
 }
 
 function startRemoteStorage(
