@@ -16,8 +16,7 @@ const nodeMajorMin = 24;
  * The young generation of each thread's heap grows in the rush of the start and then stays large for good: it is
  * bounded to a fourth of Node's default. The old one is collected when it has doubled: V8 would do it after a tenth already
  * where a program lets it, for an eighth of a cluster's CPU. The young one is so small that threads that help to collect it
- * cost more than they do. `gc` is for the end of the start. The warning is about TLS to nodes that are named
- * by their address, which gRPC does. docs/design/runtime.md says why pretenuring is off.
+ * cost more than they do. `gc` is for the end of the start. docs/design/runtime.md says why pretenuring is off.
  */
 export const nodeFlags = [
   '--max-semi-space-size=4',
@@ -25,7 +24,6 @@ export const nodeFlags = [
   '--no-parallel-scavenge',
   '--no-allocation-site-pretenuring',
   '--expose-gc',
-  '--disable-warning=DEP0123',
 ];
 
 /**

@@ -23,3 +23,4 @@ export { type Problem, Problems } from './problems.ts';
 export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';
 export { type Observations, RecentSummary } from './recent_summary.ts';
+export { hostOfServerName, serverNameOf } from './server_name.ts';

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { hostOfServerName, serverNameOf } from '../base/index.ts';
 import { addressInCertificate, peerNameCheck } from './tls_names.ts';
 
 const certFile = join(import.meta.dirname, '../web/testing/tls/dns-only.pem');
@@ -25,4 +27,14 @@ test('a node advertises a name from its certificate only if that resolves to its
     '127.0.0.1:1',
   );
   assert.equal(await addressInCertificate('127.0.0.9:1', files), '127.0.0.9:1');
+});
+
+test('an IP address is never the server name, and is still what the certificate must carry', () => {
+  for (const host of ['10.0.0.1', '::1', '2001:db8::7', '::ffff:10.0.0.1', 'box.example']) {
+    assert.equal(isIP(serverNameOf(host)), 0);
+    assert.equal(hostOfServerName(serverNameOf(host)), host);
+  }
+  const certificate = new X509Certificate(readFileSync(join(certFile, '../server.pem'))).toLegacyObject();
+  assert.equal(peerNameCheck(files)(serverNameOf('127.0.0.1'), certificate), undefined);
+  assert.match(String(peerNameCheck(files)(serverNameOf('127.0.0.2'), certificate)), /127\.0\.0\.2 is not/);
 });

@@ -3,13 +3,15 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { hostOfServerName } from '../base/index.ts';
 import { parseHostPort, resolveAddresses } from './address.ts';
 import type { ClusterTlsFiles } from './tls_files.ts';
 
 /** A peer that is dialled by IP address may present a certificate for that address or for the host name of a seed. */
 export function peerNameCheck({ seeds = [] }: ClusterTlsFiles): typeof checkServerIdentity {
   const seedNames = seeds.map((seed) => parseHostPort(seed, 'seed').host).filter((host) => isIP(host) === 0);
-  return (host: string, certificate: PeerCertificate) => {
+  return (serverName: string, certificate: PeerCertificate) => {
+    const host = hostOfServerName(serverName);
     const mismatch = checkServerIdentity(host, certificate);
     if (mismatch === undefined || isIP(host) === 0) return mismatch;
     return seedNames.some((name) => checkServerIdentity(name, certificate) === undefined)

@@ -1,8 +1,9 @@
 /** The two ways to a collector that `tracing.client_type` names: OTLP over gRPC, and over HTTP with protobuf. */
-import { createSecureContext } from 'node:tls';
+import { checkServerIdentity, createSecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { Client, compressionAlgorithms, credentials, Metadata } from '@grpc/grpc-js';
+import { hostOfServerName, serverNameOf } from '../base/index.ts';
 import { httpClient } from '../config/index.ts';
 import { BodyBeginning, openDispatcher, send, tlsOptions } from '../http/index.ts';
 import type { TracingConfig } from './config.ts';
@@ -44,14 +45,24 @@ async function openHttp(config: TracingConfig): Promise<SpanExporter> {
   };
 }
 
+/** The host of a gRPC target such as `collector:4317`, `[::1]:4317` or `dns:///collector:4317`. */
+const hostOf = (endpoint: string): string =>
+  endpoint
+    .replace(/^(?:dns:(?=\D)|ipv[46]:)(?:.*\/)?/, '')
+    .replace(/:\d+$/, '')
+    .replace(/^\[|\]$/g, '');
+
 async function openGrpc(config: TracingConfig): Promise<SpanExporter> {
   const tls = await tlsOptions(config.tlsConfig);
-  const { rejectUnauthorized, servername } = tls;
-  const secured = credentials.createFromSecureContext(createSecureContext(tls), { rejectUnauthorized });
+  const { rejectUnauthorized, servername = hostOf(config.endpoint) } = tls;
+  const secured = credentials.createFromSecureContext(createSecureContext(tls), {
+    rejectUnauthorized,
+    checkServerIdentity: (name, certificate) => checkServerIdentity(hostOfServerName(name), certificate),
+  });
   const client = new Client(config.endpoint, config.insecure ? credentials.createInsecure() : secured, {
     'grpc.default_compression_algorithm':
       config.compression === 'gzip' ? compressionAlgorithms.gzip : compressionAlgorithms.identity,
-    ...(servername === undefined ? {} : { 'grpc.ssl_target_name_override': servername }),
+    'grpc.ssl_target_name_override': serverNameOf(servername),
   });
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(config.headers)) metadata.set(name, value);

@@ -10,6 +10,7 @@ import { type TraceExport, TraceExportSchema } from '../../proto/gen/torchring/v
 import { silentLogger } from '../../src/base/index.ts';
 import { freePorts } from '../../src/base/testing/ports.ts';
 import { decodeYaml } from '../../src/config/index.ts';
+import { firstIdentity } from '../../src/http/testing/identities.ts';
 import { tracingConfig } from '../../src/node/index.ts';
 import { Tracing, type TracingConfig } from '../../src/tracing/index.ts';
 
@@ -24,11 +25,9 @@ function newTracing(registry = new Registry()): Tracing {
   return new Tracing({ log: silentLogger, registry, nodeId: 'a', version: '1' });
 }
 
-async function traceOne(lines: readonly string[]): Promise<void> {
+async function traceOne(lines: readonly string[], security = 'insecure: true'): Promise<void> {
   const tracing = newTracing();
-  await tracing.configure(
-    configOf([...lines, 'sampling_fraction: 0', 'insecure: true', 'headers: {x-tenant: a}']),
-  );
+  await tracing.configure(configOf([...lines, 'sampling_fraction: 0', security, 'headers: {x-tenant: a}']));
   assert.equal(tracing.beginRequest('not drawn', undefined, {}), undefined);
   const query = tracing.beginRequest('promql query', caller, { query: 'up' });
   const part = tracing.beginPart('ask b', 'client', query?.traceparent, { 'torchring.shards': 3 });
@@ -70,7 +69,7 @@ test('a collector gets traces over HTTP', async () => {
   }
 });
 
-test('a collector gets traces over gRPC', async () => {
+test('a collector at an IP address gets traces over gRPC with TLS', async () => {
   const received = Promise.withResolvers<TraceExport>();
   const plain = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
   const method = {
@@ -92,13 +91,20 @@ test('a collector gets traces over gRPC', async () => {
       },
     },
   );
+  const identity = {
+    cert_chain: Buffer.from(firstIdentity.cert),
+    private_key: Buffer.from(firstIdentity.key),
+  };
   const port = await new Promise<number>((resolve, reject) =>
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createSsl(null, [identity]), (error, bound) =>
       error === null ? resolve(bound) : reject(error),
     ),
   );
   try {
-    await traceOne([`endpoint: 127.0.0.1:${port}`]);
+    await traceOne(
+      [`endpoint: 127.0.0.1:${port}`],
+      `tls_config: {ca: ${JSON.stringify(firstIdentity.cert)}}`,
+    );
     assertOneTrace(await received.promise);
   } finally {
     server.forceShutdown();

@@ -42,6 +42,14 @@ async function mailSetup(context: TestContext, settings: string, replies: Record
   };
 }
 
+const implicitTls = (serverName: string): string =>
+  `force_implicit_tls: true, tls_config: {ca: ${JSON.stringify(firstIdentity.cert)}, server_name: ${serverName}}`;
+
+test('server_name may be an IP address', async (context) => {
+  const { notify } = await mailSetup(context, implicitTls('127.0.0.1'));
+  assert.equal(await notify('email'), undefined);
+});
+
 const logins = {
   PLAIN: { [`AUTH PLAIN ${btoa('id\0tim\0pass')}`]: '235 ok' },
   LOGIN: { 'AUTH LOGIN': '334 user', [btoa('tim')]: '334 password', [btoa('pass')]: '235 ok' },
@@ -91,6 +99,7 @@ test('a rejected recipient does not keep the mail from the others', async (conte
 for (const [title, settings, replies, error] of [
   ['offers no STARTTLS', '', {}, /require_tls/],
   ['has an untrusted certificate', 'force_implicit_tls: true', {}, /certificate/],
+  ['has a certificate for another address', implicitTls('127.0.0.9'), {}, /127\.0\.0\.9/],
   ['hangs', 'require_tls: false', { MAIL: '' }, /context canceled/],
 ] as const) {
   test(`nothing is sent to a server that ${title}`, async (context) => {

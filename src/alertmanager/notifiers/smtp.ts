@@ -1,7 +1,8 @@
 /** Composes and delivers a mail with nodemailer. Loaded when the first mail is sent. */
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
 import { promisify } from 'node:util';
 import addressparser from 'nodemailer/lib/addressparser';
 import MimeNode from 'nodemailer/lib/mime-node';
@@ -101,7 +102,7 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
   if (otherSenders.length > 0) throw new Error('"from" must be exactly one address');
   const envelope = { from, to: parseAddresses('to', mail.to) };
   const message = await compose(mail);
-  const tls = await tlsOptions(config.tlsConfig);
+  const { servername = '', ...tls } = await tlsOptions(config.tlsConfig);
   const colon = config.smarthost.lastIndexOf(':');
   const host = config.smarthost.slice(0, colon).replace(/^\[|\]$/g, '') || 'localhost';
   const port = Number(config.smarthost.slice(colon + 1));
@@ -112,8 +113,9 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
     connection: socket,
     host,
     port,
-    tls,
-    servername: tls.servername,
+    tls: { ...tls, checkServerIdentity: (_, peer) => checkServerIdentity(servername || host, peer) },
+    // SNI cannot carry an IP address.
+    servername: isIP(servername) === 0 ? servername : '',
     name: config.hello,
     secure: config.forceImplicitTls ?? port === implicitTlsPort,
     requireTLS: config.requireTls,

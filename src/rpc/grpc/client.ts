@@ -5,7 +5,7 @@
 import type { Message } from '@bufbuild/protobuf';
 import { type ChannelCredentials, Client, connectivityState, Metadata } from '@grpc/grpc-js';
 import type { ExecuteRequest, StoreAnswer } from '../../../proto/gen/torchring/v1/node_pb.ts';
-import { type Clock, type Logger, systemClock } from '../../base/index.ts';
+import { type Clock, type Logger, serverNameOf, systemClock } from '../../base/index.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, identityHeaders } from '../identity.ts';
 import {
@@ -297,9 +297,7 @@ export class ClientPool {
       'grpc.service_config_disable_resolution': 1,
       // Channels must not share connections across pools: each node of a test process stands alone.
       'grpc.use_local_subchannel_pool': 1,
-      ...(this.#options.serverName === undefined
-        ? {}
-        : { 'grpc.ssl_target_name_override': this.#options.serverName }),
+      'grpc.ssl_target_name_override': serverNameOf(this.#options.serverName ?? hostOf(address)),
     });
     this.#channels.set(address, channel);
     this.#openedMs.set(address, this.#clock.monotonicMs());
@@ -307,6 +305,8 @@ export class ClientPool {
     return channel;
   }
 }
+
+const hostOf = (address: string): string => address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
 
 /** Calls to other nodes, by their addresses. */
 export type Calls = Pick<

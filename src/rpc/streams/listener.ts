@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import type { Http2Server, Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { type Clock, errorText, type Logger } from '../../base/index.ts';
+import { type Clock, errorText, type Logger, serverNameOf } from '../../base/index.ts';
 import type { HostPort } from '../address.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
 import {
@@ -196,7 +196,7 @@ export class StreamListener {
     const name = host.includes(':') ? `[${host}]` : host;
     const secured = {
       ...this.#pems,
-      ...(tls?.serverName === undefined ? {} : { servername: tls.serverName }),
+      ...(tls?.serverName === undefined ? {} : { servername: serverNameOf(tls.serverName) }),
     };
     const session = connect(`${tls === undefined ? 'http' : 'https'}://${name}:${port}`, {
       settings: http2Settings,
