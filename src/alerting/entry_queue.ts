@@ -61,6 +61,10 @@ export class EntryQueue {
     return write.promise;
   }
 
+  get isWriting(): boolean {
+    return this.#isRunning;
+  }
+
   close(): void {
     this.#closed.abort(new CodedError('no_leader', 'this node no longer sends notifications'));
   }

@@ -48,7 +48,7 @@ export interface HistoryQuery {
   readonly limit: number;
 }
 
-type Cluster = Pick<ClusterNode, 'nodeId' | 'keyed' | 'propose'>;
+type Cluster = Pick<ClusterNode, 'nodeId' | 'keyed' | 'propose' | 'isFrozen'>;
 
 export class NotificationHistory {
   readonly #cluster: Cluster;
@@ -112,6 +112,11 @@ export class NotificationHistory {
       if (fingerprint === undefined || fingerprints.includes(fingerprint)) found.push(record);
     }
     return found;
+  }
+
+  /** Whether records are being committed. Without a quorum they only wait. */
+  get isWriting(): boolean {
+    return this.#queue.isWriting && !this.#cluster.isFrozen;
   }
 
   stop(): void {

@@ -33,6 +33,8 @@ export class LeaderHandoff {
   readonly #alerts = new Map<string, StoredAlert>();
   #sending: Promise<void> = Promise.resolve();
 
+  #runs = 0;
+
   constructor(deps: Deps) {
     this.#deps = deps;
   }
@@ -45,7 +47,12 @@ export class LeaderHandoff {
 
   /** Call whenever the leader changes. */
   send(): void {
-    this.#sending = this.#sending.then(() => this.#sendWithRetries());
+    this.#runs++;
+    this.#sending = this.#sending.then(() => this.#sendWithRetries()).finally(() => this.#runs--);
+  }
+
+  get isSending(): boolean {
+    return this.#runs > 0;
   }
 
   async #sendWithRetries(): Promise<void> {

@@ -9,6 +9,7 @@ import {
   type NotifyFailure,
   type NotifyRequest,
   type Outcome,
+  type Retries,
   type StoredAlert,
 } from '../alertmanager/index.ts';
 import { type Clock, CodedError, delay, type Logger } from '../base/index.ts';
@@ -19,9 +20,17 @@ import type { NotificationHistory } from './history.ts';
 import { entryFor } from './notification_records.ts';
 import { putJson } from './replication.ts';
 
-/** How long requests in flight may continue after the term. The next leader waits longer before it repeats them. */
+/**
+ * After the term, requests in flight continue for this long beyond the next leader's last promise to wait for them.
+ * That leader waits longer before it repeats them.
+ */
 const graceMs = 3_000;
-const drainPollMs = 20;
+const holdIntervalMs = 500;
+
+const cancelled: NotifyFailure = {
+  reason: 'contextCanceled',
+  message: 'this node no longer sends notifications',
+};
 
 export interface NotifierTermDeps {
   readonly cluster: Pick<ClusterNode, 'keyed' | 'proposer'>;
@@ -29,8 +38,10 @@ export interface NotifierTermDeps {
   readonly send: (
     request: NotifyRequest,
     signal: AbortSignal,
-    onRetry: (message: string) => void,
+    retries: Retries,
   ) => Promise<NotifyFailure | undefined>;
+  /** Asks the current leader not to repeat these intents yet. Resolves with whether it has agreed; never rejects. */
+  readonly holdIntents: (keys: readonly string[]) => Promise<boolean>;
   /** Receives the outcomes and alerts that this term could not commit, for the next leader. */
   readonly handOff: (outcomes: readonly Outcome[], alerts: readonly StoredAlert[]) => void;
   readonly clock: Clock;
@@ -43,11 +54,13 @@ export class NotifierTerm {
   readonly #queue: EntryQueue;
   readonly #records = new AlertRecords();
   readonly #requests = new AbortController();
+  readonly #retries = new AbortController();
   /** Delivered notifications whose outcome is not committed, by idempotency key. */
   readonly #delivered = new Map<string, Outcome>();
   /** The alerts that a stand-in has received. */
   readonly #unsaved = new Map<string, StoredAlert>();
-  #sending = 0;
+  /** The idempotency keys of the requests in flight. */
+  readonly #sending = new Set<string>();
   #state: 'open' | 'draining' | 'ended' = 'open';
 
   constructor(role: NotifierTerm['role'], deps: NotifierTermDeps) {
@@ -57,6 +70,14 @@ export class NotifierTerm {
       (updates) => deps.cluster.proposer.proposeAsLeader({ kind: 'updateEntries', updates }),
       deps.clock,
     );
+  }
+
+  get isSending(): boolean {
+    return this.#sending.size > 0;
+  }
+
+  get hasUncommittedOutcomes(): boolean {
+    return this.#state !== 'ended' && this.#delivered.size > 0;
   }
 
   restoreAlerts(): StoredAlert[] {
@@ -106,16 +127,22 @@ export class NotifierTerm {
     request: NotifyRequest,
     onRetry: (message: string) => void,
   ): Promise<NotifyFailure | undefined> {
+    const failure = this.#state === 'open' ? await this.#send(request, onRetry) : cancelled;
     // The intent stays open, and the next leader sends it.
-    if (this.#state !== 'open') return new Promise(() => undefined);
-    this.#sending++;
+    if (failure?.reason === 'contextCanceled' && this.#state !== 'open') return new Promise(() => undefined);
+    return failure;
+  }
+
+  async #send(request: NotifyRequest, onRetry: Retries['onRetry']): Promise<NotifyFailure | undefined> {
+    const { send, history } = this.#deps;
+    this.#sending.add(request.intent.key);
     try {
-      const failure = await this.#deps.send(request, this.#requests.signal, onRetry);
-      void this.#deps.history.record(request, failure);
+      const failure = await send(request, this.#requests.signal, { onRetry, stop: this.#retries.signal });
+      if (failure?.reason !== 'contextCanceled') void history.record(request, failure);
       if (failure === undefined) this.#noteDelivered(request);
       return failure;
     } finally {
-      this.#sending--;
+      this.#sending.delete(request.intent.key);
     }
   }
 
@@ -126,23 +153,36 @@ export class NotifierTerm {
     else this.#delivered.set(outcome.key, outcome);
   }
 
-  /** Before a shutdown: starts no more requests, and waits briefly for those in flight and their outcomes. */
-  async drain(): Promise<void> {
-    const { clock } = this.#deps;
+  /** Before a shutdown: starts no more requests or retries. */
+  drain(): void {
     if (this.#state === 'open') this.#state = 'draining';
-    const endMs = clock.monotonicMs() + graceMs;
-    while (this.#sending + this.#delivered.size > 0 && clock.monotonicMs() < endMs)
-      await delay(clock, drainPollMs);
+    this.#retries.abort();
+  }
+
+  /** Cancels the requests and commits that are still in flight. */
+  abort(): void {
     this.#queue.close();
     this.#requests.abort();
   }
 
-  end(): void {
+  /** Resolves when the requests in flight have finished or were cancelled. Never rejects. */
+  async end(): Promise<void> {
+    const { clock, handOff, holdIntents } = this.#deps;
     this.#state = 'ended';
     this.#queue.close();
-    this.#deps.handOff([...this.#delivered.values()], [...this.#unsaved.values()]);
-    if (this.#sending > 0 && !this.#requests.signal.aborted)
-      this.#deps.clock.after(graceMs, () => this.#requests.abort());
+    this.#retries.abort();
+    handOff([...this.#delivered.values()], [...this.#unsaved.values()]);
+    const { signal } = this.#requests;
+    let lapse = clock.after(graceMs, () => this.abort());
+    while (this.isSending && !signal.aborted) {
+      const untilMs = clock.monotonicMs() + graceMs;
+      if (await holdIntents([...this.#sending])) {
+        lapse.cancel();
+        lapse = clock.after(untilMs - clock.monotonicMs(), () => this.abort());
+      }
+      await delay(clock, holdIntervalMs, signal).catch(() => undefined);
+    }
+    lapse.cancel();
   }
 }
 

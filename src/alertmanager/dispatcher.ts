@@ -18,6 +18,7 @@ import {
   type NotifyRequest,
   warning,
 } from './effects.ts';
+import { InheritedIntents } from './inherited_intents.ts';
 import { type LoggedIntegration, withLogKeys } from './log_slots.ts';
 import type { AlertmanagerMetrics } from './metrics.ts';
 import { Muting } from './muting.ts';
@@ -96,11 +97,12 @@ export class Dispatcher {
   readonly #uncommitted = new Map<string, UncommittedOutcome>();
   #slotCount = 0;
   #startAtMs = 0;
-  #resumeAtMs: number | undefined;
+  readonly #inherited: InheritedIntents;
   #lastGcMs = 0;
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
+    this.#inherited = new InheritedIntents(options.resumeDelayMs ?? 0);
     this.#alerts = new AlertStore(options.perAlertnameLimit ?? 0);
     this.#config = options.config;
     this.#silences = options.silences;
@@ -113,7 +115,6 @@ export class Dispatcher {
   start(nowMs: number, alerts: readonly StoredAlert[] = []): DispatcherEffect[] {
     this.#startAtMs = nowMs + this.#options.startDelayMs;
     this.#lastGcMs = nowMs;
-    this.#resumeAtMs = nowMs + (this.#options.resumeDelayMs ?? 0);
     const { entries, intents } = this.#options.log.snapshot();
     const announced = new Set(
       [...entries, ...intents].flatMap(({ groupKey, firing }) => firing.map((each) => each + groupKey)),
@@ -158,7 +159,7 @@ export class Dispatcher {
 
   /** The time of the next tick that has work; undefined if there is none until alerts arrive. */
   nextDueMs(): number | undefined {
-    let due = this.#resumeAtMs;
+    let due = this.#inherited.nextDueMs;
     for (const group of this.#groups.values()) due = Math.min(due ?? group.nextFlushMs, group.nextFlushMs);
     return due;
   }
@@ -181,6 +182,9 @@ export class Dispatcher {
         return this.#commitFailed(event.record, nowMs);
       case 'told':
         this.#told(event.outcome);
+        return [];
+      case 'stillSending':
+        this.#inherited.postpone(event.keys, nowMs);
         return [];
       case 'retrying':
         this.#noteError(event.key, event.message);
@@ -238,7 +242,7 @@ export class Dispatcher {
   /** Timers and the lifetimes of firing alerts measure elapsed time. */
   #clockStepped(stepMs: number): void {
     this.#startAtMs += stepMs;
-    if (this.#resumeAtMs !== undefined) this.#resumeAtMs += stepMs;
+    this.#inherited.shift(stepMs);
     for (const group of this.#groups.values()) group.nextFlushMs += stepMs;
     for (const alert of this.#alerts.shift(stepMs)) {
       this.#muting.inhibitor.put(alert);
@@ -435,24 +439,21 @@ export class Dispatcher {
   #inherit(intent: Intent, nowMs: number): void {
     const request = requestFor(intent, alertsOfIntent(intent, this.#alerts), this.#entry(intent), nowMs);
     // Without its alerts there is nothing to send; the group's next flush decides anew.
-    if (request.alerts.length > 0) this.#begin({ request, groupId: undefined, phase: 'inherited' });
+    if (request.alerts.length === 0) return;
+    this.#begin({ request, groupId: undefined, phase: 'inherited' });
+    this.#inherited.add(intent.key, nowMs);
   }
 
   #resume(nowMs: number): DispatcherEffect[] {
-    if (this.#resumeAtMs === undefined || nowMs < this.#resumeAtMs) return [];
-    this.#resumeAtMs = undefined;
-    return [...this.#inFlight.values()].flatMap((flight): DispatcherEffect[] => {
-      if (flight.phase !== 'inherited') return [];
+    return this.#inherited.takeDue(nowMs).flatMap((key): DispatcherEffect[] => {
+      const flight = this.#inFlight.get(key);
+      if (flight?.phase !== 'inherited') return [];
       flight.phase = 'sending';
       const { intent } = flight.request;
-      const fields = { receiver: intent.receiver, groupKey: intent.groupKey, key: intent.key };
+      const fields = { receiver: intent.receiver, groupKey: intent.groupKey, key };
+      const message = 'Completing a notification that another leader began';
       return [
-        {
-          kind: 'log',
-          level: 'info',
-          message: 'Completing a notification that another leader began',
-          fields,
-        },
+        { kind: 'log', level: 'info', message, fields },
         { kind: 'notify', request: { ...flight.request, deadlineMs: deadlineMs(intent, nowMs) } },
       ];
     });
@@ -507,25 +508,16 @@ export class Dispatcher {
     const flight = this.#inFlight.get(key);
     if (flight === undefined || flight.phase !== 'sending') return [];
     flight.phase = 'outcome';
-    const { intent } = flight.request;
-    this.#noteError(key, failure?.message);
-    if (failure === undefined)
-      return [
-        {
-          kind: 'persistOutcome',
-          record: deliveredOutcome(flight.request, nowMs, this.#options.retentionMs),
-        },
-      ];
-    const fields = {
-      receiver: intent.receiver,
-      groupKey: intent.groupKey,
-      reason: failure.reason,
-      err: failure.message,
-    };
-    return [
-      warning('notification failed', fields),
-      { kind: 'persistOutcome', record: { kind: 'outcome', key, atMs: nowMs, entry: undefined } },
-    ];
+    const isFailure = failure !== undefined && failure.reason !== 'contextCanceled';
+    this.#noteError(key, isFailure ? failure.message : undefined);
+    const record: Outcome =
+      failure === undefined
+        ? deliveredOutcome(flight.request, nowMs, this.#options.retentionMs)
+        : { kind: 'outcome', key, atMs: nowMs, entry: undefined };
+    if (!isFailure) return [{ kind: 'persistOutcome', record }];
+    const { receiver, groupKey } = flight.request.intent;
+    const fields = { receiver, groupKey, reason: failure.reason, err: failure.message };
+    return [warning('notification failed', fields), { kind: 'persistOutcome', record }];
   }
 
   #noteError(key: string, message: string | undefined): void {

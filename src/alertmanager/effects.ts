@@ -19,12 +19,15 @@ export type DispatcherEvent =
   | { readonly kind: 'commitFailed'; readonly record: NotificationRecord }
   /** Another node delivered this while there was no quorum. It counts from now on, and has to be committed. */
   | { readonly kind: 'told'; readonly outcome: Outcome }
+  /** A former leader still has the requests of these intents in flight. */
+  | { readonly kind: 'stillSending'; readonly keys: readonly string[] }
   /** An attempt failed and will be retried. */
   | { readonly kind: 'retrying'; readonly key: string; readonly message: string }
   | { readonly kind: 'clockStepped'; readonly stepMs: number }
   /** A notification ended. */
   | { readonly kind: 'notified'; readonly key: string; readonly failure: NotifyFailure | undefined };
 
+/** The reason `contextCanceled` means that this node ended the notification itself, which counts as no failure. */
 export interface NotifyFailure {
   readonly reason: FailureReason;
   readonly message: string;

@@ -145,8 +145,6 @@ export class ClusterNode {
     });
   }
 
-  // ---- state
-
   /** host:port that others reach this node at. */
   get advertiseAddress(): string {
     return this.#advertiseAddress;
@@ -221,8 +219,6 @@ export class ClusterNode {
     const { state } = this.#started().group.node;
     return { get: (key) => state.get(space, key), entries: () => state.entries(space) };
   }
-
-  // ---- operations
 
   /** Calls the hooks on every change, and at once with the current state. Returns a function that unsubscribes. */
   subscribe(hooks: ClusterHooks): () => void {
@@ -317,6 +313,11 @@ export class ClusterNode {
     await this.#voterChanges.transferLeadership(nodeId, deadlineMs);
   }
 
+  /** Transfers leadership to another voter, if this node leads and there is one. Never rejects. */
+  stepDown(): Promise<void> {
+    return this.#voterChanges.stepDown();
+  }
+
   /**
    * Reports this node's configured placement rules, sorted by job and label. Rules apply once more than half of the
    * members have configured them. `keptMs` is this node's retention time; Infinity for unlimited.
@@ -373,7 +374,7 @@ export class ClusterNode {
   /** Leaves gracefully, so that the others move its shards without suspecting a failure. Then stops. */
   async leave(): Promise<void> {
     if (this.#reachable.owners().length > 1) await this.#voterChanges.resignIfNeededForQuorum();
-    await this.#voterChanges.stepDown();
+    await this.stepDown();
     await this.#parts?.membership.leave();
     await this.stop();
   }
@@ -496,8 +497,6 @@ export class ClusterNode {
       },
     };
   }
-
-  // ---- events
 
   #membersChanged(): void {
     const { membership, group } = this.#parts ?? {};

@@ -44,6 +44,8 @@ export type AlertLeaderMessage =
   | { readonly type: 'silences' }
   /** The outcome of a notification that was sent without a quorum. */
   | { readonly type: 'told'; readonly outcome: Outcome; readonly replyTo: ReplyTo<void> }
+  /** A former leader still has the requests of these intents in flight. */
+  | { readonly type: 'stillSending'; readonly keys: readonly string[]; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'tick' }
   | { readonly type: 'committed'; readonly record: NotificationRecord }
   | { readonly type: 'commitFailed'; readonly record: NotificationRecord; readonly error: unknown }
@@ -60,6 +62,7 @@ export type AlertLeaderMessage =
 export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessages<AlertLeaderMessage>([
   'alerts',
   'told',
+  'stillSending',
   'view',
 ]);
 
@@ -143,6 +146,10 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       case 'told':
         this.#step({ kind: 'told', outcome: message.outcome }, context);
         this.#step({ kind: 'tick' }, context);
+        message.replyTo.ok(undefined);
+        break;
+      case 'stillSending':
+        this.#step({ kind: 'stillSending', keys: message.keys }, context);
         message.replyTo.ok(undefined);
         break;
       case 'tick':

@@ -29,16 +29,22 @@ class World {
   standIn: string | undefined;
   readonly hooks = new Map<string, ClusterHooks>();
   resends = 0;
+  /** Of the node that was made last. */
+  registry = new Registry();
   readonly transfers: string[] = [];
 
   node(id: string, isConfigured = true, onQuorumLoss: 'notify' | 'hold' = 'notify'): AlertService {
     const { scheduler } = this;
     const { system } = testWorld({ scheduler, name: id });
+    this.registry = new Registry();
     const service = new AlertService({
       system,
       link: new NodeLink(system, this.network.transport(id), id),
       cluster: {
         table: () => undefined,
+        isFrozen: false,
+        hasVersion: () => true,
+        stepDown: async () => undefined,
         proposer: { proposeAsLeader: async () => undefined, probeQuorum: async () => 'lost' },
         nodeId: id,
         leader: () => this.leader,
@@ -57,7 +63,7 @@ class World {
       clock: scheduler.clock,
       random: scheduler.random,
       log: silentLogger,
-      metrics: createAlertmanagerMetrics(new Registry()),
+      metrics: createAlertmanagerMetrics(this.registry),
       externalUrl: 'http://n',
       resendAlerts: () => {
         this.resends++;
@@ -196,6 +202,31 @@ test('the next leader learns what was sent without a quorum, and does not send i
   await pass(4);
   assert.equal(pages, 1);
   for (const service of [a, b]) service.configure(undefined);
+});
+
+test('retries continue across a reload, which counts as no failure', async (context) => {
+  const statuses: number[] = [];
+  const world = new World();
+  const service = world.node('a');
+  const receiver = createServer((request, response) => {
+    if (statuses.length === 0) service.configure(paging);
+    statuses.push(statuses.length === 0 ? 503 : 200);
+    request.resume().on('end', () => response.writeHead(statuses.at(-1) ?? 0).end());
+  });
+  await once(receiver.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => receiver.close());
+  const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+  const paging = { ...config, receivers: [receiverConfig('r', [webhookConfig({ url })])] };
+  service.configure(paging);
+  world.elect('a');
+  await world.post(service);
+  // Far less than the group interval, so the group's next flush cannot be what retries.
+  await world.scheduler.runFor(40_000);
+  const signal = AbortSignal.timeout(20_000);
+  while (statuses.length < 2) await once(receiver, 'request', { signal });
+  assert.deepEqual(statuses, [503, 200]);
+  assert.doesNotMatch(await world.registry.metrics(), /notifications_failed_total.* 1/);
+  service.configure(undefined);
 });
 
 test('without a leader a post ends with an error before its deadline, and leaves no timer', async () => {

@@ -23,6 +23,9 @@ import {
   Dispatcher,
   entryRetentionMs,
   Notifiers,
+  type NotifyFailure,
+  type NotifyRequest,
+  type Retries,
   type Silence,
 } from '../../alertmanager/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger, type Random } from '../../base/index.ts';
@@ -45,6 +48,10 @@ const postDeadlineMs = 5_000;
 /** Pause before alerts are offered to a leader again. */
 const leaderPauseMs = 250;
 const viewDeadlineMs = 5_000;
+/** How long a stop waits for requests in flight, and then for their outcomes to be committed. */
+const stopRequestsMs = 15_000;
+const stopOutcomesMs = 3_000;
+const stopPollMs = 20;
 const leaderName = 'alert-leader';
 
 export interface AlertServiceDeps {
@@ -61,6 +68,9 @@ export interface AlertServiceDeps {
     | 'proposer'
     | 'table'
     | 'transferLeadership'
+    | 'stepDown'
+    | 'isFrozen'
+    | 'hasVersion'
   >;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
   /** Replaces the configured integrations. */
@@ -93,7 +103,10 @@ export class AlertService {
   #leads = false;
   #notifier: string | undefined;
   #term: NotifierTerm | undefined;
+  /** The current term, and former ones with requests in flight. */
+  readonly #terms = new Set<NotifierTerm>();
   #isStopping = false;
+  #isStopped = false;
   readonly #handoff: LeaderHandoff;
   readonly history: NotificationHistory;
   readonly silentLeader: SilentLeader;
@@ -103,7 +116,7 @@ export class AlertService {
     this.silentLeader = new SilentLeader(deps);
     this.history = new NotificationHistory(deps.cluster, deps.clock, deps.retentionMs ?? entryRetentionMs);
     this.#handoff = new LeaderHandoff({
-      hasLeader: () => !this.#isStopping && deps.cluster.leader() !== undefined,
+      hasLeader: () => !this.#isStopped && deps.cluster.leader() !== undefined,
       sendOutcome: (outcome) => this.#tellNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
       sendAlerts: (alerts) =>
         this.#tellNotifier((replyTo) => ({ type: 'alerts', alerts, isHandoff: true, replyTo })),
@@ -143,9 +156,33 @@ export class AlertService {
 
   /** Lets notifications in flight finish and be recorded, so that the next leader does not repeat them. */
   async stop(): Promise<void> {
+    const { cluster, log } = this.#deps;
     this.#isStopping = true;
-    await this.#term?.drain();
+    const terms = [...this.#terms];
+    for (const term of terms) term.drain();
+    const isSending = (): boolean => terms.some((term) => term.isSending);
+    if (isSending()) {
+      log.info({}, 'Waiting for notifications in flight before stopping');
+      // The next leader sends new notifications meanwhile. One of release 0.2.0 would repeat those in flight.
+      if (cluster.hasVersion('0.3')) await cluster.stepDown();
+      await this.#waitWhile(isSending, stopRequestsMs);
+    }
+    await this.#waitWhile(
+      () =>
+        terms.some((term) => term.hasUncommittedOutcomes) ||
+        this.#handoff.isSending ||
+        this.history.isWriting,
+      stopOutcomesMs,
+    );
+    this.#isStopped = true;
+    for (const term of terms) term.abort();
     this.history.stop();
+  }
+
+  async #waitWhile(isBusy: () => boolean, deadlineMs: number): Promise<void> {
+    const { clock } = this.#deps;
+    const endMs = clock.monotonicMs() + deadlineMs;
+    while (isBusy() && clock.monotonicMs() < endMs) await delay(clock, stopPollMs);
   }
 
   /** Undefined: this node has no alertmanager.yml, and alerts are only shown. */
@@ -181,7 +218,8 @@ export class AlertService {
     } else if ((!isWanted || this.#term?.role !== role) && this.#actor !== undefined) {
       const actor = this.#actor;
       this.#actor = undefined;
-      this.#term?.end();
+      const term = this.#term;
+      void term?.end().then(() => this.#terms.delete(term));
       this.#term = undefined;
       system
         .kill(actor)
@@ -201,12 +239,13 @@ export class AlertService {
       clock,
       log,
       history: this.history,
-      send: (request, signal, onRetry) =>
-        this.#deps.notify?.(request, signal) ??
-        this.#configured().notifiers.notify(request, signal, request.receiverData, onRetry),
+      send: (request, signal, retries) =>
+        this.#deps.notify?.(request, signal) ?? this.#send(request, signal, retries),
+      holdIntents: (keys) => this.#holdIntents(keys),
       handOff: (outcomes, alerts) => this.#handoff.add(outcomes, alerts),
     });
     this.#term = term;
+    this.#terms.add(term);
     const props = alertLeaderProps({
       config: () => this.#configured().config,
       restoreLog: () => restoreLog(cluster.keyed('notification')),
@@ -225,6 +264,29 @@ export class AlertService {
       metrics,
     });
     return system.spawn(props, leaderName);
+  }
+
+  /** Retries continue across a reload, unless it changed the integration; the group's next flush then decides anew. */
+  async #send(
+    request: NotifyRequest,
+    signal: AbortSignal,
+    retries: Retries,
+  ): Promise<NotifyFailure | undefined> {
+    for (;;) {
+      const { notifiers } = this.#configured();
+      const failure = await notifiers.notify(request, signal, request.receiverData, retries);
+      const reloaded = this.#dispatching?.notifiers;
+      if (failure?.reason !== 'contextCanceled' || signal.aborted || retries.stop.aborted) return failure;
+      if (reloaded === notifiers || reloaded?.has(request.intent) !== true) return failure;
+    }
+  }
+
+  async #holdIntents(keys: readonly string[]): Promise<boolean> {
+    if (!this.#deps.cluster.hasVersion('0.3')) return false;
+    return this.#tellNotifier((replyTo) => ({ type: 'stillSending', keys, replyTo }), false).then(
+      () => true,
+      () => false,
+    );
   }
 
   #configured(): Dispatching {

@@ -202,6 +202,22 @@ test('webhook: losing leadership ends it', async () => {
   assert.equal(received.length, 0);
 });
 
+test('webhook: a cancelled request and stopped retries count as no failure', async () => {
+  const registry = new Registry();
+  const [cancel, stop] = [new AbortController(), new AbortController()];
+  statuses = [503];
+  const retries = { onRetry: () => stop.abort(), stop: stop.signal };
+  const stopped = await notifiers({}, new JumpClock(), registry).notify(request(), never, {}, retries);
+  assert.deepEqual([stopped?.reason, received.length], ['contextCanceled', 1]);
+  assert.doesNotMatch(await registry.metrics(), /notifications_failed_total.* 1/);
+
+  registry.clear();
+  server.once('request', (incoming) => incoming.on('end', () => cancel.abort()));
+  const cancelled = await notifiers({}, new JumpClock(), registry).notify(request(), cancel.signal);
+  assert.equal(cancelled?.reason, 'contextCanceled');
+  assert.doesNotMatch(await registry.metrics(), /failed_total.* 1/);
+});
+
 test('webhook: basic auth, bearer token and custom headers', async () => {
   const basicAuth = {
     username: 'u',
@@ -295,5 +311,5 @@ test('an integration that the configuration no longer has is a final failure', a
     log: silentLogger,
     externalUrl: '',
   });
-  assert.match((await made.notify(request(), never))?.message ?? '', /has no webhook\[0\]/);
+  assert.match((await made.notify(request(), never))?.message ?? '', /has no such webhook/);
 });

@@ -27,6 +27,12 @@ export interface NotifiersDeps {
   readonly metrics?: AlertmanagerMetrics;
 }
 
+export interface Retries {
+  readonly onRetry: (message: string) => void;
+  /** Lets the attempt in flight finish, and starts no other. */
+  readonly stop: AbortSignal;
+}
+
 /** Each target has its own connections, so one that hangs delays no other. */
 interface Target extends ConfiguredNotifier {
   readonly client: PostClient;
@@ -62,15 +68,30 @@ export class Notifiers {
     await Promise.all([...this.#targets.values()].flat().map((target) => target.client.close()));
   }
 
-  /** Undefined: delivered. An aborted signal (leadership lost, shutdown) ends it as `contextCanceled`. */
+  /** Whether the configuration has this intent's integration, unchanged. */
+  has({ receiver, integration, settings }: NotifyRequest['intent']): boolean {
+    const targets = this.#targets.get(receiver) ?? [];
+    return targets.some((each) => each.integration === integration && each.settings === settings);
+  }
+
+  /**
+   * Undefined: delivered. It ends as `contextCanceled`, which counts as no failure, when `signal` is aborted, when a
+   * retry is due after `close` or `retries.stop`, or when a reload has removed the integration.
+   */
   async notify(
     request: NotifyRequest,
     signal: AbortSignal,
     receiverData: Record<string, string> = {},
-    onRetry?: (message: string) => void,
+    retries?: Retries,
   ): Promise<NotifyFailure | undefined> {
     const { clock, metrics, log } = this.#deps;
     const { integration, receiver, groupKey } = request.intent;
+    const target = this.#targetOf(request.intent);
+    if (target === undefined) {
+      const message = `receiver ${JSON.stringify(receiver)} has no such ${integration} integration on this node`;
+      log.warn({ receiver, integration, groupKey }, `Dropped a notification: ${message}`);
+      return { reason: 'contextCanceled', message };
+    }
     metrics?.notifications.inc({ integration });
     const controller = new AbortController();
     const timer = clock.after(request.deadlineMs - clock.nowMs(), () =>
@@ -80,12 +101,14 @@ export class Notifiers {
     this.#activeCount++;
     try {
       const limited = AbortSignal.any([signal, controller.signal]);
-      failure = await this.#retry(this.#sender(request, limited, receiverData), limited, (attempt, error) => {
+      const stop = AbortSignal.any([this.#closed.signal, retries?.stop ?? signal]);
+      const send = this.#sender(target, request, { signal: limited, cancelled: signal }, receiverData);
+      failure = await this.#retry(send, limited, stop, (attempt, error) => {
         log.warn(
           { receiver, integration, groupKey, attempt, err: error.message },
           'notify attempt failed, will retry later',
         );
-        onRetry?.(`${integration}: ${error.message}`);
+        retries?.onRetry(`${integration}: ${error.message}`);
       });
     } finally {
       timer.cancel();
@@ -95,13 +118,14 @@ export class Notifiers {
     if (failure === undefined) return undefined;
     const late = controller.signal.aborted && failure.reason === 'other';
     const reason = signal.aborted ? 'contextCanceled' : late ? 'contextDeadlineExceeded' : failure.reason;
-    metrics?.notificationsFailed.inc({ integration, reason });
+    if (reason !== 'contextCanceled') metrics?.notificationsFailed.inc({ integration, reason });
     return { reason, message: `${integration}: ${failure.message}` };
   }
 
   async #retry(
     send: () => Promise<void>,
     signal: AbortSignal,
+    stop: AbortSignal,
     failed: (attempt: number, error: NotifyError) => void,
   ): Promise<NotifyFailure | undefined> {
     const { clock, random } = this.#deps;
@@ -121,31 +145,33 @@ export class Notifiers {
       }
       const spread = 1 - backoffSpread + 2 * backoffSpread * random.next();
       // The deadline or a shutdown may end the pause early; the loop condition handles both.
-      await delay(clock, pauseMs * spread, AbortSignal.any([signal, this.#closed.signal])).catch(
-        () => undefined,
-      );
-      if (this.#closed.signal.aborted) return { reason: last.reason, message: last.message };
+      await delay(clock, pauseMs * spread, AbortSignal.any([signal, stop])).catch(() => undefined);
+      if (stop.aborted && !signal.aborted) return { reason: 'contextCanceled', message: last.message };
       pauseMs = Math.min(backoffMaxMs, pauseMs * backoffFactor);
     }
   }
 
+  #targetOf({
+    integration,
+    receiver,
+    settings,
+    position,
+    index,
+  }: NotifyRequest['intent']): Target | undefined {
+    const ofKind = this.#targets.get(receiver)?.filter((each) => each.integration === integration) ?? [];
+    // A reload may have reordered the integrations since the intent was made.
+    return ofKind.find((each) => each.settings === settings) ?? ofKind[position ?? index];
+  }
+
   /** Returns the function that makes one attempt. */
   #sender(
+    { notifier, config, client }: Target,
     { intent, alerts, omitted }: NotifyRequest,
-    signal: AbortSignal,
+    { signal, cancelled }: { readonly signal: AbortSignal; readonly cancelled: AbortSignal },
     receiverData: Record<string, string>,
   ): () => Promise<void> {
     const { clock, metrics } = this.#deps;
-    const { integration, receiver, settings } = intent;
-    const index = intent.position ?? intent.index;
-    const ofKind = this.#targets.get(receiver)?.filter((each) => each.integration === integration) ?? [];
-    // A reload may have reordered the integrations since the intent was made.
-    const target = ofKind.find((each) => each.settings === settings) ?? ofKind[index];
-    if (target === undefined) {
-      return () =>
-        Promise.reject(new Error(`receiver ${JSON.stringify(receiver)} has no ${integration}[${index}]`));
-    }
-    const { notifier, config, client } = target;
+    const { integration } = intent;
     const context = { ...this.#deps, templates: this.#templates, signal, receiverData };
     const notification = new Notification({ ...intent, alerts, omitted }, config.maxAlerts ?? 0, context);
     const http = new ServiceHttp(client, notification, config.timeoutMs ?? 0);
@@ -155,7 +181,7 @@ export class Notifiers {
       try {
         await notifier.send(config, notification, http);
       } catch (error) {
-        metrics?.requestsFailed.inc({ integration });
+        if (!cancelled.aborted) metrics?.requestsFailed.inc({ integration });
         throw error;
       } finally {
         metrics?.latency.observe({ integration }, (clock.monotonicMs() - startMs) / 1000);

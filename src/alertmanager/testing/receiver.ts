@@ -61,6 +61,11 @@ export function testReceiver(context: TestContext, integrations: string): TestRe
     registry,
     retried,
     notify: (integration, labels = { alertname: 'A' }, signal = context.signal) =>
-      notifiers.notify(request(integration, labels), signal, {}, (message) => retried.push(message)),
+      notifiers.notify(
+        request(integration, labels),
+        signal,
+        {},
+        { onRetry: (message) => retried.push(message), stop: signal },
+      ),
   };
 }

@@ -12,6 +12,8 @@ export interface VirtualConfig {
   readonly rules?: string;
   /** The text of alertmanager.yml. */
   readonly alertmanager?: string;
+  /** How long receivers take to respond. Default: up to 200 ms. */
+  readonly notificationMs?: number;
   /** Stands for every receiver. */
   readonly onNotification?: (nodeId: string, request: NotifyRequest) => void;
 }

@@ -144,11 +144,13 @@ export class VirtualNode {
       cluster,
       moves,
       externalUrl: `http://${this.id}:9090`,
-      notify: async (request) => {
+      notify: async (request, signal) => {
         await delay(clock, world.between(1, 20));
         this.#config.onNotification?.(this.id, request);
-        await delay(clock, world.between(1, 200));
-        return undefined;
+        return delay(clock, this.#config.notificationMs ?? world.between(1, 200), signal).then(
+          () => undefined,
+          () => ({ reason: 'contextCanceled', message: 'cancelled' }),
+        );
       },
       web: { scheme: 'http' },
     });
