@@ -7,11 +7,11 @@ export interface Figure {
   readonly bench?: string;
   readonly figure: string;
   readonly value: number;
-  /** What one of `value` is: `messages/s`, `bytes/sample`, `ms`. */
+  /** The unit of `value`: `messages/s`, `bytes/sample`, `ms`. */
   readonly unit: string;
   /** A higher value fails the run. */
   readonly max?: number;
-  /** What the figure is compared with, and that one's value in the same unit. */
+  /** The baseline that the figure is compared with, and its value in the same unit. */
   readonly peer?: string;
   readonly peerValue?: number;
 }

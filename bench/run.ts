@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import type { Bench, Figure } from './figure.ts';
 
 const root = import.meta.dirname;
-/** What benches share, no benches. */
+/** Shared code, not benchmarks. */
 const sharedFolders: readonly string[] = ['peers', 'workload'];
 
 function print(line: string): void {

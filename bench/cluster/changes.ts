@@ -1,8 +1,9 @@
 /**
- * What failures and resharding cost nodes whose heads are as full as they get, while all series go on getting samples: the tests of the
- * same changes have little data. Three nodes with two copies, or as many as TORCHRING_BENCH_NODES says. Fails when a query does, or
- * when a node does not count exactly what was written. TORCHRING_BENCH_SERIES gives another size, TORCHRING_BENCH_ONLY the beginnings
- * of the changes' names, separated by commas.
+ * What failures and resharding cost nodes whose heads are as full as they get, while all series go on getting
+ * samples: the tests of the same changes have little data. Three nodes with two replicas, or as many as
+ * TORCHRING_BENCH_NODES says. Fails when a query does, or when a node does not count exactly what was written.
+ * TORCHRING_BENCH_SERIES gives another size, TORCHRING_BENCH_ONLY the beginnings of the changes' names, separated by
+ * commas.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Figure } from '../figure.ts';
@@ -14,7 +15,7 @@ import { LiveLoad } from './support/live_load.ts';
 
 const nodes = Number(process.env['TORCHRING_BENCH_NODES'] ?? 3);
 const downMs = 30_000;
-/** Between two changes: owners look half a minute back in their logs for who leaves. */
+/** The pause between two changes: owners look half a minute back in their WALs for a replica that leaves. */
 const restMs = 35_000;
 /** Clients talk to the first. */
 const victim = 1;

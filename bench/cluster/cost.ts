@@ -1,5 +1,5 @@
 /**
- * What it costs to be a cluster: the same load into one node with one copy of each shard, and into three and six nodes with two
+ * What it costs to be a cluster: the same load into one node with one replica of each shard, and into three and six nodes with two
  * copies. CPU is that of all nodes together, from the socket to the logs, less what they take in the same time without a
  * load.
  *
@@ -22,7 +22,7 @@ import { DataSet } from '../workload/data_set.ts';
 import { BenchCluster } from './support/bench_cluster.ts';
 
 const seriesDefault = 50_000;
-/** An hour's worth: what is done now and then, as images of the head, has its part in the cost of every sample. */
+/** One hour, so that periodic work such as head snapshots is part of the cost per sample. */
 const writtenSamples = 12_000_000;
 /**
  * Rounds that are sent before the measured ones: every series is new in the first, and each of the nodes has to compile what it
@@ -158,7 +158,10 @@ function* compared(what: string, costs: readonly Cost[]): Generator<Figure> {
   }
 }
 
-/** Begins to measure; what it returns gives the CPU seconds since, less those of as long without a load. */
+/**
+ * Starts measuring. The returned function gives the CPU seconds since then, minus those of an idle period of equal
+ * length.
+ */
 type Meter = () => () => number;
 
 /** To be called while the cluster has no load. */

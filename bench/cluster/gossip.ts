@@ -22,7 +22,7 @@ function start(
 }
 
 function* quiet(world: GossipWorld, nodes: number, name: string): Generator<Figure> {
-  // What was said before is handed on for a while.
+  // Earlier messages are still being gossiped for a while.
   world.run(world.nowMs + settleMs);
   const { messages, bytes } = world;
   const from = world.verdicts.length;

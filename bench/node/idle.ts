@@ -10,7 +10,7 @@ const megabyte = 1_000_000;
 /** Each shard worker beyond the first may add 35 MB. */
 const nodeMax = 150 + 35 * (workerCount(0, 'node') - 1);
 const witnessMax = 110;
-/** Of the control thread; those of the workers are in the resident memory. */
+/** The control thread's only; the workers' are part of the resident memory. */
 const heapFigures = {
   'heap of the control thread, used': 'nodejs_heap_size_used_bytes',
   'heap of the control thread, reserved': 'nodejs_heap_size_total_bytes',

@@ -34,7 +34,7 @@ const warmUpMs = 120_000;
 /** Without targets. */
 const idleMs = 5_000;
 const measuredMs = 60_000;
-/** Of the scrapes at the end. */
+/** Measured over the last scrapes. */
 const upShareMin = 0.95;
 const goalOfCpu = 0.4;
 const goalOfMemory = 0.5;

@@ -24,7 +24,7 @@ export interface History {
 export interface Server {
   readonly name: string;
   readonly url: string;
-  /** Of all threads, to the microsecond. */
+  /** CPU time of all threads, to the microsecond. */
   cpuMs(): number;
 }
 

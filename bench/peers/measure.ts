@@ -22,7 +22,7 @@ export interface Load {
 
 type Row = Pick<Figure, 'figure' | 'value' | 'unit'>;
 
-/** What the peer takes for the load; its folder is gone afterwards. */
+/** Measures the peer's resource use under the load, then removes its directory. */
 export async function* measurePeer(peer: Peer, load: Load): AsyncGenerator<Row> {
   const root = await mkdtemp(join(tmpdir(), 'torchring-bench-peer-'));
   const directory = join(root, 'data');

@@ -133,7 +133,10 @@ async function samplesOfBlocks(directory: string): Promise<number> {
 
 const torchring = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 
-/** A node alone, with its HTTP, its router and its workers. It seals by the age of its data, so that little is sealed here. */
+/**
+ * A node alone, with its HTTP, its router and its workers. It flushes by the age of its data, so that little is
+ * flushed here.
+ */
 export const torchringNode: Peer = {
   name: 'Torchring node',
   program: process.execPath,

@@ -14,10 +14,10 @@ const stopDeadlineMs = 120_000;
 /** Of /proc/PID/stat on every Linux that Node runs on. */
 const ticksPerSecond = 100;
 
-/** What a process has used, by its kernel. */
+/** A process's resource use, as the kernel reports it. */
 export interface Usage {
   readonly residentBytes: number;
-  /** Of these what is in no file, and what is mapped from files: the kernel takes that back when it wants. */
+  /** The anonymous part and the file-backed part, which the kernel can reclaim at any time. */
   readonly anonymousBytes: number;
   readonly fileBytes: number;
   readonly peakBytes: number;

@@ -13,7 +13,7 @@ export interface Server {
   /** One for each process. */
   readonly urls: readonly string[];
   readonly writePath: string;
-  /** Of all its processes since they started. */
+  /** Summed over all its processes since they started. */
   readonly cpuSeconds: () => number;
   readonly residentBytes: () => number;
 }

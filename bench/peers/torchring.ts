@@ -1,8 +1,8 @@
 /**
- * Torchring's storage engine alone under the load that its peers get: the same scrapes, appended by reference to 128 shards
- * of one store as scrape loops do, in a process of its own. It has neither HTTP nor requests to decode, which the peers'
- * figures include (a node of ours, in peer.ts, has both); making the data is in its CPU, some 0.03 s per million
- * samples. Then everything is sealed, the store closed, and opened again by another process.
+ * Torchring's storage engine alone under the load that its peers get: the same scrapes, appended by reference to 128
+ * shards of one store as scrape loops do, in a process of its own. It has neither HTTP nor requests to decode, which
+ * the peers' figures include (a node of ours, in peer.ts, has both); making the data is in its CPU, some 0.03 s per
+ * million samples. Then everything is flushed, the store closed, and opened again by another process.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,14 +17,14 @@ import { bytesBelow, usageOf } from './process.ts';
 
 type Row = Pick<Figure, 'figure' | 'value' | 'unit'>;
 
-/** What the engine is fed with. */
+/** The engine's input. */
 export interface EngineLoad {
   readonly data: DataSetOptions;
   readonly rounds: number;
   readonly samples: number;
 }
 
-/** What the engine takes for the load; its folder is gone afterwards. */
+/** Measures the engine's resource use under the load, then removes its directory. */
 export async function* measureTorchring(load: EngineLoad): AsyncGenerator<Row> {
   const root = await mkdtemp(join(tmpdir(), 'torchring-bench-peer-'));
   const directory = join(root, 'data');

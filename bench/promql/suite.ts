@@ -29,8 +29,8 @@ import type { Timed } from './support/repeat.ts';
 
 const targetsDefault = 100;
 /**
- * A window is sealed when the newest sample is an hour behind its end. The data ends a little later, so that half of it lies
- * in sealed windows, whatever the hour is at which the suite runs.
+ * A window is flushed when the newest sample is an hour behind its end. The data ends a little later, so that half of
+ * it lies in blocks, whatever the hour is at which the suite runs.
  */
 const behindWindowMs = 65 * 60_000;
 /** Data before the range and the range itself; the last round lies behind its end. */

@@ -1,5 +1,5 @@
 /**
- * The suite of `promql/suite` asked of one, three and six nodes that hold the same data, two copies of each shard where there are several,
+ * The suite of `promql/suite` asked of one, three and six nodes that hold the same data, two replicas of each shard where there are several,
  * beside a real Prometheus in the same run; CPU is that of all nodes together. Then what eight clients at once get for a core
  * that is used, of the suite and of a small query, and what that one takes, which is mostly the way to the data and back. All servers are asked
  * in turn: what the machine does meanwhile happens to each.

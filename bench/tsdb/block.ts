@@ -1,8 +1,8 @@
 /**
- * Sealed windows: 10 k series of a node exporter's kind (counters, gauges with noise, gauges that hardly move), 2 h at
- * 15 s, each scrape a few ms late, over LevelDB on a real disk. Sealing, the longest time it held the thread, bytes
- * per sample with the index, selecting everything with cold and with warm caches and
- * before as much of the head, one metric of a hundred, and joining windows.
+ * Blocks: 10 k series of a node exporter's kind (counters, gauges with noise, gauges that hardly move), 2 h at 15 s,
+ * each scrape a few ms late, over LevelDB on a real disk. Flushing, the longest time it held the thread, bytes per
+ * sample with the index, selecting everything with cold and with warm caches and before as much of the head, one
+ * metric of a hundred, and joining blocks.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -130,7 +130,7 @@ async function* compactions(set: BlockSet, series: readonly FlushSeries[]): Asyn
   yield { figure: 'joining two windows', value: (2 * samples * 1000) / spentMs, unit: 'samples/s' };
 }
 
-/** Without what lies behind the window. */
+/** Excludes samples after the block. */
 function clipped(one: FlushSeries): FlushSeries {
   let count = one.count;
   while (count > 0 && (one.times[count - 1] as number) >= 7_200_000) count--;

@@ -19,7 +19,7 @@ const intervalMs = 60_000;
 const maintainRounds = 5;
 /** About seven in ten series belong to pods; so often replaced, two million are seen in a day. */
 const podLifeMs = 54 * 60_000;
-/** After so many hours windows are sealed regularly: what comes later should add nothing. */
+/** After so many hours blocks are flushed regularly: what comes later should add nothing. */
 const settledHours = 6;
 
 export default async function* churn(): AsyncGenerator<Figure> {

@@ -1,7 +1,8 @@
 /**
- * What samples cost in sealed pages: bytes per sample as the codec leaves them (in memory) and in a finished page, and
- * the speed both ways, for each kind of series that a node scrapes. A page holds 64 series of 2 h at 15 s; scrapes are a
- * few ms off their time, and eight series of one target share them. Decoding is measured over opened pages, since those are cached.
+ * What samples cost in flushed pages: bytes per sample as the codec leaves them (in memory) and in a finished page,
+ * and the speed both ways, for each kind of series that a node scrapes. A page holds 64 series of 2 h at 15 s;
+ * scrapes are a few ms off their time, and eight series of one target share them. Decoding is measured over opened
+ * pages, since those are cached.
  */
 import { ByteWriter, seededRandom } from '../../src/base/index.ts';
 import { decodeTimestamps, encodeTimestamps } from '../../src/tsdb/codec/timestamps.ts';

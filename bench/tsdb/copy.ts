@@ -1,6 +1,7 @@
 /**
- * What is not sealed yet on its way to another replica, by the thread's CPU: to one that has the owner's newest samples already, as
- * every replica has that joins under load, and once more, when it has everything, as most of what is handed over after a split.
+ * What is not flushed yet on its way to another replica, by the thread's CPU: to one that has the owner's newest
+ * samples already, as every replica has that joins under load, and once more, when it has everything, as most of what
+ * is handed over after a split.
  */
 import { join } from 'node:path';
 import type { ShardStore } from '../../src/tsdb/index.ts';
@@ -46,7 +47,7 @@ async function* measure(path: string, series: number): AsyncGenerator<Figure> {
   await replica.appendRound(set);
   const of = `2 h of ${countText(series)} series`;
   yield* copied(`${of} behind newer samples`, owner, replica, set.nowMs);
-  // Who is handed something is an owner, and says it again to its replicas.
+  // The receiver of a handoff is an owner, and replicates the samples again.
   for (const shard of replica.shards) shard.setReplicator(() => undefined);
   yield* copied(`${of} that are there`, owner, replica, set.nowMs);
   await replica.close();

@@ -1,7 +1,7 @@
 /**
- * Bytes per sample on disk after sealing, index included: 20 k series x 4 h, whole windows, in a store of 128 shards that
- * has been closed; and what VictoriaMetrics takes for the same data, where it is present, after a stop and after a
- * merge of everything (the smaller one is compared with). The size of its folder is that of the store, log and the
+ * Bytes per sample on disk after flushing, index included: 20 k series x 4 h, whole blocks, in a store of 128 shards
+ * that has been closed; and what VictoriaMetrics takes for the same data, where it is present, after a stop and after
+ * a merge of everything (the smaller one is compared with). The size of its folder is that of the store, log and the
  * engine's leftovers included.
  */
 import { existsSync } from 'node:fs';

@@ -87,7 +87,7 @@ function* logWrites(count: number, firstSequence: number): Generator<KeyOperatio
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-/** What is resident beside JavaScript's own: the engine's buffers, caches and mapped files. */
+/** Resident memory outside the JavaScript heap: the engine's buffers, caches and mapped files. */
 async function nativeBytes(): Promise<number> {
   collectGarbage();
   // Bindings let go of what was collected in a later turn.
@@ -153,7 +153,7 @@ async function measureMemory(path: string, engineName: EngineName, print: Print)
   await engine.close();
 }
 
-/** The longest that a turn of the event loop takes while synced writes are under way: what everybody else there feels. */
+/** The longest event loop turn during synced writes, which all other work on the thread waits for. */
 async function longestStall(engine: StoreEngine): Promise<number> {
   let longestMs = 0;
   let isWriting = true;

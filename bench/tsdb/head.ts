@@ -4,8 +4,8 @@
  * what node exporters, cAdvisor and instrumented HTTP services expose: a third of the series stand still, a fifth are
  * histogram buckets that now and then count, the rest are busy counters, seconds with two decimals, sizes in pages,
  * percentages, and one in twenty is noise in all 52 bits. Every target is scraped at an offset of its own; timestamps
- * are those of a scrape loop that keeps its schedule, and one figure shows what jitter costs. Two hours are not sealed
- * meanwhile. The last figures are the longest steps in which a million series of one shard are sealed and dropped.
+ * are those of a scrape loop that keeps its schedule, and one figure shows what jitter costs. Two hours are not flushed
+ * meanwhile. The last figures are the longest steps in which a million series of one shard are flushed and dropped.
  *
  * Each measurement runs in a process of its own, as memory that another left behind would count.
  * TORCHRING_BENCH_SERIES sets the number of series (20,000 and 200,000 otherwise).
@@ -139,7 +139,7 @@ function measure(series: number, jitterMs: number): Result {
   const source = new Values(series);
   const refs = new Uint32Array(series).fill(1);
   const head = newHead();
-  // What is compiled and made here belongs to no series.
+  // Warm-up: code and objects created here are not counted against series.
   for (let i = 0; i < 1000; i++) head.ref(i % shards, labelsOf(i));
   for (let shard = 0; shard < shards; shard++) head.dropShard(shard);
   source.step();

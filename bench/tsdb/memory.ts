@@ -1,10 +1,10 @@
 /**
- * Resident memory per active series after 2 h of scrapes of 200 k series spread over 128 shards, log, labels, index and
- * chunks included; and what 128 empty shards add. Each in a process of its own that runs as a node does: with its flags,
- * with the garbage that it happens to have, and with a few scrapes under way at a time, since those of a node are spread
- * over the interval. Then the same with garbage collected, and with all targets scraped at one instant, which is the
- * worst for the collector. The series' labels and columns, which a scrape loop keeps, are there before the measurement
- * begins.
+ * Resident memory per active series after 2 h of scrapes of 200 k series spread over 128 shards, WAL, labels, index
+ * and chunks included; and what 128 empty shards add. Each in a process of its own that runs as a node does: with its
+ * flags, with the garbage that it happens to have, and with a few scrapes under way at a time, since those of a node
+ * are spread over the interval. Then the same with garbage collected, and with all targets scraped at one instant,
+ * which is the worst for the collector. The series' labels and columns, which a scrape loop keeps, are there before
+ * the measurement begins.
  */
 import type { Figure } from '../figure.ts';
 import { type Usage, usageOf } from '../peers/process.ts';
@@ -25,7 +25,7 @@ const bytesPerSeriesMax = 1200;
 const emptyBytesMax = 10e6;
 const seriesGoal = 200_000;
 const fewAtOnce = 8;
-/** One scrape less than a window has, as jitter must not lead into the next. */
+/** One scrape less than a block has, as jitter must not lead into the next. */
 const rounds = blockRangeMs / 15_000 - 1;
 
 export default async function* memory(): AsyncGenerator<Figure> {

@@ -1,7 +1,7 @@
 /**
- * Opening a store of 128 shards with 5 M samples that are only in its log: 10 k series x 500 scrapes, after it was closed
- * and after SIGKILL, when the engine has a log of its own to replay. The writer and every opening are processes of
- * their own.
+ * Opening a store of 128 shards with 5 M samples that are only in its WAL: 10 k series x 500 scrapes, after it was
+ * closed and after SIGKILL, when the engine has a WAL of its own to replay. The writer and every opening are
+ * processes of their own.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,7 +1,7 @@
 /**
- * Reading sealed windows with warm caches, from one shard: 10 k series x 2 h, as a query over everything of a window
- * asks for, and a scan of all of them over 6 h, in which decoding outweighs the rest. Samples that come back are counted,
- * so that nothing is lazily left undone. Best of several runs.
+ * Reading blocks with warm caches, from one shard: 10 k series x 2 h, as a query over everything of a block asks for,
+ * and a scan of all of them over 6 h, in which decoding outweighs the rest. Samples that come back are counted, so
+ * that nothing is lazily left undone. Best of several runs.
  */
 import { Matcher, MatchType } from '../../src/model/index.ts';
 import type { Figure } from '../figure.ts';

@@ -1,8 +1,8 @@
 /**
- * How long the thread is held in one go while 200 k series x 2 x 2 h are sealed, compacted and exported through their
- * stores: in one shard, and in 128. A second loop takes its turn whenever the thread is free and notes how long it had to
- * wait, by this thread's CPU (on a busy machine the clock says little), less what the garbage collector took, which is a
- * figure of its own. A scrape every four minutes, since it is series that make long slices.
+ * How long the thread is held in one go while 200 k series x 2 x 2 h are flushed, compacted and exported through
+ * their stores: in one shard, and in 128. A second loop takes its turn whenever the thread is free and notes how long
+ * it had to wait, by this thread's CPU (on a busy machine the clock says little), less what the garbage collector
+ * took, which is a figure of its own. A scrape every four minutes, since it is series that make long slices.
  */
 import { type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -49,7 +49,7 @@ class Watch {
     const { threadMs } = spent();
     run.isOver = true;
     await watching;
-    // The collector's pauses are told of a turn later.
+    // Garbage collection pauses are reported one turn later.
     await turn();
     const longest = taken.reduce((most, slice) => Math.max(most, this.#withoutPauses(slice)), 0);
     yield atMost(sliceMaxMs, { figure: `longest slice, ${what}`, value: longest, unit: 'ms' });

@@ -1,6 +1,6 @@
 /**
- * The shard log: 5 M samples of 10 k series of 100 targets, a record per target and scrape, on LevelDB on a real disk.
- * Encoding a record, its size, replaying all (decoding alone, and with the engine), and truncating half of it.
+ * The shard WAL: 5 M samples of 10 k series of 100 targets, a record per target and scrape, on LevelDB on a real
+ * disk. Encoding a record, its size, replaying all (decoding alone, and with the engine), and truncating half of it.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -26,7 +26,7 @@ export interface DataSetOptions {
   readonly podLifeMs?: number;
 }
 
-/** What of a target those need who take its scrapes. */
+/** The part of a target that consumers of its scrapes need. */
 export interface ScrapedTarget {
   readonly index: number;
   /** The same array until a series comes or goes. */

@@ -145,7 +145,7 @@ function addContainer(list: SpecList, random: Random, labels: Readonly<Record<st
     list.add(`container_spec_${name}`, Process.constant, { level: 1024 * (1 + random.below(9)) }, labels);
 }
 
-/** What the machine's cAdvisor says of itself. */
+/** cAdvisor's metrics about itself. */
 export function cadvisorSeries(place: Readonly<Record<string, string>>, random: Random): SeriesSpec[] {
   const list = new SpecList(place);
   list.add('machine_cpu_cores', Process.constant, { level: 4 << random.below(4) });

@@ -1,4 +1,4 @@
-/** What the Go runtime, the process and the scraper itself say in every target. */
+/** Metrics of the Go runtime, the process and the scraper, present in every target. */
 import type { Random } from '../../src/base/index.ts';
 import { Process, type SpecList } from './series_spec.ts';
 

@@ -36,7 +36,7 @@ export interface SeriesSpec {
   readonly rate: number;
   /** States in one exposed unit. */
   readonly per: number;
-  /** Of a histogram: its buckets, the one of +Inf included. */
+  /** For a histogram: the number of buckets, including +Inf. */
   readonly buckets?: number;
 }
 

@@ -6,7 +6,7 @@ const bucketsMax = 32;
 const nanosecondsPerObservation = 3e7;
 
 export class TargetValues {
-  /** What the last `step` exposes; the same array every time. */
+  /** The values after the last `step`; always the same array. */
   readonly values: Float64Array<ArrayBuffer>;
   readonly #specs: readonly SeriesSpec[];
   readonly #process: Uint8Array;

@@ -86,7 +86,7 @@ export class AbstractLevelEngine implements StoreEngine {
         yield block;
       }
     } finally {
-      // One that nobody waits for any more may fail.
+      // Ignore the failure of an abandoned operation.
       next.catch(() => undefined);
       await iterator.close();
     }
@@ -133,8 +133,8 @@ export function openError(path: string, cause: unknown): StoreError {
 }
 
 /**
- * LevelDB and RocksDB take a folder without the file CURRENT for a new one and delete the data in it. Throws where there
- * is data: somebody has to look, and to bring that file back.
+ * LevelDB and RocksDB treat a directory without the file CURRENT as new and delete its data. Throws if there is data:
+ * an operator must restore that file.
  */
 export async function assertNotBeheaded(path: string): Promise<void> {
   const names = await readdir(path);

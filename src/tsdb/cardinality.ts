@@ -21,7 +21,7 @@ export interface Cardinality {
 /** Lists may hold this many times what is asked for before they are cut back. */
 const slack = 4;
 
-/** Is told of every pair once, with how many series have it. */
+/** Called once per label pair, with its number of series. */
 export class PairCounts {
   readonly #topMax: number;
   readonly #metrics: TopCounts;

@@ -14,7 +14,7 @@ test('frames do not overlap, and memory is used again when all of a chunk are ba
   }
 });
 
-test('what a rush has left goes when it is not needed', () => {
+test('buffers left by a burst are released when they are not needed', () => {
   const pool = new FramePool();
   const rush = Array.from({ length: 2000 }, () => pool.take(1000));
   const { heldBytes } = pool;
@@ -34,7 +34,7 @@ test('a frame in use keeps its chunk from being cut anew', () => {
   assert.ok(kept.every((byte) => byte === 7));
 });
 
-test('a frame too large for a chunk, or from elsewhere, is nobody’s business', () => {
+test('a frame that is too large for a chunk, or from elsewhere, is not pooled', () => {
   const pool = new FramePool();
   pool.release(pool.take(10_000_000));
   pool.release(new Uint8Array(10));

@@ -1,13 +1,17 @@
 /**
- * Memory for log frames, used again: a frame lives from an append to its write (with the policy `interval` to the next
- * sync), and left to the garbage collector some hundred thousand buffers a minute would fragment the process's heap by
- * tens of megabytes. Frames are cut from chunks one behind the other; a chunk is used again when all its frames are back.
+ * Memory for WAL frames, used again: a frame lives from an append to its write (with the policy `interval` to the
+ * next sync), and left to the garbage collector some hundred thousand buffers a minute would fragment the process's
+ * heap by tens of megabytes. Frames are cut from chunks one behind the other; a chunk is used again when all its
+ * frames are back.
  */
 
 const chunkBytes: number = 256 * 1024;
 /** Empty chunks that are kept. */
 const spareChunksMax = 16;
-/** After so many chunks have come back, those that nobody needed meanwhile go: a rush leaves more than is used later. */
+/**
+ * After this many chunks have been returned, those unused meanwhile are released: a burst leaves more than is needed
+ * later.
+ */
 const trimEvery = 8;
 
 interface Chunk {
@@ -29,7 +33,7 @@ export class FramePool {
     return (this.#chunks.size + this.#spare.length) * chunkBytes;
   }
 
-  /** Room for `length` bytes with whatever was there before. */
+  /** Uninitialized space for `length` bytes. */
   take(length: number): Uint8Array<ArrayBuffer> {
     if (length > chunkBytes) return new Uint8Array(length);
     let chunk = this.#current;
@@ -45,7 +49,7 @@ export class FramePool {
     return frame;
   }
 
-  /** Nobody looks at the frame any more. One that is not from here is left alone; none may be given back twice. */
+  /** Returns a frame that is no longer referenced. Frames from elsewhere are ignored; none may be returned twice. */
   release(frame: Uint8Array): void {
     const chunk = this.#chunks.get(frame.buffer);
     if (chunk === undefined) return;

@@ -32,7 +32,7 @@ for (const fsync of ['always', 'interval', 'os'] as const) {
     const release = commit.frames.release.bind(commit.frames);
     commit.frames.release = (frame) => {
       if (!live.delete(frame)) return;
-      // Whoever still looks at it finds nothing that it could take for its own.
+      // Overwritten, so that a use after release is noticed.
       frame.fill(0xff);
       release(frame);
     };
@@ -50,7 +50,7 @@ for (const fsync of ['always', 'interval', 'os'] as const) {
       if (random.below(20) === 0) direct.push(engine.write([], true).catch(() => undefined));
       if (random.below(3) === 0) await turn();
       while (commit.isInTrouble) {
-        // What a failed sync may have lost.
+        // The writes that a failed sync may have lost.
         if (disk.refusal !== undefined) memory.cutPower();
         disk.refusal = undefined;
         clock.advance(30_000);

@@ -123,7 +123,7 @@ test('interval: what was acknowledged is written again when a failed sync may ha
   await shard.append(batchOf([up, 2000, 1]), now);
   disk.nextWriteError = new Error('fsync failed');
   await assert.rejects(shard.append(batchOf([up, 3000, 1]), now), { code: 'store_failed' });
-  // What the system does with dirty pages that it could not write.
+  // The kernel drops dirty pages that it could not write.
   disk.cutPower();
   clock.advance(1000);
   await new Promise((done) => setImmediate(done));

@@ -36,7 +36,7 @@ type Work =
 export interface WriteOptions {
   /** On the disk before it resolves, whatever the policy. */
   readonly sync?: boolean;
-  /** Nobody waits for it: it goes with the next write that is due, or after a quarter of a second. */
+  /** Not awaited: it goes with the next write that is due, or after a quarter of a second. */
   readonly mayWait?: boolean;
 }
 
@@ -55,7 +55,7 @@ interface Trouble {
 
 export interface GroupCommitDeps {
   readonly engine: ReopenableEngine;
-  /** What the store is called in the log. */
+  /** The store's name in log messages. */
   readonly path: string;
   readonly fsync: FsyncPolicy;
   readonly clock: Clock;
@@ -76,7 +76,7 @@ export class GroupCommit {
   #running: Promise<void> | undefined;
   /** Set while all that is queued may wait. */
   #timeouts: Timer | undefined;
-  /** Work that is done but may not be on the disk yet; under the policy `os` nobody asks for it. */
+  /** Completed work that may not be on disk yet; not tracked under the policy `os`. */
   #unsynced: Work[] = [];
   /** Works that were ever unsynced; `#unsynced` holds the last of them. */
   #noted = 0;
@@ -256,8 +256,8 @@ export class GroupCommit {
   }
 
   /**
-   * Sealing syncs past this queue, several shards at a time: what was written before such a write is on the disk when it
-   * has succeeded, and must not be done again.
+   * Flushing syncs past this queue, several shards at a time: what was written before such a write is on the disk
+   * when it has succeeded, and must not be done again.
    */
   #beforeSync(): () => void {
     const noted = this.#noted;
@@ -295,7 +295,7 @@ export class GroupCommit {
       const isBlocked = this.#refusal !== undefined || this.#trouble !== undefined;
       if (this.#unsynced.length === 0 || isBlocked) return;
       this.#lastSyncMs = Number.NEGATIVE_INFINITY;
-      // A failure begins the trouble and is logged there; nobody waits for this write.
+      // This write is not awaited; a failure is handled and logged by the recovery path.
       this.write([syncMarker()]).catch(() => undefined);
     });
   }

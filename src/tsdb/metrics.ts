@@ -1,4 +1,4 @@
-/** What the storage engine counts. All stores of a thread share one registry, so a metric is made once and reused. */
+/** The storage engine's metrics. All stores of a thread share one registry, so a metric is created once and reused. */
 import type { Counter, Gauge, Histogram, Registry } from '../base/index.ts';
 import { reusedMetrics } from './reused_metrics.ts';
 

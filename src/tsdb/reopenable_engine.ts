@@ -19,7 +19,7 @@ export class ReopenableEngine implements StoreEngine {
   readonly #open: OpenEngine;
   #current: StoreEngine | undefined;
   #reopening: Promise<void> | undefined;
-  /** Called before each synced write, whoever asks for it; what it returns is called when that has succeeded. */
+  /** Called before each synced write from any caller; the returned function is called when the write has succeeded. */
   beforeSync: (() => () => void) | undefined;
 
   private constructor(path: string, open: OpenEngine, current: StoreEngine) {

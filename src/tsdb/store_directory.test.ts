@@ -21,7 +21,7 @@ test('a store of an unknown version is left alone', () =>
     await assert.rejects(openStoreDirectory(path, storeOptions()), /version 9/);
   }));
 
-test('what was sealed gives its place in the log back to the disk', () =>
+test('what was flushed gives its place in the log back to the disk', () =>
   withFolder(async (path) => {
     const directory = await openStoreDirectory(path, storeOptions());
     const shard = await directory.openShard(7);

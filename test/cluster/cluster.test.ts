@@ -1,4 +1,4 @@
-/** What keeps a cluster together, with real processes: leaders are killed, strangers knock, the majority goes. */
+/** Membership with real processes: killed leaders, foreign nodes and quorum loss. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterAction, ClusterView } from '../../src/api/index.ts';
@@ -45,7 +45,7 @@ test('five nodes replace a killed leader and agree on the table, twice', (contex
     }
   }));
 
-test('who has another secret or another cluster name neither joins nor reads', () =>
+test('a node with another secret or cluster name can neither join nor read', () =>
   withCluster([1, 2], async (cluster) => {
     const [home] = cluster.nodes;
     assert.ok(home);
@@ -82,7 +82,7 @@ async function scrapedSince(node: LoopbackNode, seconds: number): Promise<number
   return Number(data?.result[0]?.value[1] ?? 0);
 }
 
-test('of two nodes one dies: the other says that it has no majority, and scrapes everything', () =>
+test('when one of two nodes dies, the other reports no quorum and scrapes everything', () =>
   withCluster([2, 0], async (cluster) => {
     const [first, second] = cluster.nodes;
     assert.ok(first && second);
@@ -98,7 +98,7 @@ test('of two nodes one dies: the other says that it has no majority, and scrapes
     await seen(first, 'a majority again', (view) => !view.frozen && view.leader !== null);
   }));
 
-test('of two nodes with a witness one dies: the other has a majority and takes over', () =>
+test('when one of two nodes with a witness dies, the other has a quorum and takes over', () =>
   withCluster([2, 1], async (cluster) => {
     const [first, second] = cluster.nodes;
     assert.ok(first && second);
@@ -132,7 +132,7 @@ async function ask(node: LoopbackNode, action: ClusterAction, nodeId: string): P
   return `${code} ${said.join('')}`;
 }
 
-test('any node takes what an operator asks to the leader', () =>
+test("any node forwards an operator's request to the leader", () =>
   withCluster([3, 0], async (cluster) => {
     const [first, second, third] = cluster.nodes;
     assert.ok(first && second && third);

@@ -18,7 +18,10 @@ export interface KillRound {
   readonly takenOverMs: number;
 }
 
-/** Expects a settled cluster; it is settled again after each round. Rejects when nobody replaces a leader within a minute. */
+/**
+ * Expects a settled cluster, and leaves it settled after each round. Rejects if no new leader is elected within a
+ * minute.
+ */
 export async function killLeaders(
   cluster: LoopbackCluster,
   rounds: number,
@@ -36,7 +39,7 @@ export async function killLeaders(
   return results;
 }
 
-/** By the node's log: while nobody leads, its API takes a second to say so. */
+/** Read from the node's log: without a leader, its API takes a second to respond. */
 function heardOfLeaderMs(node: LoopbackNode, killed: string, sinceMs: number): number {
   const times = node.logLines().flatMap((line) => {
     const [, time = '', heard] = /^time=(\S+) .*msg="Raft leader elected" leader=(\S+)/.exec(line) ?? [];

@@ -9,7 +9,7 @@ import { Child, freePorts } from '../scenario/child.ts';
 
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const portsPerNode = 3;
-/** Longer than a node waits for news of a leader that has died, and no more: what does not answer is asked again. */
+/** Slightly longer than a node waits for a dead leader; a request without a response is repeated. */
 const requestDeadlineMs = 2_000;
 
 export class LoopbackNode extends Child {
@@ -40,7 +40,7 @@ export class LoopbackCluster {
   readonly #ports: readonly number[];
   readonly #expect: number;
 
-  /** `count` nodes that are born together, not started yet, with room for `more`. */
+  /** `count` nodes that will bootstrap together, not started yet, with ports for `more`. */
   static async create(count: number, more = 0): Promise<LoopbackCluster> {
     const cluster = new LoopbackCluster(await freePorts((count + more) * portsPerNode), count);
     for (let i = 0; i < count; i++) cluster.add();
@@ -119,7 +119,7 @@ export class LoopbackCluster {
   }
 }
 
-/** What all of them show, when they show the same table under the same leader. */
+/** The common view of all nodes, once they show the same table and leader. */
 export function agreedTable(views: readonly (ClusterView | undefined)[]): ClusterView | undefined {
   const [first] = views;
   if (first === undefined || first.leader === null || first.version === 0) return undefined;

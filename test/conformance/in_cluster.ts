@@ -1,7 +1,7 @@
 /**
- * A script against whole nodes of the simulator: its series are written to one node, and to five with two copies of each shard. Every
- * case that the engine passes has to get the engine's answer from the one, and from the five at rest, while a sixth joins them, and
- * while one is killed. Each set of series has new clusters.
+ * A script against whole nodes of the simulator: its series are written to one node, and to five with two replicas of
+ * each shard. Every case that the engine passes has to get the engine's answer from the one, and from the five at
+ * rest, while a sixth joins them, and while one is killed. Each set of series has new clusters.
  */
 import { CodedError, errorText } from '../../src/base/index.ts';
 import { type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';

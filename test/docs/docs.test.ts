@@ -78,7 +78,7 @@ test('docs/metrics.md has every metric that the code makes, and no other', () =>
   assert.deepEqual(sorted(documented), sorted(made));
 });
 
-/** Codes as the rooms write them: in lists and unions of errors.ts, and where a coded error is made. */
+/** Codes as the modules write them: in lists and unions of errors.ts, and where a coded error is made. */
 function codesOf(path: string, text: string): string[] {
   const made = all(text, /new CodedError\(\s*'([A-Za-z_]+)'/g).concat(
     all(text, /new [A-Z]\w*Error\(\s*'([A-Za-z]+_[A-Za-z_]+)'/g),
@@ -89,7 +89,7 @@ function codesOf(path: string, text: string): string[] {
   return [...made, ...all(text, /super\(\s*'([A-Za-z_]+)'/g), ...listed, ...unions];
 }
 
-test('docs/errors.md has every error code of the rooms, and no other', () => {
+test('docs/errors.md has every error code of the modules, and no other', () => {
   const codes = [...sources].flatMap(([path, text]) => codesOf(path, text));
   const page = read('docs/errors.md');
   const errorTypes = firstColumn(section(page, 'What HTTP clients see'));

@@ -10,7 +10,7 @@ const intervalMs = 100;
 export interface Probes {
   /** Milliseconds of each. */
   readonly times: readonly number[];
-  /** Of a timer of the probing thread, in milliseconds. */
+  /** The delay of a timer in the probing thread, in milliseconds. */
   readonly latestTimer: number;
 }
 

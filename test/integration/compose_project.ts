@@ -31,7 +31,7 @@ export class ComposeProject {
   readonly name: string = `torchring-it-${randomBytes(3).toString('hex')}`;
   /** The copy of deploy/ that the nodes read. */
   readonly deploy: string;
-  /** Of the proxy. */
+  /** The proxy's URL. */
   readonly url: string;
   readonly client: ContainerRuntimeClient;
   readonly #directory: string;

@@ -1,7 +1,8 @@
 /**
- * The process that is killed: opens the store in the folder given as argument and goes on appending to each of its shards
- * where the shard ends, several batches at once, while windows are sealed, compacted and partly deleted. It prints
- * `ack SHARD STEP .` for every batch that was acknowledged, `ask SHARD STEP .` and `del SHARD STEP .` around deletions.
+ * The process that is killed: opens the store in the folder given as argument and goes on appending to each of its
+ * shards where the shard ends, several batches at once, while blocks are flushed, compacted and partly deleted. It
+ * prints `ack SHARD STEP .` for every batch that was acknowledged, `ask SHARD STEP .` and `del SHARD STEP .` around
+ * deletions.
  */
 import { Registry } from 'prom-client';
 import { silentLogger } from '../../src/base/index.ts';
@@ -33,7 +34,7 @@ const [path = '', engine = 'level', fsync = 'os'] = process.argv.slice(2);
 const directory = await openStoreDirectory(path, {
   retentionMs: storeRetentionMs,
   outOfOrderWindowMs,
-  // Whatever is killed has an image of its head.
+  // Whatever is killed has a snapshot of its head.
   snapshotSamplesMin: 100,
   fsync: fsync as FsyncPolicy,
   log: silentLogger,

@@ -1,6 +1,7 @@
 /**
- * What the killed process writes: every sample's value follows from its shard, series and step, so that any can be checked.
- * A step is a minute of the samples' time, so that within a second many windows are sealed and days are compacted.
+ * What the killed process writes: every sample's value follows from its shard, series and step, so that any can be
+ * checked. A step is a minute of the samples' time, so that within a second many blocks are flushed and days are
+ * compacted.
  */
 import {
   FloatHistogram,

@@ -1,8 +1,8 @@
 /**
- * Rounds of killing: a process appends and prints what was acknowledged, is killed with SIGKILL at a random moment (also
- * while it starts and replays, seals, compacts or deletes), and the store is opened to see that every acknowledged sample
- * is there, and right, and that nothing is there beyond what was asked for. The next round goes on in the same folder; every so often it is a new
- * one, since replay takes longer each time.
+ * Rounds of killing: a process appends and prints what was acknowledged, is killed with SIGKILL at a random moment
+ * (also while it starts and replays, flushes, compacts or deletes), and the store is opened to see that every
+ * acknowledged sample is there, and right, and that nothing is there beyond what was asked for. The next round goes
+ * on in the same folder; every so often it is a new one, since replay takes longer each time.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -47,7 +47,7 @@ export interface KillResult {
   readonly acknowledgedSamples: number;
   /** Of which kills hit a process that had acknowledged something. */
   readonly killedWhileWriting: number;
-  /** Windows that were there when a store was opened again, over all rounds. */
+  /** Blocks that were there when a store was opened again, over all rounds. */
   readonly blocksSeen: number;
 }
 
@@ -119,7 +119,7 @@ async function killOnce(words: string[], random: Random, known: Knowledge, writi
   if (signal !== 'SIGKILL') throw new Error(`the appending process ended by itself: ${code ?? signal}`);
 }
 
-/** Gives the number of sealed windows. */
+/** Gives the number of blocks. */
 async function check(path: string, engine: EngineName, known: Knowledge, round: string): Promise<number> {
   const directory = await openStoreDirectory(path, {
     retentionMs: storeRetentionMs,

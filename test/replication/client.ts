@@ -18,7 +18,7 @@ interface Reply {
 const writeDeadlineMs = 20_000;
 const queryDeadlineMs = 15_000;
 
-/** The status, or undefined when there was no answer. */
+/** The status, or undefined when there was no result. */
 export async function write(url: string, batch: WriteBatch): Promise<number | undefined> {
   try {
     const response = await fetch(`${url}/api/v1/write`, {
@@ -46,13 +46,13 @@ async function get(url: string, query: string, timeMs: number = Date.now()): Pro
   return (await response.json()) as Reply;
 }
 
-/** Every sample of a selector since `fromMs`, as stored; a text says why the answer is none, or not complete by its own words. */
+/** Every stored sample of a selector since `fromMs`; a string explains a failed or incomplete result. */
 export async function samplesSince(
   url: string,
   selector: string,
   fromMs: number,
 ): Promise<readonly Series[] | string> {
-  // A node that is paused may answer much later, and is not to leave out the oldest for it.
+  // A paused node may respond much later, and must still include the oldest samples.
   const toMs = Date.now() + 1_000;
   const seconds = Math.ceil((toMs - fromMs) / 1000) + 1;
   try {
@@ -63,7 +63,7 @@ export async function samplesSince(
   }
 }
 
-/** How many targets an answer has, whether it is complete or not; undefined when there was none. */
+/** How many targets a result has, whether it is complete or not; undefined when there was none. */
 export async function countTargets(url: string): Promise<number | undefined> {
   try {
     const { status, data } = await get(url, 'up');

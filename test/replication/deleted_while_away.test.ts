@@ -1,4 +1,4 @@
-/** What is deleted while a node is away does not come back with it. */
+/** Series deleted while a node is down do not come back with it. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { until } from '../scenario/api.ts';
@@ -19,7 +19,7 @@ before(async () => {
 
 after(() => cluster.close());
 
-test('what is deleted while a node is away does not come back with it', async () => {
+test('series deleted while a node is down do not come back with it', async () => {
   try {
     const [first, second, away] = cluster.nodes;
     assert.ok(first !== undefined && second !== undefined && away !== undefined);
@@ -38,7 +38,7 @@ test('what is deleted while a node is away does not come back with it', async ()
       (await fetch(`${away.url}/-/ready`)).ok ? true : undefined,
     );
     await allCopied(cluster);
-    // Now it has to answer for what it has.
+    // Now its own replicas serve the query.
     await first.kill();
     await until('nothing of them is left', changeMs, async () => {
       const left = await samplesSince(away.url, 'ledger', startMs);

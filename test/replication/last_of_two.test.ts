@@ -1,6 +1,6 @@
 /**
- * Of two nodes one is away while the other acknowledges alone, and dies. The first comes back to a cluster of which it is the
- * last: it scrapes, takes samples, and says with every answer that it may lack something, until the other is back. And one loses power.
+ * One of two nodes is down while the other acknowledges writes alone and then dies. The first returns as the only
+ * member: it scrapes and accepts samples, and warns in every result until the other is back. Also covers a power cut.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -33,7 +33,7 @@ function writeTo({ id, url }: ProcessNode): Promise<boolean> {
   });
 }
 
-/** An answer that claims to be complete has to be. */
+/** A result that claims to be complete has to be. */
 async function read({ url }: ProcessNode): Promise<'complete' | string> {
   const expected = ledger.expected(undefined);
   const response = await samplesSince(url, 'ledger', startMs);
@@ -52,7 +52,7 @@ async function everythingAtBoth(): Promise<void> {
   }
 }
 
-test('what a node had not synced when its power went comes back from the other', async () => {
+test('samples that a node had not synced before a power cut come back from the other replica', async () => {
   const [first] = cluster.nodes;
   assert.ok(first !== undefined);
   await untilUp(cluster);
@@ -69,7 +69,7 @@ test('what a node had not synced when its power went comes back from the other',
   await everythingAtBoth();
 });
 
-test('who was away while the last one acknowledged says so until that one is back', async (context) => {
+test('a node that missed acknowledged writes warns until the node that has them is back', async (context) => {
   try {
     const [first, second] = cluster.nodes;
     assert.ok(first !== undefined && second !== undefined);

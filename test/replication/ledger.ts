@@ -1,4 +1,4 @@
-/** What was written to the cluster and what it answered for, beside what its nodes say that they have. */
+/** The writes that the cluster acknowledged, for comparison with its query results. */
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
 import type { Series } from './client.ts';
 
@@ -12,7 +12,7 @@ interface Written {
 }
 
 interface Acknowledgement {
-  /** The node that has answered for it. */
+  /** The node that acknowledged it. */
   readonly by: string;
   readonly atMs: number;
 }
@@ -55,7 +55,7 @@ export class Ledger {
     return { batch: builder.finish(), acknowledge };
   }
 
-  /** What has to be in an answer that is asked for now, but for what this node has acknowledged since that time. */
+  /** The samples that a result must contain now, except those that this node has acknowledged since that time. */
   expected(
     but: { readonly by: string; readonly sinceMs: number } | undefined,
   ): ReadonlyMap<string, ReadonlySet<number>> {
@@ -65,7 +65,7 @@ export class Ledger {
       for (const [time, { acknowledged }] of samples) {
         if (acknowledged === undefined) continue;
         const { by, atMs } = acknowledged;
-        // What was sent before, too, may have waited until the node answered for it alone.
+        // An earlier write may also have waited until the node acknowledged it alone.
         if (by !== but?.by || atMs < but.sinceMs) times.add(time);
       }
       expected.set(instance, times);
@@ -73,7 +73,10 @@ export class Ledger {
     return expected;
   }
 
-  /** What is wrong with an answer, in words; empty when all that was expected is there, once, and nothing that was never written. */
+  /**
+   * What is wrong with a result, in words; empty when all that was expected is there, once, and nothing that was
+   * never written.
+   */
   faults(response: readonly Series[], expected: ReadonlyMap<string, ReadonlySet<number>>): string[] {
     const faults: string[] = [];
     const seen = new Map<string, Set<number>>();

@@ -70,7 +70,7 @@ export class SeparateNetworks implements NodePlaces {
     return { address: addressOf('web', index), peerAddress: addressOf('peers', index), within };
   }
 
-  /** From now on nothing comes from other nodes, and nothing gets there; nobody is told. */
+  /** From now on, packets to and from other nodes are dropped silently. */
   cut(index: number): void {
     ip(`link set peers${index} nomaster`);
   }

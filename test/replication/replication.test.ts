@@ -2,7 +2,7 @@
 import { test } from 'node:test';
 import { torture } from './torture.ts';
 
-test('what was acknowledged is in every answer, whatever happens to one node', async (context) => {
+test('acknowledged samples are in every result, whatever happens to one node', async (context) => {
   await torture({
     nodes: 3,
     seed: 1,

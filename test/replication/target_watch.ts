@@ -23,7 +23,7 @@ export class TargetWatch {
     return this.#longest;
   }
 
-  /** A node has given an answer with so many targets. */
+  /** A node has given a result with so many targets. */
   saw(node: string, targets: number, nowMs: number): void {
     const sinceMs = this.#short.get(node) ?? nowMs;
     const ms = nowMs - sinceMs;

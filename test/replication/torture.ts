@@ -1,6 +1,7 @@
 /**
- * Real nodes under scrapes and remote write, one of which is hurt in each round. Whatever an answer without warning says has to
- * hold every sample that was acknowledged before it was asked for, once; and after each round every node has to give such an answer.
+ * Real nodes under scrapes and remote write, one of which is hurt in each round. Whatever a result without warning
+ * says has to hold every sample that was acknowledged before it was asked for, once; and after each round every node
+ * has to give such a result.
  */
 import { delay, type Random, seededRandom, systemClock } from '../../src/base/index.ts';
 import { type ClusterView, cluster as clusterView, until } from '../scenario/api.ts';
@@ -33,7 +34,7 @@ const watchPauseMs = 500;
 const wholeMs = 300_000;
 const drainMs = 300_000;
 const copies = 2;
-/** Of shards and copies nobody has more than so many times the mean. */
+/** No node may have more than this multiple of the mean number of shards or replicas. */
 const balance = 1.1;
 /** Some of what is wrong says enough. */
 const faultsShown = 8;
@@ -97,7 +98,9 @@ class Torture {
     return delay(systemClock, ms);
   }
 
-  /** Writes to one node after the other, and repeats itself as Prometheus does until there is an answer that is final. */
+  /**
+   * Writes to one node after the other, and repeats itself as Prometheus does until there is a result that is final.
+   */
   async #send(sender: string): Promise<void> {
     while (this.#isRunning) {
       const { batch, acknowledge } = this.#ledger.next(sender, Date.now());
@@ -127,7 +130,7 @@ class Torture {
     }
   }
 
-  /** Why there was no complete answer; undefined when there was, and then it was right or is a fault. */
+  /** Why there was no complete result; undefined when there was, and then it was right or is a fault. */
   async #check({ id, url }: ProcessNode): Promise<string | undefined> {
     const expected = this.#ledger.expected(this.#apart?.by === id ? undefined : this.#apart);
     const response = await samplesSince(url, 'ledger', this.#startMs);
@@ -168,7 +171,7 @@ class Torture {
   }
 
   async #injure(node: ProcessNode, injury: Injury): Promise<void> {
-    // Half of the time nobody notices that it was away.
+    // Half of the time, the outage is too short to be detected.
     const downMs = this.#random.below(2) === 0 ? 0 : this.#random.below(10_000);
     // For about as long as it takes to be missed, or for long enough that the others go on without it.
     const silentMs = this.#random.below(2) === 0 ? 1_000 + this.#random.below(15_000) : 30_000;
@@ -198,7 +201,7 @@ class Torture {
 
   async #cut(node: ProcessNode, ms: number): Promise<void> {
     const index = this.#cluster.nodes.indexOf(node);
-    // Of two nodes neither has a majority, and both say so.
+    // Neither of two nodes has a quorum, and both report it.
     if (this.#cluster.nodes.length > 2) this.#apart = { by: node.id, sinceMs: Date.now() };
     this.#networks?.cut(index);
     await this.#pause(ms);
@@ -220,7 +223,9 @@ class Torture {
     await tell('undrain');
   }
 
-  /** Waits until everybody is there, every shard has its copies, and all have their share: then one more may be lost. */
+  /**
+   * Waits until all nodes are up and all shards are fully replicated and balanced, so that another node may be lost.
+   */
   async #whole(): Promise<void> {
     const ids = this.#withData.map(({ id }) => id);
     await until('every shard has its copies', wholeMs, async () => {
@@ -245,7 +250,7 @@ class Torture {
     if (this.#faults.length > 0) throw new Error(`${this.#faults.length} faults in answers:\n${first}`);
   }
 
-  /** Of the targets that were there all the time. */
+  /** Counts the targets that existed throughout. */
   async #scrapeGap(sinceMs: number): Promise<Gap> {
     const [node] = this.#withData;
     const series = await until('the scrapes of this round', wholeMs, async () => {
@@ -257,7 +262,7 @@ class Torture {
   }
 }
 
-/** What is not as it should be, by what a node knows; undefined when all is. */
+/** Describes what is unhealthy in a node's view; undefined if nothing is. */
 function troubleOf({ members, shards, frozen }: ClusterView, ids: readonly string[]): string | undefined {
   if (frozen || shards.length === 0) return 'no majority, or no table';
   const away = members.filter(({ state }) => state !== 'alive').length;

@@ -2,7 +2,7 @@
 import { test } from 'node:test';
 import { scaleOut } from './scale_out.ts';
 
-test('moves of shards survive the death of whoever gets and of whoever sends them', async (context) => {
+test('shard moves survive the death of the receiver and of the sender', async (context) => {
   await scaleOut({
     bootstrapNodes: 3,
     newcomers: 1,

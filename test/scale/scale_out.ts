@@ -1,6 +1,6 @@
 /**
- * A cluster that grows and shrinks again under remote write, scrapes and queries. No query may fail, no answer may lack anything
- * that was acknowledged without saying so, and not much more may be sent than has to be somewhere else.
+ * A cluster that grows and shrinks again under remote write, scrapes and queries. No query may fail, no result may
+ * lack anything that was acknowledged without saying so, and not much more may be sent than has to be somewhere else.
  */
 import { delay, systemClock } from '../../src/base/index.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
@@ -131,7 +131,9 @@ class ScaleOut {
       .reduce((sum, line) => sum + Number(/ samples=(\d+)/.exec(line)?.[1] ?? 0), 0);
   }
 
-  /** Writes to one node after the other, and repeats itself as Prometheus does until there is an answer that is final. */
+  /**
+   * Writes to one node after the other, and repeats itself as Prometheus does until there is a result that is final.
+   */
   async #send(sender: string): Promise<void> {
     while (this.#isRunning) {
       const { batch, acknowledge } = this.#ledger.next(sender, Date.now());
@@ -149,14 +151,14 @@ class ScaleOut {
     while (this.#isRunning) {
       const reason = await this.#check(this.#next());
       if (reason !== undefined) this.#incomplete++;
-      // Whoever is killed answers nobody.
+      // A killed node cannot respond.
       if (reason !== undefined && !this.#options.kills && !reason.includes('incomplete'))
         this.#faults.push(`a query failed: ${reason}`);
       await delay(systemClock, checkPauseMs);
     }
   }
 
-  /** Why there was no complete answer; undefined when there was, and then it was right or is a fault. */
+  /** Why there was no complete result; undefined when there was, and then it was right or is a fault. */
   async #check({ id, url }: ProcessNode): Promise<string | undefined> {
     const expected = this.#ledger.expected(undefined);
     const response = await samplesSince(url, 'ledger', this.#startMs);
@@ -214,7 +216,7 @@ class ScaleOut {
     });
   }
 
-  /** Every shard has its copies, everybody has shards, and nothing moves. */
+  /** Every shard is fully replicated, every node has shards, and nothing is moving. */
   async #settled(nodes: readonly ProcessNode[]): Promise<void> {
     await until(`${nodes.length} nodes share the shards`, changeMs, async () => {
       const { members, shards, movements } = await clusterView((nodes[0] as ProcessNode).url);

@@ -62,7 +62,7 @@ function run(): string {
 
 const builds = (): string[] => readdirSync(cache).filter((name) => name.startsWith('server-'));
 
-test('what is run is the bundle, and what it looks for lies beside the sources', () => {
+test('the bundle is what runs, and finds its files beside the sources', () => {
   const output = run();
   assert.match(output, /^one bundled file:.*\/src\/cli\/main\.ts\nworker bundled\n$/);
   assert.equal(run(), output);
@@ -76,7 +76,7 @@ test('a source that has changed makes a new one', () => {
   assert.equal(builds().length, 2);
 });
 
-test('times of change that an image has cut to seconds are no change', () => {
+test('modification times that an image has truncated to seconds are not a change', () => {
   run();
   const { inputs } = JSON.parse(readFileSync(join(cache, 'bundle.json'), 'utf8')) as {
     readonly inputs: readonly (readonly [path: string, size: number, changedMs: number])[];

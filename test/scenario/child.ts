@@ -6,7 +6,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 export { freePorts } from '../../src/base/testing/ports.ts';
 
 const stopDeadlineMs = 20_000;
-/** Of each log, when it is shown. */
+/** The number of lines shown of each log. */
 const logLinesMax = 60;
 
 /** One program that can be killed, stopped in order, and started again with the same arguments. */
@@ -67,7 +67,7 @@ export class Child {
     return running.exitCode;
   }
 
-  /** What it has written so far, in all its lives. */
+  /** Its output so far, across restarts. */
   logLines(): string[] {
     return readFileSync(this.#logFile, 'utf8').trimEnd().split('\n');
   }

@@ -1,4 +1,4 @@
-/** One of three nodes is drained, ended and forgotten: nothing that it had is missing, and nobody waits for it. */
+/** One of three nodes is drained, stopped and forgotten: no data is missing, and no node waits for it. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { cluster as clusterView, query, until } from './api.ts';
@@ -17,7 +17,7 @@ before(async () => {
 
 after(() => cluster.close());
 
-/** Scrapes of the last minutes before `atSeconds`; undefined while the answer is not complete. */
+/** Scrapes of the last minutes before `atSeconds`; undefined while the result is not complete. */
 async function scrapes(url: string, atSeconds: number): Promise<number | undefined> {
   const response = await query(url, 'sum(count_over_time(up{job="spread"}[5m]))', atSeconds);
   if (response.status !== 'success' || response.warnings !== undefined) return undefined;

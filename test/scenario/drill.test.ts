@@ -66,7 +66,7 @@ async function newestCanary({ url }: ProcessNode): Promise<number> {
   return Number((body as { data: { result: { value: unknown[] }[] } }).data.result[0]?.value[1] ?? 0);
 }
 
-test('a drill outlives the node that it was given, and pages nobody', async (context) => {
+test('a drill outlives the node that it was given, and sends no page', async (context) => {
   const { first, last, pages } = await startCluster(context, 3);
   const drill = startDrill(context, `--url=${first.url}`);
   await drill.shows(new RegExp(`through .*${last.url}.*routed to no receiver`, 's'));

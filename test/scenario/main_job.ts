@@ -122,7 +122,7 @@ export async function untilUp(scenario: ScenarioCluster, withinMs = 60_000): Pro
   });
 }
 
-/** Waits until the table, as the first node sees it, has two copies of every shard. */
+/** Waits until the table, as the first node sees it, has two replicas of every shard. */
 export async function allCopied({ nodes }: ScenarioCluster, withinMs = 60_000): Promise<void> {
   await until('two copies of every shard', withinMs, async () => {
     const { shards } = await cluster(nodes[0]?.url ?? '');
@@ -167,14 +167,14 @@ export async function pagedOnce(
   assert.equal(page?.payload.alerts[0]?.labels['alertname'], 'CompanionDown');
 }
 
-/** An answer from before, to be given again. */
+/** A result from before, to be given again. */
 interface Since {
   readonly expr: string;
   readonly atSeconds: number;
   readonly before: QueryResponse;
 }
 
-/** Kills the leader; the others answer at once as before, scrape everything, and page nobody again. */
+/** Kills the leader; the others return the same results at once, scrape everything, and repeat no page. */
 export async function leaderDies(
   scenario: ScenarioCluster,
   since: Since,

@@ -49,7 +49,7 @@ after(async () => {
   target.closeAllConnections();
 });
 
-/** What the node says of an expression, 0 for nothing; undefined when it says itself that it can't answer, or not completely. */
+/** The node's value for an expression, 0 if empty; undefined if it reports an error or an incomplete result. */
 async function valueAt({ url }: LoopbackNode, expr: string, atSeconds?: number): Promise<number | undefined> {
   const reply = await query(url, expr, atSeconds);
   if (reply.status !== 'success' || reply.warnings !== undefined) return undefined;
@@ -70,7 +70,10 @@ const expressions = (): readonly string[] => [
   `${seriesCount} * count(last_over_time(up{job="big"}[5m]))`,
 ];
 
-/** Asks all nodes side by side, again and again, until `isDone`; every answer has to be right. Returns how many there were. */
+/**
+ * Asks all nodes side by side, again and again, until `isDone`; every result has to be right. Returns how many there
+ * were.
+ */
 async function rightUntil(what: string, isDone: () => Promise<boolean>): Promise<number> {
   let responses = 0;
   let isOver = false;
@@ -111,7 +114,7 @@ async function headSeries(): Promise<number[]> {
   );
 }
 
-test('a target is spread over the nodes and gathered again, and no answer is ever wrong', async (context) => {
+test('a target is spread over the nodes and gathered again, and no result is ever wrong', async (context) => {
   await until('the target is scraped', settleMs, async () => {
     const values = await Promise.all(
       cluster.nodes.map((node) => valueAt(node, 'sum(max_over_time(work[5m]))')),
@@ -145,7 +148,7 @@ test('a target is spread over the nodes and gathered again, and no answer is eve
   hasFailed = false;
 });
 
-test('a node that was away during a change brings back what it had, and nothing counts twice', async () => {
+test('a node that was down during a change brings back what it had, and nothing counts twice', async () => {
   hasFailed = true;
   const [first, second] = cluster.nodes;
   const owner = (await targets(first?.url ?? '')).find(({ labels }) => labels['job'] === 'big')?.node;

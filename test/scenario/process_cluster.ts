@@ -15,7 +15,7 @@ import {
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const companion = fileURLToPath(new URL('./companion.ts', import.meta.url));
 
-/** Nodes that a cluster is born with, if not told otherwise. */
+/** The default number of nodes at bootstrap. */
 const bootstrapNodesDefault = 3;
 const portsPerNode = 3;
 const exporterCount = 2;
@@ -34,7 +34,7 @@ export interface NodePlace {
   readonly address: string;
   /** For other nodes. */
   readonly peerAddress: string;
-  /** What runs a program there: see Child. */
+  /** The command prefix that runs a program there; see Child. */
   readonly within: readonly string[];
 }
 
@@ -48,7 +48,7 @@ export interface ProcessClusterOptions {
   /** The last of the nodes that start at once has no data. */
   readonly hasWitness?: boolean;
   readonly places?: NodePlaces;
-  /** Of every node, beside those that it needs. */
+  /** Extra flags for every node. */
   readonly flags?: readonly string[];
   /** In place of the scenario's configuration, by file name. Each node gets a copy in a directory of its own. */
   readonly files?: Readonly<Record<string, string>>;
@@ -88,7 +88,7 @@ export class ProcessNode implements ScenarioNode {
     return this.#child.logLines();
   }
 
-  /** It answers nobody until `resume`, and does not know that time passes. */
+  /** Suspends the process until `resume`. */
   pause(): void {
     this.#child.pause();
   }
@@ -97,7 +97,7 @@ export class ProcessNode implements ScenarioNode {
     this.#child.resume();
   }
 
-  /** Remembers its stores as they are now. What is returned takes them back there when it was killed, as a machine does that goes down. */
+  /** Saves its stores. After the node is killed, the returned function restores them, as a power cut would. */
   lastSync(): () => void {
     const kept = `${this.#data}-synced`;
     const stores = readdirSync(this.#data).filter((name) => name.startsWith('store-'));
@@ -114,7 +114,7 @@ export class ProcessNode implements ScenarioNode {
     };
   }
 
-  /** Of a node that does not run. */
+  /** The node must be stopped. */
   loseDisk(): void {
     rmSync(this.#data, { recursive: true });
     mkdirSync(this.#data);
@@ -190,7 +190,7 @@ export class ProcessCluster implements ScenarioCluster {
     return this.#nodes;
   }
 
-  /** Of its HTTP API, its Alertmanager API, and for other nodes. */
+  /** The ports of its HTTP API, its Alertmanager API and its cluster listener. */
   #addressesOf(index: number): readonly [string, string, string] {
     const { address, peerAddress } = this.#places.at(index);
     const [web, alertmanager, peers] = this.#ports.slice(index * portsPerNode);
@@ -231,7 +231,7 @@ export class ProcessCluster implements ScenarioCluster {
     }
   }
 
-  /** Starts one more node, which joins by those of the birth. */
+  /** Starts one more node, which joins through the bootstrap nodes. */
   addNode(): ProcessNode {
     const index = this.#nodes.length;
     const id = `node-${index + 1}`;

@@ -75,7 +75,7 @@ const pushedExpr = 'sum(count_over_time(pushed_total[1h]))';
 let pushedAtSeconds = 0;
 let pushedCount = 0;
 
-/** Undefined when the node says itself that it can't answer yet, or not completely. */
+/** Undefined if the node reports that it is not ready, or that the result is incomplete. */
 async function countAt(node: ScenarioNode): Promise<number | undefined> {
   const reply = await query(node.url, pushedExpr, pushedAtSeconds);
   if (reply.errorType === 'unavailable') return undefined;
@@ -84,7 +84,7 @@ async function countAt(node: ScenarioNode): Promise<number | undefined> {
   return Number(reply.data.result[0]?.value[1] ?? '0');
 }
 
-/** Waits until every node answers without a warning; an answer that lacks data must say so at any time. */
+/** Waits until every node answers without a warning; a result that lacks data must say so at any time. */
 async function completeEverywhere(nodes: readonly ScenarioNode[]): Promise<void> {
   await until('an answer without warning at every node', moveMs, async () => {
     const counts = await Promise.all(nodes.map(countAt));

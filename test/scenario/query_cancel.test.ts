@@ -1,4 +1,4 @@
-/** A heavy query that nobody waits for any more stops at every node that works on it, not only at the one that was asked. */
+/** An abandoned heavy query stops on every node that works on it, not only on the queried one. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,11 +10,11 @@ import { until } from './api.ts';
 
 const nodeCount = 3;
 const deadlineMs = 60_000;
-/** What the query makes each node use, and what a node that rests may use within the window. */
+/** The CPU that the query uses on each node, and the CPU that an idle node may use in the same time. */
 const busySeconds = 0.5;
 const blockRangeMs = 1000;
 const idleSeconds = 0.2;
-/** What a node may use until it has stopped: each of its workers ends the series that it is at, and one or two more. */
+/** The CPU that a node may use until it stops: each worker finishes its current series, and one or two more. */
 const stoppingSeconds = 4;
 
 const startMs = Math.floor(Date.now() / 60_000) * 60_000 - 40 * 60_000;
@@ -30,7 +30,7 @@ const heavy = {
   ...{ start: String(startMs / 1000 + 400), end: String(startMs / 1000 + 1200), step: '0.1' },
 };
 
-/** Taken for small, and so asked on lines first, as it has few series and one step. */
+/** Estimated as small, with few series and one step, so it goes over worker streams first. */
 const deceptive = {
   query: manyTimes((quantile) => `sum(max_over_time(${quantile}[800s:100ms]))`),
   ...{ start: heavy.end, end: heavy.end },
@@ -108,7 +108,7 @@ test('a query that its client gives up, or that runs out of time, stops at all n
       (response) => response.text(),
       () => 'given up',
     );
-    // Of a small query not every node gets a part.
+    // Not every node gets a part of a small query.
     await atWork(query === heavy ? nodeCount : 2, nodes, before);
     abort.abort();
     assert.equal(await given, 'given up');

@@ -85,7 +85,7 @@ test('limits of samples, memory, time and the line end queries with texts and st
     '--query.timeout=10s',
   ]);
   const tooMany = 'query processing would load too many samples into memory in query execution';
-  // Of the sum each of the two workers holds about half, which would be allowed.
+  // Each of the two workers holds about half of the total, which would be allowed.
   for (const query of ['latency_bucket', 'sum(latency_bucket)']) {
     const { code, errorType, error } = await ask(url, query, { ...range, step: '4' });
     assert.deepEqual([code, errorType, error], [422, 'execution', tooMany], query);

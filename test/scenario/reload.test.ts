@@ -164,7 +164,7 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
   assert.ok(offsets.size <= 2, [...offsets].join());
 });
 
-test('a bad file leaves the old configuration at work, and everybody is told why', {
+test('a bad file leaves the old configuration in effect, and the reason is reported', {
   timeout: testTimeoutMs,
 }, async (context) => {
   const flags = ['--enable-feature=auto-reload-config', '--config.auto-reload-interval=1s'];
@@ -188,7 +188,7 @@ test('a bad file leaves the old configuration at work, and everybody is told why
   await target.scraped('/a', 3);
   assertNoGap(target.times('/a'), 'while files are bad');
 
-  // Nobody asks for this one.
+  // This one is never requested.
   write(jobs(address, { path: 'a' }, { path: 'b' }));
   await target.scraped('/b', 1);
   assert.equal(await metric(url, 'prometheus_config_last_reload_successful'), 1);

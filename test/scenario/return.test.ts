@@ -7,7 +7,7 @@ import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
 
 /** Generous: the machine may be busy. */
 const changeMs = 60_000;
-/** Who was not in sync itself this long ago can't know what others missed. */
+/** A replica that was not in sync this long ago cannot know what others missed. */
 const memoryMs = 32_000;
 /** Since then a node may have been in sync. */
 const beginTexts = ['Node started', 'Removed a lagging replica', 'Replica joined the in-sync set'];
@@ -21,7 +21,10 @@ before(async () => {
 
 after(() => cluster.close());
 
-/** Who has just started knows only of shards that were empty then, and a busy machine may have had nodes late. */
+/**
+ * A node that has just started knows only of shards that were empty then, and on a busy machine replicas may have
+ * lagged.
+ */
 async function allWereInSync(nodes: readonly ProcessNode[]): Promise<void> {
   await until('nobody new or late for a while', 3 * changeMs + memoryMs, () => {
     const lines = nodes.flatMap((node) => node.logLines());
@@ -37,14 +40,14 @@ function sent(nodes: readonly ProcessNode[], field: string): number {
   return lines.reduce((sum, line) => sum + Number(new RegExp(` ${field}=(\\d+)`).exec(line)?.[1]), 0);
 }
 
-/** Undefined when the answer says that it lacks something. */
+/** Undefined when the result says that it lacks something. */
 async function scrapes({ url }: ProcessNode, atSeconds: number): Promise<number | undefined> {
   const response = await query(url, 'sum(count_over_time(up{job="spread"}[10m]))', atSeconds);
   if (response.status !== 'success' || response.warnings !== undefined) return undefined;
   return Number(response.data.result[0]?.value[1] ?? 0);
 }
 
-test('a node that was away for seconds is level again without a shard being copied', async (context) => {
+test('a node that was down for seconds catches up without a shard being copied', async (context) => {
   try {
     const [first, second, third] = cluster.nodes;
     assert.ok(first !== undefined && second !== undefined && third !== undefined);

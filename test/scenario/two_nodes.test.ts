@@ -26,7 +26,7 @@ async function freshTargets(url: string, sinceSeconds: number): Promise<number> 
   return Number(response.data?.result[0]?.value[1] ?? 0);
 }
 
-/** How many targets had been scraped shortly before, and whether the answer claims to know of all. */
+/** How many targets had been scraped shortly before, and whether the result claims to know of all. */
 async function scrapedAlone(
   url: string,
   atSeconds: number,
@@ -38,14 +38,14 @@ async function scrapedAlone(
   return { targets, isComplete: response?.status === 'success' && response.warnings === undefined };
 }
 
-/** Undefined when the answer says that it lacks something. */
+/** Undefined when the result says that it lacks something. */
 async function scrapes(url: string, atSeconds: number): Promise<number | undefined> {
   const response = await query(url, 'sum(count_over_time(up{job="spread"}[5m]))', atSeconds);
   if (response.status !== 'success' || response.warnings !== undefined) return undefined;
   return Number(response.data.result[0]?.value[1] ?? 0);
 }
 
-/** Who wants no half answer gets none. */
+/** A client that refuses partial results gets an error. */
 async function allOrNothing(url: string): Promise<void> {
   for (const path of [
     'query?query=up',

@@ -1,6 +1,6 @@
 /**
- * The map of the rooms: which room may import which, and which folders are pure. ARCHITECTURE.md draws it; this file is the law.
- * A room may always import what the rooms it lists may import.
+ * The module map: which module may import which, and which folders are pure. ARCHITECTURE.md describes it; this file
+ * enforces it. Imports are transitive: a module may import whatever its listed modules may.
  */
 export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'proto/gen': [],
@@ -63,8 +63,8 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * Second doors of rooms, re-exports like their index.ts: what the control thread takes from a room whose work is done by
- * the workers. Through the index it would load hundreds of modules that it never runs.
+ * Additional entry points, with re-exports like index.ts, for what the control thread needs from a module that runs
+ * in workers. Through the index it would load hundreds of files that it never runs.
  */
 export const extraEntryPoints: readonly string[] = [
   'src/promql/language.ts',
@@ -108,12 +108,12 @@ export const injectedTimeFolders: readonly string[] = [
   'src/actors',
 ];
 
-/** A file's room, or undefined outside the rooms (tests of the whole, benches, scripts). */
+/** A file's module, or undefined outside the modules (tests of the whole, benches, scripts). */
 export function moduleOf(path: string): string | undefined {
   return Object.keys(moduleImports).find((module) => path.startsWith(`${module}/`));
 }
 
-/** Every room that `module` may import, itself excluded. */
+/** Every module that `module` may import, itself excluded. */
 export function reachable(module: string): ReadonlySet<string> {
   const found = new Set<string>();
   const visit = (from: string): void => {

@@ -21,7 +21,7 @@ const isGenerated = (path: string): boolean => path.includes('/gen/');
 const inFolders = (path: string, folders: readonly string[]): boolean =>
   folders.some((folder) => path.startsWith(`${folder}/`));
 
-/** Imports follow the arrows of the room map, and enter another room by its index.ts or a side door. */
+/** Imports follow the module map, and enter another module by its index.ts or an additional entry point. */
 export function checkArrows(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
   for (const file of files) {
@@ -108,7 +108,7 @@ const bannedTimeCalls: Readonly<Record<string, string>> = {
 /** An import of these runs their getters, one of which loads a second HTTP client and HTTP/2 into the thread. */
 const heavyModules: readonly string[] = ['node:http', 'node:https', 'node:http2'];
 
-/** What every thread of a node would pay for with megabytes. */
+/** Finds imports that would cost every thread of a node megabytes. */
 export function checkHeavyImports(files: readonly SourceFile[]): Finding[] {
   return files
     .filter(({ path }) => path.startsWith('src/') && !isTest(path))
@@ -184,7 +184,7 @@ export function checkLengths(
   return findings;
 }
 
-/** A room's doors are lists of re-exports. */
+/** A module's entry points contain only re-exports. */
 export function checkIndexes(files: readonly SourceFile[]): Finding[] {
   return files
     .filter(

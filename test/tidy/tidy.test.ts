@@ -30,7 +30,7 @@ test('an import along the arrows, through the index, is fine', () => {
   assert.deepEqual(checkArrows([file]), []);
 });
 
-test("reaching past another room's index is found, and so is importing one's own", () => {
+test("reaching past another module's index is found, and so is importing one's own", () => {
   const past = parseSource(
     'src/tsdb/x.ts',
     `import { Labels } from '../model/labels.ts';\nexport const a = Labels;\n`,

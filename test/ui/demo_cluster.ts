@@ -21,7 +21,7 @@ interface Webhook {
 }
 
 export interface DemoCluster {
-  /** Of the first node. */
+  /** The first node's URL. */
   readonly url: string;
   readonly alertmanagerUrl: string;
   readonly nodes: readonly Child[];

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runWeek } from './week.ts';
 
-test('a day of scrapes written through remote write is there, sealed, and there after a restart', async () => {
+test('a day of scrapes written through remote write is there, flushed, and there after a restart', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'torchring-week-'));
   try {
     const { wrong, diskBytes, samples } = await runWeek(directory, {

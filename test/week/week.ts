@@ -1,7 +1,7 @@
 /**
- * A stretch of days of 15 s scrapes, written to one node through remote write as fast as it takes them, read back through
- * the query API, and what the node's process keeps resident meanwhile. Values are a function of series and time, so every
- * answer can be computed.
+ * A stretch of days of 15 s scrapes, written to one node through remote write as fast as it takes them, read back
+ * through the query API, and what the node's process keeps resident meanwhile. Values are a function of series and
+ * time, so every result can be computed.
  */
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

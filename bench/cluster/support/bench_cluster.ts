@@ -13,10 +13,10 @@ const settleDeadlineMs = 300_000;
 const lookMs = 500;
 
 export interface BenchClusterOptions {
-  /** Of data and logs; has to be there. */
+  /** The directory for data and logs; it must exist. */
   readonly directory: string;
   readonly nodes: number;
-  /** Of each shard. */
+  /** Replicas per shard. */
   readonly copies: number;
 }
 
@@ -31,7 +31,7 @@ export class BenchCluster {
     this.#options = options;
   }
 
-  /** Resolves when every shard has its copies. Nothing is scraped yet. */
+  /** Resolves when every shard has its replicas. Nothing is scraped yet. */
   static async start(options: BenchClusterOptions): Promise<BenchCluster> {
     const { directory, nodes } = options;
     await mkdir(directory, { recursive: true });
@@ -60,7 +60,7 @@ export class BenchCluster {
     }
   }
 
-  /** Of all nodes since their starts. */
+  /** Summed over all nodes since they started. */
   get cpuSeconds(): number {
     return this.nodes.reduce((sum, node) => sum + node.usage().cpuSeconds, 0);
   }
@@ -83,7 +83,10 @@ export class BenchCluster {
     this.nodes[index] = await startNode(index, this.#ports, this.#options);
   }
 
-  /** Resolves when, as every node sees it, so many nodes own the shards, each shard has its copies, and nothing moves. */
+  /**
+   * Resolves when, as every node sees it, so many nodes own the shards, each shard has its replicas, and nothing
+   * moves.
+   */
   async settled(owners: number = this.nodes.length): Promise<void> {
     const endMs = performance.now() + settleDeadlineMs;
     const isSo = ({ shards, movements, frozen }: ClusterView): boolean =>

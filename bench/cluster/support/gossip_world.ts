@@ -22,7 +22,7 @@ export interface WorldOptions {
   readonly seed: number;
 }
 
-/** What one node says of another, when it changes its mind. */
+/** A change in one node's view of another. */
 export interface Verdict {
   readonly atMs: number;
   readonly by: number;

@@ -4,7 +4,10 @@ import { send } from '../../peers/measure.ts';
 import { bodies, Templates } from '../../peers/requests.ts';
 import { DataSet } from '../../workload/data_set.ts';
 
-/** As many as three hours have at 15 seconds, but closer together: none is sealed yet, and a round comes during every move. */
+/**
+ * As many as three hours have at 15 seconds, but closer together: none is flushed yet, and a round comes during every
+ * move.
+ */
 const pastRounds = 720;
 const intervalMs = 3_000;
 const pauseMs = 1_000;
@@ -19,7 +22,7 @@ export class LiveLoad {
   readonly #url: string;
   readonly #set: DataSet;
   readonly #templates = new Templates();
-  /** Of whole rounds. */
+  /** Counts whole rounds. */
   #written = { samples: 0, throughMs: 0 };
   #longest = { write: 0, query: 0 };
   #isOver = false;

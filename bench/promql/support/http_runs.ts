@@ -8,7 +8,7 @@ export interface Asked {
   readonly cpuSeconds: () => number;
 }
 
-/** Of several who are compared: for each query a result of each. */
+/** For each query, one result per server. */
 export async function* askInTurn(all: readonly Asked[], endMs: number): AsyncGenerator<Timed[]> {
   const idle = await askOften(all, { name: 'empty', text: 'nothing' }, endMs);
   for (const query of chosenQueries()) {

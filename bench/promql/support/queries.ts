@@ -7,9 +7,9 @@ export interface BenchQuery {
   readonly stepMs?: number;
 }
 
-/** What the ranges cover. */
+/** The time span of the range queries. */
 export const rangeMs = 7_200_000;
-/** Before the range, so that its first windows are full. */
+/** Data before the range, so that its first range selectors are full. */
 export const leadMs = 600_000;
 
 const steps = [15_000, 60_000];

@@ -3,21 +3,21 @@ import { median } from '../../tsdb/support/goal.ts';
 import type { BenchQuery } from './queries.ts';
 
 export interface Run {
-  /** Of the answer. */
+  /** The size of the response. */
   readonly bytes: number;
 }
 
 export interface Timed {
   readonly query: string;
   readonly medianMs: number;
-  /** Of one run, in the mean: of all threads. */
+  /** Mean per run, over all threads. */
   readonly cpuMs: number;
   readonly bytes: number;
 }
 
 export interface Runner {
   readonly run: () => Promise<Run>;
-  /** Of the process that computes. */
+  /** Measured in the process that evaluates. */
   readonly cpuSeconds: () => number;
 }
 

@@ -14,7 +14,7 @@ export function isChild(file: string): boolean {
 
 export const childArguments: readonly string[] = process.argv.slice(2);
 
-/** What the child sends, until it ends. Throws when it ends badly. */
+/** The child's messages, until it exits. Throws if it fails. */
 export async function* fromChild<T>(file: string, words: readonly (string | number)[]): AsyncGenerator<T> {
   const child = fork(file, words.map(String), { execArgv: [...nodeFlags] });
   const exit = once(child, 'exit') as Promise<[number | null, string | null]>;

@@ -1,6 +1,7 @@
 /**
- * A store as a node opens it, with its shards, and the data set spread over these: whole targets, evenly. Its clock is the
- * data's, which passes faster than time: by the real one a shard would look idle, and everything in it due for sealing.
+ * A store as a node opens it, with its shards, and the data set spread over these: whole targets, evenly. Its clock
+ * is the data's, which passes faster than time: by the real one a shard would look idle, and everything in it due for
+ * flushing.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,10 +16,10 @@ import { type Spent, stopwatch } from './stopwatch.ts';
 export const shardCount = 128;
 const epoch = 1;
 const retentionMs = 30 * 86_400_000;
-/** Windows are cut at multiples of two hours. */
+/** Blocks are cut at multiples of two hours. */
 export const blockRangeMs: number = 7_200_000;
 
-/** A multiple of two hours, so that data from there on fills whole windows; all of it lies before now. */
+/** A multiple of two hours, so that data from there on fills whole blocks; all of it lies before now. */
 export function blockStartBefore(durationMs: number): number {
   return Math.floor((systemClock.nowMs() - durationMs) / blockRangeMs) * blockRangeMs;
 }
@@ -85,7 +86,7 @@ export class BenchStore {
     return new BenchStore(directory, opened, clock);
   }
 
-  /** Seals everything, the newest window too, and lets go of what is then not needed any more. */
+  /** Flushes everything, the newest block too, and lets go of what is then not needed any more. */
   async flushAllHeads(): Promise<void> {
     for (const shard of this.shards) await shard.flushHead();
     await this.directory.maintain();
@@ -99,7 +100,7 @@ export class BenchStore {
     return this.shards[target.index % this.shards.length] as ShardStore;
   }
 
-  /** What the store's clock says from now on. */
+  /** Sets the store's clock. */
   setTime(nowMs: number): void {
     this.#clock.dataMs = nowMs;
   }

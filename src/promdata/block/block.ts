@@ -24,7 +24,7 @@ export class Block {
   readonly index: IndexFile;
   /** Changes when the samples do, which happens only through a deletion. */
   readonly version: string;
-  /** Of the index and the chunks. */
+  /** Total of the index and the chunks. */
   readonly bytes: number;
   readonly #files: SourceFile[] = [];
   readonly #chunkFiles = new Map<number, SourceFile>();

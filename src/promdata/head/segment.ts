@@ -17,7 +17,7 @@ const zstdFlag = 0x10;
 export interface SegmentRecord {
   /** Valid until the next record is read. */
   readonly bytes: Uint8Array;
-  /** Of its end in the file. */
+  /** The file offset of its end. */
   readonly offset: number;
 }
 

@@ -15,7 +15,7 @@ export class ByteCursor {
     this.at = at;
   }
 
-  /** For who reads many columns, one after the other: a cursor for each would be as much garbage as what is read. */
+  /** Reused across columns: a cursor for each would create as much garbage as the data read. */
   moveTo(bytes: Uint8Array, at: number): this {
     this.bytes = bytes;
     this.at = at;
@@ -92,7 +92,7 @@ export class ByteCursor {
     return coded % 2 === 1 ? -(coded + 1) / 2 : coded / 2;
   }
 
-  /** Passes so many varints, whatever they say: who reads them later finds out what they are. */
+  /** Skips this many varints without validating them; they are validated when read. */
   skipVarints(count: number): void {
     const { bytes } = this;
     let { at } = this;

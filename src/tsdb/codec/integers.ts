@@ -49,7 +49,7 @@ const lanes = new Scratch();
 const probe = new Float64Array(probes);
 /** Bytes of the exceptions by the code of the lanes' width. */
 const others = new Float64Array(5);
-/** What stands for any size above 31 bits. */
+/** Stands for any size above 31 bits. */
 const sizeMax = 50;
 /** Bytes that remainders would take as exceptions, by the size of their distance from the middle. */
 const othersBySize = new Int32Array(sizeMax + 1);
@@ -70,7 +70,7 @@ class Plan {
   base = 0;
   /** Bytes, about. */
   bytes = 0;
-  /** Bytes, and what an entropy coder behind makes of them, about. */
+  /** The size in bytes, and an estimate of it after entropy coding. */
   score = 0;
 
   constructor(order: number) {
@@ -377,7 +377,7 @@ function addLine(out: Float64Array, outAt: number, count: number, slope: number)
   for (let i = 0; i < count; i++) out[outAt + i] = (out[outAt + i] as number) + slope * i;
 }
 
-/** The exceptions stand before the lanes and are put in behind them. */
+/** The exceptions stand before the lanes and are put in after them. */
 function decodeWithExceptions(
   cursor: ByteCursor,
   count: number,

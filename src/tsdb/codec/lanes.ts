@@ -17,7 +17,7 @@ const laneLimits = laneBits.map((bits) => 2 ** bits);
 /** The code of the first width in whole bytes. */
 const wholeByteCode = 3;
 
-/** What a lane of that width stays below. */
+/** The exclusive upper bound of a lane of that width. */
 export function laneLimit(code: number): number {
   return laneLimits[code] as number;
 }
@@ -115,7 +115,7 @@ export function sumLanes(steps: LaneSteps, from: number, to: number, out: Float6
     }
     return;
   }
-  // Of two planes the second is read again as the third, and masked.
+  // With two planes, the second is read again as the third and masked.
   const third = (planes - 1) * count;
   const mask = (1 << (planes * 8)) - 1;
   for (let i = at + from; i < end; i++) {

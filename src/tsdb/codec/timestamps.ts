@@ -28,7 +28,7 @@ export function encodeTimestamps(times: Float64Array, from: number, to: number, 
 }
 
 /**
- * Decodes `count` timestamps at `bytes[at]` into `out[outAt, outAt + count)` and returns the offset behind them.
+ * Decodes `count` timestamps at `bytes[at]` into `out[outAt, outAt + count)` and returns the offset after them.
  * Throws PageFormatError for bytes that can't be a column; what is in `out` is then undefined.
  */
 export function decodeTimestamps(

@@ -181,7 +181,7 @@ test('one damaged byte in a good column is refused or gives some numbers, and no
   assert.ok(refused > 1000, String(refused));
 });
 
-test('places behind the end of a column are refused', () => {
+test('places after the end of a column are refused', () => {
   const [kindScaled, kindDictionary] = [1, 3];
   const refuses = (count: number, ...bytes: readonly number[]): void =>
     assert.throws(

@@ -81,8 +81,8 @@ function scaledAgain(values: Float64Array, from: number, to: number): ScaledPlan
 const reused = new ByteCursor(new Uint8Array(0), 0);
 
 /**
- * Decodes `count` values at `bytes[at]` into `out[outAt, outAt + count)` and returns the offset behind them.
- * Throws PageFormatError for bytes that can't be a column; what is in `out` is then undefined. `outWords` are all words of
+ * Decodes `count` values at `bytes[at]` into `out[outAt, outAt + count)` and returns the offset after them. Throws
+ * PageFormatError for bytes that can't be a column; what is in `out` is then undefined. `outWords` are all words of
  * `out`, for callers that decode many columns into one.
  */
 export function decodeValues(

@@ -68,7 +68,7 @@ const targets = fc.array(
   { minLength: 1, maxLength: 4 },
 );
 
-test('series are read whole within the range, whoever was read before them', () => {
+test('series are read whole within the range, whichever series was read before', () => {
   fc.assert(
     fc.property(
       targets,

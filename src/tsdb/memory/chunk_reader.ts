@@ -1,8 +1,9 @@
 /**
- * Reads the samples of many series that came in order, as a query wants them: in columns of their own, cut to a range, and
- * where a query looks at a few instants only, thinned to the samples that it will see. The series of a target are scraped
- * together, so their runs share their times: what was found out for one series (which runs, which times, which samples
- * of them) is kept, and serves the next one if its runs have the same blocks of times. Only values are decoded for each.
+ * Reads the samples of many series that came in order, as a query wants them: in columns of their own, cut to a
+ * range, and where a query looks at a few instants only, thinned to the samples that it will see. The series of a
+ * target are scraped together, so their chunks share their times: what was found out for one series (which chunks,
+ * which times, which samples of them) is kept, and serves the next one if its chunks have the same blocks of times.
+ * Only values are decoded for each.
  */
 import type { Lookups } from '../../model/index.ts';
 import { ColumnArena } from '../block/column_arena.ts';
@@ -12,10 +13,10 @@ import { type ChunkSlab, unitOf } from './chunk_slab.ts';
 import { type SeriesPage, tailSamples } from './series_page.ts';
 import { blockHeaderBytes } from './time_columns.ts';
 
-/** Before a run's values; see sample_chunks.ts. */
+/** Before a chunk's values; see sample_chunks.ts. */
 export const chunkHeaderBytes = 10;
 
-/** What of each series is wanted: samples with `fromMs <= t <= toMs`, or those of them that `newestAt` asks for. */
+/** The samples wanted from each series: those with `fromMs <= t <= toMs`, or the subset that `newestAt` selects. */
 interface Wanted {
   readonly fromMs: number;
   readonly toMs: number;
@@ -25,7 +26,7 @@ interface Wanted {
 /** The largest part of the samples for which thinning pays. */
 const thinnedShareMax = 0.75;
 
-/** Runs with their blocks of times, oldest first. */
+/** Chunks with their blocks of times, oldest first. */
 class Chain {
   chunks = new Uint32Array(16);
   blocks = new Uint32Array(16);
@@ -84,7 +85,7 @@ export class ChunkReader {
   #arena = new ColumnArena();
   /** Older samples than those that stand there are not looked at. */
   #oldestMs = 0;
-  /** Of the series before, and of the one that is read. */
+  /** For the previous series and the current one. */
   #known = new Chain();
   #chain = new Chain();
   readonly #tail = new TailTimes();
@@ -92,7 +93,7 @@ export class ChunkReader {
   #allTimes = new Float64Array(512);
   #values = new Float64Array(512);
   #words = new Uint32Array(this.#values.buffer);
-  /** Of all samples those wanted, `[#from, #to)`, and which of them when they are thinned. */
+  /** The wanted samples are `[#from, #to)`, or a subset when they are thinned. */
   #from = 0;
   #to = 0;
   #picks: Uint32Array | undefined;
@@ -143,7 +144,7 @@ export class ChunkReader {
     return true;
   }
 
-  /** Most instant queries ask for the present, whose sample is in the tail: no run is looked at. */
+  /** Most instant queries ask for the present, whose sample is in the tail: no chunk is looked at. */
   #readNewest(page: SeriesPage, i: number, tailCount: number): boolean {
     const tailMs = page.tailBaseMs[i] as number;
     let at = i * tailSamples + tailCount - 1;
@@ -161,18 +162,18 @@ export class ChunkReader {
     return true;
   }
 
-  /** Notes the runs that may hold what is wanted. */
+  /** Notes the chunks that may hold what is wanted. */
   #walk(page: SeriesPage, i: number, tailMs: number): void {
     const chain = this.#chain;
     chain.length = 0;
     const oldestMs = this.#oldestMs;
-    // Everything in a run is older than what follows it.
+    // Everything in a chunk is older than what follows it.
     if (tailMs <= oldestMs) return;
     const { toMs } = this.#wanted;
     let chunk = page.firstChunk[i] as number;
     const lastFull = page.lastFullChunk[i] as number;
     const last = page.lastChunk[i] as number;
-    // Mostly what is new is asked for: then the runs before need not be walked over.
+    // Most queries read recent samples, so earlier chunks need not be walked.
     if (last !== 0 && this.#firstMs(this.#block(last)) <= oldestMs) chunk = last;
     else if (lastFull !== 0 && this.#firstMs(this.#block(lastFull)) <= oldestMs) chunk = lastFull;
     const known = this.#known;
@@ -242,7 +243,7 @@ export class ChunkReader {
     const kept = this.#arena.take(this.#picks.length);
     for (let k = 0; k < kept.length; k++) kept[k] = times[this.#picks[k] as number] as number;
     this.times = this.#arena.shared(kept, 0, kept.length);
-    // Of a thinned series only the runs with samples that are kept need be decoded.
+    // Of a thinned series only the chunks with samples that are kept need be decoded.
     this.#from = this.#picks[0] ?? to;
     this.#to = this.#picks.length === 0 ? this.#from : (this.#picks.at(-1) as number) + 1;
   }
@@ -296,7 +297,7 @@ export class ChunkReader {
   }
 }
 
-/** Of `times[from, to)` the places of those that are the newest at any of the instants. */
+/** The indexes in `times[from, to)` of the samples that are the newest at any of the instants. */
 function picksOf(times: Float64Array, from: number, to: number, lookups: Lookups): Uint32Array {
   const { firstMs, stepMs, steps } = lookups;
   const picks = new Uint32Array(Math.min(steps, to - from));

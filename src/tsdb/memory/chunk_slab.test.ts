@@ -5,7 +5,7 @@ import { ChunkSlab, unitOf } from './chunk_slab.ts';
 
 const bytes = fc.integer({ min: 1, max: 8192 });
 
-test('runs never share a byte, and all memory but one slab is given back', () => {
+test('chunks never share a byte, and all memory but one slab is given back', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(bytes, fc.nat(9)), { minLength: 200, maxLength: 800 }), (steps) => {
       const slab = new ChunkSlab();
@@ -36,7 +36,7 @@ test('runs never share a byte, and all memory but one slab is given back', () =>
   );
 });
 
-test('runs are given out and taken back between the steps of a trim, even of one that is broken off', () => {
+test('chunks are given out and taken back between the steps of a trim, even of one that is broken off', () => {
   const slab = new ChunkSlab();
   const small = 64;
   const large = 128;

@@ -12,22 +12,22 @@ const unitBytes = 8;
 const unitsPerSlabBits = 17;
 const unitsPerSlab = 1 << unitsPerSlabBits;
 const slabMax = 2 ** (32 - unitsPerSlabBits);
-/** The longest run, in units. */
+/** The longest chunk, in units. */
 const chunkUnitsMax = 1024;
-/** What is split off a longer free run is worth keeping from this length on. */
+/** The minimum length at which the remainder of a split free chunk is kept. */
 const remainderUnitsMin = 4;
-/** Free runs looked at between two pauses of a trim. */
+/** Free chunks looked at between two pauses of a trim. */
 const chunksPerStep = 8192;
 
-/** One ArrayBuffer, seen in every width: a run begins at a multiple of 8 bytes. */
+/** One ArrayBuffer, seen in every width: a chunk begins at a multiple of 8 bytes. */
 export class Slab {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly halves: Uint16Array;
   readonly words: Uint32Array;
   readonly doubles: Float64Array;
-  /** Units in live runs. */
+  /** Units in live chunks. */
   live = 0;
-  /** About to be given back: its free runs are not given out any more. */
+  /** About to be given back: its free chunks are not given out any more. */
   isClosing = false;
 
   constructor() {
@@ -43,27 +43,27 @@ export class ChunkSlab {
   readonly #slabs: (Slab | undefined)[] = [];
   readonly #freeSlabs: number[] = [];
   readonly #freeChunks = new Uint32Array(chunkUnitsMax + 1);
-  /** Free runs that a trim which goes on, or was broken off, has still to look at. */
+  /** Free chunks that a trim which goes on, or was broken off, has still to look at. */
   readonly #unseen = new Uint32Array(chunkUnitsMax + 1);
-  /** Where fresh runs are cut: from `#next` to the end of that slab. */
+  /** Where fresh chunks are cut: from `#next` to the end of that slab. */
   #next = 0;
   #nextEnd = 0;
   #slabCount = 0;
   #liveUnits = 0;
 
-  /** Bytes of all slabs, and of the runs that are in use. */
+  /** Bytes of all slabs, and of the chunks that are in use. */
   get memory(): { heldBytes: number; liveBytes: number } {
     return { heldBytes: this.#slabCount * unitsPerSlab * unitBytes, liveBytes: this.#liveUnits * unitBytes };
   }
 
-  /** The slab that holds the run at `address`; the run begins at unit `unitOf(address)` of it. */
+  /** The slab that holds the chunk at `address`; the chunk begins at unit `unitOf(address)` of it. */
   slabOf(address: number): Slab {
     const slab = this.#slabs[address >>> unitsPerSlabBits];
     assert(slab !== undefined, 'the address is in use');
     return slab;
   }
 
-  /** The address of a run of `bytes`, rounded up to whole units. What it holds is left over from earlier users. */
+  /** The address of a chunk of `bytes`, rounded up to whole units. What it holds is left over from earlier users. */
   allocate(bytes: number): number {
     const units = Math.max(1, (bytes + unitBytes - 1) >>> 3);
     assert(units <= chunkUnitsMax, `a run of ${bytes} bytes`);
@@ -73,7 +73,7 @@ export class ChunkSlab {
     return address;
   }
 
-  /** Takes back a run of that many bytes. */
+  /** Takes back a chunk of that many bytes. */
   free(address: number, bytes: number): void {
     const units = Math.max(1, (bytes + unitBytes - 1) >>> 3);
     this.slabOf(address).live -= units;
@@ -81,7 +81,7 @@ export class ChunkSlab {
     this.#push(address, units);
   }
 
-  /** Gives slabs without live runs back to the system; if there are any, it walks over the free runs in steps. */
+  /** Gives slabs without live chunks back to the system; if there are any, it walks over the free chunks in steps. */
   *trim(): Generator<void> {
     const current = this.#nextEnd === 0 ? -1 : (this.#nextEnd - 1) >>> unitsPerSlabBits;
     const closing = new Map<number, Slab>();
@@ -137,7 +137,7 @@ export class ChunkSlab {
     return address;
   }
 
-  /** A free run of that length, or part of a longer one once the current slab is used up; 0 when there is none. */
+  /** A free chunk of that length, or part of a longer one once the current slab is used up; 0 when there is none. */
   #reuse(units: number): number {
     const exact = this.#pop(units);
     if (exact !== 0 || this.#nextEnd - this.#next >= units) return exact;
@@ -170,7 +170,7 @@ export class ChunkSlab {
   }
 }
 
-/** Where in its slab a run begins, in units of 8 bytes. */
+/** Where in its slab a chunk begins, in units of 8 bytes. */
 export function unitOf(address: number): number {
   return address & (unitsPerSlab - 1);
 }

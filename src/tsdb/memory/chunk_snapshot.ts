@@ -76,7 +76,7 @@ export class ChunkSnapshotWriter {
   }
 }
 
-/** Takes back what was written, part by part. Everything throws ByteFormatError for bytes that can't be an image. */
+/** Takes back what was written, part by part. Everything throws ByteFormatError for bytes that can't be a snapshot. */
 export class ChunkSnapshotReader {
   readonly #slab: ChunkSlab;
   readonly #times: TimeColumns;
@@ -150,7 +150,7 @@ export class ChunkSnapshotReader {
 }
 
 function copyBytes(from: Uint8Array, at: number, length: number, into: ByteWriter): void {
-  // Most runs are shorter than what a view costs.
+  // Most chunks are shorter than what a view costs.
   if (length > 128) {
     into.raw(from.subarray(at, at + length));
     return;

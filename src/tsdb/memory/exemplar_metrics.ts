@@ -1,4 +1,4 @@
-/** What the rings of exemplars of a thread count, under Prometheus' names. */
+/** Metrics of a thread's exemplar rings, under Prometheus' names. */
 import type { Counter, Gauge, Registry } from '../../base/index.ts';
 import { reusedMetrics } from '../reused_metrics.ts';
 

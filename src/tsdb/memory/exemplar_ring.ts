@@ -18,7 +18,7 @@ export interface SeriesExemplars {
   readonly exemplars: readonly StoredExemplar[];
 }
 
-/** What became of an exemplar. */
+/** The outcome of appending an exemplar. */
 export const ExemplarVerdict = {
   ok: 0,
   /** There already: accepted silently. */
@@ -55,7 +55,7 @@ export class ExemplarRing {
   #next = 0;
   readonly #shards = new Map<number, Map<string, Series>>();
   readonly #metrics: ExemplarMetrics | undefined;
-  /** What the gauges have of this ring. */
+  /** This ring's contribution to the gauges. */
   #told = { count: 0, series: 0, max: 0 };
   #seriesCount = 0;
 
@@ -197,7 +197,7 @@ export class ExemplarRing {
   }
 }
 
-/** Puts an entry into its series' list, behind those that are not newer. */
+/** Puts an entry into its series' list, after those that are not newer. */
 function link(entry: Entry): void {
   const { series, exemplar } = entry;
   const older = lastAtOrBefore(series.newest, exemplar.timestampMs);

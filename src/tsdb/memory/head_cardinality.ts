@@ -5,7 +5,7 @@ import type { HeadIndex } from './head_index.ts';
 /** Pairs counted between two pauses. */
 const pairsPerStep = 1024;
 
-/** Of the series of some shards, or of all; lists have the largest `topMax`. */
+/** Cardinality of the given shards, or of all; each list has the `topMax` largest entries. */
 export function* headCardinality(
   index: HeadIndex,
   shards: readonly number[] | undefined,

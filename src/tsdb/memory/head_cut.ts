@@ -1,7 +1,7 @@
-/** What of a shard is to be sealed: all that is older than a floor, as it was when the floor was raised. */
+/** The part of a shard to flush: all samples older than a floor, as of when the floor was raised. */
 import type { ShardState } from './shard_table.ts';
 
-/** A window with samples that were written under an epoch. */
+/** A block with samples that were written under an epoch. */
 export interface BlockPart {
   readonly startMs: number;
   readonly epoch: number;
@@ -10,7 +10,7 @@ export interface BlockPart {
 export class HeadCut {
   readonly shard: number;
   readonly floorMs: number;
-  /** The series that have samples in it, in the order of sealing, once they are sorted. */
+  /** The series that have samples in it, in the order of flushing, once they are sorted. */
   sorted: Uint32Array | undefined;
   readonly #state: ShardState;
 
@@ -21,8 +21,8 @@ export class HeadCut {
   }
 
   /**
-   * The windows of that length, a multiple of the head's, and the epochs of their samples, ascending. Where samples
-   * were deleted there may be a window too many, which then is empty.
+   * The blocks of that length, a multiple of the head's, and the epochs of their samples, ascending. Where samples
+   * were deleted there may be a block too many, which then is empty.
    */
   blocks(blockRangeMs: number): readonly BlockPart[] {
     const parts = new Map<number, Set<number>>();

@@ -1,4 +1,4 @@
-/** Everything that the head holds of a shard, for whoever takes it over or writes it down. */
+/** Everything that the head holds of a shard, for a new replica or for a snapshot. */
 
 import type { FlushSeries } from '../block/block_writer.ts';
 import type { NewSeries } from '../wal/definitions.ts';
@@ -8,12 +8,12 @@ import { SampleColumn } from './sample_column.ts';
 import { pageMask } from './series_page.ts';
 import type { ShardState } from './shard_table.ts';
 
-/** One series' samples of one window that were written under one epoch. Columns are lent until the next step. */
+/** One series' samples of one block that were written under one epoch. Columns are lent until the next step. */
 export interface HeadExport extends FlushSeries {
   readonly epoch: number;
 }
 
-/** Window by window, epoch by epoch, of each instant the sample that stands. Series may come and go between steps. */
+/** Block by block, epoch by epoch, of each instant the sample that stands. Series may come and go between steps. */
 export function* exportSeries(
   index: HeadIndex,
   samples: HeadSamples,
@@ -39,7 +39,7 @@ export function* exportSeries(
   }
 }
 
-/** The shard's series whose log number is above `id`. */
+/** The shard's series whose WAL number is above `id`. */
 export function* seriesSince(index: HeadIndex, shard: number, id: number): Generator<NewSeries> {
   for (const ref of index.refs(shard)) {
     const slot = index.series.slotOf(ref);

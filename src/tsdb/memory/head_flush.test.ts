@@ -23,7 +23,7 @@ function series(n: number, metrics = 13): Labels {
   });
 }
 
-/** Series with a sample in the first window, every other one with one in the second. */
+/** Series with a sample in the first block, every other one with one in the second. */
 function fill(head: HeadStore, count: number, metrics?: number): void {
   for (let n = 0; n < count; n++) {
     const ref = head.ref(shard, series(n, metrics));
@@ -74,7 +74,7 @@ test('a sort starts anew when slots change hands under it', () => {
   }
 });
 
-test('a drop that was broken off anywhere leaves nothing behind once the next is through', () => {
+test('a drop that was broken off anywhere leaves nothing after once the next is through', () => {
   for (let steps = 1; steps < 40; steps++) {
     const { head, symbols } = newHead();
     fill(head, 3000);

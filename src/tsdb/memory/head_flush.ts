@@ -1,7 +1,7 @@
 /**
- * How samples leave the head: a cut sets apart what is older than a floor, its windows are read for sealing in an order
- * and in steps, and then it is dropped, series that have nothing else with it. Between steps appending, reading and
- * deleting go on. Retention drops in the same steps without a cut.
+ * How samples leave the head: a cut sets apart what is older than a floor, its blocks are read for flushing in an
+ * order and in steps, and then it is dropped, series that have nothing else with it. Between steps appending, reading
+ * and deleting go on. Retention drops in the same steps without a cut.
  */
 import { assert } from '../../base/index.ts';
 import type { FlushSeries } from '../block/block_writer.ts';
@@ -64,7 +64,7 @@ export class HeadFlush {
     }
   }
 
-  /** Forgets a cut, which must be the shard's last. Each step gives the log numbers of series that went with it. */
+  /** Forgets a cut, which must be the shard's last. Each step gives the WAL numbers of series that went with it. */
   *drop(cut: HeadCut): Generator<number[], void> {
     const state = this.#index.table.open(cut.shard);
     assert(state.cut === cut, 'the cut that is dropped is the shard’s last');
@@ -82,7 +82,7 @@ export class HeadFlush {
     yield* this.#sweep(shard);
   }
 
-  /** Takes out the series without samples; their log numbers. */
+  /** Takes out the series without samples; their WAL numbers. */
   collectEmpty(shard: number): number[] {
     const gone: number[] = [];
     const state = this.#index.table.find(shard);
@@ -112,7 +112,10 @@ export class HeadFlush {
     state.newestIsStale = false;
   }
 
-  /** Of late samples, and of series that are in a cut which is not dropped yet; walks the series while there is one. */
+  /**
+   * Counts out-of-order samples and series in a cut that is not dropped yet; walks the series while there is such a
+   * cut.
+   */
   timesBelowFloor(shard: number): { minTimeMs: number; maxTimeMs: number } {
     let minTimeMs = Number.POSITIVE_INFINITY;
     let maxTimeMs = Number.NEGATIVE_INFINITY;

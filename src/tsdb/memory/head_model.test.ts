@@ -317,7 +317,7 @@ class Pair {
     assert.deepEqual(labelsOf('job'), jobs.sort(compareBytes));
   }
 
-  /** What is to be sealed, window by window and epoch by epoch. */
+  /** What is to be flushed, block by block and epoch by epoch. */
   compareCut(shard: number): void {
     const cut = this.cuts.get(shard) as HeadCut;
     const found = new Map<string, Row[]>();

@@ -54,7 +54,7 @@ export class HeadReader {
     const response: SeriesColumns[] = [];
     if (from > toMs) return response;
     const { slots, labels } = this.#matches.find(shard, matchers);
-    // Of most shards, when a query wants a few series.
+    // True for most shards when a query selects few series.
     if (slots.length === 0) return response;
     const keepsLabels = labels.length > 0;
     const column = this.#column;

@@ -1,7 +1,7 @@
 /**
- * The samples of every series: those that came in order in tails and runs (sample_chunks.ts), and beside them what few
- * series have: histograms, changes of epoch, start times, late samples. A bit in the series' page says which, so that a
- * plain series costs one look.
+ * The samples of every series: those that came in order in tails and chunks (sample_chunks.ts), and beside them what
+ * few series have: histograms, changes of epoch, start times, out-of-order samples. A bit in the series' page says
+ * which, so that a plain series costs one look.
  */
 import type { FloatHistogram } from '../../model/index.ts';
 import { HistogramSamples } from './histogram_samples.ts';
@@ -13,7 +13,7 @@ import type { SeriesTable } from './series_table.ts';
 import { Cell, type ShardState, type ShardTable } from './shard_table.ts';
 import { StepChunks } from './step_chunks.ts';
 
-/** Which late samples a reader wants. */
+/** Which out-of-order samples a reader wants. */
 export const OutOfOrder = { fresh: 1, frozen: 2, both: 3 } as const;
 export type OutOfOrder = (typeof OutOfOrder)[keyof typeof OutOfOrder];
 
@@ -23,7 +23,10 @@ export interface SeriesSteps {
   readonly starts?: StepChunks | undefined;
 }
 
-/** Late samples are folded in when they are so many, and such a share of the others: each pays for a bounded part of the rewriting. */
+/**
+ * Out-of-order samples are folded in when they are so many, and such a share of the others: each pays for a bounded
+ * part of the rewriting.
+ */
 const foldedMin = 8;
 const foldedShareMin = 1 / 32;
 
@@ -35,7 +38,7 @@ export class HeadSamples {
   readonly #epochs = new Map<number, StepChunks>();
   readonly #starts = new Map<number, StepChunks>();
   readonly #work = new SampleColumn();
-  /** Late samples of all shards. */
+  /** Out-of-order samples of all shards. */
   #outOfOrderCount = 0;
 
   constructor(series: SeriesTable, table: ShardTable) {
@@ -65,7 +68,10 @@ export class HeadSamples {
     if (this.#readOutOfOrder(slot, page, i, fromMs, toMs, OutOfOrder.both, into)) into.keepHighest();
   }
 
-  /** As `read`, but all samples, ascending by time and epoch, with their epochs; of the late ones those asked for. */
+  /**
+   * As `read`, but all samples, ascending by time and epoch, with their epochs; of the out-of-order ones those asked
+   * for.
+   */
   readAll(slot: number, fromMs: number, toMs: number, outOfOrder: OutOfOrder, into: SampleColumn): void {
     into.clear();
     const page = this.#series.page(slot);
@@ -162,7 +168,7 @@ export class HeadSamples {
     histograms.append(timeMs, histogram);
   }
 
-  /** Keeps a late sample, or one that takes the place of another of a lower epoch. */
+  /** Keeps an out-of-order sample, or one that takes the place of another of a lower epoch. */
   addOutOfOrder(
     slot: number,
     timeMs: number,
@@ -187,8 +193,9 @@ export class HeadSamples {
   }
 
   /**
-   * Writes a series anew with its late samples from the floor on among the others, if these are enough to be worth it; those that have
-   * lost their place go. Aside they take 24 bytes each, and a new replica gets hours of them: all that is not sealed.
+   * Writes a series anew with its out-of-order samples from the floor on among the others, if these are enough to be
+   * worth it; those that have lost their place go. Aside they take 24 bytes each, and a new replica gets hours of
+   * them: all that is not flushed.
    */
   foldOutOfOrder(slot: number): void {
     const page = this.#series.page(slot);
@@ -211,7 +218,7 @@ export class HeadSamples {
     this.#deleteOutOfOrder(slot, state.outOfOrder, floorMs, Number.POSITIVE_INFINITY);
     this.#clearInOrder(slot, page, i);
     this.#appendAll(slot, page, i, column);
-    // Each late sample has steps of its own there.
+    // Each out-of-order sample has steps of its own there.
     if ((this.#extras(slot) & SeriesExtra.outOfOrder) === 0)
       this.#starts.get(slot)?.keepAt(column.times, column.count);
   }
@@ -227,7 +234,7 @@ export class HeadSamples {
     }
     const starts = this.#starts.get(slot);
     const floorMs = this.#table.get(page.shard[i] as number, Cell.floorMs);
-    // Behind a sample that is not the newest in order there may be others.
+    // After a sample that is not the newest in order there may be others.
     if (timeMs === page.newestMs(i) && timeMs >= floorMs) starts?.set(timeMs, startMs);
     else starts?.setPoint(timeMs, startMs);
   }
@@ -253,7 +260,7 @@ export class HeadSamples {
     }
   }
 
-  /** Forgets in-order samples older than `floorMs`, and late ones where asked for; returns how many. */
+  /** Forgets in-order samples older than `floorMs`, and out-of-order ones where asked for; returns how many. */
   dropBefore(slot: number, floorMs: number, outOfOrder: OutOfOrder | 0): number {
     const page = this.#series.page(slot);
     const i = slot & pageMask;
@@ -302,7 +309,7 @@ export class HeadSamples {
     if (state !== undefined) this.#recountOutOfOrder(shard, state);
   }
 
-  /** Sets late samples older than `floorMs` aside for sealing, with those of an earlier cut. */
+  /** Sets out-of-order samples older than `floorMs` aside for flushing, with those of an earlier cut. */
   freeze(shard: number, floorMs: number): void {
     const state = this.#table.find(shard);
     if (state === undefined) return;
@@ -366,7 +373,7 @@ export class HeadSamples {
     else steps.fill(into.times, into.count, into.epochs);
   }
 
-  /** Merges late samples into a column of those in order and fills its epochs; false when there are none. */
+  /** Merges out-of-order samples into a column of those in order and fills its epochs; false when there are none. */
   #readOutOfOrder(
     slot: number,
     page: SeriesPage,
@@ -451,7 +458,7 @@ export class HeadSamples {
     return before - column.count;
   }
 
-  /** Late samples that are newer than what a deletion left in order are in order now. */
+  /** Out-of-order samples that are newer than what a deletion left in order are in order now. */
   #straighten(slot: number, page: SeriesPage, i: number, state: ShardState): void {
     const outOfOrder = state.outOfOrder.get(slot);
     const floorMs = this.#table.get(page.shard[i] as number, Cell.floorMs);
@@ -473,7 +480,7 @@ export class HeadSamples {
     this.#fillEpochs(slot, page, i, into);
   }
 
-  /** Of a column with epochs, which is newer than all that the series has in order. */
+  /** Takes a column with epochs, which is newer than all in-order samples of the series. */
   #appendAll(slot: number, page: SeriesPage, i: number, column: SampleColumn): void {
     const { times, epochs, histograms = [], count } = column;
     for (let from = 0, to = 0; from < count; from = to) {

@@ -1,7 +1,7 @@
 /**
- * What the head holds of a shard as bytes, so that a restart takes it back as it was instead of sample by sample from the log.
- * Series with late samples or histograms are few and many-shaped: they are given sample by sample, as a log has them.
- * docs/formats/wal-frame.md draws the parts.
+ * What the head holds of a shard as bytes, so that a restart takes it back as it was instead of sample by sample from
+ * the WAL. Series with out-of-order samples or histograms are few and many-shaped: they are given sample by sample,
+ * as a WAL has them. docs/formats/wal-frame.md draws the parts.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import type { FloatHistogram } from '../../model/index.ts';
@@ -24,7 +24,7 @@ const notPlain = SeriesExtra.outOfOrder | SeriesExtra.histograms;
 
 /** Samples of one series and one epoch. The columns are lent until the next step. */
 export interface LooseSamples {
-  /** Of the series in its shard's log. */
+  /** The series' ID in its shard's WAL. */
   readonly id: number;
   readonly epoch: number;
   readonly count: number;
@@ -38,14 +38,14 @@ export interface SnapshotTarget {
   readonly shard: number;
   /** What is older is left out. */
   readonly fromMs: number;
-  /** The reference of the series with that number in the log; negative when it is not to be had. */
+  /** The reference of the series with that number in the WAL; negative when it is not to be had. */
   readonly refOf: (id: number) => number;
 }
 
 export class HeadSnapshots {
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
-  /** Where parts are put together: shards have their images made one after another. */
+  /** Where parts are put together: shards have their snapshots made one after another. */
   readonly #body = new ByteWriter(partBytes);
   readonly #part = new ByteWriter(partBytes);
 
@@ -55,9 +55,9 @@ export class HeadSnapshots {
   }
 
   /**
-   * The parts with a shard's series up to log number `throughId`, each as it is when its part is put together: what is appended
-   * between two steps may be in later parts. Parts are lent until the next step; `undefined` is a chance to pause. Series that
-   * are in none are noted in `loose`. Nothing may be deleted or sealed before the end.
+   * The parts with a shard's series up to WAL number `throughId`, each as it is when its part is put together: what
+   * is appended between two steps may be in later parts. Parts are lent until the next step; `undefined` is a chance
+   * to pause. Series that are in none are noted in `loose`. Nothing may be deleted or flushed before the end.
    */
   *parts(shard: number, throughId: number, loose: number[]): Generator<ByteWriter | undefined, void> {
     const { series } = this.#index;
@@ -103,7 +103,7 @@ export class HeadSnapshots {
     yield part;
   }
 
-  /** All samples of the series that `parts` has left out, late ones too, in a form that an append can take. */
+  /** All samples of the series that `parts` has left out, out-of-order ones too, in a form that an append can take. */
   *loose(refs: readonly number[]): Generator<LooseSamples, void> {
     const { series } = this.#index;
     const column = new SampleColumn();
@@ -113,7 +113,7 @@ export class HeadSnapshots {
       if (slot < 0) continue;
       const id = series.page(slot).id[slot & pageMask] as number;
       this.#samples.readAll(slot, fromMs, toMs, OutOfOrder.both, column);
-      // What takes the place of these samples between two steps is in the records behind the image.
+      // What takes the place of these samples between two steps is in the records after the snapshot.
       const epochs = new Set(column.epochs.subarray(0, column.count));
       for (const epoch of [...epochs].sort((a, b) => a - b)) {
         this.#samples.readEpoch(slot, fromMs, toMs, OutOfOrder.both, epoch, column);

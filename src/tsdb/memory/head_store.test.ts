@@ -48,7 +48,7 @@ test('references are small positive integers through hundreds of generations', (
   }
 });
 
-test('limits of series, symbols and labels answer -1 and leave nothing behind', () => {
+test('limits of series, symbols and labels answer -1 and leave nothing after', () => {
   const symbols = new SymbolTable({ symbolsMax: 6, bytesMax: 1e6 });
   const head = newHead({ symbols, seriesPerShardMax: 2 });
   assert.ok(head.ref(1, series(1)) >= 0);
@@ -91,7 +91,7 @@ test('samples kept aside are bounded over all shards', () => {
   assert.equal(head.appendOutOfOrder(head.ref(2, series(1)), 500, one, 0, 0), Verdict.ok);
 });
 
-test('a window goes on while series come and go', () => {
+test('a block goes on while series come and go', () => {
   const head = newHead();
   for (let n = 0; n < 5; n++) head.append(head.ref(1, series(n)), 100, one, 0);
   const seen: string[] = [];
@@ -138,12 +138,12 @@ class RowTaker {
 
   constructor(takesRows: boolean) {
     this.#takesRows = takesRows;
-    // The last one is of another shard, and the one before has no number in the log.
+    // The last one is of another shard, and the one before has no number in the WAL.
     this.#refs = Int32Array.from({ length: 8 }, (_, n) => this.head.ref(n === 7 ? 2 : 1, series(n)));
     for (const [n, ref] of this.#refs.entries()) if (n !== 6) this.head.setId(ref, n + 1);
   }
 
-  /** Verdicts, or log numbers of what went in a row. */
+  /** Verdicts, or WAL numbers of what went in a row. */
   take(timeMs: number, picks: readonly number[], epoch: number): (string | number)[] {
     const { head } = this;
     head.setEpoch(epoch);

@@ -1,11 +1,11 @@
 /**
  * The series in memory of all shards of a worker; a shard is a number, and one without series costs nothing. Built for
- * memory per series: label sets are runs of numbers, samples a short raw tail and compressed runs behind it,
+ * memory per series: label sets are runs of numbers, samples a short raw tail and compressed chunks before it,
  * postings shared by the shards, all in typed arrays (series_page.ts, sample_chunks.ts, postings.ts). In the
  * steady state a caller holds a reference per series, and `append` then does no label work and allocates nothing.
  *
- * A shard has a floor: what is older was sealed. Samples at or above it that are newer than their series' newest are
- * in order; all others are late, kept beside their series, and sealed apart. Every sample has the epoch it was written
+ * A shard has a floor: what is older was flushed. Samples at or above it that are newer than their series' newest are
+ * in order; all others are out of order, kept beside their series, and flushed apart. Every sample has the epoch it was written
  * under: where there are two for one time the higher epoch stands, and within one epoch the first that was written.
  *
  * The store judges a sample against its series and the floor. What else is too old or too new is the caller's rule.
@@ -47,13 +47,13 @@ export interface HeadOptions {
   readonly seriesPerShardMax: number;
   /** Samples kept aside because they came late, all shards together. */
   readonly outOfOrderSamplesMax: number;
-  /** Length of the windows that cuts are divided into; two hours if not given. */
+  /** Length of the blocks that cuts are divided into; two hours if not given. */
   readonly blockRangeMs?: number;
 }
 
 export interface HeadStats {
   readonly series: number;
-  /** All that are held: one that took another's place may count beside it until both are sealed. */
+  /** All that are held: one that took another's place may count beside it until both are flushed. */
   readonly samples: number;
 }
 
@@ -138,7 +138,7 @@ export class HeadStore {
     return slot < 0 ? undefined : this.#index.labels(slot);
   }
 
-  /** The series' number in its shard's log; 0 when it has none or is gone. */
+  /** The series' number in its shard's WAL; 0 when it has none or is gone. */
   idOf(ref: number): number {
     const slot = this.#index.series.slotOf(ref);
     return slot < 0 ? 0 : (this.#index.series.page(slot).id[slot & pageMask] as number);
@@ -164,9 +164,10 @@ export class HeadStore {
   }
 
   /**
-   * Appends samples of one time, whose series have references, from place `from` of a batch on, and writes the log numbers of
-   * their series to `ids` from `idsAt` on: what a steady target brings, at a third of the price. Returns the place of the
-   * first that is left to `appendAt`, because it has another time or anything is unusual about it or its series.
+   * Appends samples of one time, whose series have references, from place `from` of a batch on, and writes the WAL
+   * numbers of their series to `ids` from `idsAt` on: what a steady target brings, at a third of the price. Returns
+   * the place of the first that is left to `appendAt`, because it has another time or anything is unusual about it or
+   * its series.
    */
   appendRow(shard: number, row: HeadRow, from: number, ids: Uint32Array, idsAt: number): number {
     const { refs, series: seriesOf, times, values } = row;
@@ -251,12 +252,15 @@ export class HeadStore {
     return this.#appendOutOfOrder(ref, timeMs, zeroWords, 0, histogram, epoch);
   }
 
-  /** To be called behind appends of which some may have been late, before anything is deleted or sealed. */
+  /** To be called after appends of which some may have been late, before anything is deleted or flushed. */
   endAppends(): void {
     this.#outOfOrder.end();
   }
 
-  /** Makes appends, and ends them, that were accepted before: none of them is refused for being one late sample too many. */
+  /**
+   * Makes appends, and ends them, that were accepted before: none of them is refused for being one out-of-order
+   * sample too many.
+   */
   restore(appends: () => void): void {
     this.#outOfOrder.isBounded = false;
     try {
@@ -295,7 +299,7 @@ export class HeadStore {
     if (slot >= 0) this.#samples.setStartTime(slot, timeMs, startMs);
   }
 
-  /** Everything older was sealed or never there; -Infinity at first. */
+  /** Everything older was flushed or never there; -Infinity at first. */
   floorMs(shard: number): number {
     return this.#index.table.get(shard, Cell.floorMs);
   }
@@ -322,7 +326,7 @@ export class HeadStore {
     return this.#flushing.timesBelowFloor(shard);
   }
 
-  /** Samples older than the floor that are not sealed: those that came late, and those of a cut that did. */
+  /** Samples older than the floor that are not flushed: those that came late, and those of a cut that did. */
   outOfOrderCount(shard: number): number {
     return this.#index.table.get(shard, Cell.outOfOrder);
   }
@@ -347,7 +351,9 @@ export class HeadStore {
     return this.#reader.matchCount(shard, matchers);
   }
 
-  /** The same below the floor: late samples, and what of a cut is not dropped yet; for each epoch, ascending. */
+  /**
+   * The same below the floor: out-of-order samples, and what of a cut is not dropped yet; for each epoch, ascending.
+   */
   selectOutOfOrder(
     shard: number,
     matchers: readonly Matcher[],
@@ -368,14 +374,14 @@ export class HeadStore {
   }
 
   /**
-   * Raises the floor and sets apart what is older, for sealing, together with what is left of an earlier cut. Takes time
-   * in proportion to the late samples.
+   * Raises the floor and sets apart what is older, for flushing, together with what is left of an earlier cut. Takes
+   * time in proportion to the out-of-order samples.
    */
   cut(shard: number, floorMs: number): HeadCut {
     return this.#flushing.cut(shard, floorMs);
   }
 
-  /** As `cut`, at the floor as it is: late samples only. */
+  /** As `cut`, at the floor as it is: out-of-order samples only. */
   outOfOrderCut(shard: number): HeadCut {
     return this.#flushing.cut(shard, Number.NEGATIVE_INFINITY);
   }
@@ -393,12 +399,15 @@ export class HeadStore {
     return this.#flushing.block(cut, startMs, endMs, epoch);
   }
 
-  /** Forgets a cut, which must be the shard's last. Each step gives the log numbers of series that went with it. */
+  /** Forgets a cut, which must be the shard's last. Each step gives the WAL numbers of series that went with it. */
   drop(cut: HeadCut): Generator<number[], void> {
     return this.#flushing.drop(cut);
   }
 
-  /** Forgets all samples older than `timeMs`, late ones too, in the same steps; the floor is then at least there. */
+  /**
+   * Forgets all samples older than `timeMs`, out-of-order ones too, in the same steps; the floor is then at least
+   * there.
+   */
   dropBefore(shard: number, timeMs: number): Generator<number[], void> {
     return this.#flushing.dropBefore(shard, timeMs);
   }
@@ -421,22 +430,22 @@ export class HeadStore {
     return deleted;
   }
 
-  /** Takes out the shard's series without samples; their log numbers. */
+  /** Takes out the shard's series without samples; their WAL numbers. */
   collectEmpty(shard: number): number[] {
     return this.#flushing.collectEmpty(shard);
   }
 
-  /** Which labels make the series of some shards, or of all, many; the answer is at the end of the steps. */
+  /** Which labels make the series of some shards, or of all, many; the result is at the end of the steps. */
   cardinality(shards: readonly number[] | undefined, topMax: number): Generator<void, Cardinality> {
     return headCardinality(this.#index, shards, topMax);
   }
 
-  /** All of a shard's samples, window by window, epoch by epoch. Columns are lent until the next step. */
+  /** All of a shard's samples, block by block, epoch by epoch. Columns are lent until the next step. */
   exportSeries(shard: number): Generator<HeadExport> {
     return exportSeries(this.#index, this.#samples, shard, this.#options.blockRangeMs ?? defaultBlockRangeMs);
   }
 
-  /** The shard's series whose log number is above `id`. */
+  /** The shard's series whose WAL number is above `id`. */
   liveSince(shard: number, id: number): Generator<NewSeries> {
     return seriesSince(this.#index, shard, id);
   }

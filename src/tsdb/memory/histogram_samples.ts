@@ -1,6 +1,6 @@
 /**
- * The native histograms of one series that came in order: ascending times and the histograms' bytes one behind the
- * other. Their samples stand among the series' others too, as zeros, so that order, floors and runs know no difference.
+ * The native histograms of one series that came in order: ascending times and the histograms' bytes consecutively.
+ * Their samples stand among the series' others too, as zeros, so that order, floors and chunks know no difference.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { type FloatHistogram, lowerBound, readHistogram, writeHistogram } from '../../model/index.ts';

@@ -22,7 +22,7 @@ const labelledSlotsMax = 2 * labelsMax;
 export interface Matched {
   /** Not to be changed. */
   readonly slots: Uint32Array;
-  /** By place: whoever makes a set leaves it here for the next one who asks. Empty if the selection is too large for that. */
+  /** Label sets by index, cached by the first reader that builds one. Empty if the selection is too large. */
   labels: (Labels | undefined)[];
 }
 
@@ -30,7 +30,7 @@ const noneMatched: Matched = { slots: new Uint32Array(0), labels: [] };
 
 interface Entry extends Matched {
   readonly state: ShardState;
-  /** Of the state, when it was matched. */
+  /** The state's version at the time of matching. */
   readonly changes: number;
 }
 

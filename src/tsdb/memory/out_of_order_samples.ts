@@ -73,7 +73,7 @@ export class OutOfOrderSamples {
     return place < this.#count && (this.#times[place] as number) <= toMs;
   }
 
-  /** Adds the samples with `fromMs <= t <= toMs` behind those of a column. */
+  /** Adds the samples with `fromMs <= t <= toMs` after those of a column. */
   readInto(into: SampleColumn, fromMs: number, toMs: number): void {
     const first = this.countBefore(fromMs);
     const end = this.countBefore(toMs + 1);

@@ -208,5 +208,5 @@ export class Postings {
   }
 }
 
-/** What V8 takes for the list object and the header of its array. */
+/** V8's overhead for the list object and the header of its array. */
 const listOverheadBytes = 200;

@@ -6,7 +6,7 @@
 import type { Labels } from '../../model/index.ts';
 import type { HeadIndex } from './head_index.ts';
 
-/** Of a generation; a set takes some 300 bytes, its key included. */
+/** The size of one generation; a set takes about 300 bytes, including its key. */
 const setsMax = 1 << 15;
 
 export class RecentLabels {

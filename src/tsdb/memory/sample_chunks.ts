@@ -1,7 +1,7 @@
 /**
- * The samples of a series that left its tail: a chain of compressed runs in a slab, oldest first. A full tail becomes
- * a short run; the tail that would be the eighth is joined with the seven before it into one full run of 128 samples,
- * so that a sample is compressed twice, and headers and first values are paid for once in 128. The times of a run are
+ * The samples of a series that left its tail: a chain of compressed chunks in a slab, oldest first. A full tail becomes
+ * a short chunk; the tail that would be the eighth is joined with the seven before it into one full chunk of 128 samples,
+ * so that a sample is compressed twice, and headers and first values are paid for once in 128. The times of a chunk are
  * shared with those of other series (time_columns.ts).
  *
  * ```
@@ -10,7 +10,7 @@
  *   u32    u32     u16      src/tsdb/codec
  * ```
  *
- * A series' first full run is shorter, by a number of tails that differs from shard to shard. Otherwise the short runs
+ * A series' first full chunk is shorter, by a number of tails that differs from shard to shard. Otherwise the short chunks
  * of all series that came at once would be joined at once, and the slab would have to hold all of them before.
  */
 import { ByteWriter } from '../../base/index.ts';
@@ -23,21 +23,21 @@ import { type SeriesPage, tailSamples } from './series_page.ts';
 import { TimeColumns } from './time_columns.ts';
 
 const deltaMaxMs = 0xffffffff;
-/** So many tails wait in short runs for the one that makes them a full one: a power of two less one. */
+/** So many tails wait in short chunks for the one that makes them a full one: a power of two less one. */
 const shortTailsMax = 7;
 
 export class SampleChunks {
   readonly #slab = new ChunkSlab();
   readonly #times = new TimeColumns(this.#slab);
   readonly #sink = new ByteWriter(4096);
-  /** Where runs are put together; nothing stays in it between calls. */
+  /** Where chunks are put together; nothing stays in it between calls. */
   readonly #work = new SampleColumn();
 
   get memory(): { heldBytes: number; liveBytes: number } {
     return this.#slab.memory;
   }
 
-  /** Gives memory that no run uses back to the system, in steps. */
+  /** Gives memory that no chunk uses back to the system, in steps. */
   trim(): Generator<void> {
     return this.#slab.trim();
   }
@@ -73,8 +73,8 @@ export class SampleChunks {
   }
 
   /**
-   * Adds the samples `[from, to)` of a column, which are newer than all others. What fills a run goes there as a whole, and is
-   * compressed once.
+   * Adds the samples `[from, to)` of a column, which are newer than all others. What fills a chunk goes there as a
+   * whole, and is compressed once.
    */
   pushColumn(page: SeriesPage, i: number, column: SampleColumn, from: number, to: number): void {
     for (let at = from; at < to; ) {
@@ -97,14 +97,14 @@ export class SampleChunks {
     }
   }
 
-  /** Moves the tail of series `i` into its runs; the tail is then empty. */
+  /** Moves the tail of series `i` into its chunks; the tail is then empty. */
   flush(page: SeriesPage, i: number): void {
     this.#store(page, i, (page.shortTails[i] as number) >= joinedTails(page, i) ? 0 : 1);
   }
 
   /**
-   * Makes a run of the tail and what is given of a column: a short one of so many `tails`, or, with 0, a full one of the short
-   * runs before, too.
+   * Makes a chunk of the tail and what is given of a column: a short one of so many `tails`, or, with 0, a full one
+   * of the short chunks before, too.
    */
   #store(page: SeriesPage, i: number, tails: number, more?: SampleColumn, from = 0, to = 0): void {
     const work = this.#work;
@@ -132,12 +132,12 @@ export class SampleChunks {
     const start = into.count;
     const tailFrom = page.tailBaseMs[i] as number;
     const lastFull = page.lastFullChunk[i] as number;
-    // What is asked for is mostly new: the long runs before need not be looked at.
+    // Most queries read recent samples, so the earlier full chunks are skipped.
     const isNew = lastFull !== 0 && this.#firstMs(lastFull) <= fromMs;
     for (let chunk = isNew ? lastFull : (page.firstChunk[i] as number); chunk !== 0; ) {
       if (this.#firstMs(chunk) > toMs) break;
       const next = this.#next(chunk);
-      // Everything in a run is older than what follows it.
+      // Everything in a chunk is older than what follows it.
       const endMs = next === 0 ? tailFrom : this.#firstMs(next);
       if (endMs > fromMs) this.#decode(chunk, into);
       chunk = next;
@@ -167,7 +167,7 @@ export class SampleChunks {
     return page.tailCount[i] === 0 ? Number.POSITIVE_INFINITY : (page.tailBaseMs[i] as number);
   }
 
-  /** Whether there is a sample with `fromMs <= t <= toMs`; decodes only where a run's first sample can't tell. */
+  /** Whether there is a sample with `fromMs <= t <= toMs`; decodes only where a chunk's first sample can't tell. */
   hasSampleIn(page: SeriesPage, i: number, fromMs: number, toMs: number): boolean {
     const newestMs = page.newestMs(i);
     if (newestMs < fromMs || this.oldestMs(page, i) > toMs) return false;
@@ -222,7 +222,7 @@ export class SampleChunks {
     return dropped;
   }
 
-  /** A new run with what of `chunk` is not older than `floorMs`; 0 when that is nothing. */
+  /** A new chunk with what of `chunk` is not older than `floorMs`; 0 when that is nothing. */
   #afterFloor(chunk: number, floorMs: number): number {
     this.#work.count = 0;
     this.#decode(chunk, this.#work);
@@ -245,7 +245,7 @@ export class SampleChunks {
     slab.halves[unit * 4 + 4] = length;
     const at = unit * 8 + chunkHeaderBytes;
     const from = sink.bytes;
-    // Most runs are shorter than what a call of `set` with a view costs.
+    // Most chunks are shorter than what a call of `set` with a view costs.
     if (length > 256) slab.bytes.set(from.subarray(0, length), at);
     else for (let k = 0; k < length; k++) slab.bytes[at + k] = from[k] as number;
     return address;
@@ -297,7 +297,7 @@ export class SampleChunks {
   }
 }
 
-/** How many tails the series' next full run has before the last one. */
+/** How many tails the series' next full chunk has before the last one. */
 function joinedTails(page: SeriesPage, i: number): number {
   return page.lastFullChunk[i] === 0 ? (page.shard[i] as number) & shortTailsMax : shortTailsMax;
 }

@@ -25,7 +25,7 @@ export class SampleColumn {
     this.histograms[place] = histogram;
   }
 
-  /** Makes room for `more` samples behind those that are there. */
+  /** Makes room for `more` samples after those that are there. */
   reserve(more: number): void {
     const needed = this.count + more;
     if (needed <= this.times.length) return;

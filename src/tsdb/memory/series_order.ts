@@ -1,8 +1,8 @@
 /**
- * The order in which series are sealed, by metric name and then by labels, found in steps: a million series take
+ * The order in which series are flushed, by metric name and then by labels, found in steps: a million series take
  * seconds to sort. Series are first put together by metric name, so that comparing names is done once for each of
- * them; a merge sort then orders each metric's series. (Bottom-up merge sort: Knuth, "The Art of Computer Programming",
- * 5.2.4, L.)
+ * them; a merge sort then orders each metric's series. (Bottom-up merge sort: Knuth, "The Art of Computer
+ * Programming", 5.2.4, L.)
  */
 import { compareBytes, metricNameLabel } from '../../model/index.ts';
 import type { HeadIndex } from './head_index.ts';
@@ -10,7 +10,9 @@ import type { HeadIndex } from './head_index.ts';
 /** Series looked at, or compared, between two pauses. */
 const seriesPerStep = 1024;
 
-/** References in the order of `compareMetricFirst`; starts anew if slots change hands meanwhile. Ends with the answer. */
+/**
+ * References in the order of `compareMetricFirst`; starts anew if slots change hands meanwhile. Ends with the result.
+ */
 export function* sortMetricFirst(
   index: HeadIndex,
   shard: number,

@@ -1,6 +1,6 @@
 /**
  * The state of 4,096 series as columns: 244 bytes each, no object per series. Every series has an open tail of a few
- * raw samples; older ones are in compressed runs (sample_chunks.ts).
+ * raw samples; older ones are in compressed chunks (sample_chunks.ts).
  */
 
 export const pageBits = 12;
@@ -9,9 +9,9 @@ export const pageMask: number = pageSeries - 1;
 /** Raw samples per series: at 12 bytes each the largest part of a series that stands still. */
 export const tailSamples = 16;
 
-/** What few series have and is kept beside the pages. */
+/** Rare per-series data, kept beside the pages. */
 export const SeriesExtra = {
-  /** Late samples, frozen ones too. */
+  /** Out-of-order samples, frozen ones too. */
   outOfOrder: 1,
   /** Histograms among the samples that came in order. */
   histograms: 2,
@@ -26,18 +26,18 @@ export class SeriesPage {
   readonly tailValues: Float64Array = new Float64Array(pageSeries * tailSamples);
   /** The same bits as words, two per value: how samples are moved, so that a NaN stays what it is. */
   readonly tailWords: Uint32Array = new Uint32Array(this.tailValues.buffer);
-  /** Both once more as bytes, for images of the head. */
+  /** Both once more as bytes, for head snapshots. */
   readonly deltaBytes: Uint8Array = new Uint8Array(this.tailDeltas.buffer);
   readonly valueBytes: Uint8Array = new Uint8Array(this.tailValues.buffer);
   /** Time of the tail's first sample. */
   readonly tailBaseMs: Float64Array = new Float64Array(pageSeries);
   /** 0 only while the series has no sample at all, so that the newest one is always here. */
   readonly tailCount: Uint8Array = new Uint8Array(pageSeries);
-  /** Number of the series in its shard's log; 0 when it has none. */
+  /** Number of the series in its shard's WAL; 0 when it has none. */
   readonly id: Uint32Array = new Uint32Array(pageSeries);
   /** Epoch of the newest sample that came in order. */
   readonly epoch: Uint32Array = new Uint32Array(pageSeries);
-  /** What else there is of a series, in `SeriesExtra` bits. */
+  /** The series' other data, as `SeriesExtra` bits. */
   readonly extras: Uint8Array = new Uint8Array(pageSeries);
   /** 1 while a series has the slot. */
   readonly live: Uint8Array = new Uint8Array(pageSeries);
@@ -47,11 +47,13 @@ export class SeriesPage {
   readonly hash: Int32Array = new Int32Array(pageSeries);
   readonly labelsAt: Uint32Array = new Uint32Array(pageSeries);
   readonly labelCount: Uint16Array = new Uint16Array(pageSeries);
-  /** Address of the oldest run, 0 when there is none. */
+  /** Address of the oldest chunk, 0 when there is none. */
   readonly firstChunk: Uint32Array = new Uint32Array(pageSeries);
-  /** Address of the newest full run, 0 when there is none; short ones follow. */
+  /** Address of the newest full chunk, 0 when there is none; short ones follow. */
   readonly lastFullChunk: Uint32Array = new Uint32Array(pageSeries);
-  /** How many tails are in short runs, and the address of the newest run of all, so that none need be walked over. */
+  /**
+   * How many tails are in short chunks, and the address of the newest chunk of all, so that none need be walked over.
+   */
   readonly shortTails: Uint8Array = new Uint8Array(pageSeries);
   readonly lastChunk: Uint32Array = new Uint32Array(pageSeries);
 

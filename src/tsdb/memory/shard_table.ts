@@ -11,18 +11,18 @@ import { SlotList } from './postings.ts';
 
 /** Places in a shard's cells. */
 export const Cell = {
-  /** Older samples were sealed or never taken. */
+  /** Older samples were flushed or never taken. */
   floorMs: 0,
-  /** Samples in `[hotFromMs, hotToMs)` under `hotEpoch` are at or above the floor, in a window that is noted. */
+  /** Samples in `[hotFromMs, hotToMs)` under `hotEpoch` are at or above the floor, in a block that is noted. */
   hotFromMs: 1,
   hotToMs: 2,
   hotEpoch: 3,
   /** All that are held. */
   samples: 4,
-  /** Of samples at or above the floor. */
+  /** Covers samples at or above the floor. */
   newestMs: 5,
   oldestMs: 6,
-  /** Late samples that are older than the floor. */
+  /** Out-of-order samples that are older than the floor. */
   outOfOrder: 7,
 } as const;
 export const cellBits = 3;
@@ -33,9 +33,9 @@ export class ShardState {
   readonly slots: SlotList = new SlotList();
   /** By slot; few series have any. */
   readonly outOfOrder: Map<number, OutOfOrderSamples> = new Map();
-  /** Late samples of a cut that is not dropped yet. */
+  /** Out-of-order samples of a cut that is not dropped yet. */
   readonly frozen: Map<number, OutOfOrderSamples> = new Map();
-  /** Epochs of in-order samples by the start of their window; a deletion may leave more than there are. */
+  /** Epochs of in-order samples by the start of their block; a deletion may leave more than there are. */
   readonly blocks: Map<number, Set<number>> = new Map();
   /** Series that were taken out and still stand in lists of the index. */
   readonly gone: number[] = [];
@@ -47,7 +47,7 @@ export class ShardState {
   changes = 0;
   /** Counts the times that slots were given back. */
   generation = 0;
-  /** Oldest or newest time may have gone; whoever asks must look anew. */
+  /** The oldest or newest time may be outdated, and must be recomputed before use. */
   timesAreStale = false;
   newestIsStale = false;
   /** The last one, while it is not dropped. */
@@ -67,7 +67,7 @@ export class ShardTable {
   readonly #states = new Map<number, ShardState>();
   readonly #blockRangeMs: number;
 
-  /** `blockRangeMs`: the length of the windows that are noted. */
+  /** `blockRangeMs`: the length of the blocks that are noted. */
   constructor(blockRangeMs: number) {
     this.#blockRangeMs = blockRangeMs;
   }
@@ -128,7 +128,10 @@ export class ShardTable {
     return true;
   }
 
-  /** Notes that there may be samples of an epoch in the window that begins at `startMs`, if any of it is above the floor. */
+  /**
+   * Notes that there may be samples of an epoch in the block that begins at `startMs`, if any of it is above the
+   * floor.
+   */
   noteBlock(shard: number, startMs: number, epoch: number): void {
     const floorMs = this.get(shard, Cell.floorMs);
     if (startMs + this.#blockRangeMs > floorMs) this.enter(shard, Math.max(startMs, floorMs), epoch);
@@ -147,7 +150,10 @@ export class ShardTable {
     this.#cool(shard);
   }
 
-  /** What all of a shard's series were seen to have from a floor on; nothing is changed if the floor is higher now. */
+  /**
+   * Records the range that a scan of all the shard's series found from a floor on; no effect if the floor is higher
+   * now.
+   */
   noteOldest(shard: number, floorMs: number, oldestMs: number): void {
     const state = this.#states.get(shard);
     if (state === undefined || this.get(shard, Cell.floorMs) !== floorMs || state.newestIsStale) return;
@@ -162,7 +168,7 @@ export class ShardTable {
     if (state !== undefined) state.newestIsStale = true;
   }
 
-  /** Windows that are older than `timeMs` have no samples in order any more. */
+  /** Blocks that are older than `timeMs` have no samples in order any more. */
   forgetBlocks(shard: number, timeMs: number): void {
     const blocks = this.#states.get(shard)?.blocks ?? [];
     for (const [startMs] of blocks)
@@ -174,7 +180,7 @@ export class ShardTable {
     if (state !== undefined) state.timesAreStale = true;
   }
 
-  /** The next append to the shard looks at floor, window and epoch. */
+  /** The next append to the shard looks at floor, block and epoch. */
   #cool(shard: number): void {
     this.set(shard, Cell.hotFromMs, Number.POSITIVE_INFINITY);
   }

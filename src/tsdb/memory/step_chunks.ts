@@ -10,7 +10,7 @@ export class StepChunks {
   #values = new Float64Array(2);
   #count = 0;
 
-  /** What `write` wrote. Throws ByteFormatError. */
+  /** Reads the output of `write`. Throws ByteFormatError. */
   static read(reader: ByteReader): StepChunks {
     const steps = new StepChunks();
     const count = reader.varint();
@@ -35,7 +35,7 @@ export class StepChunks {
     return i < 0 ? 0 : (this.#values[i] as number);
   }
 
-  /** The value from `timeMs` on, up to the next pair behind it. */
+  /** The value from `timeMs` on, up to the next pair after it. */
   set(timeMs: number, value: number): void {
     const i = this.#lastAtOrBefore(timeMs);
     if ((i < 0 ? 0 : this.#values[i]) === value) return;

@@ -1,6 +1,6 @@
 /**
- * The times of runs, each column once: the series of a target are scraped together, so their runs have the same times,
- * and whatever the interval's jitter costs is shared by hundreds. A block counts the runs that use it.
+ * The times of chunks, each column once: the series of a target are scraped together, so their chunks have the same times,
+ * and whatever the interval's jitter costs is shared by hundreds. A column counts the chunks that use it.
  *
  * ```
  * 0      4        6       8         16
@@ -9,7 +9,7 @@
  * ```
  *
  * The last columns are remembered as they are, which finds nearly all; for series of several targets that come
- * mixed there is a table by the hash of the encoded bytes, where a newer block takes an older one's place.
+ * mixed there is a table by the hash of the encoded bytes, where a newer column takes an older one's place.
  */
 import { ByteWriter } from '../../base/index.ts';
 import { decodeTimestamps, encodeTimestamps } from '../codec/timestamps.ts';
@@ -17,15 +17,15 @@ import { type ChunkSlab, unitOf } from './chunk_slab.ts';
 import type { SampleColumn } from './sample_column.ts';
 import { tailSamples } from './series_page.ts';
 
-/** Before a block's times. */
+/** Before a column's times. */
 export const blockHeaderBytes = 16;
 /** A power of two. */
 const knownMax = 1024;
 
-/** A series that comes with all its samples at once has several runs, and the next series has the same. */
+/** A series that comes with all its samples at once has several chunks, and the next series has the same. */
 const rememberedMax = 4;
 
-/** A column of times as a block holds it. */
+/** A column of times as a column holds it. */
 export interface EncodedTimes {
   readonly firstMs: number;
   readonly count: number;
@@ -67,7 +67,7 @@ export class TimeColumns {
     this.#slab = slab;
   }
 
-  /** The block of `times[0, count)`, with one use more. */
+  /** The column of `times[0, count)`, with one use more. */
   intern(times: Float64Array, count: number): number {
     return this.use(this.#recall(times, count) ?? this.#remember(times, count));
   }
@@ -94,7 +94,7 @@ export class TimeColumns {
     return { firstMs: this.firstMs(address), count: this.count(address), bytes };
   }
 
-  /** Takes one use away; without any the block is gone. */
+  /** Takes one use away; without any the column is gone. */
   release(address: number): void {
     const slab = this.#slab.slabOf(address);
     const unit = unitOf(address);
@@ -116,7 +116,7 @@ export class TimeColumns {
     return this.#slab.slabOf(address).halves[unitOf(address) * 4 + 3] as number;
   }
 
-  /** Writes the times behind the samples of a column, where room must be. */
+  /** Writes the times after the samples of a column, where room must be. */
   decode(address: number, into: SampleColumn): void {
     const slab = this.#slab.slabOf(address);
     const unit = unitOf(address);
@@ -139,7 +139,7 @@ export class TimeColumns {
     return address;
   }
 
-  /** A block with those times: one that is known, or a new one without uses. */
+  /** A column with those times: one that is known, or a new one without uses. */
   #find(times: Float64Array, count: number): number {
     const firstMs = times[0] as number;
     if (this.#relative.length < count) this.#relative = new Float64Array(count * 2);

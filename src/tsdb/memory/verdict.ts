@@ -1,6 +1,6 @@
 /**
- * What became of a sample, as Prometheus' head judges it. Numbers, because there is one per sample; they can index an
- * array of counters.
+ * The verdict on a sample, as in Prometheus' head. Numbers, because there is one per sample and they index an array
+ * of counters.
  */
 export const Verdict = {
   ok: 0,
@@ -10,11 +10,11 @@ export const Verdict = {
   conflict: 2,
   /** Older than the series' newest. */
   outOfOrder: 3,
-  /** The store keeps no more late samples. */
+  /** The store keeps no more out-of-order samples. */
   limited: 4,
   /** The series is gone: look its labels up anew. */
   unknown: 5,
-  /** Older than the shard's floor: what there was is sealed. */
+  /** Older than the shard's floor: what there was is flushed. */
   belowFloor: 6,
   /** Took the place of a sample that was written under a lower epoch. */
   replaced: 7,

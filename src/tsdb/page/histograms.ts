@@ -1,5 +1,5 @@
 /**
- * The native histograms of one series in a page: their number, then for each how far its sample lies behind that of
+ * The native histograms of one series in a page: their number, then for each how far its sample lies after that of
  * the one before, and the histogram as model writes it. Samples between are floats.
  */
 import { ByteFormatError, ByteReader, type ByteWriter } from '../../base/index.ts';

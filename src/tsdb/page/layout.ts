@@ -2,7 +2,7 @@
 export const pageMagic = 0x4750_5254; // 'TRPG', little-endian
 /** Version 1, without start times and shared times, is read too. */
 export const pageVersion = 2;
-/** Of pages with samples of several epochs: all others are readable without knowing of these. */
+/** The version of pages with samples of several epochs; all other pages stay readable without support for it. */
 export const epochsVersion = 3;
 
 export const compressionNone = 0;
@@ -28,7 +28,7 @@ export const Column = {
   Histograms: 4,
   /** 0: none. Not in version 1. */
   StartTimes: 5,
-  /** 0: all samples have the window's. From version 3 on. */
+  /** 0: all samples have the block's. From version 3 on. */
   Epochs: 6,
 } as const;
 export type Column = (typeof Column)[keyof typeof Column];
@@ -39,7 +39,7 @@ export const directoryColumns: Readonly<Record<number, number>> = {
   [epochsVersion]: 7,
 };
 
-/** Number and checksum of a page of times that the page refers to, u32 each, behind the directory. */
+/** Number and checksum of a page of times that the page refers to, u32 each, after the directory. */
 export const timesPageBytes = 8;
 /** Pages of times that one page refers to. */
 export const timesPagesMax = 128;

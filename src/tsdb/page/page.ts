@@ -24,7 +24,7 @@ import type { TimesColumns } from './times_columns.ts';
 /** A page of times that a page refers to. */
 export interface TimesPageRef {
   readonly number: number;
-  /** Of all its bytes. */
+  /** The checksum of all its bytes. */
   readonly crc: number;
 }
 
@@ -35,7 +35,7 @@ export class Page {
   readonly #columns: number;
   /** Series in the page. */
   readonly count: number;
-  /** What must be in the `TimesColumns` that `times` is given. */
+  /** The page of times that must be in the `TimesColumns` passed to `times`. */
   readonly timesPages: readonly TimesPageRef[];
 
   constructor(
@@ -69,7 +69,7 @@ export class Page {
     return this.#entry(Column.Samples, i);
   }
 
-  /** What is equal for series of this page with equal times. */
+  /** A key that is equal for series of this page with equal times. */
   timesKey(i: number): number {
     return this.#entry(Column.Times, i);
   }
@@ -111,12 +111,12 @@ export class Page {
     return this.#integers(Column.StartTimes, i);
   }
 
-  /** What is equal for series of this page with equal epochs; 0 when all have the window's. */
+  /** A key that is equal for series of this page with equal epochs; 0 when all samples have the block's epoch. */
   epochsKey(i: number): number {
     return this.#entry(Column.Epochs, i);
   }
 
-  /** The epoch of each sample; undefined when all have the window's. Throws PageFormatError. */
+  /** The epoch of each sample; undefined when all have the block's. Throws PageFormatError. */
   epochs(i: number): Float64Array | undefined {
     return this.#integers(Column.Epochs, i);
   }

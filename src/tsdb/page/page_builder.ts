@@ -1,6 +1,6 @@
 /**
- * Writes a page: many series' samples under one key and one checksum, docs/formats/page.md. Equal columns of times are
- * stored once in a page, and once in a window where it shares them.
+ * Writes a page: many series' samples under one key and one checksum, docs/formats/page.md. Equal columns of times
+ * are stored once in a page, and once in a block where it shares them.
  */
 import { assert, ByteWriter } from '../../base/index.ts';
 import type { FloatHistogram } from '../../model/index.ts';
@@ -31,7 +31,7 @@ export interface SeriesBlock {
   readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
   /** In ms, 0 where unknown. */
   readonly startTimes?: Float64Array | undefined;
-  /** Absent where all samples have the epoch of the window. */
+  /** Absent where all samples have the epoch of the block. */
   readonly epochs?: Float64Array | undefined;
 }
 
@@ -60,7 +60,7 @@ export class PageBuilder {
   readonly #timesPages: number[] = [];
   #version = pageVersion;
 
-  /** Pages of one window have one `shared`, whose page is closed before each of theirs. */
+  /** Pages of one block have one `shared`, whose page is closed before each of theirs. */
   constructor(shared: SharedTimes = new SharedTimes()) {
     this.#shared = shared;
   }

@@ -1,7 +1,8 @@
 /**
- * Columns of times that several pages of a window have in common. The series of one target share the times of its
- * scrapes, but lie apart in the window's order; with scrapes a few ms off their time, repeating the times in every page would take
- * a third of the disk. A column that comes for the second time goes to a page of times, and whoever has it refers to that.
+ * Columns of times that several pages of a block have in common. The series of one target share the times of its
+ * scrapes, but lie apart in the block's order; with scrapes a few ms off their time, repeating the times in every
+ * page would take a third of the disk. A column that comes for the second time goes to a page of times, and whoever
+ * has it refers to that.
  */
 import { crc32 } from 'node:zlib';
 import { assert, ByteWriter } from '../../base/index.ts';
@@ -10,7 +11,7 @@ import { sharedOffsetMax } from './layout.ts';
 
 /** A column up to this size is not worth a reference: that of a steady interval is a few bytes. */
 const sharedBytesMin = 32;
-/** Encoded columns that are remembered while a window is written; those that come later are not shared. */
+/** Encoded columns that are remembered while a block is written; those that come later are not shared. */
 const rememberedBytesMax: number = 8 * 2 ** 20;
 /** Checksums of columns that came once. */
 const seenMax = 65_536;
@@ -35,7 +36,7 @@ export class SharedTimes {
   readonly #byChecksum = new Map<number, Remembered>();
   readonly #seen = new Set<number>();
   readonly #body = new ByteWriter(16 * 1024);
-  /** Of the pages that are closed. */
+  /** Counts closed pages only. */
   readonly #checksums: number[] = [];
   #rememberedBytes = 0;
 

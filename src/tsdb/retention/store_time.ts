@@ -15,7 +15,7 @@ interface State {
   readonly deletion: ConfirmedTime;
   readonly flush: ConfirmedTime;
   expiredBeforeMs?: number;
-  /** Of deletions ahead of the retention time: by a size limit of `bytesMax`, or by an agent without one. */
+  /** Set by deletions ahead of the retention time: by a size limit of `bytesMax`, or by an agent without one. */
   early?: { readonly beforeMs: number; readonly bytesMax?: number | undefined };
 }
 

@@ -29,7 +29,7 @@ export class FaultyDisk {
   refusal: Error | undefined;
   /** The next write fails with an error after so many of its operations have landed. */
   tearAfter: number | undefined;
-  /** What a read gives in place of a stored value; undefined: nothing is there. */
+  /** The value that a read returns in place of the stored one; undefined for a missing key. */
   damage: ((key: Uint8Array, value: Uint8Array) => Uint8Array | undefined) | undefined;
   /** Writes wait for it. */
   gate: Promise<void> | undefined;

@@ -1,8 +1,9 @@
 /**
  * The slow and obvious shard: every sample of every series in a map, and for each sample of a batch the verdicts that
- * Prometheus 3.x and this store's own rules allow (head_append.go `appendable`). Some things are not decided by what a
- * user did: which side of a sealing that is under way a sample fell, what a write that failed left behind, when exactly
- * an expired sample goes. There it says what may be, and is told what was; everything else must be as it says.
+ * Prometheus 3.x and this store's own rules allow (head_append.go `appendable`). Some things are not decided by what
+ * a user did: which side of a flushing that is under way a sample fell, what a write that failed left behind, when
+ * exactly an expired sample goes. There it says what may be, and is told what was; everything else must be as it
+ * says.
  */
 import { type Labels, type Matcher, matchesAll } from '../../model/index.ts';
 import { SampleVerdict } from '../shard/verdicts.ts';
@@ -11,7 +12,7 @@ import { SampleVerdict } from '../shard/verdicts.ts';
 export const futureToleranceMs: number = 10 * 60_000;
 
 export interface NaiveRules {
-  /** What one sealing covers. Samples more than half of it older than the shard's newest are not taken in order. */
+  /** What one flushing covers. Samples more than half of it older than the shard's newest are not taken in order. */
   readonly blockRangeMs: number;
   readonly outOfOrderWindowMs: number;
   readonly retentionMs: number;
@@ -110,7 +111,7 @@ export class NaiveShard {
     return this.#newestEver;
   }
 
-  /** Nothing can have been sealed. */
+  /** Nothing can have been flushed. */
   get isAllInMemory(): boolean {
     return this.#floor.high === Number.NEGATIVE_INFINITY;
   }
@@ -135,7 +136,7 @@ export class NaiveShard {
     return undefined;
   }
 
-  /** A batch of which nobody knows whether it was taken, and if so, that it was as a whole. */
+  /** A batch with an unknown outcome: it may have been stored in full, in part or not at all. */
   appendUnheard(samples: readonly NaiveSample[], options: NaiveAppend): void {
     const newest = this.#newestOfAll(samples, options);
     for (const sample of samples) {
@@ -153,7 +154,7 @@ export class NaiveShard {
     }
   }
 
-  /** Another replica has handed over windows with these, the last of which ends there. */
+  /** Another replica has handed over blocks with these, the last of which ends there. */
   receive(samples: readonly (NaiveSample & { readonly epoch: number })[], endMs: number): void {
     for (const sample of samples) this.#insert(sample, sample.epoch);
     this.endFlush(endMs);
@@ -181,8 +182,8 @@ export class NaiveShard {
   }
 
   /**
-   * At least this will be the floor when what is due is sealed, or all if `isForced`: a window behind each sample that is
-   * older than what stays in memory, for it is sealed then, or was before.
+   * At least this will be the floor when what is due is flushed, or all if `isForced`: a block behind each sample
+   * that is older than what stays in memory, for it is flushed then, or was before.
    */
   sureFloor(isForced: boolean): number {
     const { blockRangeMs } = this.#rules;
@@ -206,26 +207,26 @@ export class NaiveShard {
     this.#floor = { low: Number.NEGATIVE_INFINITY, high: this.#floor.high };
   }
 
-  /** What may be sealed may be gone from now on. */
+  /** From now on, samples that may be flushed may have left the head. */
   expireFlushed(): void {
     this.expire(this.#floor.high);
   }
 
-  /** What is older may be gone from now on. */
+  /** From now on, older samples may have expired. */
   expire(beforeMs: number): void {
     this.#forEachPlace((series, t, place) => {
       if (t < beforeMs) series.places.set(t, { ...place, optional: true });
     });
   }
 
-  /** What is older must be gone from now on. */
+  /** From now on, older samples must have expired. */
   expired(beforeMs: number): void {
     this.#forEachPlace((series, t, place) => {
       if (t < beforeMs) this.#bury(series, t, place);
     });
   }
 
-  /** What is not synced may not have been done. */
+  /** Unsynced changes may be lost. */
   powerCut(): void {
     for (const { labels, t, candidates } of this.#expired) {
       const place = this.#place({ labels, t });
@@ -235,7 +236,7 @@ export class NaiveShard {
     this.#expired = [];
   }
 
-  /** What contradicts the samples that were read, which are all that the shard gave; undefined when nothing does. */
+  /** Describes a contradiction with the samples read, which must be all of the shard's; undefined if there is none. */
   contradiction(read: readonly ReadSample[]): string | undefined {
     const found = new Set<string>();
     for (const sample of read) {
@@ -317,12 +318,12 @@ export class NaiveShard {
   }
 
   #judgeOutOfOrder(sample: NaiveSample, { epoch, merge }: NaiveAppend, allowed: Set<number>): Set<number> {
-    // Handed over it is a conflict; a late one Prometheus takes without looking.
+    // Handed over it is a conflict; an out-of-order one Prometheus takes without looking.
     const lost = merge ? SampleVerdict.conflict : SampleVerdict.duplicate;
     const place = this.#place(sample);
     if (place === undefined || place.optional) allowed.add(SampleVerdict.ok);
     if (place !== undefined && sample.t < this.#floor.high) {
-      // What is sealed is not looked at when a sample comes, only when it is read; a late one that lost is.
+      // What is flushed is not looked at when a sample comes, only when it is read; an out-of-order one that lost is.
       allowed.add(SampleVerdict.ok).add(SampleVerdict.duplicate).add(lost);
     }
     for (const one of place?.candidates ?? []) {

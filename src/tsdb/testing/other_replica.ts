@@ -1,4 +1,4 @@
-/** Another replica of a shard, which has stored samples of its own and hands them over as sealed windows. */
+/** Another replica of a shard, which has stored samples of its own and hands them over as blocks. */
 import assert from 'node:assert/strict';
 import type { BlockCopy } from '../block/block_copy.ts';
 import type { ShardStore } from '../shard/shard_store.ts';
@@ -15,7 +15,7 @@ export interface GivenSample extends NaiveSample {
   readonly epoch: number;
 }
 
-/** Has the `giver` store these, seal, join and hand them over; gives them all, also those that others have outdone. */
+/** Has the `giver` store these, flush, join and hand them over; gives them all, also those that others have outdone. */
 export async function giveBlocks(
   giver: ShardStore,
   taker: ShardStore,
@@ -37,7 +37,7 @@ export async function giveBlocks(
   return given;
 }
 
-/** Has a store take a window that another gives. One that has to look at its disk first may want it to come again. */
+/** Has a store take a block that another gives. One that has to look at its disk first may want it to come again. */
 export async function copyBlock(copy: BlockCopy, taker: ShardStore, isAgain = false): Promise<void> {
   const intake = await taker.receiveBlock(copy.head);
   if (intake === undefined) return;

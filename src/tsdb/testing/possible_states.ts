@@ -8,7 +8,7 @@ import type { TroubledDisk } from './troubled_engine.ts';
 export class PossibleStates {
   readonly #disk: TroubledDisk;
   #now: readonly NaiveShard[];
-  /** What may come back. */
+  /** States that a power cut may restore. */
   #past: readonly NaiveShard[] = [];
   #syncsSeen: number;
 
@@ -52,14 +52,14 @@ export class PossibleStates {
     this.#syncsSeen = this.#disk.syncs;
   }
 
-  /** What is wrong with what was read, if anything. */
+  /** Describes what is wrong with the samples read, if anything. */
   contradiction(read: readonly ReadSample[]): string | undefined {
     const contradictions = this.#now.map((state) => state.contradiction(read));
     if (contradictions.includes(undefined)) return undefined;
     return `${contradictions[0]} (of ${contradictions.length} possible states)`;
   }
 
-  /** What was read, and contradicts no state, is what is; to be called when disk and memory agree. */
+  /** Adopts the samples read as the only state; to be called when disk and memory agree. */
   adopt(read: readonly ReadSample[]): void {
     const possible = this.#now.filter((state) => state.contradiction(read) === undefined);
     const [state, ...others] = possible.map((one) => one.clone());

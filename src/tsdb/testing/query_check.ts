@@ -22,7 +22,7 @@ export interface Examination {
   readonly readAll: () => Promise<ReadSample[]>;
 }
 
-/** Asks for a part first, so that what the whole brings into caches is not what answers. */
+/** Reads a part first, so that it is not served from caches that the full read has filled. */
 export async function checkResponses(shard: ShardStore, exam: Examination): Promise<void> {
   const { matchers, fromMs, toMs, label } = exam.query;
   const isRetained = ({ t }: ReadSample): boolean => t >= exam.retainedFromMs;
@@ -37,7 +37,7 @@ export async function checkResponses(shard: ShardStore, exam: Examination): Prom
   assert.deepEqual(printSamples(inMemory), printSamples(wanted), 'the same in memory that is used again');
 
   const hasExpired = [...exam.known.values()].some(({ minMs }) => minMs < exam.retainedFromMs);
-  // A window's index says between which times a series has samples, not where in between it has none.
+  // A block's index says between which times a series has samples, not where in between it has none.
   const must = unique(wanted.map(({ labels }) => labels));
   const may = [...exam.known.values()].filter(
     ({ labels, minMs, maxMs }) => minMs <= toMs && maxMs >= fromMs && matchesAll(matchers, labels),

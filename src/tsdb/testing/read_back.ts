@@ -1,4 +1,4 @@
-/** What a shard answers, as plain samples, and whether the answer is well formed. */
+/** A shard's result as plain samples, and whether it is well formed. */
 import assert from 'node:assert/strict';
 import { ByteWriter } from '../../base/index.ts';
 import { type FloatHistogram, type SeriesColumns, writeHistogram } from '../../model/index.ts';

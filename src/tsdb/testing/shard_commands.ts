@@ -13,9 +13,9 @@ export const minuteMs = 60_000;
 export const hourMs: number = 60 * minuteMs;
 /** All times are multiples of it, so that samples meet. */
 export const tickMs: number = 10 * minuteMs;
-/** Samples that are so much older lie in a window that is over. */
+/** Samples that are so much older lie in a block that is over. */
 const flushedTicks: number = (3 * hourMs) / tickMs;
-/** The start of a day, and so of a window. */
+/** The start of a day, and so of a block. */
 export const beginMs = 1_700_006_400_000;
 
 export const labelSets: readonly Labels[] = [
@@ -152,7 +152,7 @@ export type Command =
       readonly steps: readonly Step[];
     }
   | (OfShard & { readonly kind: 'handOver'; readonly samplesMax: number })
-  /** Another replica hands over windows of samples that it stored under epochs of its own, each behind one of these. */
+  /** Another replica hands over blocks of samples that it stored under epochs of its own, each behind one of these. */
   | (OfShard & {
       readonly kind: 'receive';
       readonly parts: readonly { readonly epoch: number; readonly samples: readonly SampleSpec[] }[];
@@ -277,7 +277,7 @@ const command: fc.Arbitrary<Command> = fc.oneof(
         fc.record({
           epoch: fc.constantFrom(0, 1_000, 2_000, 3_000),
           samples: fc.array(
-            // What is sealed is over.
+            // What is flushed is over.
             sample.map((one) => ({ ...one, back: Math.abs(one.back) + flushedTicks })),
             { minLength: 1, maxLength: 6 },
           ),

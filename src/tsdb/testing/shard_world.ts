@@ -1,6 +1,6 @@
 /**
- * A store of two shards on a disk that fails on demand, beside what each of its shards may hold. Runs commands against
- * both and asserts that every verdict and every answer is one that is possible.
+ * A store of two shards on a disk that fails on demand, beside what each of its shards may hold. Runs commands
+ * against both and asserts that every verdict and every result is one that is possible.
  */
 import assert from 'node:assert/strict';
 import type { OpenEngine } from '../engine.ts';

@@ -1,6 +1,6 @@
 /**
- * What every store directory must do, whatever engine is under it. `factory` gives a path and the options that name the
- * engine; opening the same path again must show what was written before.
+ * The contract of a store directory, for every engine. `factory` gives a path and the engine's options; reopening a
+ * path must show what was written before.
  */
 import assert from 'node:assert/strict';
 import { test as nodeTest } from 'node:test';
@@ -33,7 +33,7 @@ function counts(outcome: AppendOutcome): string {
     .join(' ');
 }
 
-/** Of what is not sealed. */
+/** Counts unflushed samples. */
 async function copiedBatches(shard: ShardStore, samplesMax: number): Promise<ExportedBatch[]> {
   const batches: ExportedBatch[] = [];
   for await (const part of shard.copy(samplesMax)) {

@@ -1,4 +1,4 @@
-/** What a store must do when its disk refuses writes and when it takes them again, whatever engine is under it. */
+/** The contract of a store whose disk refuses writes and later accepts them again, for every engine. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
@@ -34,7 +34,7 @@ interface Scene {
   readonly directory: StoreDirectory;
   readonly shard: ShardStore;
   readonly metric: (name: string) => Promise<number | undefined>;
-  /** What a fresh start finds of shard 1. */
+  /** The contents of shard 1 after a fresh start. */
   reopened(): Promise<number[]>;
 }
 

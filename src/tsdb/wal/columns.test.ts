@@ -65,7 +65,7 @@ test('a scrape of any size takes a few bytes', () => {
   assert.ok(bytesOf((writer) => writeIds(writer, scrape, 5000)).length <= 9);
   const times = new Float64Array(5000).fill(1_700_000_000_123);
   assert.equal(bytesOf((writer) => writeTimes(writer, times, 5000)).length, 10);
-  // One series out of five is new and has an id far behind.
+  // One series out of five is new and has an id far after.
   const mixed = scrape.map((one, i) => (i % 5 === 0 ? one + 100_000 : one));
   assert.ok(bytesOf((writer) => writeIds(writer, mixed, 5000)).length <= 5000 * 1.9);
 });

@@ -14,7 +14,7 @@ const timesAsTheyAre = 2;
 /** Bytes of the longest difference between two ids, and of a run. */
 const idDeltaBytesMax = 5;
 const idRunBytesMax = 10;
-/** Of a varint below 2^53. */
+/** The maximum length of a varint below 2^53. */
 const varintBytesMax = 8;
 /** Differences of times up to here fit a zigzag-coded varint. */
 const deltaTimeMax: number = 2 ** 50;
@@ -219,7 +219,7 @@ export function readTimes(reader: ColumnReader, out: Float64Array, count: number
   else throw new ByteFormatError(`kind ${kind} of times is not known`);
 }
 
-/** Writes an integer from 0 to 2^53 - 1 at `at`, where there must be room, and returns the place behind it. */
+/** Writes an integer from 0 to 2^53 - 1 at `at`, where there must be room, and returns the place after it. */
 function putVarint(bytes: Uint8Array, at: number, value: number): number {
   let place = at;
   let rest = value;

@@ -7,7 +7,7 @@ import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/in
 import { compareBytes, Labels } from '../../model/index.ts';
 import { idMax } from './keys.ts';
 
-/** What a series' id stands for from here on. */
+/** Defines the series of an ID from this point on. */
 export interface NewSeries {
   readonly id: number;
   readonly labels: Labels;
@@ -17,7 +17,7 @@ export function writeDefinitions(into: ByteWriter, series: readonly NewSeries[])
   into.varint(series.length);
   if (series.length === 0) return;
   const numbers = new Map<string, number>();
-  /** Of the texts of all series, one after the other: finding one is most of the work. */
+  /** Offsets of the texts of all series, in order: looking one up is most of the work. */
   const numbered: number[] = [];
   for (const { labels } of series) {
     for (const text of labels.flat) {

@@ -1,5 +1,5 @@
 /**
- * The frame around every value of a log: version, checksum, payload. The checksum covers the key too, so that a value
+ * The frame around every value of a WAL: version, checksum, payload. The checksum covers the key too, so that a value
  * under another's key is found out. The version says how the payload is read: 1 is a write batch, 2 a record.
  */
 import { crc32 } from 'node:zlib';

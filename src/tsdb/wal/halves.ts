@@ -11,7 +11,7 @@ import type { ColumnReader } from './columns.ts';
 
 /** Fewer values are not worth it. */
 const valuesMin = 64;
-/** Of this share of low halves on, they are left where they are. */
+/** From this share of non-zero low halves on, the halves are not separated. */
 const lowShareMax = 0.7;
 
 /** Where both columns are put together, aligned; what it holds means nothing between calls. */

@@ -1,7 +1,7 @@
 /**
- * An image of the head beside the log: what all records up to a sequence have left in memory, so that replay can begin behind
- * them. The records stay until they are sealed, and are read instead when an image is damaged: it saves time and is never
- * needed. An image counts from the write that names it on, in which the one before goes.
+ * A head snapshot beside the WAL: what all records up to a sequence have left in memory, so that replay can begin
+ * after them. The records stay until they are flushed, and are read instead when a snapshot is damaged: it saves time
+ * and is never needed. A snapshot counts from the write that names it on, in which the one before goes.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { entriesOf, type KeyOperation, type StoreEngine } from '../engine.ts';
@@ -11,9 +11,9 @@ import { idMax, kindRange, type RecordPosition, snapshotKey, snapshotPartKey, Wa
 import type { RecordGroup } from './record_groups.ts';
 import { framed } from './state.ts';
 
-/** The log when an image was begun. */
+/** The WAL when a snapshot was begun. */
 export interface SnapshotStart {
-  /** Of the last record that is in the image whole. */
+  /** The sequence of the last record that the snapshot contains in full. */
   readonly position: RecordPosition;
   /** Where the records up to there are. */
   readonly blocks: readonly RecordGroup[];
@@ -24,7 +24,7 @@ export interface HeadSnapshot extends SnapshotStart {
   readonly parts: number;
 }
 
-/** The head may have got a part of the image: it is to be emptied, and filled from the records alone. */
+/** The head may have got a part of the snapshot: it is to be emptied, and filled from the records alone. */
 export class DamagedSnapshotError extends Error {
   override readonly name = 'DamagedSnapshotError';
 }
@@ -32,11 +32,11 @@ export class DamagedSnapshotError extends Error {
 export class HeadSnapshotStore {
   readonly #shard: number;
   readonly #commit: GroupCommit;
-  /** The image that counts, and how many parts it has. */
+  /** The snapshot that counts, and how many parts it has. */
   #current = { number: 0, parts: 0 };
   #lastNumber = 0;
   #parts = 0;
-  /** An image that was not finished may have left parts. */
+  /** A snapshot that was not finished may have left parts. */
   #isLittered = true;
 
   constructor(shard: number, commit: GroupCommit) {
@@ -48,7 +48,7 @@ export class HeadSnapshotStore {
     return this.#current.parts > 0;
   }
 
-  /** Notes the image that was read; undefined when there is none. */
+  /** Notes the snapshot that was read; undefined when there is none. */
   found(snapshot: HeadSnapshot | undefined): void {
     this.#current = { number: snapshot?.number ?? 0, parts: snapshot?.parts ?? 0 };
     this.#lastNumber = this.#current.number;
@@ -78,7 +78,7 @@ export class HeadSnapshotStore {
     ]);
   }
 
-  /** Makes the image count. */
+  /** Makes the snapshot count. */
   finish(start: SnapshotStart): Promise<void> {
     const before = this.#current;
     this.#current = { number: this.#lastNumber, parts: this.#parts };
@@ -96,7 +96,7 @@ export class HeadSnapshotStore {
   }
 }
 
-/** Which image counts; undefined when there is none. Throws DamagedSnapshotError. */
+/** Which snapshot counts; undefined when there is none. Throws DamagedSnapshotError. */
 export async function readSnapshotHeader(
   engine: StoreEngine,
   shard: number,
@@ -106,7 +106,7 @@ export async function readSnapshotHeader(
   return value === undefined ? undefined : orDamaged(() => readHeader(payloadOf(key, value)));
 }
 
-/** Gives every part of an image to `take`. Throws DamagedSnapshotError when one is missing, damaged or refused. */
+/** Gives every part of a snapshot to `take`. Throws DamagedSnapshotError when one is missing, damaged or refused. */
 export async function readSnapshotParts(
   engine: StoreEngine,
   shard: number,

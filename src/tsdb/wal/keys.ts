@@ -1,15 +1,15 @@
 /**
- * Keys of a shard's log and of what stands beside it: docs/formats/wal-frame.md draws them. Big-endian, so that
+ * Keys of a shard's WAL and of what stands beside it: docs/formats/wal-frame.md draws them. Big-endian, so that
  * records sort as they were written.
  */
 import { assert } from '../../base/index.ts';
 import type { KeyRange } from '../engine.ts';
 
-/** Shard numbers end here; the keys behind belong to the store itself. */
+/** Shard numbers end here; the keys after belong to the store itself. */
 export const shardMax = 0xfffe;
 const storePrefix = 0xffff;
 
-/** The kinds of a shard's keys that belong to its log. */
+/** The kinds of a shard's keys that belong to its WAL. */
 export const WalKeyKind = { Record: 0x4c, Definition: 0x53, State: 0x4d, Snapshot: 0x48 } as const;
 export type WalKeyKind = (typeof WalKeyKind)[keyof typeof WalKeyKind];
 
@@ -62,7 +62,7 @@ export function parseDefinitionsKey(key: Uint8Array): number | undefined {
   return new DataView(key.buffer, key.byteOffset, key.byteLength).getUint32(3);
 }
 
-/** Says which image of the head counts; it sorts before all parts. */
+/** Says which snapshot of the head counts; it sorts before all parts. */
 export function snapshotKey(shard: number): Uint8Array<ArrayBuffer> {
   return kindKey(shard, WalKeyKind.Snapshot, 3);
 }
@@ -79,7 +79,7 @@ export function snapshotPartKey(shard: number, snapshot: number, part: number): 
   return key;
 }
 
-/** How far the shard is sealed. */
+/** How far the shard is flushed. */
 export function flushedKey(shard: number): Uint8Array<ArrayBuffer> {
   const key = kindKey(shard, WalKeyKind.State, 4);
   key[3] = flushedMark;
@@ -93,7 +93,7 @@ export function knownGapsKey(shard: number): Uint8Array<ArrayBuffer> {
   return key;
 }
 
-/** What is known of a metric. */
+/** A metric's metadata. */
 export function metadataKey(shard: number, metric: string): Uint8Array<ArrayBuffer> {
   const name = encoder.encode(metric);
   const key = kindKey(shard, WalKeyKind.State, 4 + name.length);
@@ -121,7 +121,7 @@ export function shardRange(shard: number): KeyRange {
   return { from: prefix(shard), to: prefix(shard + 1) };
 }
 
-/** All keys of this shard and of those behind it. */
+/** All keys of this shard and of those after it. */
 export function shardsFrom(shard: number): KeyRange {
   return { from: prefix(shard), to: prefix(storePrefix) };
 }

@@ -1,4 +1,4 @@
-/** What a log counts: its size, which all tsdb metrics have, and what it found damaged. */
+/** The WAL's metrics: its size, and the damage that it found. */
 import type { Counter, Registry } from '../../base/index.ts';
 import type { TsdbMetrics } from '../metrics.ts';
 import { reusedMetrics } from '../reused_metrics.ts';

@@ -1,7 +1,7 @@
 /**
- * What a log record says, and how it is written: the samples that one batch brought, with the series that are named for
- * the first time, or a deletion. docs/formats/wal-frame.md draws it; record_reader.ts reads it. Nothing is allocated
- * per sample.
+ * What a WAL record says, and how it is written: the samples that one batch brought, with the series that are named
+ * for the first time, or a deletion. docs/formats/wal-frame.md draws it; record_reader.ts reads it. Nothing is
+ * allocated per sample.
  */
 import { assert, type ByteWriter } from '../../base/index.ts';
 import {
@@ -21,10 +21,10 @@ import { writeHalves } from './halves.ts';
 export type { NewSeries } from './definitions.ts';
 
 export const RecordKind = { Samples: 1, Deletion: 2 } as const;
-/** Kinds from here on are those of parts of an image of the head, which alone knows what is in them. */
+/** Kinds from here on are those of parts of a head snapshot, which alone knows what is in them. */
 export const snapshotKindMin = 0x10;
 
-/** What follows a record's samples, and how their values are written. */
+/** Flags for the data after a record's samples, and for the encoding of their values. */
 export const RecordFlag = { Histograms: 1, StartTimes: 2, Exemplars: 4, Metadata: 8, Halves: 16 } as const;
 
 /** As numbered in deletions. */
@@ -36,7 +36,7 @@ export const matchTypes: readonly MatchType[] = [
 ];
 
 export interface RecordExemplar {
-  /** Of the series. */
+  /** The series' ID. */
   readonly id: number;
   readonly labels: Labels;
   readonly value: number;
@@ -47,7 +47,7 @@ export interface SampleParts {
   /** Under which the samples were written; not necessarily that of the record's key. */
   readonly epoch: number;
   readonly newSeries: readonly NewSeries[];
-  /** Of the columns only so many elements count. */
+  /** The number of valid elements in the columns. */
   readonly count: number;
   readonly ids: Uint32Array;
   /** Milliseconds; safe integers. */
@@ -81,7 +81,7 @@ export interface ReplayColumns {
   readonly startTimes?: Float64Array | undefined;
 }
 
-/** Is told what a log says, in the order in which it was written. */
+/** Receives the WAL's contents in the order in which they were written. */
 export interface RecordSink {
   /** Comes before the first sample of the series, once per id. */
   define(id: number, labels: Labels): void;

@@ -1,6 +1,6 @@
 /**
- * What is known in memory of a log's records: one entry per up to 32 neighbours, so a few bytes a record. Enough to
- * say how large the log is and which records nobody needs any more, and to name their keys without reading them.
+ * The in-memory index of a WAL's records: one entry per group of up to 32, so a few bytes a record. It gives the
+ * WAL's size, and the keys of records that are no longer needed without reading them.
  */
 import type { KeyRange } from '../engine.ts';
 import { type RecordPosition, recordKey } from './keys.ts';
@@ -13,7 +13,7 @@ export interface RecordGroup {
   readonly epoch: number;
   readonly firstSequence: number;
   count: number;
-  /** Of keys and values. */
+  /** Total of keys and values. */
   bytes: number;
   /** Time of the newest sample. */
   newestMs: number;
@@ -72,7 +72,7 @@ export class RecordGroups {
     return this.#blocks.slice();
   }
 
-  /** Takes back what `closed` gave, behind which others follow. */
+  /** Takes back what `closed` gave, after which others follow. */
   restore(blocks: readonly RecordGroup[]): void {
     for (const block of blocks) {
       this.#blocks.push(block);

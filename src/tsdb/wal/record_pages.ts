@@ -1,19 +1,19 @@
-/** Records read back from the log while it is written, as a replica gets them that has missed some. */
+/** Records read back from the WAL while it is written, as a replica gets them that has missed some. */
 import { entriesOf, type StoreEngine } from '../engine.ts';
 import { decodeFrame, frameVersion } from './frame.ts';
 import { kindRange, parseRecordKey, type RecordPosition, recordKey, WalKeyKind } from './keys.ts';
 import { RecordKind } from './record.ts';
 
 export interface RecordPage {
-  /** Of samples, in the order of the log, in the format of docs/formats/wal-frame.md without their frames. */
+  /** Sample records in WAL order, in the format of docs/formats/wal-frame.md without their frames. */
   readonly records: readonly Uint8Array[];
   /** Sequence of the last one, where the next page begins. */
   readonly throughSequence: number;
 }
 
 /**
- * The records from `first` to `throughSequence`, or as many as take `bytesMax`, but at least one. Undefined when one of them is
- * gone, can't be read, or is a deletion: whoever has missed that needs more than records of samples.
+ * The records from `first` to `throughSequence`, limited to `bytesMax` but at least one. Undefined if one of them is
+ * gone, unreadable or a deletion: a replica that missed it needs more than sample records.
  */
 export async function readRecordPage(
   engine: StoreEngine,

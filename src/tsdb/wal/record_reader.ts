@@ -65,7 +65,7 @@ export interface SamplesRecord {
   readonly columns: RecordColumns;
   readonly exemplars: readonly RecordExemplar[];
   readonly metadata: readonly BatchMetadata[];
-  /** Of the ids that it defines or uses; 0 when there is none. */
+  /** The highest ID that it defines or uses; 0 if there is none. */
   readonly highestId: number;
   /** -Infinity without samples. */
   readonly newestMs: number;
@@ -80,7 +80,7 @@ export type WalRecord = SamplesRecord | DeletionRecord;
 export class RecordReader {
   readonly #columns = new RecordColumns();
 
-  /** What it gives holds until the next call. Throws ByteFormatError. */
+  /** The result is valid until the next call. Throws ByteFormatError. */
   read(payload: Uint8Array): WalRecord {
     const reader = new ByteReader(payload);
     const kind = reader.u8();

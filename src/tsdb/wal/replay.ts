@@ -1,7 +1,8 @@
 /**
- * One reading of a shard's log: how far it is sealed, what ids stand for, then record after record in the order in which
- * they were written. A sample that is sealed is left out; so is one whose series can't be told any more, and those are
- * counted: no sample is ever given to another series. Reading ends at the first record that can't be trusted.
+ * One reading of a shard's WAL: how far it is flushed, what ids stand for, then record after record in the order in
+ * which they were written. A sample that is flushed is left out; so is one whose series can't be told any more, and
+ * those are counted: no sample is ever given to another series. Reading ends at the first record that can't be
+ * trusted.
  */
 import { ByteFormatError, type Logger } from '../../base/index.ts';
 import type { BatchMetadata, Labels } from '../../model/index.ts';
@@ -41,11 +42,11 @@ export interface ReplayDeps {
   readonly sink: RecordSink;
   readonly metrics: WalMetrics;
   readonly log: Logger;
-  /** Whether an image of the head may stand for the records before it. */
+  /** Whether a head snapshot may stand for the records before it. */
   readonly usesSnapshot: boolean;
 }
 
-/** Where the log is to be cut, and why. */
+/** Where the WAL is to be cut, and why. */
 export interface Cut {
   readonly key: Uint8Array;
   readonly position: RecordPosition | undefined;
@@ -71,7 +72,7 @@ export class WalReplay {
   #ids: Map<string, number> | undefined;
   readonly #undefinedOnDisk: NewSeries[] = [];
   readonly #metadata = new Map<string, BatchMetadata>();
-  /** Of the state, definitions and metadata that could not be read. */
+  /** Counts the unreadable state, definitions and metadata. */
   readonly damagedKeys: Uint8Array[] = [];
   /** Describes the first unexplained gap in the sequence of records. */
   gap: string | undefined;
@@ -79,7 +80,7 @@ export class WalReplay {
   #damageText = '';
   #cut: Cut | undefined;
   #snapshot: HeadSnapshot | undefined;
-  /** Where the records begin that the image does not stand for. */
+  /** Where the records begin that the snapshot does not stand for. */
   #from: RecordPosition | undefined;
   #leftBehind: readonly RecordGroup[] = [];
 
@@ -88,7 +89,7 @@ export class WalReplay {
     this.#blocks = blocks;
   }
 
-  /** With the next id behind all that were met. */
+  /** With the next id after all that were met. */
   get state(): WalState {
     return this.#state;
   }
@@ -102,7 +103,7 @@ export class WalReplay {
     return this.#keyEpoch;
   }
 
-  /** Of definitions outside of records, as are the next two. */
+  /** This field and the next two describe definitions outside of records. */
   get firstGroup(): number {
     return this.#firstGroup ?? 0;
   }
@@ -120,7 +121,7 @@ export class WalReplay {
     return this.#undefinedOnDisk;
   }
 
-  /** What is known of metrics outside of records. */
+  /** Metadata stored outside of records. */
   get metadata(): Map<string, BatchMetadata> {
     return this.#metadata;
   }
@@ -133,14 +134,14 @@ export class WalReplay {
     return this.#snapshot;
   }
 
-  /** Records of before the image that nobody needs, and that may be on the disk or not. */
+  /** Obsolete records from before the snapshot, which may or may not still be on disk. */
   get leftBehind(): readonly RecordGroup[] {
     return this.#leftBehind;
   }
 
   /**
-   * `begin` hears of the sealed state before the sink hears of anything. Rejects with what the engine or the sink throws, and
-   * with DamagedSnapshotError.
+   * `begin` hears of the flushed state before the sink hears of anything. Rejects with what the engine or the sink
+   * throws, and with DamagedSnapshotError.
    */
   async run(begin?: (flushed: Flushed) => void): Promise<void> {
     await this.#readState();
@@ -302,7 +303,7 @@ export class WalReplay {
     for (const metadata of record.metadata) sink.metadata(metadata);
   }
 
-  /** Takes out what is sealed, and what belongs to no series. */
+  /** Takes out what is flushed, and what belongs to no series. */
   #leaveOut({ columns }: SamplesRecord, sequence: number): void {
     const flushedBeforeMs = this.#flushedBeforeMs(sequence);
     const { ids, times, count } = columns;
@@ -321,7 +322,7 @@ export class WalReplay {
     if (kept < count) columns.histograms?.splice(kept);
   }
 
-  /** Older samples of a record are in windows, or deleted. */
+  /** Older samples of a record are in blocks, or deleted. */
   #flushedBeforeMs(sequence: number): number {
     const { floorMs, throughSequence } = this.#state;
     return sequence <= throughSequence ? floorMs : Number.NEGATIVE_INFINITY;
@@ -349,8 +350,8 @@ export class WalReplay {
   }
 
   /**
-   * The ids that series have already, for records that name them by labels. New ids begin behind all that records further on
-   * use, so these are read twice; it happens while a store of version 1 is left behind.
+   * The ids that series have already, for records that name them by labels. New ids begin after all that records
+   * further on use, so these are read twice; it happens while a store of version 1 is left after.
    */
   async #idsByLabels(): Promise<Map<string, number>> {
     const ids = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** What a shard's log promises, on every engine. */
+/** The contract of a shard's WAL, on every engine. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FloatHistogram, Matcher, MatchType } from '../../model/index.ts';
@@ -22,7 +22,7 @@ import { batchFrame, labelsOf, TextSink, WalScene } from './testing/scene.ts';
 interface Stage {
   readonly disk: FaultyDisk;
   scene: WalScene;
-  /** Closes and opens the store, and gives what the log says. */
+  /** Closes and opens the store, and gives what the WAL says. */
   reopened(): Promise<TextSink>;
 }
 
@@ -128,7 +128,7 @@ rule('of a record that is sealed in part, the rest is replayed', async (stage) =
   assert.deepEqual(samples, [
     '2 @30 0x7 epoch 1 record 1',
     `1 @40 ${FloatHistogram.stale} epoch 1 record 1`,
-    // Late, and appended after the round of sealing had begun.
+    // Late, and appended after the round of flushing had begun.
     '3 @15 0x3ff0000000000000 epoch 1 record 2',
   ]);
   assert.deepEqual({ ...stage.scene.log.flushed }, { ...scene.log.flushed });
@@ -179,7 +179,7 @@ rule('what retention lets go of does not pass for sealed', async (stage) => {
     { id: 1, t: 100 },
   ]);
   await scene.log.truncate(1, 50, liveOf(1), []);
-  // Late: older than the floor and in no window yet.
+  // Late: older than the floor and in no block yet.
   await scene.append([{ id: 1, t: 40 }]);
   await scene.log.truncate(scene.log.lastSequence, 20, [], []);
   assert.deepEqual((await stage.reopened()).times, [100, 40]);
@@ -356,7 +356,7 @@ rule('records of version 1 are read, and their series get ids that hold', async 
   const sink = await stage.reopened();
   assert.deepEqual(sink.times, [5, 10, 10, 20, 30, 30]);
   assert.equal(sink.lines.filter((line) => line.startsWith('define')).length, 3);
-  // Were its definition lost, the series of version 1 would get an id that nobody has.
+  // If its definition were lost, the version 1 series would get an unused ID.
   await stage.scene.engine.write([{ type: 'del', key: definitionsKey(1, 0) }], false);
   const again = await stage.reopened();
   assert.ok(again.lines.includes('define 4 metric{id="1"}'), again.lines.join('\n'));
@@ -371,7 +371,7 @@ rule('everything of the shard is deleted, and it begins anew', async (stage) => 
   await scene.log.truncate(1, 5, liveOf(1), []);
   const other = recordKey(2, { epoch: 1, sequence: 1 });
   await scene.engine.write([put(other, Uint8Array.of(1))], false);
-  // Under way when all is deleted: it must not leave anything behind.
+  // Under way when all is deleted: it must not leave anything after.
   const truncating = scene.log.truncate(1, 20, liveOf(1), [1]);
   scene.log.beginDeleteAll();
   await scene.log.sweep();
@@ -419,7 +419,7 @@ rule(
   },
 );
 
-test('definitions and the sealed state reach the disk before the first record goes', async () => {
+test('definitions and the flushed state reach the disk before the first record goes', async () => {
   const disk = new MemoryDisk();
   const scene = await WalScene.open('', disk.openEngine);
   await scene.replay();

@@ -1,8 +1,9 @@
 /**
- * One shard's log: an entry per accepted batch, in the order of their sequences. A log is a prefix of what was written:
- * at the first record that can't be trusted, replay cuts it, so that nothing behind a hole is taken for complete; every
- * record before it stays. Records go when all they hold is sealed; what series their ids stand for is written down
- * before. Everything is written through the store's group commit, so it reaches the disk in the order of the calls.
+ * One shard's WAL: an entry per accepted batch, in the order of their sequences. A WAL is a prefix of what was
+ * written: at the first record that can't be trusted, replay cuts it, so that nothing after a hole is taken for
+ * complete; every record before it stays. Records go when all they hold is flushed; what series their ids stand for
+ * is written down before. Everything is written through the store's group commit, so it reaches the disk in the order
+ * of the calls.
  */
 import type { ByteWriter, Logger } from '../../base/index.ts';
 import type { BatchMetadata } from '../../model/index.ts';
@@ -37,7 +38,7 @@ const batchGroupsMax = 16;
 const deadDefinitionsMin = 4096;
 
 export interface RecordOptions extends WriteOptions {
-  /** What goes in the same write. */
+  /** Other operations to include in the same write. */
   readonly alongside?: readonly KeyOperation[];
 }
 
@@ -67,7 +68,7 @@ export class ShardWal {
   #firstGroup = 0;
   #nextGroup = 0;
   #definitionCount = 0;
-  /** Of series that are no more. */
+  /** IDs of series that no longer exist. */
   #deadDefinitions = 0;
   /** Series whose definitions have to go along with the next write. */
   #undefinedOnDisk: readonly NewSeries[] = [];
@@ -89,7 +90,7 @@ export class ShardWal {
     this.snapshot = new HeadSnapshotStore(shard, deps.commit);
   }
 
-  /** Of all records' keys and values. */
+  /** Total of all records' keys and values. */
   get bytes(): number {
     return this.#blocks.bytes;
   }
@@ -98,7 +99,7 @@ export class ShardWal {
     return this.#blocks.records;
   }
 
-  /** Of the record that was appended last, 0 when there was none. */
+  /** The sequence of the last appended record; 0 if there is none. */
   get lastSequence(): number {
     return this.#lastSequence;
   }
@@ -126,16 +127,16 @@ export class ShardWal {
     return this.#state.nextId - 1;
   }
 
-  /** Where the log is now, for an image of the head that is begun. */
+  /** Where the WAL is now, for a head snapshot that is begun. */
   snapshotStart(): SnapshotStart {
     const position = { epoch: this.#keyEpoch, sequence: this.#lastSequence };
     return { position, blocks: this.#blocks.closed() };
   }
 
   /**
-   * Tells `sink` of everything that is not sealed; to be called before anything else. `begin` is given the sealed state
-   * before. Rejects with what the engine or the sink throws; with DamagedSnapshotError it is to be called again for an empty sink,
-   * and then reads the records alone.
+   * Tells `sink` of everything that is not flushed; to be called before anything else. `begin` is given the flushed
+   * state before. Rejects with what the engine or the sink throws; with DamagedSnapshotError it is to be called again
+   * for an empty sink, and then reads the records alone.
    */
   async replay(engine: StoreEngine, sink: RecordSink, begin?: (flushed: Flushed) => void): Promise<void> {
     const usesSnapshot = !this.#isSnapshotDamaged;
@@ -158,7 +159,7 @@ export class ShardWal {
     this.#undefinedOnDisk = replay.undefinedOnDisk;
     this.#metadata = replay.metadata;
     this.#countBytes();
-    // Before anything is appended: an image must not stand for other records than those that it was made of.
+    // Before anything is appended: a snapshot must not stand for other records than those that it was made of.
     if (this.#isSnapshotDamaged) await unlessInTrouble(this.snapshot.clear());
     if (replay.cut !== undefined) await this.#cut(replay.cut);
     await this.#reportDamage(replay);
@@ -229,16 +230,16 @@ export class ShardWal {
     return readRecordPage(engine, this.#shard, first, throughSequence, bytesMax);
   }
 
-  /** To be written in one with the last window of a round of sealing; `truncate` is to follow. */
+  /** To be written in one with the last block of a round of flushing; `truncate` is to follow. */
   flushedOperation(floorMs: number, throughSequence: number): KeyOperation {
     return stateOperation(this.#shard, raised(this.#state, { floorMs, throughSequence }));
   }
 
   /**
-   * Deletes the records up to `throughSequence` all of whose samples are older than `floorMs`, once those are sealed or gone.
-   * `live` are the series with an id above `checkpointId`; it is read in slices between writes. `gone` are ids of series
-   * that are no more. `metadata` is all that is known of the shard's metrics: what only deleted records say of it is lost
-   * otherwise. Rejects when the disk refuses; all of it may be asked for again then.
+   * Deletes the records up to `throughSequence` all of whose samples are older than `floorMs`, once those are flushed
+   * or gone. `live` are the series with an id above `checkpointId`; it is read in slices between writes. `gone` are
+   * ids of series that are no more. `metadata` is all that is known of the shard's metrics: what only deleted records
+   * say of it is lost otherwise. Rejects when the disk refuses; all of it may be asked for again then.
    */
   async truncate(
     throughSequence: number,
@@ -308,17 +309,17 @@ export class ShardWal {
     return this.#commit.write([...alongside, stateOperation(this.#shard, this.#state)], { sync: true });
   }
 
-  /** Deletes all keys of a log that counts no more. */
+  /** Deletes all keys of a WAL that counts no more. */
   async sweep(): Promise<void> {
     const incarnation = this.#incarnation;
     const ranges = [WalKeyKind.Record, WalKeyKind.Definition].map((kind) => kindRange(this.#shard, kind));
-    // The state goes last: as long as there is a record or an image it must say that it counts no more.
+    // The state goes last: as long as there is a record or a snapshot it must say that it counts no more.
     ranges.push(kindRange(this.#shard, WalKeyKind.State));
     await Promise.all([this.snapshot.clear(), ...ranges.map((range) => this.#commit.clear(range))]);
     if (incarnation === this.#incarnation) this.#state = { ...this.#state, deletedThrough: 0 };
   }
 
-  /** Takes this log out of the metrics. */
+  /** Takes this WAL out of the metrics. */
   forget(): void {
     this.#blocks.clear();
     this.#countBytes();
@@ -370,7 +371,7 @@ export class ShardWal {
       yield { type: 'del', key: definitionsKey(this.#shard, number) };
   }
 
-  /** What changed of the metadata on the disk. */
+  /** The metadata that differs from what is on disk. */
   *#describing(metadata: ReadonlyMap<string, BatchMetadata>): Generator<KeyOperation> {
     const written = this.#metadata;
     for (const one of metadata.values()) {
@@ -425,7 +426,10 @@ export class ShardWal {
   }
 }
 
-/** What the disk refuses is late, not lost: it is done before the shard takes anything. What was read is good meanwhile. */
+/**
+ * A write that the disk refuses is retried before the shard accepts anything else. The replayed data is valid
+ * meanwhile.
+ */
 async function unlessInTrouble(change: Promise<void>): Promise<void> {
   try {
     await change;
@@ -435,8 +439,8 @@ async function unlessInTrouble(change: Promise<void>): Promise<void> {
 }
 
 /**
- * The later of two sealed states. Retention may let go of records up to a sequence and an older floor: that seals nothing,
- * since late samples between the two are in no window yet.
+ * The later of two flushed states. Retention may let go of records up to a sequence and an older floor: that flushes
+ * nothing, since out-of-order samples between the two are in no block yet.
  */
 function raised(state: WalState, { floorMs, throughSequence }: Flushed): WalState {
   const isLater = floorMs >= state.floorMs && throughSequence >= state.throughSequence;

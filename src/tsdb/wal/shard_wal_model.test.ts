@@ -1,6 +1,6 @@
 /**
- * The log against a plain list of what was written, with a small head in between: whatever is appended, deleted, sealed and
- * truncated, however often the power is cut or a record damaged, what comes back is what the list says.
+ * The WAL against a plain list of what was written, with a small head in between: whatever is appended, deleted,
+ * flushed and truncated, however often the power is cut or a record damaged, what comes back is what the list says.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -67,7 +67,7 @@ const command: fc.Arbitrary<Command> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('deleteAll' as const) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('damage' as const), at: fc.nat() }) },
 );
-/** Records that version 1 left behind; none of their sequences is there twice. */
+/** Records that version 1 left after; none of their sequences is there twice. */
 const oldRecords = fc.array(
   fc.record({
     epoch: fc.integer({ min: 1, max: 2 }),
@@ -88,7 +88,7 @@ const print = (held: readonly Held[]): string[] =>
 const labelsOf = (name: string): Labels => Labels.fromRecord({ __name__: 'metric', name });
 const nameMatcher = (name: string): Matcher => Matcher.create(MatchType.Equal, 'name', name);
 
-/** All that a head has to remember of a log: which series has which id, and the samples. */
+/** All that a head has to remember of a WAL: which series has which id, and the samples. */
 class SmallHead implements RecordSink {
   held: Held[] = [];
   readonly ids = new Map<string, number>();
@@ -124,7 +124,7 @@ class SmallHead implements RecordSink {
     this.held = without(this.held, matchers[0]?.value ?? '', fromMs, toMs);
   }
 
-  /** To be called when the log has said all. */
+  /** To be called when the WAL has said all. */
   replayed(): void {
     this.gone.push(...this.#unmade);
     this.collect();
@@ -145,7 +145,7 @@ function without(held: readonly Held[], name: string, fromMs: number, toMs: numb
   return held.filter((one) => one.name !== name || one.t < fromMs || one.t > toMs);
 }
 
-/** What the log must say, by the slow and obvious way: a list of all that happened. */
+/** The expected contents of the WAL, computed naively from a list of all operations. */
 type Event =
   | { readonly kind: 'samples'; readonly sequence: number; readonly held: readonly Held[] }
   | {
@@ -235,7 +235,7 @@ class World {
     }
   }
 
-  /** When nothing is unsealed and no series left, nothing is left of the log but its state and old definitions. */
+  /** When nothing is unflushed and no series left, nothing is left of the WAL but its state and old definitions. */
   async end(): Promise<void> {
     await this.run({ kind: 'reopen' });
     await this.#flush(1000, true);
@@ -292,7 +292,7 @@ class World {
     );
   }
 
-  /** The times are counted from a little before the floor, so that there is always something to seal, and to keep. */
+  /** The times are counted from a little before the floor, so that there is always something to flush, and to keep. */
   async #append(drawn: readonly Sample[], epoch: number): Promise<void> {
     const fromMs = Math.max(this.#scene.log.flushed.floorMs, 0) - 10;
     const samples = drawn.map(({ name, t }) => ({ name, t: fromMs + t }));
@@ -339,8 +339,8 @@ class World {
   }
 
   /**
-   * A record goes bad on the disk, which is then read anew. One behind the last deletion: were a deletion lost, its samples
-   * might come back, or not, for want of a series.
+   * A record goes bad on the disk, which is then read anew. One after the last deletion: were a deletion lost, its
+   * samples might come back, or not, for want of a series.
    */
   async #damage(at: number): Promise<void> {
     await this.#sync();

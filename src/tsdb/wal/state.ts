@@ -1,6 +1,6 @@
 /**
- * What stands beside a log's records: how far the shard is sealed, what the ids of series stand for whose first records
- * are gone, and what is known of metrics. docs/formats/wal-frame.md draws the values.
+ * The state beside a WAL's records: how far the shard is flushed, the definitions of series whose first records are
+ * gone, and metadata. docs/formats/wal-frame.md draws the values.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import type { BatchMetadata } from '../../model/index.ts';
@@ -9,7 +9,7 @@ import { type NewSeries, readDefinitions, writeDefinitions } from './definitions
 import { encodeFrame, payloadOf } from './frame.ts';
 import { definitionsKey, flushedKey, knownGapsKey, metadataKey } from './keys.ts';
 
-/** Samples older than the floor in records up to the sequence are in windows, or deleted. */
+/** Samples older than the floor in records up to the sequence are in blocks, or deleted. */
 export interface Flushed {
   readonly floorMs: number;
   readonly throughSequence: number;

@@ -44,7 +44,7 @@ export interface AttackOutcome {
 const residentBytes = (pid: number): number =>
   Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024;
 
-/** Of what the API answers with JSON or text. 0: it closed the connection before the body was there. */
+/** The status of a JSON or text response; 0 if the connection closed before the body arrived. */
 const statusesExpected: ReadonlySet<number> = new Set([
   0, 200, 204, 400, 404, 405, 406, 408, 413, 415, 422, 431, 503,
 ]);

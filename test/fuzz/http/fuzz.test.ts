@@ -12,7 +12,7 @@ const seed = Number(process.env['TORCHRING_FUZZ_SEED'] ?? '20261');
 const requestsMax = Number(process.env['TORCHRING_FUZZ_REQUESTS'] ?? '500');
 const scrapesMin = 10;
 
-test('no request, body or target brings a node down, or gets an error that is no answer', {
+test('no request, body or target brings a node down or gets a malformed error', {
   timeout: 600_000,
   skip: process.platform === 'linux' ? false : 'SKIPPED: memory is read from /proc',
 }, async (context) => {

@@ -76,7 +76,7 @@ export class HeadModel {
     return Verdict.ok;
   }
 
-  /** Enough late samples from the floor on are in order from now on, and what they have replaced is gone. */
+  /** Enough out-of-order samples from the floor on are in order from now on, and what they have replaced is gone. */
   fold({ samples, shard }: ModelSeries): void {
     const above = [...samples].filter(([t]) => t >= this.floor(shard));
     const outOfOrder = above.flatMap(([, there]) => there).filter(({ isOutOfOrder }) => isOutOfOrder).length;
@@ -121,7 +121,7 @@ export class HeadModel {
     return deleted;
   }
 
-  /** Late samples that are newer than all in order become those. */
+  /** Out-of-order samples that are newer than all in order become those. */
   #straighten({ samples, shard }: ModelSeries): void {
     const inOrder = [...samples].filter(([, there]) => there.some(({ isOutOfOrder }) => !isOutOfOrder));
     const newest = Math.max(...inOrder.map(([t]) => t));

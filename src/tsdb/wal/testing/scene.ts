@@ -1,4 +1,4 @@
-/** A shard's log on an engine, with a sink that keeps what it is told as plain text. For tests of the log. */
+/** A shard's WAL on an engine, with a sink that keeps what it is told as plain text. For tests of the WAL. */
 import assert from 'node:assert/strict';
 import { crc32 } from 'node:zlib';
 import { Registry } from 'prom-client';
@@ -38,7 +38,7 @@ export function labelsOf(id: number): Labels {
   return Labels.fromRecord({ __name__: 'metric', id: String(id) });
 }
 
-/** Everything that a log says, a line for each definition, sample, exemplar, piece of metadata and deletion. */
+/** Everything that a WAL says, a line for each definition, sample, exemplar, piece of metadata and deletion. */
 export class TextSink implements RecordSink {
   readonly lines: string[] = [];
   readonly #labels = new Map<number, Labels>();
@@ -125,7 +125,7 @@ export class WalScene {
     );
   }
 
-  /** Takes the ids that the test wants from the log. */
+  /** Takes the ids that the test wants from the WAL. */
   appendDefining(
     newSeries: readonly NewSeries[],
     samples: readonly TestSample[],
