@@ -12,7 +12,12 @@ export const fixtureFlags: readonly string[] = [
   '--cluster.shards=2',
   '--storage.tsdb.retention.time=100y',
   '--web.enable-admin-api',
+  '--web.enable-pushgateway',
 ];
+/** Since 0.2.0: a node with a pushed group. It is apart, because a push stores samples of the present. */
+export const fixturePushNode = 'pushed';
+/** Since 0.2.0: a backup of each node, in a directory with this suffix. */
+export const backupOf = (node: string): string => `${node}-backup`;
 
 /** Six hours at 10 s, so that the older samples are in blocks and the newer ones in the head. */
 export const steps = 2_160;
@@ -69,4 +74,16 @@ export async function assertSamples(node: TestNode, count: number): Promise<void
     return [secondsAt(step), { count: String(step + 3), sum: String(step * 1.5), buckets }];
   });
   assert.deepEqual(await read('latency'), [{ metric: { __name__: 'latency' }, histograms }]);
+}
+
+export async function pushGroup(node: TestNode): Promise<void> {
+  const request = { method: 'PUT', body: 'backup_bytes 1024\n' };
+  const push = (): Promise<Response> => fetch(`${node.url}/pushgateway/metrics/job/nightly`, request);
+  await node.waitFor('the push is accepted', async () => (await push()).ok);
+}
+
+export function assertGroupExists(node: TestNode): Promise<void> {
+  return node.waitFor('the pushed group', async () =>
+    /^backup_bytes\{.*job="nightly".*\} 1024$/m.test(await (await node.get('/pushgateway/metrics')).text()),
+  );
 }

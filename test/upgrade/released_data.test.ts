@@ -3,10 +3,20 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TestNodes } from '../cluster/test_nodes.ts';
+import { currentProgram, TestNodes, waitMs } from '../cluster/test_nodes.ts';
 import { write } from '../replication/client.ts';
 import { assertSilenceExists, fireAlert, startReceiver } from './alerting.ts';
-import { assertSamples, batchOf, fixtureFlags, fixtureNode, fixturesDirectory, steps } from './fixture.ts';
+import {
+  assertGroupExists,
+  assertSamples,
+  backupOf,
+  batchOf,
+  fixtureFlags,
+  fixtureNode,
+  fixturePushNode,
+  fixturesDirectory,
+  steps,
+} from './fixture.ts';
 
 for (const archive of readdirSync(fixturesDirectory)) {
   test(`the released data directory ${archive} opens whole and accepts more samples`, async (context) => {
@@ -34,5 +44,23 @@ for (const archive of readdirSync(fixturesDirectory)) {
     node.start();
     await node.ready();
     await assertSamples(node, steps + 10);
+  });
+
+  if (archive.startsWith('0.1.')) continue;
+  test(`the released pushed group in ${archive} opens, and its backups restore whole`, async (context) => {
+    const nodes = new TestNodes(context);
+    execFileSync('tar', ['-xzf', join(fixturesDirectory, archive), '-C', nodes.directory]);
+    const { flag } = await startReceiver(context, nodes);
+    const pushed = await nodes.start({ name: fixturePushNode, flags: [...fixtureFlags, flag] });
+    await assertGroupExists(pushed);
+    const node = await nodes.start({ name: 'restored', flags: [...fixtureFlags, flag] });
+    await node.ready();
+    for (const name of [fixtureNode, fixturePushNode]) {
+      const restore = [currentProgram, 'restore', join(nodes.directory, backupOf(name)), `--url=${node.url}`];
+      execFileSync(process.execPath, restore, { timeout: waitMs });
+    }
+    await assertSamples(node, steps);
+    await assertSilenceExists(node);
+    await assertGroupExists(node);
   });
 }

@@ -3,16 +3,19 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TestNodes } from '../cluster/test_nodes.ts';
+import { TestNodes, waitMs } from '../cluster/test_nodes.ts';
 import { write } from '../replication/client.ts';
 import { createSilence, fireAlert, startReceiver } from './alerting.ts';
 import {
   assertSamples,
+  backupOf,
   batchOf,
   deletion,
   fixtureFlags,
   fixtureNode,
+  fixturePushNode,
   fixturesDirectory,
+  pushGroup,
   steps,
 } from './fixture.ts';
 import { installRelease, release } from './release.ts';
@@ -45,8 +48,17 @@ test(`release ${release.version} writes its fixture`, async (context) => {
   assert.equal(await write(node.url, batchOf(lastBatch, steps)), 204);
   await assertSamples(node, steps);
   context.diagnostic(`${await node.metric('torchring_tsdb_sealed_samples')} samples are in blocks`);
-  assert.equal(await node.stop(), 0);
+
+  const pushed = await nodes.start({ ...node.spec, name: fixturePushNode });
+  await pushed.ready();
+  await pushGroup(pushed);
+  for (const { spec, url } of [node, pushed]) {
+    const backup = [installRelease(), 'backup', join(nodes.directory, backupOf(spec.name)), `--url=${url}`];
+    execFileSync(process.execPath, backup, { timeout: waitMs });
+  }
+  assert.deepEqual([await node.stop(), await pushed.stop()], [0, 0]);
 
   const archive = join(fixturesDirectory, `${release.version}.tar.gz`);
-  execFileSync('tar', ['-czf', archive, '--exclude=LOG*', '-C', nodes.directory, fixtureNode]);
+  const contents = [fixtureNode, fixturePushNode].flatMap((name) => [name, backupOf(name)]);
+  execFileSync('tar', ['-czf', archive, '--exclude=LOG*', '-C', nodes.directory, ...contents]);
 });
