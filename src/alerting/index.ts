@@ -5,7 +5,7 @@ export { LeaderHandoff } from './leader_handoff.ts';
 export { entryFor, restoreLog } from './notification_records.ts';
 export { NotifierTerm } from './notifier_term.ts';
 export { QuorumWatch } from './quorum_watch.ts';
-export { capacityProblems } from './replication.ts';
+export { capacityProblems, neverMs, putJson, readJson } from './replication.ts';
 export { ReplicatedRuleState, type RuleStateDeps } from './rule_state.ts';
 export { SilenceStore } from './silence_store.ts';
 export { SilentLeader } from './silent_leader.ts';

@@ -17,13 +17,14 @@ import {
   ruleFileChecks,
   validateNotificationTemplate,
 } from '../node/index.ts';
+import { parsePolicy } from '../policy/index.ts';
 import { parseRuleFile } from '../rules/index.ts';
 import { loadWebConfig } from '../web/index.ts';
 import { type FileProblem, missingFiles } from './check_files.ts';
 import { checkTargets } from './check_targets.ts';
 import type { CliOutput } from './command.ts';
 
-export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config';
+export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config' | 'policy';
 
 export interface CheckOptions {
   readonly syntaxOnly: boolean;
@@ -80,6 +81,10 @@ const checks: Readonly<Record<CheckKind, Check>> = {
     return { lines: [`SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`] };
   },
   alertmanager: checkAlertmanager,
+  policy: async (file) => {
+    parsePolicy(await diskFiles.readText(file), file);
+    return { lines: [`SUCCESS: ${file} is a valid policy file`] };
+  },
   'web-config': async (file) => {
     loadWebConfig(file);
     return { lines: [`SUCCESS: ${file} is a valid web configuration`] };

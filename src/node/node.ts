@@ -103,6 +103,7 @@ export class TorchringNode {
     const paths = {
       prometheus: flags.configFile,
       alertmanager: flags.alertmanagerConfigFile,
+      policy: flags.policyFile,
       isAgent: flags.isAgent,
     };
     const source = new ConfigSource(paths, diskFiles, flags.enableFeatures, process.env);

@@ -2,6 +2,7 @@
  * A worker's view of the shard table and the members. The router, the executor and the scrapers read it, and wait on
  * it when it is stale.
  */
+
 import { type Clock, CodedError, type Timer } from '../base/index.ts';
 import {
   type ClusterVersion,
@@ -10,6 +11,7 @@ import {
   type ShardTable,
   sampleEpoch,
 } from '../cluster/index.ts';
+import { emptyPolicy, type Policy } from '../policy/index.ts';
 import { type Assignment, type NodeSet, StaleTableError } from '../query/index.ts';
 import { actorErrorCodes } from './errors.ts';
 import type { ClusterState, StreamListeners } from './messages.ts';
@@ -145,6 +147,10 @@ export class ClusterView {
 
   get live(): readonly string[] {
     return this.#state.live;
+  }
+
+  get policy(): Policy {
+    return this.#state.policy ?? emptyPolicy;
   }
 
   /** Whether every member, including those that are down, understands the formats of this release. */

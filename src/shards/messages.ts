@@ -1,5 +1,7 @@
 /** What a worker is told about the cluster, and what it requests from the control thread. */
+
 import type { ShardTable } from '../cluster/index.ts';
+import type { Policy } from '../policy/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 
@@ -28,6 +30,8 @@ export interface ClusterState {
   readonly version?: number;
   /** By member: the highest version that it understands. Absent: all run this release. */
   readonly memberVersions?: ReadonlyMap<string, number>;
+  /** The policy in force, if any. */
+  readonly policy?: Policy | undefined;
   /** There is no quorum. */
   readonly isFrozen?: boolean;
   /** The table was made locally, without a quorum. */

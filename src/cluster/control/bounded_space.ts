@@ -18,6 +18,9 @@ export const spaceLimits: Readonly<Record<EntrySpace, { entries: number; bytes?:
   // Never evicted: the leader refuses a push that would exceed these.
   push: { entries: 30_000, bytes: 12 * mebibyte },
   pushState: { entries: 100, bytes: 65_536 },
+  policy: { entries: 10_000, bytes: mebibyte },
+  session: { entries: 5_000, bytes: mebibyte },
+  audit: { entries: 10_000, bytes: 2 * mebibyte },
 };
 
 const sizeOf = ({ key, payload }: KeyedEntry): number => key.length + payload.length;

@@ -28,6 +28,9 @@ export const entrySpaces = [
   'history',
   'push',
   'pushState',
+  'policy',
+  'session',
+  'audit',
 ] as const;
 export type EntrySpace = (typeof entrySpaces)[number];
 

@@ -37,6 +37,7 @@ class World {
         isFrozen: false,
         version: 2,
         diskOf: () => 0,
+        keyed: () => ({ get: () => undefined, entries: () => [] }),
         hasUnlistedData: () => false,
         isProvisional: false,
         setPlacementRules: (...placement) => this.placements.push(placement),
@@ -53,6 +54,7 @@ class World {
           };
         },
       },
+      policy: { configure: () => undefined },
       deletions: { isBehind: false },
       workers: this.workers,
       rules: { configure: () => this.applied.push('rules'), setTable: () => this.applied.push('table') },

@@ -20,6 +20,7 @@ import type { Tracing } from '../../tracing/index.ts';
 import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';
+import type { PolicyAgreement } from '../policy/policy_agreement.ts';
 import type { QueryLog } from '../query_log.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import type { PrometheusConfig } from './config.ts';
@@ -35,6 +36,7 @@ const settleIntervals = 2;
 
 interface Parts {
   readonly cluster: KnownCluster & Pick<ClusterNode, 'table' | 'subscribe' | 'setPlacementRules'>;
+  readonly policy: Pick<PolicyAgreement, 'configure'>;
   /** Workers get no shard table until this node has applied the deletions that it missed. */
   readonly deletions: Pick<Deletions, 'isBehind'>;
   readonly workers: Pick<LocalWorkers, 'running'>;
@@ -122,6 +124,7 @@ export class ConfigApplier {
     alerts.configure(config.alertmanager);
     this.#unsubscribe ??= this.#followCluster();
     this.#setPlacement(config.prometheus);
+    this.#parts.policy.configure(config.policy);
     this.#bringInLine();
   }
 
@@ -213,6 +216,9 @@ export class ConfigApplier {
   #followCluster(): () => void {
     const { cluster, rules } = this.#parts;
     return cluster.subscribe({
+      onEntries: (space) => {
+        if (space === 'policy') this.tellWorkers();
+      },
       onTable: (table) => {
         rules.setTable(table);
         this.tellWorkers();

@@ -2,6 +2,7 @@
 
 import { type AlertmanagerConfig, loadAlertmanagerConfig } from '../../alertmanager/index.ts';
 import { secretReferenceWarnings } from '../../http/index.ts';
+import { emptyPolicy, type Policy, parsePolicy } from '../../policy/index.ts';
 import type { RuleGroupConfig } from '../../rules/index.ts';
 import {
   type FileReader,
@@ -20,6 +21,8 @@ export interface ConfigPaths {
   readonly prometheus: string;
   /** Empty: none. */
   readonly alertmanager: string;
+  /** Empty or absent: none. */
+  readonly policy?: string;
   /** The files are read for agent mode, which allows fewer sections. */
   readonly isAgent?: boolean;
 }
@@ -28,6 +31,8 @@ export interface LoadedConfig {
   readonly prometheus: PrometheusConfig;
   readonly ruleGroups: readonly RuleGroupConfig[];
   readonly alertmanager: (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
+  /** As in this node's file; see `policyInForce` for the cluster's. */
+  readonly policy: Policy;
   /** Equal on nodes that were given the same files. */
   readonly hash: string;
   readonly summary: ConfigSummary;
@@ -52,6 +57,7 @@ export async function loadConfig(
   const setup =
     paths.alertmanager === '' ? undefined : await loadAlertmanagerConfig({ file: paths.alertmanager }, files);
   const alertmanager = setup?.config;
+  const policy = paths.policy ? parsePolicy(await files.readText(paths.policy), paths.policy) : emptyPolicy;
   const summary = summarize(paths, prometheus, ruleGroups, alertmanager);
   const isUnheard =
     alertmanager === undefined &&
@@ -61,6 +67,7 @@ export async function loadConfig(
     prometheus,
     ruleGroups,
     alertmanager,
+    policy,
     hash: digestOf(summary),
     summary,
     notYetEffective: [

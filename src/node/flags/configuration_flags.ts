@@ -8,6 +8,8 @@ export interface ConfigurationFlags {
   readonly configAutoReloadIntervalMs: number;
   /** Empty: no built-in Alertmanager. */
   readonly alertmanagerConfigFile: string;
+  /** Empty: none. */
+  readonly policyFile: string;
 }
 
 export const configurationFlags: FlagsOf<ConfigurationFlags> = {
@@ -33,6 +35,15 @@ export const configurationFlags: FlagsOf<ConfigurationFlags> = {
     name: 'alertmanager.config.file',
     group: 'Configuration',
     help: 'Alertmanager configuration file. Set it on every node, since any node can become the leader.',
+    value: 'path',
+    initial: '',
+    parse: identity,
+    isFile: true,
+  },
+  policyFile: {
+    name: 'policy.file',
+    group: 'Configuration',
+    help: 'Policy file, with settings for the whole cluster. It takes effect once most nodes have the same one.',
     value: 'path',
     initial: '',
     parse: identity,

@@ -2,10 +2,11 @@
 
 import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts';
 import type { ClusterState, StreamListeners } from '../../shards/index.ts';
+import { policyInForce } from '../policy/policy_agreement.ts';
 
 export type KnownCluster = Pick<
   ClusterNode,
-  'nodeId' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional' | 'version'
+  'nodeId' | 'keyed' | 'members' | 'diskOf' | 'hasUnlistedData' | 'isFrozen' | 'isProvisional' | 'version'
 >;
 
 /** The live members and their shards, with the `table` that the workers must use. */
@@ -21,6 +22,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),
     version: cluster.version,
+    policy: policyInForce(cluster)?.policy,
     memberVersions: new Map(members.map(({ meta }) => [meta.id, meta.protocolMax])),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),

@@ -19,6 +19,7 @@ import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
 import { wireDisk } from './disk.ts';
 import { wireInspection } from './inspection.ts';
 import { wireMonitors } from './monitors.ts';
+import { wirePolicy } from './policy.ts';
 import { wirePushgateway } from './pushgateway.ts';
 import { wireQueries } from './queries.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
@@ -59,7 +60,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => context.link.nodeLost(nodeId)) }));
   cluster.handle(peerHandlers({ ...context, ...services, tracer: context.tracing }));
   wireMonitors(context, reports);
-  const applier = new ConfigApplier({ ...context, ...services }, context.flags);
+  const applier = new ConfigApplier({ ...context, ...services, policy: wirePolicy(context) }, context.flags);
   tellWorkers = () => applier.tellWorkers();
   context.onStop(() => applier.stop());
   wireDisk(context);

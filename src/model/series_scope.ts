@@ -1,0 +1,24 @@
+/** A set of series given by selectors, as plain data: what a restricted user or a tenant may read or write. */
+import type { Labels } from './labels.ts';
+import { Matcher, matchesAll } from './matcher.ts';
+
+export type MatcherSpec = Pick<Matcher, 'type' | 'name' | 'value'>;
+
+/** The series that pass all matchers of at least one selector. */
+export type SeriesScope = readonly (readonly MatcherSpec[])[];
+
+export function compileScope(scope: SeriesScope): Matcher[][] {
+  return scope.map((selector) => selector.map(({ type, name, value }) => Matcher.create(type, name, value)));
+}
+
+export function scopeTest(scope: SeriesScope): (labels: Labels) => boolean {
+  const selectors = compileScope(scope);
+  return (labels) => selectors.some((matchers) => matchesAll(matchers, labels));
+}
+
+/** For messages, such as `{team="shop"} or {namespace="shop"}`. */
+export function scopeText(scope: SeriesScope): string {
+  return compileScope(scope)
+    .map((matchers) => `{${matchers.join(', ')}}`)
+    .join(' or ');
+}

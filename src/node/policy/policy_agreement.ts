@@ -1,0 +1,134 @@
+/**
+ * Puts a policy in force for the whole cluster at one point of the Raft log. Each node commits the digest of its own
+ * policy file. A node whose digest is that of more than half of the members then commits the policy itself, so a node
+ * with an old file changes nothing, even as the leader.
+ */
+import { neverMs, putJson, readJson } from '../../alerting/index.ts';
+import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../base/index.ts';
+import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
+import { emptyPolicy, type Policy } from '../../policy/index.ts';
+import { digestOf } from '../config/config_summary.ts';
+
+const inForceKey = 'in-force';
+const votePrefix = 'node/';
+const retryMs = 1_000;
+/** Nodes reload one after the other, so a difference is reported only when it lasts. */
+const differenceToleranceMs = 60_000;
+
+export interface PolicyInForce {
+  readonly policy: Policy;
+  readonly digest: string;
+  /** When it was proposed. */
+  readonly sinceMs: number;
+}
+
+type Cluster = Pick<
+  ClusterNode,
+  'nodeId' | 'keyed' | 'controlMembers' | 'hasVersion' | 'propose' | 'subscribe'
+>;
+
+const parsed = new WeakMap<KeyedEntry, PolicyInForce>();
+
+/** The same object until it changes. Undefined in a cluster that has never agreed on a policy. */
+export function policyInForce(cluster: Pick<ClusterNode, 'keyed'>): PolicyInForce | undefined {
+  const entry = cluster.keyed('policy').get(inForceKey);
+  if (entry !== undefined && !parsed.has(entry)) parsed.set(entry, readJson<PolicyInForce>(entry));
+  return entry && parsed.get(entry);
+}
+
+export class PolicyAgreement {
+  readonly #cluster: Cluster;
+  readonly #clock: Clock;
+  readonly #log: Logger;
+  readonly #unsubscribe: () => void;
+  /** Undefined before the configuration is loaded, and after the stop. */
+  #own: PolicyInForce | undefined;
+  #isProposing = false;
+  #retry: Timer | undefined;
+  #loggedDigest: string | undefined;
+
+  constructor({ cluster, clock, log }: { cluster: Cluster; clock: Clock; log: Logger }) {
+    this.#cluster = cluster;
+    this.#clock = clock;
+    this.#log = log;
+    const check = (): void => this.#check();
+    const onEntries = (space: string): void => (space === 'policy' ? check() : undefined);
+    this.#unsubscribe = cluster.subscribe({ onEntries, onMembers: check, onTable: check, onLeader: check });
+  }
+
+  /** The policy of this node's file. */
+  configure(policy: Policy): void {
+    const digest = digestOf(policy);
+    if (digest !== this.#own?.digest) this.#own = { policy, digest, sinceMs: this.#clock.nowMs() };
+    this.#check();
+  }
+
+  problems(): Problem[] {
+    const own = this.#own;
+    const digest = policyInForce(this.#cluster)?.digest ?? digestOf(emptyPolicy);
+    if (own === undefined || own.digest === digest) return [];
+    if (this.#clock.nowMs() - own.sinceMs < differenceToleranceMs) return [];
+    const message = this.#cluster.hasVersion('0.3')
+      ? "This node's --policy.file is not the policy in force. Give all nodes the same file and reload them"
+      : '--policy.file has no effect until every member runs release 0.3.0. Finish the upgrade';
+    return [{ code: 'policy_not_in_force', severity: 'warning', message }];
+  }
+
+  stop(): void {
+    this.#own = undefined;
+    this.#unsubscribe();
+    this.#retry?.cancel();
+  }
+
+  #check(): void {
+    const digest = policyInForce(this.#cluster)?.digest;
+    if (digest !== this.#loggedDigest) this.#log.info({ digest }, 'The policy is in force');
+    this.#loggedDigest = digest;
+    if (this.#isProposing || this.#retry !== undefined) return;
+    const updates = this.#updates();
+    if (updates.length > 0) void this.#propose(updates);
+  }
+
+  async #propose(updates: readonly EntryUpdate[]): Promise<void> {
+    this.#isProposing = true;
+    let pauseMs = 0;
+    try {
+      await this.#cluster.propose({ kind: 'updateEntries', updates });
+    } catch (error) {
+      this.#log.debug({ err: errorText(error) }, 'Failed to commit the policy; retrying');
+      pauseMs = retryMs;
+    }
+    this.#isProposing = false;
+    if (this.#own === undefined) return;
+    this.#retry = this.#clock.after(pauseMs, () => {
+      this.#retry = undefined;
+      this.#check();
+    });
+  }
+
+  #updates(): EntryUpdate[] {
+    const cluster = this.#cluster;
+    const own = this.#own;
+    if (own === undefined || !cluster.hasVersion('0.3')) return [];
+    const space = cluster.keyed('policy');
+    // A cluster in which no node has ever had a policy stores nothing.
+    if (Object.keys(own.policy).length === 0 && [...space.entries()].length === 0) return [];
+    const members = cluster.controlMembers().filter(({ role }) => role === 'node');
+    if (!members.some(({ id, status }) => id === cluster.nodeId && status !== 'forgotten')) return [];
+    const voteOf = (id: string): string | undefined => {
+      const entry = space.get(votePrefix + id);
+      return entry && readJson<string>(entry);
+    };
+    if (voteOf(cluster.nodeId) !== own.digest)
+      return [putJson('policy', votePrefix + cluster.nodeId, own.digest, neverMs)];
+
+    const active = members.filter(({ status }) => status === 'active');
+    const votes = active.filter(({ id }) => voteOf(id) === own.digest).length;
+    if (votes * 2 <= active.length || policyInForce(cluster)?.digest === own.digest) return [];
+    const forgotten = members.filter(({ status }) => status === 'forgotten');
+    return [
+      putJson('policy', inForceKey, { ...own, sinceMs: Math.floor(this.#clock.nowMs()) }, neverMs),
+      ...forgotten.map(({ id }): EntryUpdate => ({ space: 'policy', remove: votePrefix + id })),
+    ];
+  }
+}

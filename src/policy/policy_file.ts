@@ -1,0 +1,38 @@
+/** The file of `--policy.file`: settings that Prometheus does not have, and that must be the same on all nodes. */
+import { ConfigError, decode, decodeYaml, type Report } from '../config/index.ts';
+
+const { field, labelName, object, optional } = decode;
+
+/** Plain JSON, as it is stored in the Raft log. A field's name and meaning never change after a release. */
+export interface Policy {
+  /** The label that a request's tenant header sets on writes and restricts on reads. */
+  readonly tenants?: { readonly label: string } | undefined;
+}
+
+export const emptyPolicy: Policy = {};
+
+/** The policy must fit into a Raft command. */
+const policyBytesMax = 512 * 1024;
+
+function checkLabel(label: string, yamlField: string, report: Report): void {
+  if (label === '') report(`${yamlField} is required`);
+  else if (['__name__', 'job', 'instance'].includes(label)) report(`${label} cannot be used here`, yamlField);
+}
+
+const tenants = object<{ label: string }>({ label: field('label', labelName) }, ({ label }, report) =>
+  checkLabel(label, 'label', report),
+);
+
+const policy = object<Policy>({
+  tenants: field('tenants', optional(tenants)),
+});
+
+/** Throws ConfigError, which names the line. */
+export function parsePolicy(text: string, file: string): Policy {
+  const json = JSON.stringify(decodeYaml(text, policy, { file }).value);
+  if (Buffer.byteLength(json) > policyBytesMax) {
+    const message = `the policy is too large: the limit is ${policyBytesMax} bytes`;
+    throw new ConfigError(file, [{ line: 1, column: 1, field: '', message }]);
+  }
+  return JSON.parse(json) as Policy;
+}
