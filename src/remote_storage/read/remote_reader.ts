@@ -3,6 +3,7 @@ import { errorText, type Registry } from '../../base/index.ts';
 import type { SeriesColumns } from '../../model/index.ts';
 import { QueryError, type SelectRequest } from '../../promql/index.ts';
 import { type ExternalSeries, type ExternalSources, joinRepeated } from '../../query/index.ts';
+import { remoteReadConfig } from '../../remote/index.ts';
 import type { HostedShards } from '../../shards/index.ts';
 import type { EndpointDeps } from '../endpoint.ts';
 import { withNames } from '../names.ts';
@@ -28,7 +29,9 @@ export class RemoteReader {
 
   configure({ read, externalLabels }: Pick<RemoteStorageSettings, 'read' | 'externalLabels'>): void {
     this.stop();
-    this.#sources = withNames(read).map((config) => new Source(config, externalLabels, this.#deps));
+    this.#sources = withNames(read, remoteReadConfig.initial()).map(
+      (config) => new Source(config, externalLabels, this.#deps),
+    );
   }
 
   stop(): void {

@@ -6,7 +6,7 @@ import { WriteBatchBuilder } from '../../model/index.ts';
 import { batchOf, type Row } from '../../tsdb/testing/fixtures.ts';
 import { TestReceiver } from '../testing/receiver.ts';
 import { eventually, TestNode, writeConfig } from '../testing/world.ts';
-import { decodePosition, TimeRanges } from './position.ts';
+import { TimeRanges } from './position.ts';
 
 const hourMs = 3_600_000;
 const scrape = (timeMs: number, instance = 'a'): Row[] =>
@@ -21,8 +21,6 @@ test('ranges cover all that was added, however many are joined', () => {
   assert.ok(added.every((fromMs) => ranges.covers(fromMs, fromMs + (fromMs % 7))));
   ranges.removeThrough(50_000);
   for (const fromMs of added) assert.equal(ranges.covers(fromMs, fromMs), fromMs > 50_000);
-  for (const help of ['', 'null', '{"version":2}', '{"version":1,"sinceMs":0,"unsent":[["a"]]}'])
-    assert.equal(decodePosition({ metric: '', type: '', unit: '', help }), undefined);
 });
 
 test('a restart sends what was unsent, an out-of-order sample too, and nothing from before the destination', async (context) => {

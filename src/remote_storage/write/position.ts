@@ -1,6 +1,4 @@
 /** The send position of one shard for one destination: the time ranges that may hold unsent samples. */
-import type { BatchMetadata } from '../../model/index.ts';
-import { notePrefix } from '../../tsdb/index.ts';
 
 /** Both ends are inclusive. The end may be Infinity. */
 export type Range = readonly [fromMs: number, toMs: number];
@@ -57,33 +55,26 @@ export interface Position {
   readonly unsent: TimeRanges;
 }
 
-export const noteName = (destination: string): string => `${notePrefix}remote_write/${destination}`;
+/** JSON has null for Infinity. */
+export const positionJson = ({ sinceMs, unsent }: Position): object => ({ sinceMs, unsent: unsent.list });
 
-/** `serial` makes the note differ from the one before, since replicas only store changes. */
-export function encodePosition(
-  destination: string,
-  { sinceMs, unsent }: Position,
-  serial: number,
-): BatchMetadata {
-  // JSON has null for Infinity.
-  const help = JSON.stringify({ version: 1, sinceMs, unsent: unsent.list, serial });
-  return { metric: noteName(destination), type: '', unit: '', help };
+/** Undefined for anything but the result of `positionJson`. */
+export function parsePosition(json: unknown): Position | undefined {
+  const { sinceMs, unsent } = (json ?? {}) as { sinceMs?: number; unsent?: unknown };
+  if (sinceMs === undefined || !Number.isSafeInteger(sinceMs) || !Array.isArray(unsent)) return undefined;
+  const isRange = (range: unknown): boolean =>
+    Array.isArray(range) && Number.isSafeInteger(range[0]) && typeof (range[1] ?? 0) === 'number';
+  if (!unsent.every(isRange)) return undefined;
+  const ranges = unsent.map(([fromMs, toMs]): Range => [fromMs, toMs ?? Number.POSITIVE_INFINITY]);
+  return { sinceMs, unsent: new TimeRanges(ranges) };
 }
 
-/** Undefined for anything but a position in a known format. */
-export function decodePosition(note: BatchMetadata | undefined): Position | undefined {
-  if (note === undefined) return undefined;
-  try {
-    const { version, sinceMs, unsent } = JSON.parse(note.help);
-    const ranges = (unsent as [number, number | null][]).map(
-      ([fromMs, toMs]): Range => [fromMs, toMs ?? Number.POSITIVE_INFINITY],
-    );
-    const isValid = ranges.every(
-      ([fromMs, toMs]) => Number.isSafeInteger(fromMs) && typeof toMs === 'number',
-    );
-    if (version !== 1 || !Number.isSafeInteger(sinceMs) || !isValid) return undefined;
-    return { sinceMs, unsent: new TimeRanges(ranges) };
-  } catch {
-    return undefined;
-  }
+/** A position that covers all the given ones; undefined if there is none. */
+export function joinPositions(positions: readonly (Position | undefined)[]): Position | undefined {
+  const given = positions.filter((position) => position !== undefined);
+  if (given.length === 0) return undefined;
+  return {
+    sinceMs: Math.min(...given.map(({ sinceMs }) => sinceMs)),
+    unsent: new TimeRanges(given.flatMap(({ unsent }) => unsent.list)),
+  };
 }

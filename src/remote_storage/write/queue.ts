@@ -11,6 +11,7 @@ import { ChunkBuilder, type LabelSettings } from './chunk_builder.ts';
 import { Delivery } from './delivery.ts';
 import { type ListMetadata, MetadataLookup, sendMetadataPeriodically } from './metadata.ts';
 import { QueueMetrics, type QueueStatus, type WriteMetrics } from './metrics.ts';
+import type { Position } from './position.ts';
 import { type Buffers, type FeedStore, readSamplesMax, ShardFeed } from './shard_feed.ts';
 import { WriteClient } from './write_client.ts';
 
@@ -94,18 +95,15 @@ export class Queue {
     return this.#feeds.get(shard);
   }
 
-  attach(store: FeedStore, readsFromMs: number): void {
-    if (this.#feeds.has(store.shard)) return;
-    const { name: destination, sendExemplars: sendsExemplars } = this.config;
+  attach(store: FeedStore, position: Position | undefined, readsFromMs: number): void {
     const deps = {
-      destination,
-      sendsExemplars,
+      sendsExemplars: this.config.sendExemplars,
       readsFromMs,
       builder: this.#builder,
       buffers: this.#buffers,
       clock: this.#deps.clock,
     };
-    this.#feeds.set(store.shard, new ShardFeed(store, deps));
+    this.#feeds.set(store.shard, new ShardFeed(store, position, deps));
     this.#wake(0);
   }
 

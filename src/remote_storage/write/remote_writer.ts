@@ -2,13 +2,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Problems, type Registry, type Timer } from '../../base/index.ts';
 import { type BatchMetadata, WriteBatchBuilder } from '../../model/index.ts';
-import type { RemoteWriteConfig } from '../../remote/index.ts';
+import { type RemoteWriteConfig, remoteWriteConfig } from '../../remote/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
 import type { NewSeries, SampleParts, ShardStore } from '../../tsdb/index.ts';
-import { withNames } from '../names.ts';
+import { urlDigest, withNames } from '../names.ts';
 import type { LabelSettings } from './chunk_builder.ts';
 import { WriteMetrics } from './metrics.ts';
-import { decodePosition, encodePosition, noteName, type Range, TimeRanges } from './position.ts';
+import { type Position, type Range, TimeRanges } from './position.ts';
+import { isPositionNote, PositionNotes } from './position_notes.ts';
 import { Queue, type QueueDeps } from './queue.ts';
 
 export interface WriterDeps extends Omit<QueueDeps, 'metrics'> {
@@ -37,6 +38,7 @@ const emptyBatch = new WriteBatchBuilder().finish();
 export class RemoteWriter {
   readonly #deps: WriterDeps & QueueDeps;
   #queues: Queue[] = [];
+  #notes = new PositionNotes([]);
   /** The observed shards, each with the ownership in which its feeds were made. */
   readonly #observed = new Map<ShardStore, Ownership>();
   #saveTimer: Timer | undefined;
@@ -48,14 +50,19 @@ export class RemoteWriter {
 
   /** Queues with unchanged settings keep running. The others start again at their stored positions. */
   configure(configs: readonly RemoteWriteConfig[], labels: LabelSettings): void {
-    const named = withNames(configs);
+    const named = withNames(configs, remoteWriteConfig.initial());
     const kept = named.map((config) =>
       this.#queues.find((queue) => isDeepStrictEqual([queue.config, queue.labels], [config, labels])),
     );
     void this.#savePositions();
     for (const queue of this.#queues) if (!kept.includes(queue)) queue.close();
     this.#queues = named.map((config, i) => kept[i] ?? new Queue(config, labels, this.#deps));
+    this.#notes = new PositionNotes(
+      named.map(({ name, url }, i) => ({ name, ...(configs[i]?.name === '' && { url: urlDigest(url) }) })),
+    );
     this.reconcile();
+    // Records the new set of entries, so that the next reload can tell an added entry from an edited one.
+    for (const store of this.#observed.keys()) void this.#savePosition(store, { isForced: true });
     this.#saveLater();
   }
 
@@ -75,9 +82,12 @@ export class RemoteWriter {
       if (store === undefined || !view.owns(shard)) continue;
       const ownership = this.#observed.get(store) ?? this.#newOwnership(shard);
       this.#observed.set(store, ownership);
-      for (const queue of this.#queues) queue.attach(store, ownership.sendsFromMs);
+      for (const queue of this.#queues) {
+        if (queue.feedOf(shard) !== undefined) continue;
+        queue.attach(store, this.#notes.read(store.metadata()).get(queue.config.name), ownership.sendsFromMs);
+      }
       store.observer ??= {
-        accepted: (parts, series) => this.#accepted(shard, parts, series),
+        accepted: (parts, series) => this.#accepted(store, parts, series),
         blockReceived: (fromMs, toMs) => this.#blockReceived(store, fromMs, toMs),
       };
     }
@@ -94,23 +104,21 @@ export class RemoteWriter {
   /** The positions that go with a handoff of the shard, limited to the samples that this node has. */
   handoffNotes(store: ShardStore): BatchMetadata[] {
     const { maxTimeMs } = store.stats();
-    return this.#queues.flatMap(({ config: { name } }) => {
-      const position = decodePosition(store.metadata().get(noteName(name)));
-      if (position === undefined) return [];
-      const unsent = new TimeRanges(
-        position.unsent.list.map(([fromMs, toMs]) => [fromMs, Math.min(toMs, maxTimeMs)]),
-      );
-      return unsent.first === undefined ? [] : encodePosition(name, { ...position, unsent }, 0);
-    });
+    const positions = new Map<string, Position>();
+    for (const [name, { sinceMs, unsent }] of this.#notes.read(store.metadata())) {
+      const held = new TimeRanges(unsent.list.map(([fromMs, toMs]) => [fromMs, Math.min(toMs, maxTimeMs)]));
+      if (held.first !== undefined) positions.set(name, { sinceMs, unsent: held });
+    }
+    return this.#notes.write(new Map(), positions, 0);
   }
 
   /** Every destination has been sent the shard's samples before this time. Works on any replica. */
   sentBeforeMs(store: ShardStore): number {
-    const starts = this.#queues.map(({ config: { name } }) => {
-      // A replica without a position may not have received it yet.
-      const position = decodePosition(store.metadata().get(noteName(name)));
-      return position?.unsent.first?.[0] ?? Number.NEGATIVE_INFINITY;
-    });
+    const positions = this.#notes.read(store.metadata());
+    // A replica without a position may not have received it yet.
+    const starts = this.#queues.map(
+      ({ config }) => positions.get(config.name)?.unsent.first?.[0] ?? Number.NEGATIVE_INFINITY,
+    );
     return starts.length === 0 ? Number.NEGATIVE_INFINITY : Math.min(...starts);
   }
 
@@ -125,7 +133,7 @@ export class RemoteWriter {
     this.#saveTimer?.cancel();
   }
 
-  #accepted(shard: number, parts: SampleParts, series: () => Iterable<NewSeries>): BatchMetadata[] {
+  #accepted(store: ShardStore, parts: SampleParts, series: () => Iterable<NewSeries>): BatchMetadata[] {
     const range = rangeOf(parts);
     const { metrics } = this.#deps;
     const histograms = parts.histograms?.reduce((count, one) => count + (one === null ? 0 : 1), 0) ?? 0;
@@ -133,16 +141,22 @@ export class RemoteWriter {
     metrics.incoming.histograms += histograms;
     metrics.incoming.exemplars += parts.exemplars?.length ?? 0;
     metrics.highestMs = Math.max(metrics.highestMs, range[1]);
-    const notes: BatchMetadata[] = [];
+    const handedOff = parts.metadata?.some(isPositionNote)
+      ? this.#notes.read(new Map(parts.metadata.map((note) => [note.metric, note])))
+      : undefined;
+    let changed: Map<string, Position> | undefined;
     for (const queue of this.#queues) {
-      const feed = queue.feedOf(shard);
+      const feed = queue.feedOf(store.shard);
       if (feed === undefined) continue;
       const { queued } = feed;
-      const note = feed.accept(parts, series, range);
-      if (note !== undefined) notes.push(note);
+      if (handedOff !== undefined) feed.acceptHandoff(handedOff.get(queue.config.name));
+      const position = feed.accept(parts, series, range);
+      if (position !== undefined) changed = new Map(changed).set(queue.config.name, position);
       if (feed.queued > queued || feed.needsRead) queue.noteMore(feed, feed.queued - queued);
     }
-    return notes;
+    return changed === undefined
+      ? []
+      : this.#notes.write(store.metadata(), changed, this.#deps.clock.nowMs());
   }
 
   #blockReceived(store: ShardStore, fromMs: number, toMs: number): void {
@@ -169,10 +183,10 @@ export class RemoteWriter {
   }
 
   /** An empty append makes the observer return the positions. If it fails, the stored ones only cause more repeats. */
-  #savePosition(store: ShardStore): Promise<unknown> | undefined {
+  #savePosition(store: ShardStore, { isForced = false } = {}): Promise<unknown> | undefined {
     const feeds = this.#queues
       .flatMap((queue) => queue.feedOf(store.shard) ?? [])
-      .filter((feed) => feed.hasAdvanced);
+      .filter((feed) => isForced || feed.hasAdvanced);
     if (feeds.length === 0) return undefined;
     for (const feed of feeds) feed.wantRewrite();
     const options = {

@@ -4,13 +4,13 @@
  * series in order. See docs/design/remote-write.md.
  */
 import { type Clock, Pace } from '../../base/index.ts';
-import { type BatchMetadata, Matcher, MatchType, metricNameLabel } from '../../model/index.ts';
+import { Matcher, MatchType, metricNameLabel } from '../../model/index.ts';
 import type { NewSeries, SampleParts, ShardStore } from '../../tsdb/index.ts';
 import { type Chunk, type Counts, noCounts, type Segment } from './chunk.ts';
 import type { ChunkBuilder } from './chunk_builder.ts';
-import { decodePosition, encodePosition, noteName, type Range, TimeRanges } from './position.ts';
+import { type Position, type Range, TimeRanges } from './position.ts';
 
-export type FeedStore = Pick<ShardStore, 'shard' | 'select' | 'exemplars' | 'metadata' | 'stats'>;
+export type FeedStore = Pick<ShardStore, 'shard' | 'select' | 'exemplars' | 'stats'>;
 
 /** Memory that all feeds of a destination share, in float samples. */
 export interface Buffers {
@@ -22,7 +22,6 @@ export interface Buffers {
 }
 
 export interface FeedDeps {
-  readonly destination: string;
   readonly builder: ChunkBuilder;
   readonly buffers: Buffers;
   readonly sendsExemplars: boolean;
@@ -60,11 +59,10 @@ export class ShardFeed {
   readonly #closed = new AbortController();
 
   /** Without a stored position, sending starts with the samples that arrive from now on. */
-  constructor(store: FeedStore, deps: FeedDeps) {
+  constructor(store: FeedStore, position: Position | undefined, deps: FeedDeps) {
     this.store = store;
     this.#deps = deps;
     const nowMs = deps.clock.nowMs();
-    const position = decodePosition(store.metadata().get(noteName(deps.destination)));
     this.#sinceMs = position?.sinceMs ?? nowMs;
     this.#stored = position?.unsent;
     this.#backlog = new TimeRanges(position?.unsent.list);
@@ -102,18 +100,21 @@ export class ShardFeed {
   }
 
   /** Takes an append with its time range. Returns the position if it has to be stored in the same record. */
-  accept(parts: SampleParts, series: () => Iterable<NewSeries>, range: Range): BatchMetadata | undefined {
+  accept(parts: SampleParts, series: () => Iterable<NewSeries>, range: Range): Position | undefined {
     const [fromMs, toMs] = range;
-    const name = noteName(this.#deps.destination);
-    const handedOff = parts.metadata?.find(({ metric }) => metric === name);
-    for (const unsent of decodePosition(handedOff)?.unsent.list ?? []) this.#backlog.add(...unsent);
     if (parts.count > 0 || parts.exemplars !== undefined) this.#enqueue(parts, series, range);
-    if (this.#isRewriteWanted || handedOff !== undefined) return this.#position();
+    if (this.#isRewriteWanted) return this.#position();
     if (parts.count === 0 || this.#stored?.covers(fromMs, toMs) === true) return undefined;
     if (this.#stored === undefined) return this.#position();
     this.#stored.add(fromMs, toMs);
     this.hasAdvanced = true;
-    return this.#note(this.#stored);
+    return { sinceMs: this.#sinceMs, unsent: this.#stored };
+  }
+
+  /** Adds what the node that hands the shard off has not sent. */
+  acceptHandoff(position: Position | undefined): void {
+    for (const unsent of position?.unsent.list ?? []) this.#backlog.add(...unsent);
+    this.wantRewrite();
   }
 
   /** Returns whether there is more to send now. */
@@ -265,7 +266,7 @@ export class ShardFeed {
     this.#deps.buffers[chunk.arrivedMs === undefined ? 'read' : 'accepted'] += sign * chunk.weight;
   }
 
-  #position(): BatchMetadata {
+  #position(): Position {
     const unsent = new TimeRanges(this.#backlog.list);
     if (this.#reading !== undefined) unsent.add(...this.#reading);
     // Covers the samples to come, so that they need no new position.
@@ -274,11 +275,6 @@ export class ShardFeed {
     this.#stored = unsent;
     this.#isRewriteWanted = false;
     this.hasAdvanced = false;
-    return this.#note(unsent);
-  }
-
-  #note(unsent: TimeRanges): BatchMetadata {
-    const { destination, clock } = this.#deps;
-    return encodePosition(destination, { sinceMs: this.#sinceMs, unsent }, clock.nowMs());
+    return { sinceMs: this.#sinceMs, unsent };
   }
 }
