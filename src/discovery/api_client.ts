@@ -8,6 +8,7 @@ import {
   openDispatcher,
   type Reply,
   requestErrorText,
+  retryAfterMs,
   send,
   shownUrl,
   statusText,
@@ -69,9 +70,9 @@ export class ApiClient {
           );
         throw new ApiError(0, `${this.#describe(request)}: ${requestErrorText(cause)}`, { cause });
       });
-      const { status, headers, text } = response;
+      const { status, text } = response;
       if (status === 200) return response;
-      const waitMs = Number(headers['retry-after']) * 1000 || backoffMs(attempt, random);
+      const waitMs = retryAfterMs(response, clock.nowMs()) ?? backoffMs(attempt, random);
       if (!throttledStatuses.includes(status) || attempt === attemptsMax || waitMs > retryAfterMsMax) {
         throw new ApiError(
           status,

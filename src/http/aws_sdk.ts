@@ -4,13 +4,17 @@ import { fromNodeProviderChain, fromTemporaryCredentials } from '@aws-sdk/creden
 import { Sha256 } from '@smithy/core/checksum';
 import { loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS } from '@smithy/core/config';
 import { SignatureV4 } from '@smithy/signature-v4';
-import type { Clock } from '../base/index.ts';
+import { type Clock, errorText, systemClock } from '../base/index.ts';
 import type { SigV4Config } from '../config/index.ts';
-import type { AwsRequest, AwsSigner } from './sigv4.ts';
+import type { AwsCredentials, AwsRequest, AwsSigner } from './sigv4.ts';
 import { trustSystemRoots } from './system_roots.ts';
 
-type CredentialProvider = () => ReturnType<ReturnType<typeof fromNodeProviderChain>>;
+type CredentialProvider = () => Promise<AwsCredentials>;
 
+/** Credentials that expire sooner may not outlast a request. */
+const expiryMarginMs = 5_000;
+/** Without a logger the SDK prints a failed renewal to the console. It is reported once the credentials expire. */
+const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const stsTimeouts = { connectionTimeout: 10_000, socketTimeout: 30_000 };
 
 const profileOf = ({ profile }: SigV4Config): { profile?: string } => (profile === '' ? {} : { profile });
@@ -35,7 +39,7 @@ function credentialProvider(config: SigV4Config, region: string): CredentialProv
   const clientConfig = { region, useFipsEndpoint: config.useFipsStsEndpoint, requestHandler: stsTimeouts };
   const source: CredentialProvider =
     config.accessKey === ''
-      ? fromNodeProviderChain({ ...profileOf(config), clientConfig })
+      ? fromNodeProviderChain({ ...profileOf(config), clientConfig, logger })
       : async () => ({ accessKeyId: config.accessKey, secretAccessKey: config.secretKey });
   if (config.roleArn === '') return source;
   const params = {
@@ -43,7 +47,31 @@ function credentialProvider(config: SigV4Config, region: string): CredentialProv
     RoleSessionName: 'torchring',
     ExternalId: config.externalId || undefined,
   };
-  return fromTemporaryCredentials({ masterCredentials: source, params, clientConfig });
+  return fromTemporaryCredentials({ masterCredentials: source, params, clientConfig, logger });
+}
+
+/**
+ * When a renewal fails, the SDK keeps returning the expired credentials and tries again only minutes later. AWS refuses
+ * those with 403, which callers take as final. A new provider has no cache, so it renews at once or rejects.
+ */
+function unexpired(create: () => CredentialProvider): CredentialProvider {
+  let provider = create();
+  // The SDK judges expiry by the system's clock.
+  const leftMs = ({ expiration }: AwsCredentials): number =>
+    (expiration?.getTime() ?? Number.POSITIVE_INFINITY) - systemClock.nowMs();
+  const current = async (): Promise<AwsCredentials> => {
+    const used = provider;
+    const cached = await used();
+    if (leftMs(cached) > expiryMarginMs) return cached;
+    if (provider === used) provider = create();
+    const renewed = await provider();
+    if (leftMs(renewed) > 0) return renewed;
+    throw new Error(`the newest ones expired at ${renewed.expiration?.toISOString()}`);
+  };
+  return () =>
+    current().catch((cause: unknown) => {
+      throw new Error(`no valid AWS credentials: ${errorText(cause)}`);
+    });
 }
 
 async function signedHeaders(
@@ -66,7 +94,7 @@ async function signedHeaders(
 export async function openSigner(config: SigV4Config, service: string, clock: Clock): Promise<AwsSigner> {
   trustSystemRoots();
   const region = await resolveRegion(config);
-  const credentials = credentialProvider(config, region);
+  const credentials = unexpired(() => credentialProvider(config, region));
   const isS3 = service === 's3';
   const signer = new SignatureV4({
     region,

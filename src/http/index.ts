@@ -7,6 +7,7 @@ export { proxyRules } from './proxy.ts';
 export { requestErrorText } from './request_error.ts';
 export { basicAuthOf, urlOf } from './request_url.ts';
 export { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';
+export { retryAfterMs } from './retry_after.ts';
 export { readSecret } from './secret.ts';
 export { secretReferenceWarnings } from './secret_references.ts';
 export { type OutgoingRequest, send, shownUrl } from './send.ts';

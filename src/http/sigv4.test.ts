@@ -20,9 +20,11 @@ Object.assign(process.env, {
   AWS_CONFIG_FILE: join(directory, 'config'),
   AWS_SHARED_CREDENTIALS_FILE: join(directory, 'none'),
 });
+const issuedFile = join(directory, 'issued.json');
 writeFileSync(
   join(directory, 'config'),
-  '[profile ops]\nregion=eu-north-1\naws_access_key_id=PROFILE\naws_secret_access_key=s\n',
+  `[profile ops]\nregion=eu-north-1\naws_access_key_id=PROFILE\naws_secret_access_key=s
+[profile process]\ncredential_process=cat ${issuedFile}\n`,
 );
 
 const nowMs = Date.parse('2015-08-30T12:36:00Z');
@@ -72,4 +74,22 @@ test('assumes a role once, and again before its credentials expire', async (cont
   assert.match(calls[0] ?? '', /ExternalId=outside/);
   context.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3_590_000 });
   assert.equal(await token(), 'token-2');
+});
+
+test('expired credentials are never used, and are renewed as soon as their source is back', async (context) => {
+  const issue = (SessionToken: string, lifetimeMs: number): void => {
+    const Expiration = new Date(Date.now() + lifetimeMs).toISOString();
+    const credentials = { Version: 1, AccessKeyId: 'ID', SecretAccessKey: 's', SessionToken, Expiration };
+    writeFileSync(issuedFile, JSON.stringify(credentials));
+  };
+  issue('first', 3_600_000);
+  const sign = await signer({ region: 'r', profile: 'process' });
+  assert.equal((await sign())['x-amz-security-token'], 'first');
+  context.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3_601_000 });
+  rmSync(issuedFile);
+  await assert.rejects(sign(), /AWS credentials/);
+  issue('stale', -1000);
+  await assert.rejects(sign(), /AWS credentials/);
+  issue('second', 3_600_000);
+  assert.equal((await sign())['x-amz-security-token'], 'second');
 });

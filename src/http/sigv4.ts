@@ -9,12 +9,22 @@ export interface AwsRequest {
   readonly body?: string | Uint8Array;
 }
 
+export interface AwsCredentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+  readonly expiration?: Date;
+}
+
 export interface AwsSigner {
   /** From the configuration, the environment or the profile. */
   readonly region: string;
   /** `AWS_ENDPOINT_URL_<SERVICE>`, `AWS_ENDPOINT_URL`, or the service's regional endpoint. */
   readonly endpoint: string;
-  /** Returns the request's headers with the signature. Temporary credentials are cached and renewed before they expire. */
+  /**
+   * Returns the request's headers with the signature. Temporary credentials are cached and renewed before they expire.
+   * Rejects rather than sign with expired ones.
+   */
   sign(request: AwsRequest, signal: AbortSignal): Promise<Record<string, string>>;
 }
 

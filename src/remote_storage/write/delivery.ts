@@ -13,7 +13,13 @@ import {
   type Protocol,
   RequestEncoder,
 } from './request_encoder.ts';
-import { type FinalResponse, isSuccess, responseError, type WriteClient } from './write_client.ts';
+import {
+  type FinalResponse,
+  isSuccess,
+  isUnconfirmed,
+  responseError,
+  type WriteClient,
+} from './write_client.ts';
 
 interface Deps {
   readonly client: WriteClient;
@@ -23,7 +29,14 @@ interface Deps {
   readonly log: Logger;
 }
 
+interface ExchangeOptions {
+  readonly keep?: Keep;
+  readonly describe?: Describe;
+  readonly unconfirmedMax?: number;
+}
+
 interface Exchange {
+  readonly protocol: Protocol;
   readonly request: EncodedRequest;
   readonly response: FinalResponse;
 }
@@ -32,6 +45,10 @@ interface Exchange {
 const rollbackText =
   /^((out of order sample|out of bounds(: timestamp is too far in the future)?|too old sample)\s*$|duplicate sample for timestamp(?!:))/;
 const logIntervalMs = 10_000;
+/** After a fallback to 1.0, 2.0 is tried again this often: the receiver may have been upgraded, or only been faulty. */
+const version2RetryMs = 10 * 60_000;
+/** With the default backoff these take about 20 s. */
+const unconfirmedMax = 10;
 
 const total = ({ samples, histograms, exemplars }: Counts): number => samples + histograms + exemplars;
 
@@ -43,17 +60,21 @@ const minus = (a: Counts, b: Counts): Counts => ({
 
 const isRollback = ({ status, text }: FinalResponse): boolean => status === 400 && rollbackText.test(text);
 
-/** A receiver of 1.0 that ignores the content type reads a 2.0 request as an empty one. */
-const lacksVersion2 = (response: FinalResponse): boolean =>
-  response.status === 415 || (isSuccess(response) && response.written === undefined);
+/** A receiver should refuse a version that it does not know with 415, but some use 400. */
+const mayRefuseVersion = (response: FinalResponse): boolean =>
+  response.status === 415 || (response.status === 400 && !isRollback(response));
 
 export class Delivery {
   readonly #config: RemoteWriteConfig;
   readonly #deps: Deps;
   readonly encoder: RequestEncoder = new RequestEncoder();
+  /** The version that the receiver last accepted, or else the configured one. */
   protocol: Protocol;
+  #version2RetryAtMs = Number.NEGATIVE_INFINITY;
   #mayTakeVersion2 = true;
   #hasTakenVersion2 = false;
+  /** The receiver refuses 1.0 and does not confirm 2.0, so its status is all there is to go by. */
+  #neverConfirms = false;
   /** The last time that the receiver refused data for good. */
   refusal: { readonly atMs: number; readonly reason: string } | undefined;
   #loggedMs = Number.NEGATIVE_INFINITY;
@@ -66,36 +87,69 @@ export class Delivery {
 
   /** Resolves when every entry is accepted, refused for good, or too old. Rejects only when the client is closed. */
   async deliver(segments: readonly Segment[]): Promise<void> {
-    const { metrics, describe } = this.#deps;
-    const { protocol } = this;
-    let exchange = await this.#exchange(protocol, segments, undefined, describe);
-    if (protocol === 2 && exchange !== undefined && lacksVersion2(exchange.response)) {
-      this.#fallBack();
-      exchange = await this.#exchange(1, segments);
-    } else if (protocol === 2 && exchange !== undefined) {
-      this.#hasTakenVersion2 ||= exchange.response.written !== undefined;
-      if (!this.#hasTakenVersion2 && exchange.response.status === 400) {
-        // Some receivers of 1.0 respond so to a message that they cannot decode.
-        exchange = await this.#exchange(1, segments);
-        if (exchange !== undefined && (isSuccess(exchange.response) || isRollback(exchange.response)))
-          this.#fallBack();
-      }
-    }
+    const { metrics } = this.#deps;
+    const exchange =
+      this.#config.protobufMessage === 'prometheus.WriteRequest'
+        ? await this.#exchange(1, segments)
+        : await this.#negotiate(segments);
     if (this.#config.queueConfig.sampleAgeLimitMs > 0) {
       const all = noCounts();
       for (const { chunk, from, to } of segments) if (!chunk.isAbandoned) chunk.tally(all, from, to);
       metrics.dropped('too_old', minus(all, exchange?.request.counts ?? noCounts()));
     }
     if (exchange === undefined) return;
-    if (this.protocol === 1 && isRollback(exchange.response)) await this.#salvage(segments, exchange);
-    else this.#settle(exchange, this.protocol);
+    if (exchange.protocol === 1 && isRollback(exchange.response)) await this.#salvage(segments, exchange);
+    else this.#settle(exchange);
+  }
+
+  /** For a destination that is configured for 2.0. A batch is given up only when both versions have been refused. */
+  async #negotiate(segments: readonly Segment[]): Promise<Exchange | undefined> {
+    const { clock } = this.#deps;
+    let version1: Exchange | undefined;
+    if (this.protocol === 1 && clock.monotonicMs() < this.#version2RetryAtMs) {
+      version1 = await this.#exchange(1, segments);
+      if (version1 === undefined || !mayRefuseVersion(version1.response)) return version1;
+    } else {
+      const version2 = await this.#sendVersion2(segments, this.#hasTakenVersion2);
+      if (version2 === undefined || !this.#mayLackVersion2(version2.response)) return version2;
+      version1 = await this.#exchange(1, segments);
+      if (version1 === undefined) return undefined;
+      if (isSuccess(version1.response) || isRollback(version1.response)) this.#fallBack();
+      if (!mayRefuseVersion(version1.response)) return version1;
+    }
+    const lacksVersion1 = version1.response.status === 415;
+    const version2 = await this.#sendVersion2(segments, lacksVersion1);
+    if (version2 === undefined || version2.response.written !== undefined) return version2;
+    if (!lacksVersion1 || !isUnconfirmed(version2.response)) return version1;
+    this.#deps.log.warn('The receiver takes only remote write 2.0, but does not report what it has written');
+    [this.protocol, this.#neverConfirms] = [2, true];
+    return version2;
+  }
+
+  /** `isExpected`: the receiver is known to take 2.0, so a response that confirms nothing is retried for a while. */
+  async #sendVersion2(segments: readonly Segment[], isExpected: boolean): Promise<Exchange | undefined> {
+    const options = { describe: this.#deps.describe, unconfirmedMax: isExpected ? unconfirmedMax : 0 };
+    const exchange = await this.#exchange(2, segments, options);
+    if (exchange === undefined) return undefined;
+    const { response } = exchange;
+    if (response.written !== undefined && response.status !== 415)
+      [this.protocol, this.#hasTakenVersion2, this.#neverConfirms] = [2, true, false];
+    else if (isUnconfirmed(response)) this.#hasTakenVersion2 = false;
+    return exchange;
+  }
+
+  #mayLackVersion2(response: FinalResponse): boolean {
+    if (isUnconfirmed(response)) return !this.#neverConfirms;
+    return response.status === 415 || (response.status === 400 && !this.#hasTakenVersion2);
   }
 
   #fallBack(): void {
     if (this.protocol === 2)
       this.#deps.log.warn('The receiver does not support remote write 2.0; sending 1.0 instead');
     this.protocol = 1;
+    this.#version2RetryAtMs = this.#deps.clock.monotonicMs() + version2RetryMs;
     this.#mayTakeVersion2 = false;
+    this.#hasTakenVersion2 = false;
   }
 
   /** With 2.0, Prometheus keeps every valid sample of a request. */
@@ -103,8 +157,8 @@ export class Delivery {
     if (this.#mayTakeVersion2) {
       const exchange = await this.#exchange(2, segments);
       if (exchange === undefined) return;
-      if (exchange.response.written !== undefined && !lacksVersion2(exchange.response)) {
-        this.#settle(exchange, 2);
+      if (exchange.response.written !== undefined && exchange.response.status !== 415) {
+        this.#settle(exchange);
         return;
       }
       this.#mayTakeVersion2 = false;
@@ -112,10 +166,10 @@ export class Delivery {
     const { count, indexOf } = scrapesOf(segments);
     const split = async (from: number, to: number, known?: Exchange): Promise<void> => {
       const keep: Keep = (chunk, at) => indexOf(chunk, at) >= from && indexOf(chunk, at) < to;
-      const exchange = known ?? (await this.#exchange(1, segments, keep));
+      const exchange = known ?? (await this.#exchange(1, segments, { keep }));
       if (exchange === undefined) return;
       if (to - from === 1 || !isRollback(exchange.response)) {
-        this.#settle(exchange, 1);
+        this.#settle(exchange);
         return;
       }
       await split(from, (from + to) >> 1);
@@ -127,8 +181,7 @@ export class Delivery {
   async #exchange(
     protocol: Protocol,
     segments: readonly Segment[],
-    keep?: Keep,
-    describe?: Describe,
+    { keep, describe, unconfirmedMax = 0 }: ExchangeOptions = {},
   ): Promise<Exchange | undefined> {
     const { client, metrics, clock } = this.#deps;
     const { sampleAgeLimitMs } = this.#config.queueConfig;
@@ -144,13 +197,17 @@ export class Delivery {
       if (attempt > 0) metrics.count('retried', request.counts);
       return request.body;
     };
-    const response = await client.post(protocol, { body, onDuration: metrics.observeDuration });
+    const response = await client.post(protocol, {
+      body,
+      unconfirmedMax,
+      onDuration: metrics.observeDuration,
+    });
     if (response === undefined || request === undefined) return undefined;
     metrics.sentBytes(request.body.length);
-    return { request, response };
+    return { protocol, request, response };
   }
 
-  #settle({ request, response }: Exchange, protocol: Protocol): void {
+  #settle({ protocol, request, response }: Exchange): void {
     const { metrics, clock, log } = this.#deps;
     const fallback = isSuccess(response) ? request.counts : noCounts();
     const failed = minus(request.counts, (protocol === 2 ? response.written : undefined) ?? fallback);

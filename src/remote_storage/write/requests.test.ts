@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import test from 'node:test';
+import test, { type TestContext } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { RequestSchema } from '../../../proto/gen/io/prometheus/write/v2/types_pb.ts';
 import { Problems } from '../../base/index.ts';
@@ -224,4 +224,68 @@ test('a receiver that responds to 2.0 with 400 gets 1.0', async (context) => {
   }
   assert.equal(receiver.count, 2);
   assert.deepEqual(versions(), ['2.0.0', '0.1.0', '0.1.0']);
+});
+
+/** A receiver that refuses 1.0 with `refusal`, and responds with a bare 200 to the 2.0 requests for which `isBare` holds. */
+async function version2Only(context: TestContext, refusal: number, isBare: (request: number) => boolean) {
+  const receiver = await TestReceiver.start(context);
+  let count = 0;
+  receiver.intercept = (response) =>
+    receiver.requests.at(-1)?.headers['x-prometheus-remote-write-version'] === '2.0.0'
+      ? isBare(count++) && response.end()
+      : response.writeHead(refusal).end();
+  const node = (await TestNode.start(context, writeConfig(receiver.url, version2))).own();
+  const send = async (name: string): Promise<void> => {
+    await node.append(one(name));
+    await eventually(async () => (await node.metric('samples_pending')) === 0);
+  };
+  return { receiver, node, send };
+}
+
+for (const [refusal, bare] of [
+  [415, [0]],
+  [415, [1]],
+  [415, [0, 1, 2]],
+  [400, [0]],
+  [400, [1, 2]],
+] as const) {
+  test(`bare 200s to requests ${bare} lose nothing at a receiver that refuses 1.0 with ${refusal}`, async (context) => {
+    const { receiver, node, send } = await version2Only(context, refusal, (i) => bare.some((at) => at === i));
+    for (const name of ['a', 'b', 'c']) await send(name);
+    assert.deepEqual([...receiver.stored.keys()], ['a', 'b', 'c']);
+    assert.equal(await node.metric('samples_failed_total'), 0);
+  });
+}
+
+test('a receiver that takes only 2.0 and never confirms it gets each later batch once', async (context) => {
+  const { receiver, send } = await version2Only(context, 415, () => true);
+  await send('a');
+  const before = receiver.requests.length;
+  await send('b');
+  assert.equal(receiver.requests.length, before + 1);
+});
+
+test('after a fallback to 1.0, a receiver that starts to refuse it gets 2.0 again', async (context) => {
+  const { receiver, send } = await version2Only(context, 415, () => false);
+  const upgraded = receiver.intercept;
+  [receiver.intercept, receiver.takesVersion2] = [undefined, false];
+  await send('a');
+  [receiver.intercept, receiver.takesVersion2] = [upgraded, true];
+  for (const name of ['b', 'c']) await send(name);
+  assert.deepEqual([...receiver.stored.keys()], ['a', 'b', 'c']);
+  assert.deepEqual(
+    receiver.requests.map(({ headers }) => headers['x-prometheus-remote-write-version']),
+    ['2.0.0', '0.1.0', '0.1.0', '2.0.0', '2.0.0'],
+  );
+});
+
+test('a request whose AWS signature has expired is signed and sent again', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  receiver.intercept = (response) =>
+    receiver.requests.length === 1 &&
+    response.writeHead(403).end('{"message":"The security token included in the request is expired"}');
+  const sigv4 = { region: 'r', access_key: 'id', secret_key: 'key' };
+  const node = (await TestNode.start(context, writeConfig(receiver.url, { sigv4 }))).own();
+  await node.append(one('m'));
+  await eventually(() => receiver.count === 1);
 });

@@ -1,7 +1,7 @@
 /** Posts remote write requests and retries them as the specification says. */
 import { setMaxListeners } from 'node:events';
 import { type Clock, delay, errorText, type Logger } from '../../base/index.ts';
-import { BodyBeginning, type Reply, statusText } from '../../http/index.ts';
+import { BodyBeginning, type Reply, retryAfterMs, statusText } from '../../http/index.ts';
 import type { RemoteWriteConfig } from '../../remote/index.ts';
 import { Endpoint, type EndpointDeps } from '../endpoint.ts';
 import type { Counts } from './chunk.ts';
@@ -19,6 +19,8 @@ export interface Attempts {
   /** The body for the next attempt, or undefined when nothing is left to send. */
   body(attempt: number): Uint8Array | undefined;
   onDuration?(seconds: number): void;
+  /** This many responses of status 2xx without the headers of 2.0 are retried. */
+  readonly unconfirmedMax?: number;
 }
 
 const protocolHeaders = {
@@ -32,8 +34,15 @@ const protocolHeaders = {
 const errorBytesMax = 1024;
 const retryAfterMsMax = 10 * 60_000;
 const logIntervalMs = 60_000;
+const unconfirmedReason = 'the response lacks the X-Prometheus-Remote-Write-Samples-Written header';
+/** How AWS refuses credentials or a signature that expired on the way. The next attempt is signed again. */
+const expiredText = /ExpiredToken|token included in the request is expired|Signature expired/;
 
 export const isSuccess = ({ status }: FinalResponse): boolean => status >= 200 && status < 300;
+
+/** A receiver of 1.0 that ignores the content type reads a 2.0 request as an empty one, and so may a proxy in between. */
+export const isUnconfirmed = (response: FinalResponse): boolean =>
+  isSuccess(response) && response.written === undefined;
 
 export const responseError = ({ status, text }: FinalResponse): string =>
   `server returned HTTP status ${statusText(status)}: ${text.trim()}`;
@@ -64,17 +73,23 @@ export class WriteClient {
     const { minBackoffMs, maxBackoffMs } = this.#config.queueConfig;
     let backoffMs = Math.max(1, minBackoffMs);
     let attempt = 0;
+    let unconfirmedLeft = attempts.unconfirmedMax ?? 0;
     try {
       for (;;) {
         const body = attempts.body(attempt);
         if (body === undefined) return undefined;
         const startMs = this.#clock.monotonicMs();
-        const outcome = await this.#attempt(protocol, body, attempt);
+        let outcome = await this.#attempt(protocol, body, attempt);
         attempts.onDuration?.((this.#clock.monotonicMs() - startMs) / 1000);
-        if ('status' in outcome) return outcome;
+        if ('status' in outcome) {
+          if (!isUnconfirmed(outcome) || unconfirmedLeft-- <= 0) return outcome;
+          outcome = { reason: unconfirmedReason };
+        }
         if (attempt++ === 0) this.#retrying++;
         this.#noteFailure(outcome.reason);
-        await delay(this.#clock, outcome.retryAfterMs ?? backoffMs, this.#closed.signal);
+        const waitMs =
+          outcome.retryAfterMs === undefined ? backoffMs : Math.min(outcome.retryAfterMs, retryAfterMsMax);
+        await delay(this.#clock, waitMs, this.#closed.signal);
         backoffMs = Math.min(backoffMs * 2, Math.max(1, maxBackoffMs));
       }
     } finally {
@@ -115,7 +130,9 @@ export class WriteClient {
     }
     const { status } = result;
     const response = { status, text: beginning.bytes.toString(), written: writtenOf(result) };
-    const isRetried = status >= 500 || (status === 429 && this.#config.queueConfig.retryOnHttp429);
+    const { queueConfig, sigv4 } = this.#config;
+    const isExpired = sigv4 !== undefined && status >= 400 && expiredText.test(response.text);
+    const isRetried = status >= 500 || (status === 429 && queueConfig.retryOnHttp429) || isExpired;
     if (!isRetried) return response;
     return { reason: responseError(response), retryAfterMs: retryAfterMs(result, this.#clock.nowMs()) };
   }
@@ -141,11 +158,4 @@ function writtenOf({ headers }: Reply): Counts | undefined {
     histograms: Number(histograms) || 0,
     exemplars: Number(exemplars) || 0,
   };
-}
-
-/** The header holds seconds or a date. */
-function retryAfterMs({ headers }: Reply, nowMs: number): number | undefined {
-  const text = String(headers['retry-after'] ?? '');
-  const waitMs = /^\d+$/.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs;
-  return waitMs > 0 ? Math.min(waitMs, retryAfterMsMax) : undefined;
 }
