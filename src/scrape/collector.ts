@@ -54,6 +54,7 @@ export class ScrapeCollector implements ExpositionSink {
   readonly #labeler: SampleLabeler;
   readonly #metadata: MetadataStore;
   readonly #texts: TextCache;
+  readonly #onNewSeries: ((labels: Labels) => void) | undefined;
   readonly #timestampMs: number;
   readonly #timestampMsMax: number;
   readonly #oldestMs: number;
@@ -79,6 +80,7 @@ export class ScrapeCollector implements ExpositionSink {
     labeler: SampleLabeler;
     metadata: MetadataStore;
     texts: TextCache;
+    onNewSeries: ((labels: Labels) => void) | undefined;
     timestampMs: number;
     nowMs: number;
     sampleAgeMsMax: number;
@@ -88,6 +90,7 @@ export class ScrapeCollector implements ExpositionSink {
     this.#labeler = deps.labeler;
     this.#metadata = deps.metadata;
     this.#texts = deps.texts;
+    this.#onNewSeries = deps.onNewSeries;
     this.#timestampMs = deps.timestampMs;
     this.#timestampMsMax = deps.nowMs + aheadMsMax;
     this.#oldestMs = Math.max(timestampMsMin, deps.timestampMs - deps.sampleAgeMsMax);
@@ -241,7 +244,10 @@ export class ScrapeCollector implements ExpositionSink {
   #take(series: number, isNew: boolean, isExplicit: boolean, timestampMs: number): number {
     // As with the sample limit, what comes after does not count.
     if (isNew && !this.#isOverBucketLimit) this.counts.seriesAdded++;
-    if (!isExplicit || this.#config.trackTimestampsStaleness) this.#cache.track(series);
+    if (!isExplicit || this.#config.trackTimestampsStaleness) {
+      this.#cache.track(series);
+      if (isNew) this.#onNewSeries?.(this.#cache.labelSets.get(series));
+    }
     this.#lastPlace = this.#batches.placeOf(series);
     this.#lastSeries = series;
     this.#lastTimestampMs = timestampMs;
@@ -311,12 +317,11 @@ export class ScrapeCollector implements ExpositionSink {
     setStaleNaN(this.#batches.values, at);
   }
 
-  /** The value of the report series `index`; undefined is the marker. */
-  addReport(index: number, labels: Labels, value: number | undefined): void {
+  /** The value of the report series `index`. */
+  addReport(index: number, labels: Labels, value: number): void {
     this.#endExposed();
     const at = this.#batches.add(this.#batches.placeOfReport(index, labels), this.#timestampMs);
-    if (value === undefined) setStaleNaN(this.#batches.values, at);
-    else this.#batches.values[at] = value;
+    this.#batches.values[at] = value;
   }
 
   #endExposed(): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Clock, systemClock } from '../base/index.ts';
-import { Labels, setStaleNaN } from '../model/index.ts';
+import { type Labels, setStaleNaN } from '../model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
 import type { HttpResponse } from './http_client.ts';
@@ -209,22 +209,15 @@ test('without a valid Content-Type only a fallback protocol helps', async () => 
   assert.match((await openMetrics.scrape(1)).lastError, /# EOF/);
 });
 
-test('the end of a target marks its series and the report, also what a predecessor tracked', async () => {
-  const loop = await loopOf(['a 1\n']);
+test('new series are reported, unless they have exposed timestamps', async () => {
+  const names: string[] = [];
+  const loop = await loopOver('h:1', scrapeConfig(), {
+    client: clientOf(['a 1\nt 1 900\n', 'a 1\nb 1\n']),
+    onNewSeries: (labels) => names.push(labels.get('__name__')),
+  });
   await loop.scrape(1000);
-  const last = batchLines(loop.endOfLife(2000));
-  assert.equal(last.length, 6);
-  assert.ok(
-    last.every((line) => line.endsWith(' stale @2000')),
-    String(last),
-  );
-
-  const inherited = [
-    Labels.fromRecord({ __name__: 'old' }),
-    Labels.fromRecord({ __name__: 'a', instance: 'h:1', job: 'test' }),
-  ];
-  const successor = await loopOver('h:1', scrapeConfig(), { client: clientOf(['a 1\n']), inherited });
-  assert.deepEqual(samples(await successor.scrape(1000)), ['a 1 @1000', 'old stale @1000']);
+  await loop.scrape(2000);
+  assert.deepEqual(names, ['a', 'b']);
 });
 
 test('what is well written in one format is judged anew in another, as the same series', async () => {
@@ -346,12 +339,6 @@ test('a large exposition yields to the event loop, and can be cancelled between 
   const callOff = new AbortController();
   const cut = loop.scrape(3000, callOff.signal);
   await goOn();
-  const ended = loop.endOfLife(4000);
   callOff.abort(new Error('gone'));
   await Promise.all([assert.rejects(cut, /gone/), goOn()]);
-  const markers = batchLines(ended).slice(0, 2);
-  assert.deepEqual(
-    markers,
-    ['a', 'b'].map((name) => `${name}{instance="h:1", job="test"} stale @4000`),
-  );
 });

@@ -48,12 +48,10 @@ export interface ScrapeLoopDeps {
   readonly texts?: TextCache;
   /** The columns of the batches, shared likewise. */
   readonly columns?: ColumnPool;
-  /** What a predecessor over the same target was tracking (another node, or an older configuration). */
-  readonly inherited?: Iterable<Labels>;
+  /** Called when a series to which staleness applies is exposed for the first time, or again. */
+  readonly onNewSeries?: ((labels: Labels) => void) | undefined;
   /** Called for each failed request. */
   readonly logFailure?: (target: string, message: string) => void;
-  /** Whether that predecessor has written report series, which end with the target as well. */
-  readonly hasReported?: boolean;
   /** How much older than the scrape a sample may be for the store to accept it. A reload can change that. */
   readonly sampleAgeMsMax?: () => number;
 }
@@ -115,14 +113,12 @@ export class ScrapeLoop {
   readonly #headers: Readonly<Record<string, string>>;
   readonly #intervalLengths: Observations;
   #isScraping = false;
-  #hasReported: boolean;
   #startedAtMs: number | undefined;
   #lastBodyBytes = 0;
   #format: { readonly contentType: string; readonly format: ExpositionFormat } | undefined;
 
   constructor(deps: ScrapeLoopDeps) {
     const { target, config } = deps;
-    this.#hasReported = deps.hasReported === true;
     this.target = target;
     this.#deps = deps;
     this.#labeler = new SampleLabeler(config, target.publicLabels, deps.metricRelabeler);
@@ -153,7 +149,6 @@ export class ScrapeLoop {
       'user-agent': `Torchring/${deps.version}`,
       'x-prometheus-scrape-timeout-seconds': String(target.timeoutMs / 1000),
     };
-    for (const labels of deps.inherited ?? []) this.#cache.inherit(labels);
   }
 
   /**
@@ -205,16 +200,6 @@ export class ScrapeLoop {
     return this.#failed(this.#collector(timestampMs), timestampMs, startedAtMs, 0, error);
   }
 
-  /** The target is gone: markers for all its series, the report's too. The loop is not used afterwards. */
-  endOfLife(timestampMs: number): WriteBatch {
-    const collector = this.#collector(timestampMs);
-    this.#abandon((series) => collector.addStale(series));
-    if (this.#hasReported) {
-      this.#report.writeStale((index, labels) => collector.addReport(index, labels, undefined));
-    }
-    return collector.batch();
-  }
-
   /**
    * Releases a batch, whose columns a later scrape reuses. Do not release a batch that may still be read, such as
    * after an append timed out.
@@ -237,14 +222,9 @@ export class ScrapeLoop {
     return this.#cache.entryCount;
   }
 
-  /** Whether there are report series, by this loop or one before it. */
-  get hasReported(): boolean {
-    return this.#hasReported;
-  }
-
-  /** What a successor over the same target has to inherit. */
-  trackedSeries(): Labels[] {
-    return [...this.#cache.trackedSeries()];
+  /** The series of the last scrape to which staleness applies, and the report series. */
+  currentSeries(): Labels[] {
+    return [...this.#cache.trackedSeries(), ...this.#report.labels];
   }
 
   async #take(
@@ -354,7 +334,6 @@ export class ScrapeLoop {
     this.#report.write({ isUp, durationMs, ...counts, bodyBytes }, (index, labels, value) =>
       collector.addReport(index, labels, value),
     );
-    this.#hasReported = true;
     this.#count(counts, durationMs, bodyBytes, error);
     return {
       batch: collector.batch(),
@@ -377,6 +356,7 @@ export class ScrapeLoop {
       labeler: this.#labeler,
       metadata: this.metadata,
       texts: this.#texts,
+      onNewSeries: this.#deps.onNewSeries,
       timestampMs,
       nowMs: this.#deps.clock.nowMs(),
       sampleAgeMsMax: this.#deps.sampleAgeMsMax?.() ?? Number.POSITIVE_INFINITY,

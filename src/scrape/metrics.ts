@@ -1,5 +1,5 @@
 /** The metrics of scraping. Those that Prometheus also has use its names and help texts. */
-import { Counter, Gauge, Histogram, RecentSummary, type Registry, Summary } from '../base/index.ts';
+import { Counter, Gauge, Histogram, RecentSummary, type Registry } from '../base/index.ts';
 
 /** What the targets of a job say of their metric families. */
 export interface MetadataSize {
@@ -11,9 +11,6 @@ export interface MetadataSize {
 interface PoolMetrics {
   readonly poolTargets: Gauge<'scrape_job'>;
   readonly poolTargetLimit: Gauge<'scrape_job'>;
-  readonly poolSyncs: Counter<'scrape_job'>;
-  readonly targetsFailed: Counter<'scrape_job'>;
-  readonly syncLength: Summary<'scrape_job'>;
   readonly pools: Counter;
   readonly poolsFailed: Counter;
   readonly poolReloads: Counter;
@@ -26,7 +23,6 @@ export interface ScrapeMetrics extends PoolMetrics {
   readonly exceededSampleLimit: Counter;
   readonly exceededBucketLimit: Counter;
   readonly exceededLabelLimits: Counter;
-  readonly exceededTargetLimit: Counter;
   readonly duplicates: Counter;
   readonly outOfOrder: Counter;
   readonly outOfBounds: Counter;
@@ -40,8 +36,6 @@ export interface ScrapeMetrics extends PoolMetrics {
 function createPoolMetrics(registry: Registry): PoolMetrics {
   const registers = [registry];
   const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
-  const byJob = (name: string, help: string): Counter<'scrape_job'> =>
-    new Counter({ name, help, labelNames: ['scrape_job'], registers });
   return {
     poolTargets: new Gauge({
       name: 'prometheus_target_scrape_pool_targets',
@@ -55,20 +49,6 @@ function createPoolMetrics(registry: Registry): PoolMetrics {
       labelNames: ['scrape_job'],
       // The same in every worker.
       aggregator: 'max',
-      registers,
-    }),
-    poolSyncs: byJob(
-      'prometheus_target_scrape_pool_sync_total',
-      'Total number of syncs that were executed on a scrape pool.',
-    ),
-    targetsFailed: byJob('prometheus_target_sync_failed_total', 'Total number of target sync failures.'),
-    syncLength: new Summary({
-      name: 'prometheus_target_sync_length_seconds',
-      help: 'Actual interval to sync the scrape pool.',
-      labelNames: ['scrape_job'],
-      percentiles: [0.01, 0.05, 0.5, 0.9, 0.99],
-      maxAgeSeconds: 600,
-      ageBuckets: 5,
       registers,
     }),
     pools: counter('prometheus_target_scrape_pools_total', 'Total number of scrape pool creation attempts.'),
@@ -139,10 +119,6 @@ export function createScrapeMetrics(registry: Registry): ScrapeMetrics {
     exceededLabelLimits: counter(
       'prometheus_target_scrape_pool_exceeded_label_limits_total',
       'Total number of times scrape pools hit the label limits, during sync or config reload.',
-    ),
-    exceededTargetLimit: counter(
-      'prometheus_target_scrape_pool_exceeded_target_limit_total',
-      'Total number of times scrape pools hit the target limit, during sync or config reload.',
     ),
     duplicates: counter(
       'prometheus_target_scrapes_sample_duplicate_timestamp_total',

@@ -62,7 +62,7 @@ export class ReportSeries {
     }
   }
 
-  writeStale(addStale: (index: number, labels: Labels) => void): void {
-    for (const [index, { labels }] of this.#series.entries()) addStale(index, labels);
+  get labels(): Labels[] {
+    return this.#series.map(({ labels }) => labels);
   }
 }

@@ -222,11 +222,6 @@ export class SeriesCache {
     this.#placeScrape.fill(never);
   }
 
-  /** Takes over a series that another loop over the same target has left, so that its end gets a marker. */
-  inherit(labels: Labels): void {
-    this.#tracked[this.#seriesIndex(labels)] = 1;
-  }
-
   /** Ends a good scrape; calls `stale` for each series that the one before held and this one doesn't. */
   commit(stale: (series: number) => void): void {
     for (let series = 0; series < this.#seriesCount; series++) {

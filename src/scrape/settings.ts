@@ -2,9 +2,11 @@
 export * from './config.ts';
 export { scrapeFeatureNames, withScrapeFeatures } from './features.ts';
 export { Relabeler } from './relabel.ts';
+export { createSyncMetrics, type SyncMetrics } from './sync_metrics.ts';
 export {
   type DroppedTarget,
   type InvalidTarget,
+  populateDiscoveredLabels,
   populateTarget,
   type Target,
   type TargetOrDropped,

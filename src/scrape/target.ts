@@ -45,7 +45,7 @@ export interface InvalidTarget {
 export type TargetOrDropped = Target | DroppedTarget | InvalidTarget;
 
 /** The discovered labels and the job's defaults where they are absent. */
-function populateDiscoveredLabels(discovered: Labels, config: ScrapeConfig): Labels {
+export function populateDiscoveredLabels(discovered: Labels, config: ScrapeConfig): Labels {
   const builder = new LabelsBuilder(discovered);
   const setDefault = (name: string, value: string): void => {
     if (builder.get(name) === '') builder.set(name, value);

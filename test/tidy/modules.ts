@@ -17,6 +17,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/scrape': ['src/http'],
   'src/discovery': ['src/http'],
   'src/operator': [],
+  'src/staleness': ['src/model', 'src/runtime'],
   'src/template': ['src/model'],
   'src/rules': ['src/config', 'src/template'],
   'src/ruletest': ['src/promql', 'src/rules'],
@@ -43,6 +44,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/remote_storage',
     'src/replication',
     'src/scrape',
+    'src/staleness',
     'src/tracing',
     'src/transfer',
   ],
@@ -106,6 +108,7 @@ export const injectedTimeFolders: readonly string[] = [
   'src/transfer',
   'src/alerting',
   'src/pushgateway',
+  'src/staleness',
   'src/actors',
 ];
 

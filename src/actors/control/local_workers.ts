@@ -71,6 +71,11 @@ export class LocalWorkers {
     return ref;
   }
 
+  /** Undefined while the worker restarts. */
+  at(index: number): ActorRef<WorkerMessage> | undefined {
+    return this.#refs[index];
+  }
+
   get running(): readonly ActorRef<WorkerMessage>[] {
     return this.#refs.filter((ref) => ref !== undefined);
   }

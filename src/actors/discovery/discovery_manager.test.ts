@@ -3,10 +3,8 @@ import test from 'node:test';
 import { Registry } from 'prom-client';
 import { seededRandom, silentLogger } from '../../base/index.ts';
 import { createDiscoveryMetrics } from '../../discovery/index.ts';
-import { TestInbox, testWorld } from '../../runtime/testing/index.ts';
+import { testWorld } from '../../runtime/testing/index.ts';
 import { scrapeConfig } from '../../scrape/testing/fixtures.ts';
-import { LocalWorkers } from '../control/local_workers.ts';
-import type { WorkerMessage } from '../worker/messages.ts';
 import { DiscoveryManager } from './discovery_manager.ts';
 
 type Job = Parameters<DiscoveryManager['configure']>[0][number];
@@ -27,39 +25,41 @@ const job = (jobName: string, ...sections: { mechanism: string }[]): Job =>
 
 class World {
   readonly world = testWorld();
-  readonly worker = new TestInbox<WorkerMessage>('/worker');
-  readonly workers = new LocalWorkers({ shards: 8, stores: 1, workers: 2 });
+  readonly #told: string[] = [];
+  isComplete = false;
   readonly metrics = createDiscoveryMetrics(new Registry());
   readonly manager: DiscoveryManager;
 
   constructor() {
     const { scheduler, system } = this.world;
-    this.workers.set(0, this.worker);
-    this.manager = new DiscoveryManager(system, this.workers, {
-      clock: scheduler.clock,
-      random: seededRandom(1),
-      version: '0',
-      log: silentLogger,
-      metrics: this.metrics,
-    });
+    const deps = { clock: scheduler.clock, random: seededRandom(1), version: '0', log: silentLogger };
+    this.manager = new DiscoveryManager(
+      system,
+      { ...deps, metrics: this.metrics },
+      {
+        name: 'scrape',
+        onGroups: (job, groups, isComplete) => {
+          this.#told.push(
+            `${job}: ${groups.flatMap(({ targets }) => targets.map((flat) => flat[1])).join(' ')}`,
+          );
+          this.isComplete = isComplete;
+        },
+      },
+    );
   }
 
-  /** `job: addresses` per message since the last look. */
-  async told(inbox = this.worker): Promise<string[]> {
+  /** `job: addresses` for each update since the last call. */
+  async told(): Promise<string[]> {
     await this.world.scheduler.runFor(0);
-    return inbox.takeAll().map((message) => {
-      assert.equal(message.type, 'groups');
-      if (message.type !== 'groups') return '';
-      const addresses = message.groups.flatMap(({ targets }) => targets.map((flat) => flat[1]));
-      return `${message.job}: ${addresses.join(' ')}`;
-    });
+    return this.#told.splice(0);
   }
 }
 
-test('each section runs as an actor, and workers receive the targets of the job', async () => {
+test('each section runs as an actor, and the job has the targets of all', async () => {
   const world = new World();
   world.manager.configure([job('j', section('a'), section('b', 'c'))]);
   assert.equal((await world.told()).at(-1), 'j: a b c');
+  assert.equal(world.isComplete, true);
   assert.equal(world.world.system.paths.length, 2);
 });
 
@@ -69,7 +69,7 @@ test('a reload leaves jobs alone whose sections are the same, and replaces the o
   await world.told();
   const before = world.world.system.paths;
   world.manager.configure([job('j', section('a')), job('k', section('y'))]);
-  assert.deepEqual(await world.told(), ['k: y']);
+  assert.deepEqual(await world.told(), ['k: x', 'k: y']);
   const kept = world.world.system.paths.filter((path) => before.includes(path));
   assert.equal(kept.length, 1);
   assert.equal(world.world.system.paths.length, 2);
@@ -83,16 +83,13 @@ test('a job that has no sections any more has no targets any more', async () => 
   assert.deepEqual(await world.told(), ['j: ']);
 });
 
-test('a removed job is not published again, and a worker that starts later receives the other jobs', async () => {
+test('the sections of a removed job stop', async () => {
   const world = new World();
   world.manager.configure([job('j', section('a')), job('k', section('x'))]);
   await world.told();
   world.manager.configure([job('k', section('x'))]);
-  await world.told();
+  assert.deepEqual(await world.told(), []);
   assert.equal(world.world.system.paths.length, 1);
-  const late = new TestInbox<WorkerMessage>('/late');
-  world.manager.replayTo(late);
-  assert.deepEqual(await world.told(late), ['k: x']);
 });
 
 test('equal sections of two jobs are run once', async () => {
@@ -117,6 +114,7 @@ test('the targets of a replaced section stay until its replacement publishes, bu
   );
   await world.world.scheduler.runFor(10_000);
   assert.deepEqual(await world.told(), ['j: b']);
+  assert.equal(world.isComplete, false);
 });
 
 test('updates and targets are counted for each job', async () => {

@@ -1,34 +1,29 @@
 /**
- * Runs the discovery mechanisms of all jobs on this node and tells every worker what each job's targets are. Every node
- * sees all targets; which of them a node scrapes is decided by the shard table. Equal sections are run once, whichever jobs
- * they stand in, so that a reload which renames a job or adds one asks nobody anew.
+ * Runs the discovery mechanisms of all jobs on this node and reports each job's groups. Equal sections run once,
+ * whichever jobs have them, so a reload that renames or adds a job makes no new requests.
  */
 import { errorText, type Timer } from '../../base/index.ts';
 import { createDiscovery, type DiscoveryDeps, type TargetGroup } from '../../discovery/index.ts';
 import type { ActorRef, ActorSystem } from '../../runtime/index.ts';
 import type { ScrapeConfig } from '../../scrape/index.ts';
-import type { LocalWorkers } from '../control/local_workers.ts';
-import type { GroupMessage, WorkerMessage } from '../worker/messages.ts';
+import type { GroupMessage } from '../worker/messages.ts';
 import { type DiscoveryMessage, discoveryProps } from './discovery_actor.ts';
 import { groupMessages, sameGroups } from './group_messages.ts';
-import { WorkerFeed } from './worker_feed.ts';
 
 type JobConfig = Pick<ScrapeConfig<{ readonly mechanism: string }>, 'jobName' | 'serviceDiscoveryConfigs'>;
 
 /** How long the targets of a replaced section stay if its replacement publishes nothing. */
 const leftoverMsMax = 10_000;
 
-/** A receiver of targets other than the workers. */
 export interface DiscoveryListener {
   /** What Prometheus calls this discovery in its metrics. */
   readonly name: 'scrape' | 'notify';
-  readonly onGroups: (job: string, groups: readonly GroupMessage[]) => void;
+  /** `isComplete`: every section of the job has had a full result. */
+  readonly onGroups: (job: string, groups: readonly GroupMessage[], isComplete: boolean) => void;
 }
 
 /** Returns undefined if the section's mechanism is not supported. */
 export type CreateDiscovery = typeof createDiscovery;
-
-const workersOnly: DiscoveryListener = { name: 'scrape', onGroups: () => undefined };
 
 /** A running discovery section. */
 interface Provider {
@@ -49,27 +44,23 @@ interface RunningJob {
 
 export class DiscoveryManager {
   readonly #system: ActorSystem;
-  readonly #workers: Pick<LocalWorkers, 'running'>;
   readonly #deps: DiscoveryDeps;
   readonly #listener: DiscoveryListener;
   readonly #create: CreateDiscovery;
   readonly #providers = new Map<string, Provider>();
   readonly #jobs = new Map<string, RunningJob>();
-  readonly #feeds = new WeakMap<ActorRef<WorkerMessage>, WorkerFeed>();
   #started = 0;
 
   constructor(
     system: ActorSystem,
-    workers: Pick<LocalWorkers, 'running'>,
     deps: DiscoveryDeps,
-    listener: DiscoveryListener = workersOnly,
+    listener: DiscoveryListener,
     create: CreateDiscovery = createDiscovery,
   ) {
     this.#create = create;
     this.#listener = listener;
     const { name } = listener;
     this.#system = system;
-    this.#workers = workers;
     this.#deps = deps;
     const { receivedUpdates, sentUpdates, delayedUpdates } = deps.metrics.manager;
     for (const counter of [receivedUpdates, sentUpdates, delayedUpdates]) counter.inc({ name }, 0);
@@ -115,7 +106,11 @@ export class DiscoveryManager {
         this.#publish(jobName, job);
       });
     }
-    if (known === undefined || !sameGroups(groupsOf(known), groupsOf(job))) this.#publish(jobName, job);
+    const isSame =
+      known !== undefined &&
+      isKnown(known.providers) === isKnown(providers) &&
+      sameGroups(groupsOf(known), groupsOf(job));
+    if (!isSame) this.#publish(jobName, job);
   }
 
   /** Returns undefined if the mechanism is not supported. */
@@ -161,9 +156,6 @@ export class DiscoveryManager {
 
   #forget(jobName: string, { timer }: RunningJob): void {
     timer?.cancel();
-    for (const worker of this.#workers.running) {
-      if (this.#feeds.get(worker)?.hasBase(jobName)) this.#tell(worker, jobName, []);
-    }
     const { name } = this.#listener;
     this.#deps.metrics.manager.discoveredTargets.remove({ name, config: jobName });
     this.#deps.metrics.manager.lastUpdate.remove({ name, config: jobName });
@@ -178,23 +170,7 @@ export class DiscoveryManager {
     metrics.manager.discoveredTargets.set({ name, config: jobName }, targets);
     metrics.manager.lastUpdate.set({ name, config: jobName }, clock.nowMs() / 1000);
     metrics.manager.sentUpdates.inc({ name });
-    onGroups(jobName, groups);
-    for (const worker of this.#workers.running) this.#tell(worker, jobName, groups);
-  }
-
-  /** Everything known so far, for a worker that has just started. */
-  replayTo(worker: ActorRef<WorkerMessage>): void {
-    this.#feeds.get(worker)?.reset();
-    for (const [jobName, job] of this.#jobs) this.#tell(worker, jobName, groupsOf(job));
-  }
-
-  #tell(worker: ActorRef<WorkerMessage>, job: string, groups: readonly GroupMessage[]): void {
-    const feed = this.#feeds.get(worker) ?? new WorkerFeed(worker, this.#deps.clock);
-    this.#feeds.set(worker, feed);
-    feed.send(job, groups).catch((error: unknown) => {
-      this.#deps.metrics.manager.delayedUpdates.inc({ name: this.#listener.name });
-      this.#deps.log.error({ job, err: errorText(error) }, 'Failed to send targets to a worker');
-    });
+    onGroups(jobName, groups, isKnown(job.providers));
   }
 }
 

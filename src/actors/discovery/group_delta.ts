@@ -1,8 +1,18 @@
 /** The difference between two lists of target groups, in pages. Groups are compared by identity. */
+import { withSharedStrings } from '../shared_strings.ts';
 import type { GroupMessage, GroupsDelta } from '../worker/messages.ts';
 
 /** A page ends once it has this many targets, so that encoding it does not delay gossip or Raft. */
 const pageTargets = 500;
+
+/** A list is the base of many pages and followers, and is indexed once. */
+const indexes = new WeakMap<readonly GroupMessage[], ReadonlyMap<GroupMessage, number>>();
+
+function positionsOf(list: readonly GroupMessage[]): ReadonlyMap<GroupMessage, number> {
+  const positions = indexes.get(list) ?? new Map(list.map((group, position) => [group, position]));
+  indexes.set(list, positions);
+  return positions;
+}
 
 /** The page that describes `next` from position `offset` on, for a receiver that has `base`. */
 export function deltaPage(
@@ -10,14 +20,12 @@ export function deltaPage(
   next: readonly GroupMessage[],
   offset: number,
 ): GroupsDelta {
-  const positions = new Map<GroupMessage, number>();
-  base.forEach((group, position) => void positions.set(group, position));
+  const positions = positionsOf(base);
   const parts: (GroupMessage | { from: number; to: number })[] = [];
   let end = offset;
   let targets = 0;
-  for (const group of next.slice(offset)) {
-    if (targets >= pageTargets) break;
-    end++;
+  while (end < next.length && targets < pageTargets) {
+    const group = next[end++] as GroupMessage;
     const position = positions.get(group);
     const last = parts.at(-1);
     if (position === undefined) {
@@ -39,7 +47,7 @@ export class DeltaReceiver {
     if (offset === 0) this.#partial = [];
     if (offset !== this.#partial.length) return undefined;
     for (const part of parts) {
-      for (const group of 'to' in part ? this.#base.slice(part.from, part.to) : [part])
+      for (const group of 'to' in part ? this.#base.slice(part.from, part.to) : [compact(part)])
         this.#partial.push(group);
     }
     if (this.#partial.length !== total) return undefined;
@@ -48,3 +56,9 @@ export class DeltaReceiver {
     return this.#base;
   }
 }
+
+const compact = (group: GroupMessage): GroupMessage => ({
+  ...group,
+  labels: withSharedStrings(group.labels),
+  targets: group.targets.map(withSharedStrings),
+});

@@ -32,6 +32,7 @@ export function targetGroup(message: GroupMessage): TargetGroup {
     labels: fromFlat(message.labels),
   };
   targetGroups.set(message, group);
+  messages.set(group, message);
   return group;
 }
 
@@ -41,10 +42,11 @@ const sameTexts = (a: readonly string[], b: readonly string[]): boolean =>
 export const sameGroups = (a: readonly GroupMessage[], b: readonly GroupMessage[]): boolean =>
   a.length === b.length && a.every((group, i) => group === b[i] || sameGroup(group, b[i]));
 
-function sameGroup(a: GroupMessage, b: GroupMessage | undefined): boolean {
+export function sameGroup(a: GroupMessage, b: GroupMessage | undefined): boolean {
   return (
     b !== undefined &&
     a.source === b.source &&
+    a.isLocal === b.isLocal &&
     sameTexts(a.labels, b.labels) &&
     a.targets.length === b.targets.length &&
     a.targets.every((target, i) => sameTexts(target, b.targets[i] ?? []))

@@ -1,65 +1,108 @@
-/** Sends the targets of each job to one worker: a short list whole, a long one as pages of changes. */
-import { type Clock, delay } from '../../base/index.ts';
+/** Sends one worker the changes of its targets, in pages. Changes that cancel out while they wait are not sent. */
+import { type Clock, nextTurn } from '../../base/index.ts';
 import type { ActorRef } from '../../runtime/index.ts';
-import type { GroupMessage, WorkerMessage } from '../worker/messages.ts';
-import { deltaPage } from './group_delta.ts';
+import type { TargetsSync, TargetsUpdate, WorkerMessage } from '../worker/messages.ts';
+import { discoveredLabels, type PlacedTarget } from './job_targets.ts';
 
-const wholeGroupsMax = 16;
+/** Encoding a page must not delay gossip or Raft. */
+const pageTargets = 250;
+
+interface Unsent {
+  readonly added: Set<PlacedTarget>;
+  readonly removed: Set<number>;
+}
+
+interface Deps {
+  readonly clock: Clock;
+  /** Undefined while the worker restarts. It is then sent all of its targets again. */
+  readonly worker: () => ActorRef<WorkerMessage> | undefined;
+  readonly refusalOf: (job: string) => string;
+  readonly sync: () => TargetsSync;
+  readonly onError: (error: unknown) => void;
+}
 
 export class WorkerFeed {
-  readonly #worker: ActorRef<WorkerMessage>;
-  readonly #clock: Clock;
-  /** By job, the list that the worker applies the next delta to. */
-  readonly #bases = new Map<string, readonly GroupMessage[]>();
-  /** By job, the newest list, while a transfer is in progress. */
-  readonly #newest = new Map<string, { readonly groups: readonly GroupMessage[] }>();
+  readonly #deps: Deps;
+  readonly #unsent = new Map<string, Unsent>();
+  #isSyncDue = false;
+  #isSending = false;
 
-  constructor(worker: ActorRef<WorkerMessage>, clock: Clock) {
-    this.#worker = worker;
-    this.#clock = clock;
+  constructor(deps: Deps) {
+    this.#deps = deps;
   }
 
-  /** Lists that are superseded during a transfer are skipped. */
-  async send(job: string, groups: readonly GroupMessage[]): Promise<void> {
-    const isBusy = this.#newest.has(job);
-    this.#newest.set(job, { groups });
-    if (isBusy) return;
-    try {
-      for (let list = this.#newest.get(job); list !== undefined; ) {
-        await this.#transfer(job, list.groups);
-        list = this.#newest.get(job) === list ? undefined : this.#newest.get(job);
-      }
-    } catch (error) {
-      this.#bases.delete(job);
-      throw error;
-    } finally {
-      this.#newest.delete(job);
+  add(job: string, target: PlacedTarget): void {
+    const { added, removed } = this.touch(job);
+    removed.delete(target.id);
+    added.add(target);
+  }
+
+  remove(job: string, target: PlacedTarget): void {
+    const { added, removed } = this.touch(job);
+    added.delete(target);
+    removed.add(target.id);
+  }
+
+  /** Sends an update of the job even if no target has changed. */
+  touch(job: string): Unsent {
+    const unsent = this.#unsent.get(job) ?? { added: new Set(), removed: new Set() };
+    this.#unsent.set(job, unsent);
+    this.#start();
+    return unsent;
+  }
+
+  forget(job: string): void {
+    this.#unsent.delete(job);
+  }
+
+  /** Tells the worker, after the waiting changes, for which shards and jobs it has all targets. */
+  sync(): void {
+    this.#isSyncDue = true;
+    this.#start();
+  }
+
+  #start(): void {
+    if (this.#isSending) return;
+    this.#isSending = true;
+    void this.#sendAll();
+  }
+
+  async #sendAll(): Promise<void> {
+    // The worker must get a new shard table first, to tell a target that has moved from one that is gone.
+    await Promise.resolve();
+    for (let message = this.#next(); message !== undefined; message = this.#next()) {
+      await this.#deps.worker()?.tellWhenRoom(message).catch(this.#deps.onError);
+      if (this.#unsent.size > 0) await nextTurn(this.#deps.clock);
     }
+    this.#isSending = false;
   }
 
-  /** Whether the worker keeps a list for this job's deltas. Sending an empty list releases it. */
-  hasBase(job: string): boolean {
-    return this.#bases.has(job);
+  #next(): WorkerMessage | undefined {
+    const [first] = this.#unsent;
+    if (first !== undefined) return { type: 'targets', update: this.#page(...first) };
+    if (!this.#isSyncDue) return undefined;
+    this.#isSyncDue = false;
+    return { type: 'targetsSynced', sync: this.#deps.sync() };
   }
 
-  /** The worker has restarted, and has no lists. */
-  reset(): void {
-    this.#bases.clear();
-  }
-
-  async #transfer(job: string, groups: readonly GroupMessage[]): Promise<void> {
-    if (groups.length <= wholeGroupsMax) {
-      this.#bases.delete(job);
-      await this.#worker.tellWhenRoom({ type: 'groups', job, groups });
-      return;
+  /** Removals come last, so that a target whose discovered labels change is never without an entry. */
+  #page(job: string, unsent: Unsent): TargetsUpdate {
+    const page: PlacedTarget[] = [];
+    for (const target of unsent.added) {
+      unsent.added.delete(target);
+      if (page.push(target) === pageTargets) break;
     }
-    const base = this.#bases.get(job) ?? [];
-    this.#bases.set(job, groups);
-    for (let offset = 0; offset < groups.length; ) {
-      if (offset > 0) await delay(this.#clock, 0);
-      const delta = deltaPage(base, groups, offset);
-      await this.#worker.tellWhenRoom({ type: 'groupsDelta', job, delta });
-      offset = delta.end;
-    }
+    const isLast = unsent.added.size === 0;
+    if (isLast) this.#unsent.delete(job);
+    return {
+      job,
+      added: page.map((target) => ({
+        id: target.id,
+        labels: discoveredLabels(target).flat,
+        isLocal: target.group.isLocal === true,
+      })),
+      removed: isLast ? [...unsent.removed] : [],
+      refusal: this.#deps.refusalOf(job),
+    };
   }
 }

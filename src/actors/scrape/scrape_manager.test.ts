@@ -10,7 +10,7 @@ import { type HttpClient, ScrapeError } from '../../scrape/index.ts';
 import { batchLines, scrapeConfig } from '../../scrape/testing/fixtures.ts';
 import type { HostedShards } from '../../shards/index.ts';
 import { ClusterView } from '../../shards/index.ts';
-import type { GroupMessage } from '../worker/messages.ts';
+import type { Staleness, WriterSpec } from '../../staleness/index.ts';
 import { ScrapeManager } from './scrape_manager.ts';
 
 const intervalMs = 10_000;
@@ -49,18 +49,31 @@ class World {
   closed = 0;
   failClient = false;
   readonly registry = new Registry();
+  /** What the targets have told the staleness module. */
+  readonly leases: string[] = [];
+  readonly staleness = {
+    review: () => undefined,
+    open: ({ id }: WriterSpec) => {
+      this.leases.push(`open ${id}`);
+      const [wrote, close] = ['wrote', 'close'].map((call) => () => this.leases.push(`${call} ${id}`));
+      return { wrote, close };
+    },
+  } as unknown as Staleness;
   readonly manager = new ScrapeManager(this.view, this.#hosted, this.router, {
     system: this.world.system,
     clock: this.scheduler.clock,
     random: this.scheduler.random,
     log: this.world.system.log,
     registry: this.registry,
+    staleness: this.staleness,
     version: '0',
     clusterName: 'c',
     createClient: async () => this.#client(),
   });
   readonly startMs = this.scheduler.clock.nowMs();
   #version = 0;
+  #ids: number[] = [];
+  #lastId = 0;
 
   #client(): HttpClient {
     if (this.failClient) throw new ScrapeError('request', 'unable to read TLS file');
@@ -89,13 +102,24 @@ class World {
   own(owner: string): void {
     const entries = Array.from({ length: shards }, () => singleEntry(owner, 1));
     this.view.update({ self: 'a', table: { version: ++this.#version, shards: entries }, live: ['a', 'b'] });
-    this.manager.reconcile();
+    this.manager.followTable();
+  }
+
+  /** Replaces the targets, given by address or by discovered labels. */
+  assign(targets: readonly (string | Record<string, string>)[], refusal = ''): void {
+    const added = targets.map((target) => ({
+      id: ++this.#lastId,
+      labels: Labels.fromRecord(typeof target === 'string' ? { __address__: target } : target).flat,
+      isLocal: false,
+    }));
+    this.manager.update({ job: 'j', added, removed: this.#ids, refusal });
+    this.#ids = added.map(({ id }) => id);
   }
 
   async begin(...addresses: string[]): Promise<this> {
     this.own('a');
     await this.configure(config);
-    this.manager.setGroups('j', groups(...addresses));
+    this.assign(addresses);
     return this;
   }
 
@@ -116,11 +140,6 @@ class World {
   async run(forMs: number): Promise<void> {
     await this.scheduler.runFor(forMs);
   }
-}
-
-function groups(...addresses: string[]): GroupMessage[] {
-  const targets = addresses.map((address) => Labels.fromRecord({ __address__: address }).flat);
-  return [{ source: 's', targets, labels: [] }];
 }
 
 const isStale = (line: string): boolean => line.endsWith(' stale');
@@ -162,43 +181,56 @@ test('a target that moves while it is being scraped finishes and stores that scr
   assert.equal(world.scrapes.length, 1);
 });
 
-test('a target that disappears is marked stale when the interval has passed, with its report series', async () => {
+test('a target that disappears writes no markers itself, and its scrape in flight is cancelled', async () => {
   const world = await new World().begin('t:1');
   await world.run(intervalMs);
   world.take();
-  world.manager.setGroups('j', groups());
-  await world.run(intervalMs - 1);
-  assert.deepEqual(world.take(), []);
-  await world.run(1);
-  const markers = world.take();
-  assert.ok(markers.every(isStale));
-  assert.deepEqual(
-    markers.map((line) => line.split(' ')[0]),
-    [
-      'm',
-      'scrape_duration_seconds',
-      'scrape_samples_post_metric_relabeling',
-      'scrape_samples_scraped',
-      'scrape_series_added',
-      'up',
-    ],
-  );
+  world.isHanging = true;
+  await world.run(intervalMs);
+  world.assign([]);
   await world.run(intervalMs * 3);
   assert.deepEqual(world.take(), []);
+  assert.deepEqual(
+    world.leases.map((call) => call.split(' ')[0]),
+    ['open', 'wrote', 'close'],
+  );
   assert.deepEqual(world.world.system.paths, []);
 });
 
-test('a target that is missing for a moment goes on, and what it no longer has is marked then', async () => {
-  const world = await new World().begin('t:1');
-  world.body = 'm 1\nother 1\n';
+test('a target with a new address or interval is the same writer, and is never without a lease', async () => {
+  const world = await new World().begin();
+  world.assign([{ __address__: 't:1', instance: 'a' }]);
+  world.assign([{ __address__: 't:2', instance: 'a' }]);
+  await world.configure({ ...config, scrapeIntervalMs: 2 * intervalMs });
+  assert.deepEqual(
+    world.leases.map((call) => call.split(' ')[0]),
+    ['open', 'open', 'close', 'open', 'close'],
+  );
+  assert.equal(new Set(world.leases.map((call) => call.split(' ')[1])).size, 1);
+});
+
+test('equal targets are scraped once, for as long as one of them is left', async () => {
+  const world = await new World().begin('t:1', 't:1');
+  world.manager.update({ job: 'j', added: [], removed: [2], refusal: '' });
   await world.run(intervalMs);
-  world.take();
-  world.manager.setGroups('j', groups());
-  await world.run(intervalMs / 2);
-  world.manager.setGroups('j', groups('t:1'));
-  world.body = 'm 1\n';
-  await world.run(intervalMs);
-  assert.deepEqual(world.take().filter(isStale), ['other stale']);
+  assert.equal(world.scrapes.length, 1);
+  world.manager.update({ job: 'j', added: [], removed: [1], refusal: '' });
+  assert.deepEqual(world.manager.activeTargets(), []);
+});
+
+test('the list of targets counts as complete only for synced shards and jobs', async () => {
+  const world = await new World().begin();
+  const { hasAllTargets } = world.staleness;
+  assert.equal(hasAllTargets('j', 1), false);
+  world.manager.synced({ shards: [1], incompleteJobs: ['j'] });
+  assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('removed', 1)], [false, true]);
+  world.manager.synced({ shards: [1], incompleteJobs: [] });
+  assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('j', 2)], [true, false]);
+  const settings = { configs: [config], isPartial: true, settleMs: 0, evaluationIntervalMs: 1 };
+  await world.scheduler.runUntilSettled(world.manager.configure(settings));
+  assert.equal(hasAllTargets('j', 1), false);
+  world.manager.synced({ shards: [1], incompleteJobs: [] });
+  assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('unread', 1)], [true, false]);
 });
 
 test('a reload leaves unchanged jobs and their beat alone, and keeps the targets of changed ones', async () => {
@@ -217,19 +249,6 @@ test('a reload leaves unchanged jobs and their beat alone, and keeps the targets
   assert.equal(world.closed, 1);
 });
 
-test('a reload that changes a job and takes a target away ends its report series too', async () => {
-  const world = await new World().begin('t:1');
-  await world.run(intervalMs);
-  world.take();
-  await world.configure({ ...config, sampleLimit: 100 });
-  world.manager.setGroups('j', groups());
-  await world.run(intervalMs);
-  assert.deepEqual(
-    world.take().filter((line) => line === 'up stale' || line === 'm stale'),
-    ['m stale', 'up stale'],
-  );
-});
-
 test('another way to find the targets is no change of the job', async () => {
   const world = await new World().begin('t:1');
   await world.configure({ ...config, serviceDiscoveryConfigs: [{ mechanism: 'static' }] as never });
@@ -243,7 +262,7 @@ test('targets that are published while a reload makes its clients are not lost',
     settleMs: 0,
     evaluationIntervalMs: 60_000,
   });
-  world.manager.setGroups('j', groups('t:2'));
+  world.assign(['t:2']);
   await world.scheduler.runUntilSettled(done);
   assert.deepEqual(
     world.manager.activeTargets().map((target) => (target as { scrapeUrl: string }).scrapeUrl),
@@ -251,15 +270,12 @@ test('targets that are published while a reload makes its clients are not lost',
   );
 });
 
-test('a removed job ends: its targets are marked stale, its client is closed after them', async () => {
+test('the targets of a removed job stop, and its client is closed', async () => {
   const world = await new World().begin('t:1');
-  await world.run(intervalMs);
-  world.take();
   await world.configure();
-  assert.equal(world.closed, 0);
   await world.run(intervalMs);
-  assert.equal(world.take().filter(isStale).length, 6);
-  assert.equal(world.closed, 1);
+  assert.deepEqual([world.scrapes, world.closed], [[], 1]);
+  assert.match(world.leases.at(-1) ?? '', /^close/);
 });
 
 test('a reload that a job refuses changes nothing and leaves no client open', async () => {
@@ -306,9 +322,9 @@ test('a node starts without the files of a job, whose targets are scraped when t
   assert.equal(world.clients, 1);
 });
 
-test('pools, their reloads and syncs are counted; of a removed job nothing is left', async () => {
+test('pools and their reloads are counted; of a removed job nothing is left', async () => {
   const world = await new World().begin('t:1');
-  world.manager.setGroups('j', groups('t:2'));
+  world.assign(['t:2']);
   await world.configure({ ...config, sampleLimit: 7 });
   await world.configure({ ...config, sampleLimit: 7 });
   const counted = async (): Promise<string[]> =>
@@ -321,18 +337,14 @@ test('pools, their reloads and syncs are counted; of a removed job nothing is le
     'prometheus_target_scrape_pool_reloads_total 1',
     'prometheus_target_scrape_pool_reloads_failed_total 0',
   ];
-  assert.deepEqual(await counted(), [
-    'prometheus_target_scrape_pool_targets{scrape_job="j"} 1',
-    'prometheus_target_scrape_pool_sync_total{scrape_job="j"} 2',
-    ...totals,
-  ]);
+  assert.deepEqual(await counted(), ['prometheus_target_scrape_pool_targets{scrape_job="j"} 1', ...totals]);
   await world.configure();
   assert.deepEqual(await counted(), totals);
 });
 
 test('beyond target_limit every target of the job fails without being asked', async () => {
   const world = await new World().begin('t:1', 't:2');
-  await world.configure({ ...config, targetLimit: 1 });
+  world.manager.update({ job: 'j', added: [], removed: [], refusal: 'target_limit exceeded' });
   await world.run(intervalMs);
   assert.deepEqual(world.scrapes, []);
   assert.equal(world.take().filter((line) => line === 'up 0').length, 2);
@@ -350,8 +362,7 @@ test('a target that was never scraped shows the zero time', async () => {
 
 test('what is discovered of a target is shown anew without a new start', async () => {
   const world = await new World().begin('t:1');
-  const labels = Labels.fromRecord({ __address__: 't:1', __meta_zone: 'z' }).flat;
-  world.manager.setGroups('j', [{ source: 's', targets: [labels], labels: [] }]);
+  world.assign([{ __address__: 't:1', __meta_zone: 'z' }]);
   const [target] = world.manager.activeTargets() as { discoveredLabels: Record<string, string> }[];
   assert.equal(target?.discoveredLabels['__meta_zone'], 'z');
   assert.equal(world.world.system.paths.length, 1);

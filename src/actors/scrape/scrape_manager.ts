@@ -1,20 +1,11 @@
 /**
- * Keeps one TargetActor running for every discovered target whose shard this node owns and this worker holds.
- * Reconciles when the configuration, the discovered targets or the shard table change. Unchanged targets are not
- * touched, so a reload or a move of other shards drops no scrape.
+ * Keeps one TargetActor running for each target that the control thread has assigned to this worker, while this node
+ * owns its shard. Unchanged targets are not touched, so a reload or a move of other shards drops no scrape.
  */
 
 import { type Clock, errorText, type Logger, type Random, type Registry } from '../../base/index.ts';
-import type { ShardTable } from '../../cluster/index.ts';
-import type { IngestOutcome, Router } from '../../ingest/index.ts';
-import {
-  ColumnPool,
-  formatDuration,
-  type Labels,
-  TextCache,
-  type WriteBatch,
-  xxHash64,
-} from '../../model/index.ts';
+import type { Router } from '../../ingest/index.ts';
+import { ColumnPool, formatDuration, type Labels, TextCache, xxHash64 } from '../../model/index.ts';
 import type { ActorRef, ActorSystem } from '../../runtime/index.ts';
 import {
   BodyRoom,
@@ -33,21 +24,24 @@ import {
   timestampToleranceMsDefault,
 } from '../../scrape/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
+import type { Staleness, WriterLease } from '../../staleness/index.ts';
 import { lagMaxMs } from '../../tsdb/index.ts';
-import { DeltaReceiver } from '../discovery/group_delta.ts';
-import type { GroupMessage, GroupsDelta, ScrapeSettings } from '../worker/messages.ts';
+import type { ScrapeSettings, TargetsSync, TargetsUpdate } from '../worker/messages.ts';
+import { AssignedTargets, type TargetKey } from './assigned_targets.ts';
 import { isScrapeMissed } from './missed_scrape.ts';
 import { ScrapeDrain } from './scrape_drain.ts';
 import { ScrapePool } from './scrape_pool.ts';
 import { storeScrape } from './store_scrape.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
+import { openTargetWriter } from './target_writer.ts';
 
-interface Deps {
+export interface ScrapeDeps {
   readonly system: ActorSystem;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
   readonly registry: Registry;
+  readonly staleness: Staleness;
   readonly version: string;
   /** Seeds the scrape offsets, so that two clusters do not scrape a target at the same time. */
   readonly clusterName: string;
@@ -62,8 +56,9 @@ const neverScraped = '0001-01-01T00:00:00Z';
 const textSeedMax = 2 ** 32;
 
 interface RunningTarget {
-  readonly job: string;
   target: Target;
+  readonly shard: number;
+  readonly lease: WriterLease;
   readonly loop: ScrapeLoop;
   readonly status: TargetStatus;
   readonly refusal: string;
@@ -73,8 +68,14 @@ interface RunningTarget {
   hasMoved: boolean;
 }
 
+interface Job {
+  readonly name: string;
+  readonly assigned: AssignedTargets;
+  readonly running: Map<TargetKey, RunningTarget>;
+}
+
 export class ScrapeManager {
-  readonly #deps: Deps;
+  readonly #deps: ScrapeDeps;
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
   readonly #router: Router;
@@ -84,17 +85,15 @@ export class ScrapeManager {
   readonly #texts: TextCache;
   readonly #columns = new ColumnPool();
   readonly #bodyRoom = new BodyRoom();
-  readonly #pools = new Map<string, ScrapePool>();
-  readonly #deltas = new Map<string, DeltaReceiver>();
-  /** Building and hashing every key again would dominate the reconciliation of a large job. */
-  readonly #keys = new WeakMap<Target, string>();
-  readonly #running = new Map<string, RunningTarget>();
-  /** Gone from discovery, waiting to write their staleness markers. */
-  readonly #ending = new Map<string, RunningTarget>();
+  #jobs = new Map<string, Job>();
   /** Taken over by another node, and finishing a scrape. */
   readonly #moved = new Set<RunningTarget>();
-  /** The table of the last reconciliation. */
-  #table: ShardTable | undefined;
+  /** By shard, in the last table. */
+  #owners: readonly string[] = [];
+  /** The former owners of the shards that this node has taken over, until their targets have arrived. */
+  readonly #formerOwners = new Map<number, string>();
+  #sync: TargetsSync | undefined;
+  #isPartial = false;
   /** Actors alive per pool: a pool that was replaced keeps its client until the last of them has stopped. */
   readonly #users = new Map<ScrapePool, number>();
   /** Logs of failed scrapes, by path. */
@@ -106,7 +105,7 @@ export class ScrapeManager {
   #sampleAgeMsMax = lagMaxMs;
   #timestampToleranceMs = timestampToleranceMsDefault;
 
-  constructor(view: ClusterView, hosted: HostedShards, router: Router, deps: Deps) {
+  constructor(view: ClusterView, hosted: HostedShards, router: Router, deps: ScrapeDeps) {
     this.#deps = deps;
     this.#view = view;
     this.#hosted = hosted;
@@ -115,6 +114,9 @@ export class ScrapeManager {
     registerMetadataMetrics(deps.registry, () => this.#metadataSizes());
     this.#seed = xxHash64([deps.clusterName]);
     this.#texts = new TextCache(deps.random.below(textSeedMax));
+    deps.staleness.hasAllTargets = (job, shard) =>
+      this.#sync?.shards.includes(shard) === true &&
+      (this.#jobs.has(job) ? !this.#sync.incompleteJobs.includes(job) : !this.#isPartial);
   }
 
   /**
@@ -127,18 +129,18 @@ export class ScrapeManager {
     const { configs, timestampToleranceMs = timestampToleranceMsDefault } = settings;
     // The flags of a process: the same every time.
     this.#timestampToleranceMs = timestampToleranceMs;
-    const done = this.#configuring.then(() => this.#configure(configs));
+    const done = this.#configuring.then(() => this.#configure(configs, settings.isPartial === true));
     // A failure is the caller's; the next set is taken all the same.
     this.#configuring = done.catch(() => undefined);
     return done;
   }
 
-  async #configure(configs: readonly ScrapeConfig[]): Promise<void> {
+  async #configure(configs: readonly ScrapeConfig[], isPartial: boolean): Promise<void> {
     const created = new Map<string, ScrapePool>();
     let logs: ReadonlyMap<string, FailureLog>;
     try {
       for (const config of configs) {
-        const known = this.#pools.get(config.jobName);
+        const known = this.#jobs.get(config.jobName)?.assigned.pool;
         if (known !== undefined && sameConfig(known.config, config)) continue;
         created.set(config.jobName, await this.#createPool(config, known !== undefined));
       }
@@ -148,9 +150,10 @@ export class ScrapeManager {
       throw error;
     }
     this.#isConfigured = true;
+    this.#isPartial = isPartial;
+    this.#sync = undefined;
     this.#replacePools(configs, created);
     this.#useLogs(logs);
-    this.reconcile();
   }
 
   /** `isReload`: the job is there already, with another configuration. */
@@ -185,8 +188,8 @@ export class ScrapeManager {
   }
 
   #useLogs(logs: ReadonlyMap<string, FailureLog>): void {
-    for (const pool of this.#pools.values()) {
-      pool.failureLog = logs.get(pool.config.scrapeFailureLogFile);
+    for (const { assigned } of this.#jobs.values()) {
+      assigned.pool.failureLog = logs.get(assigned.pool.config.scrapeFailureLogFile);
     }
     this.#closeLogs(this.#logs);
     this.#logs = logs;
@@ -203,90 +206,90 @@ export class ScrapeManager {
   }
 
   #replacePools(configs: readonly ScrapeConfig[], created: ReadonlyMap<string, ScrapePool>): void {
-    const before = new Map(this.#pools);
-    this.#pools.clear();
-    for (const { jobName } of configs) {
-      const known = before.get(jobName);
-      const pool = created.get(jobName) ?? known;
+    const { poolTargets, poolTargetLimit } = this.#metrics;
+    const before = this.#jobs;
+    const pools = [...before.values()].map(({ assigned }) => assigned.pool);
+    this.#jobs = new Map();
+    for (const { jobName: name, targetLimit } of configs) {
+      const pool = created.get(name);
+      const job =
+        before.get(name) ?? (pool && { name, assigned: new AssignedTargets(pool), running: new Map() });
+      if (job === undefined) continue;
+      this.#jobs.set(name, job);
       if (pool === undefined) continue;
-      // What is known of the targets now, not when the client was begun to be made.
-      if (pool !== known) pool.setGroups(known?.groups ?? []);
-      else before.delete(jobName);
-      this.#pools.set(jobName, pool);
+      job.assigned.setPool(pool);
+      this.#reconcile(job);
+      poolTargetLimit.set({ scrape_job: name }, targetLimit);
     }
-    for (const [job, pool] of before) {
-      if (!this.#users.has(pool)) this.#closeClient(pool);
-      if (this.#pools.has(job)) continue;
-      const { poolTargets, poolTargetLimit, poolSyncs, targetsFailed, syncLength } = this.#metrics;
-      for (const metric of [poolTargets, poolTargetLimit, poolSyncs, targetsFailed, syncLength]) {
-        metric.remove({ scrape_job: job });
-      }
+    for (const [name, job] of before) {
+      if (this.#jobs.has(name)) continue;
+      for (const running of job.running.values()) this.#stop(running);
+      for (const metric of [poolTargets, poolTargetLimit]) metric.remove({ scrape_job: name });
     }
+    for (const pool of pools) this.#closeIfUnused(pool);
   }
 
-  setGroups(job: string, groups: readonly GroupMessage[]): void {
-    this.#deltas.delete(job);
-    this.#sync(job, groups);
+  update(update: TargetsUpdate): void {
+    const job = this.#jobs.get(update.job);
+    if (job !== undefined) this.#reconcile(job, job.assigned.apply(update));
   }
 
-  applyDelta(job: string, delta: GroupsDelta): void {
-    const receiver = this.#deltas.get(job) ?? new DeltaReceiver();
-    this.#deltas.set(job, receiver);
-    const groups = receiver.receive(delta);
-    if (groups !== undefined) this.#sync(job, groups);
+  synced(sync: TargetsSync): void {
+    this.#sync = sync;
+    for (const shard of sync.shards) this.#formerOwners.delete(shard);
+    this.#deps.staleness.review();
   }
 
-  #sync(job: string, groups: readonly GroupMessage[]): void {
-    const pool = this.#pools.get(job);
-    if (pool === undefined) return;
-    const { clock, log } = this.#deps;
-    const { poolSyncs, targetsFailed, syncLength } = this.#metrics;
-    const startedMs = clock.monotonicMs();
-    pool.setGroups(groups);
-    const { others } = pool.discovered();
-    const invalid = others.flatMap((other) => (other.kind === 'invalid' ? [other.error.message] : []));
-    if (invalid.length > 0)
-      log.warn({ job, count: invalid.length, first: invalid[0] }, 'Skipping invalid targets');
-    this.reconcile();
-    poolSyncs.inc({ scrape_job: job });
-    targetsFailed.inc({ scrape_job: job }, invalid.length);
-    syncLength.observe({ scrape_job: job }, (clock.monotonicMs() - startedMs) / 1000);
-  }
-
-  /** Starts and stops target actors so that they match what is discovered and owned. */
-  reconcile(): void {
-    const discovered = new Set<string>();
-    const wanted = new Set<string>();
-    for (const [job, pool] of this.#pools) {
-      const { targets, local, refusal } = pool.discovered();
-      let own = 0;
-      for (const target of targets) {
-        const key = this.#keys.get(target) ?? `${job}\uffff${target.labels.key()}`;
-        this.#keys.set(target, key);
-        discovered.add(key);
-        if (!this.#isMine(target, local.has(target))) continue;
-        wanted.add(key);
-        own++;
-        this.#keepRunning(key, job, pool, target, refusal);
-      }
-      this.#metrics.poolTargets.set({ scrape_job: job }, own);
-      this.#metrics.poolTargetLimit.set({ scrape_job: job }, pool.config.targetLimit);
-      if (refusal !== '') this.#metrics.exceededTargetLimit.inc();
-    }
-    for (const [key, running] of [...this.#running]) {
-      if (!wanted.has(key)) this.#end(key, running, discovered.has(key));
-    }
-    this.#table = this.#view.table;
+  /** Call after the view has changed. */
+  followTable(): void {
+    const { table, self } = this.#view;
+    const before = this.#owners;
+    this.#owners = table.shards.map(({ owner }) => owner);
+    const changed = [...this.#owners.keys()].filter(
+      (shard) => this.#view.owns(shard) !== (before[shard] === self),
+    );
+    if (changed.length === 0) return;
+    for (const shard of changed) this.#formerOwners.set(shard, before[shard] ?? '');
+    for (const job of this.#jobs.values()) this.#reconcile(job);
+    this.#deps.staleness.review();
   }
 
   /** Starts no further scrape, and resolves when those in flight are stored. */
   drain(): Promise<void> {
     const scraping = (): RunningTarget[] =>
-      [...this.#running.values(), ...this.#moved].filter(({ status }) => status.isScraping);
+      [...this.#allRunning(), ...this.#moved].filter(({ status }) => status.isScraping);
     const abandon = (): void => {
-      for (const target of [...scraping(), ...this.#ending.values()]) this.#kill(target);
+      for (const target of scraping()) this.#kill(target);
     };
     return this.#drain.run(this.#deps.clock, () => scraping().length > 0, abandon);
+  }
+
+  *#allRunning(): Generator<RunningTarget> {
+    for (const { running } of this.#jobs.values()) yield* running.values();
+  }
+
+  /** Starts and stops the actors of these targets. */
+  #reconcile(job: Job, keys = [...job.assigned.keys(), ...job.running.keys()]): void {
+    const { pool, refusal } = job.assigned;
+    for (const key of keys) {
+      const known = job.running.get(key);
+      const { target, isLocal = false } = job.assigned.get(key) ?? {};
+      const isWanted = target !== undefined && this.#isMine(target, isLocal);
+      if (isWanted && known?.pool === pool && known.refusal === refusal) {
+        // The discovered labels may have changed.
+        known.target = target;
+        continue;
+      }
+      job.running.delete(key);
+      if (isWanted) {
+        const running = this.#start(job.assigned, target, isLocal);
+        job.running.set(key, running);
+        running.actor.onStopped(() => this.#stopped(job, key, running));
+        if (known === undefined) this.#catchUp(running);
+      }
+      if (known !== undefined) this.#stop(known, !isWanted && !this.#view.owns(known.shard));
+    }
+    this.#metrics.poolTargets.set({ scrape_job: job.name }, job.running.size);
   }
 
   #isMine(target: Target, isLocal: boolean): boolean {
@@ -294,32 +297,13 @@ export class ScrapeManager {
     return (isLocal || this.#view.owns(shard)) && this.#hosted.isMine(shard);
   }
 
-  #keepRunning(key: string, job: string, pool: ScrapePool, target: Target, refusal: string): void {
-    const known = this.#running.get(key);
-    if (known !== undefined && known.pool === pool && known.refusal === refusal) {
-      // What was discovered of it may have changed without a change of what it is.
-      known.target = target;
-      return;
-    }
-    const predecessor = known ?? this.#ending.get(key);
-    if (predecessor !== undefined) this.#kill(predecessor);
-    this.#ending.delete(key);
-    const running = this.#start(job, pool, target, refusal, predecessor?.loop);
-    this.#running.set(key, running);
-    this.#users.set(pool, (this.#users.get(pool) ?? 0) + 1);
-    running.actor.onStopped(() => this.#stopped(key, running));
-    if (predecessor === undefined) this.#catchUp(key, running);
-  }
-
-  #catchUp(key: string, running: RunningTarget): void {
-    const { target, offsetMs, actor } = running;
-    const shard = this.#router.shardOf(target.publicLabels);
-    const formerOwner = this.#table?.shards[shard]?.owner ?? '';
-    if (formerOwner === '' || formerOwner === this.#view.self || !this.#view.owns(shard)) return;
+  #catchUp({ target, shard, offsetMs, actor }: RunningTarget): void {
+    const formerOwner = this.#formerOwners.get(shard) ?? '';
+    if (formerOwner === '' || !this.#view.owns(shard)) return;
     const isFormerOwnerUp = this.#view.isLive(formerOwner);
     const takeover = { target, offsetMs, isFormerOwnerUp, store: () => this.#hosted.store(shard) };
     isScrapeMissed(takeover, this.#deps.clock).then(
-      (isMissed) => isMissed && this.#running.get(key) === running && actor.tell({ type: 'catchUp' }),
+      (isMissed) => isMissed && actor.tell({ type: 'catchUp' }),
       (error: unknown) =>
         this.#deps.log.debug(
           { target: target.url, err: errorText(error) },
@@ -328,28 +312,30 @@ export class ScrapeManager {
     );
   }
 
-  #start(
-    job: string,
-    pool: ScrapePool,
-    target: Target,
-    refusal: string,
-    predecessor: ScrapeLoop | undefined,
-  ): RunningTarget {
-    const { clock, version, system } = this.#deps;
-    const loop = new ScrapeLoop({
+  #start({ pool, refusal }: AssignedTargets, target: Target, isLocal: boolean): RunningTarget {
+    const { clock, version, system, staleness } = this.#deps;
+    const { config } = pool;
+    const shard = this.#router.shardOf(target.publicLabels);
+    const { lease, onNewSeries } = openTargetWriter(staleness, {
       target,
-      config: pool.config,
+      config,
+      shard,
+      isLocal,
+      loop: () => loop,
+    });
+    const loop: ScrapeLoop = new ScrapeLoop({
+      target,
+      config,
       metricRelabeler: pool.metricRelabeler,
       client: pool.client,
       clock,
       metrics: this.#metrics,
       version,
-      inherited: predecessor?.trackedSeries() ?? [],
-      hasReported: predecessor?.hasReported === true,
+      onNewSeries,
       sampleAgeMsMax: () => this.#sampleAgeMsMax,
       texts: this.#texts,
       columns: this.#columns,
-      logFailure: (url, message) => pool.failureLog?.write(job, url, message),
+      logFailure: (url, message) => pool.failureLog?.write(config.jobName, url, message),
     });
     const status: TargetStatus = { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 };
     const offsetMs = targetOffsetMs(target.labels.hash(), target.intervalMs, this.#seed);
@@ -357,60 +343,53 @@ export class ScrapeManager {
       router: this.#router,
       clock,
       intervalMs: target.intervalMs,
-      epoch: this.#view.sampleEpoch(this.#router.shardOf(target.publicLabels)),
+      epoch: this.#view.sampleEpoch(shard),
       hasMoved: () => running.hasMoved,
       isStopping: () => this.#drain.isDraining,
     };
-    const ingest = (batch: WriteBatch): Promise<IngestOutcome> => this.#drain.track(storeScrape(batch, sink));
-    const timestampToleranceMs = this.#timestampToleranceMs;
     const props = targetProps({
       drain: this.#drain,
       loop,
       offsetMs,
       status,
       refusal,
-      timestampToleranceMs,
-      ingest,
+      timestampToleranceMs: this.#timestampToleranceMs,
+      ingest: (batch) => this.#drain.track(storeScrape(batch, sink)),
+      onStored: lease.wrote,
     });
     const actor = system.spawn(props, `target-${++this.#actorsStarted}`);
-    const running: RunningTarget = {
-      job,
-      target,
-      loop,
-      status,
-      refusal,
-      pool,
-      actor,
-      offsetMs,
-      hasMoved: false,
-    };
+    const running = { target, shard, lease, loop, status, refusal, pool, actor, offsetMs, hasMoved: false };
+    this.#users.set(pool, (this.#users.get(pool) ?? 0) + 1);
     return running;
   }
 
-  #end(key: string, running: RunningTarget, isElsewhere: boolean): void {
-    this.#running.delete(key);
-    if (isElsewhere) {
-      running.hasMoved = true;
+  /** Only a target that has moved finishes its scrape. One at an old address would time out and report `up` 0. */
+  #stop(running: RunningTarget, hasMoved = false): void {
+    running.lease.close();
+    running.hasMoved = hasMoved;
+    if (!hasMoved) this.#kill(running);
+    else {
       this.#moved.add(running);
       running.actor.tell({ type: 'moved' });
-      return;
     }
-    this.#ending.set(key, running);
-    running.actor.tell({ type: 'gone' });
   }
 
-  #stopped(key: string, running: RunningTarget): void {
-    if (this.#ending.get(key) === running) this.#ending.delete(key);
+  #stopped(job: Job, key: TargetKey, running: RunningTarget): void {
     this.#moved.delete(running);
-    // It failed too often: the next reconciliation starts it anew.
-    if (this.#running.get(key) === running) this.#running.delete(key);
     const { pool } = running;
     const users = (this.#users.get(pool) ?? 1) - 1;
     if (users > 0) this.#users.set(pool, users);
-    else {
-      this.#users.delete(pool);
-      if (this.#pools.get(pool.config.jobName) !== pool) this.#closeClient(pool);
-    }
+    else this.#users.delete(pool);
+    this.#closeIfUnused(pool);
+    if (job.running.get(key) !== running || this.#drain.isDraining) return;
+    // It failed too often. The next change of the job or the table starts it again.
+    job.running.delete(key);
+    running.lease.close();
+  }
+
+  #closeIfUnused(pool: ScrapePool): void {
+    const isCurrent = this.#jobs.get(pool.config.jobName)?.assigned.pool === pool;
+    if (!isCurrent && !this.#users.has(pool)) this.#closeClient(pool);
   }
 
   #kill({ actor, target }: RunningTarget): void {
@@ -434,10 +413,10 @@ export class ScrapeManager {
 
   /** This worker's targets in the shape of /api/v1/targets. */
   activeTargets(): object[] {
-    return [...this.#running.values()].map(({ job, target, status, refusal }) => ({
+    return [...this.#allRunning()].map(({ pool, target, status, refusal }) => ({
       discoveredLabels: target.discoveredLabels.toRecord(),
       labels: target.publicLabels.toRecord(),
-      scrapePool: job,
+      scrapePool: pool.config.jobName,
       scrapeUrl: target.url,
       lastError: refusal === '' ? status.lastError : refusal,
       lastScrape: status.lastScrapeMs === 0 ? neverScraped : new Date(status.lastScrapeMs).toISOString(),
@@ -449,37 +428,20 @@ export class ScrapeManager {
     }));
   }
 
-  /** Targets that relabeling dropped, the same on every worker of every node. An item with `omitted` counts those beyond the limit. */
-  droppedTargets(): object[] {
-    const dropped: object[] = [];
-    for (const [job, pool] of this.#pools) {
-      const limit = pool.config.keepDroppedTargets;
-      // One that is invalid was not dropped by a rule; the log names it.
-      const others = pool.discovered().others.filter(({ kind }) => kind === 'dropped');
-      for (const other of limit > 0 ? others.slice(0, limit) : others) {
-        dropped.push({ discoveredLabels: other.discoveredLabels.toRecord(), scrapePool: job });
+  *#metadataSizes(): Generator<MetadataSize> {
+    for (const [job, { running }] of this.#jobs) {
+      const size = { job, families: 0, bytes: 0 };
+      for (const { loop } of running.values()) {
+        size.families += loop.metadata.size;
+        size.bytes += loop.metadata.bytes;
       }
-      if (limit > 0 && others.length > limit)
-        dropped.push({ scrapePool: job, omitted: others.length - limit });
+      yield size;
     }
-    return dropped;
-  }
-
-  #metadataSizes(): Iterable<MetadataSize> {
-    const sizes = new Map<string, { job: string; families: number; bytes: number }>();
-    for (const job of this.#pools.keys()) sizes.set(job, { job, families: 0, bytes: 0 });
-    for (const { job, loop } of this.#running.values()) {
-      const size = sizes.get(job);
-      if (size === undefined) continue;
-      size.families += loop.metadata.size;
-      size.bytes += loop.metadata.bytes;
-    }
-    return sizes.values();
   }
 
   /** What this worker's targets say of their metric families. */
   *metadata(): Generator<{ readonly target: Labels; readonly families: readonly MetricMetadata[] }> {
-    for (const { target, loop } of this.#running.values()) {
+    for (const { target, loop } of this.#allRunning()) {
       yield { target: target.publicLabels, families: loop.metadata.list() };
     }
   }

@@ -15,13 +15,10 @@ function depsOf(
   changes: Partial<TargetDeps> = {},
 ): TargetDeps & { stored: string[]; released: WriteBatch[] } {
   const stored: string[] = [];
-  const endOfLife = new WriteBatchBuilder();
-  endOfLife.add(Labels.fromRecord({ __name__: 'end' }), 1, 1);
   const released: WriteBatch[] = [];
   const loop = {
     target: { intervalMs, url: 'http://t/' },
     scrape,
-    endOfLife: () => endOfLife.finish(),
     release: (batch: WriteBatch) => released.push(batch),
     noteRefused: () => undefined,
   };
@@ -35,6 +32,7 @@ function depsOf(
       stored.push(String(series.at(0)?.get('__name__')));
       return emptyOutcome();
     },
+    onStored: () => undefined,
     stored,
     released,
     ...changes,
@@ -88,7 +86,7 @@ test('targets wait in the run queue for numerous actors, so that they do not hol
   assert.equal(targetProps(depsOf(() => new Promise(() => undefined))).isNumerous, true);
 });
 
-test('a target that is gone stays so over a failure of its actor', async () => {
+test('a target that has moved stays so over a failure of its actor', async () => {
   const { scheduler, system } = testWorld();
   let fail: (error: Error) => void = () => undefined;
   let scrapes = 0;
@@ -100,12 +98,12 @@ test('a target that is gone stays so over a failure of its actor', async () => {
   });
   const actor = system.spawn(targetProps(deps), 'target');
   await scheduler.runFor(intervalMs);
-  actor.tell({ type: 'gone' });
+  actor.tell({ type: 'moved' });
   await scheduler.runFor(10);
   fail(new TypeError('bug'));
   await scheduler.runFor(intervalMs * 3);
   assert.equal(scrapes, 1);
-  assert.deepEqual(deps.stored, ['end']);
+  assert.deepEqual(deps.stored, []);
   assert.deepEqual(system.paths, []);
 });
 

@@ -1,8 +1,7 @@
 /**
- * One target of a shard that this node owns: the scrape loop's clock. Scrapes at its fixed offset in the interval, gives
- * each batch to the router, and at the end of the target's life writes staleness markers; a mere move to another node
- * writes none, and lets the scrape in flight finish. Mailbox: few messages ever wait, the bound is the default. At a restart after a failure the next scrape
- * comes at its usual time.
+ * One target of a shard that this node owns. It scrapes at the target's fixed offset in the interval and gives each
+ * batch to the router. It writes no staleness markers when it stops (see src/staleness). Mailbox: the default bound,
+ * since few messages ever wait. After a failure the next scrape comes at its usual time.
  */
 import { errorText } from '../../base/index.ts';
 import type { IngestOutcome } from '../../ingest/index.ts';
@@ -21,9 +20,6 @@ export type TargetMessage =
   | { readonly type: 'scrape'; readonly scheduledMs: number }
   | { readonly type: 'scraped'; readonly result: ScrapeResult }
   | { readonly type: 'failed'; readonly error: unknown }
-  /** The target is not discovered any more. */
-  | { readonly type: 'gone' }
-  | { readonly type: 'endOfLife' }
   /** Another node scrapes the target from now on. */
   | { readonly type: 'moved' }
   /** The former owner has missed the last scheduled scrape. */
@@ -49,11 +45,12 @@ export interface TargetDeps {
   readonly timestampToleranceMs: number;
   readonly drain?: { readonly isDraining: boolean };
   readonly ingest: (batch: WriteBatch) => Promise<IngestOutcome>;
+  /** Called when all samples of a scrape have reached their shards. */
+  readonly onStored: (timestampMs: number) => void;
 }
 
 /** What outlives a restart after a failure. */
 interface TargetLife {
-  isGone: boolean;
   hasMoved: boolean;
 }
 
@@ -79,7 +76,6 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   started(context: ActorContext<TargetMessage>): void {
     if (this.#life.hasMoved) context.stopSelf();
-    else if (this.#life.isGone) this.#endSoon(context);
     else this.#schedule(context, 0);
   }
 
@@ -105,21 +101,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
         break;
       case 'failed':
         throw message.error;
-      case 'gone':
-        this.#life.isGone = true;
-        context.cancelTimer('scrape');
-        this.#endSoon(context);
-        break;
-      case 'endOfLife':
-        this.#store(this.#deps.loop.endOfLife(context.clock.nowMs()), context);
-        context.stopSelf();
-        break;
     }
-  }
-
-  /** A target that is only missing for a moment, such as during a reload, leaves no trace. */
-  #endSoon(context: ActorContext<TargetMessage>): void {
-    context.startTimer('endOfLife', this.#deps.loop.target.intervalMs, { type: 'endOfLife' });
   }
 
   /** The slot after `lastMs`, also where the timer of that one came a little early by the wall clock. */
@@ -134,7 +116,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
   /** Whether a request is in flight now. */
   #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): boolean {
     const { loop, refusal, timestampToleranceMs, drain } = this.#deps;
-    if (drain?.isDraining === true || this.#life.isGone || this.#life.hasMoved) return false;
+    if (drain?.isDraining === true || this.#life.hasMoved) return false;
     // The time-out is at most the interval, so an overlap is rare; the one under way counts.
     if (this.#deps.status.isScraping || this.#unstoredSamples > unstoredSamplesMax) return false;
     const nowMs = context.clock.nowMs();
@@ -168,12 +150,12 @@ class TargetBehavior implements Behavior<TargetMessage> {
     status.lastError = result.lastError;
     status.lastScrapeMs = result.timestampMs;
     status.lastDurationMs = result.durationMs;
-    this.#store(result.batch, context, result);
+    this.#store(result, context);
   }
 
-  /** `result` is of the scrape that made the batch; absent for what no target exposed. */
-  #store(batch: WriteBatch, context: ActorContext<TargetMessage>, result?: ScrapeResult): void {
-    const { loop, ingest } = this.#deps;
+  #store(result: ScrapeResult, context: ActorContext<TargetMessage>): void {
+    const { loop, ingest, onStored } = this.#deps;
+    const { batch } = result;
     const target = loop.target.url;
     this.#unstoredSamples += batch.refs.length;
     ingest(batch).then(
@@ -183,9 +165,9 @@ class TargetBehavior implements Behavior<TargetMessage> {
         if (outcome.unavailable > 0) {
           const { unavailable: samples, unavailableReason: reason } = outcome;
           context.log.warn({ target, samples, reason }, 'Failed to store some scraped samples');
-        }
+        } else onStored(result.timestampMs);
         // After a move, the new owner may have made the same scrape.
-        if (result !== undefined && !this.#life.hasMoved) this.#noteRefused(result, outcome, context);
+        if (!this.#life.hasMoved) this.#noteRefused(result, outcome, context);
       },
       (error: unknown) => {
         this.#unstoredSamples -= batch.refs.length;
@@ -236,7 +218,7 @@ export function refusedSamples(
 }
 
 export function targetProps(deps: TargetDeps): ActorProps<TargetMessage> {
-  const life: TargetLife = { isGone: false, hasMoved: false };
+  const life: TargetLife = { hasMoved: false };
   return {
     kind: 'target',
     isNumerous: true,

@@ -40,8 +40,26 @@ export interface GroupsDelta {
   readonly parts: readonly (GroupMessage | { readonly from: number; readonly to: number })[];
 }
 
+/** Changes to the targets of one job that a worker scrapes. */
+export interface TargetsUpdate {
+  readonly job: string;
+  /** With their discovered labels. */
+  readonly added: readonly { readonly id: number; readonly labels: LabelsFlat; readonly isLocal: boolean }[];
+  readonly removed: readonly number[];
+  /** Not empty if the job exceeds its `target_limit`. */
+  readonly refusal: string;
+}
+
+/** The worker has been sent all targets in these shards, except those of jobs whose discovery has no full result yet. */
+export interface TargetsSync {
+  readonly shards: readonly number[];
+  readonly incompleteJobs: readonly string[];
+}
+
 export interface ScrapeSettings {
   readonly configs: readonly ScrapeConfig[];
+  /** See LoadedConfig. */
+  readonly isPartial?: boolean;
   /** How long a new owner of a shard needs until all of its targets have been scraped. */
   readonly settleMs: number;
   /** The global one; also the step of subqueries that name none. */
@@ -55,7 +73,6 @@ export interface ScrapeSettings {
 
 export type ReportKind =
   | 'targets'
-  | 'droppedTargets'
   | 'metadata'
   | 'targetMetadata'
   | 'cardinality'
@@ -159,8 +176,8 @@ export type WorkerMessage =
   | { readonly type: 'drainScrapes'; readonly replyTo: ReplyTo<void> }
   /** The node is stopping: answered when remote write has sent what it can. */
   | { readonly type: 'flushRemoteWrite'; readonly replyTo: ReplyTo<void> }
-  | { readonly type: 'groupsDelta'; readonly job: string; readonly delta: GroupsDelta }
-  | { readonly type: 'groups'; readonly job: string; readonly groups: readonly GroupMessage[] }
+  | { readonly type: 'targets'; readonly update: TargetsUpdate }
+  | { readonly type: 'targetsSynced'; readonly sync: TargetsSync }
   | {
       readonly type: 'report';
       readonly kind: ReportKind;

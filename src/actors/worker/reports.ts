@@ -29,8 +29,6 @@ export async function reportOf(
   switch (kind) {
     case 'targets':
       return sources.scrapes.activeTargets();
-    case 'droppedTargets':
-      return sources.scrapes.droppedTargets();
     case 'metadata':
       return metadata(sources, filter);
     case 'targetMetadata':

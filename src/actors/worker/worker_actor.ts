@@ -27,6 +27,7 @@ import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../.
 import { settle } from '../../runtime/index.ts';
 import type { ClusterState, ClusterView, HostedShards, Neighbours } from '../../shards/index.ts';
 import { actOnStores, actorErrorCodes } from '../../shards/index.ts';
+import type { Staleness } from '../../staleness/index.ts';
 import type { Tracing } from '../../tracing/index.ts';
 import { WorkerTransfers } from '../../transfer/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
@@ -55,6 +56,7 @@ export interface WorkerParts {
   readonly followed: FollowedShards;
   readonly antiEntropy: AntiEntropy;
   readonly scrapes: ScrapeManager;
+  readonly staleness: Staleness;
   readonly queries: Queries;
   readonly lookups: Lookups;
   readonly executions: Executions;
@@ -80,6 +82,10 @@ class WorkerBehavior implements Behavior<Message> {
 
   started(context: ActorContext<Message>): void {
     context.startPeriodic('maintain', maintenanceIntervalMs, { type: 'maintain' });
+  }
+
+  stopped(): void {
+    this.#parts.staleness.stop();
   }
 
   receive(message: Message, context: ActorContext<Message>): void {
@@ -134,11 +140,11 @@ class WorkerBehavior implements Behavior<Message> {
       case 'scrape':
         settle(this.#configure(message.settings), message.replyTo);
         break;
-      case 'groupsDelta':
-        this.#parts.scrapes.applyDelta(message.job, message.delta);
+      case 'targets':
+        this.#parts.scrapes.update(message.update);
         break;
-      case 'groups':
-        this.#parts.scrapes.setGroups(message.job, message.groups);
+      case 'targetsSynced':
+        this.#parts.scrapes.synced(message.sync);
         break;
       default:
         this.#manage(message);
@@ -171,6 +177,7 @@ class WorkerBehavior implements Behavior<Message> {
         this.#followMonitors(message);
         break;
       case 'maintain':
+        this.#parts.staleness.review();
         this.#maintain();
         break;
     }
@@ -182,7 +189,7 @@ class WorkerBehavior implements Behavior<Message> {
     neighbours.reconcile();
     replication.reconcile();
     this.#parts.remoteStorage.reconcile();
-    scrapes.reconcile();
+    scrapes.followTable();
     handOver.check();
   }
 

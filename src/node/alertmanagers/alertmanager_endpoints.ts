@@ -72,7 +72,7 @@ export class AlertmanagerEndpoints {
   ) {
     this.#own = own;
     this.#deps = discovery;
-    this.#discovery = new DiscoveryManager(system, { running: [] }, discovery, {
+    this.#discovery = new DiscoveryManager(system, discovery, {
       name: 'notify',
       onGroups: (name, groups) => this.#found.set(name, groups),
     });

@@ -230,7 +230,10 @@ export class NodeBackend implements PrometheusBackend {
     if (state === 'active') {
       return responseOf({ activeTargets, droppedTargets: [], droppedTargetCounts: null }, active.warnings);
     }
-    const dropped = (await reports.here('droppedTargets')) as { scrapePool: string; omitted?: number }[];
+    const dropped = (await reports.here('droppedTargets')).flat() as {
+      scrapePool: string;
+      omitted?: number;
+    }[];
     const droppedTargetCounts = Object.fromEntries(this.scrapePools().map((pool) => [pool, 0]));
     for (const { scrapePool: pool, omitted } of dropped) {
       droppedTargetCounts[pool] = (droppedTargetCounts[pool] ?? 0) + (omitted ?? 1);

@@ -13,7 +13,7 @@ const reportDeadlineMs = 5_000;
 const problemsDeadlineMs = 500;
 
 /** Reports of the workers, and those of the control thread. */
-export type NodeReport = ReportKind | 'clock' | 'rules' | 'queries' | 'usage';
+export type NodeReport = ReportKind | 'droppedTargets' | 'clock' | 'rules' | 'queries' | 'usage';
 
 export interface JoinedReport {
   readonly items: readonly unknown[];
@@ -75,11 +75,6 @@ export class Reports {
         if (!this.#workers.isComplete)
           throw new CodedError('unavailable', 'a worker of this node is starting');
         return Promise.all(this.#workers.running.map((worker) => this.#ask(worker, kind, filter)));
-      case 'droppedTargets': {
-        // Every worker of every node knows them all.
-        const worker = this.#workers.running[0];
-        return worker === undefined ? [] : [await this.#ask(worker, kind, filter)];
-      }
       default:
         throw new CodedError('unknown_report', `there is no report ${JSON.stringify(kind)}`);
     }

@@ -60,8 +60,10 @@ class World {
       rules: { configure: () => this.applied.push('rules'), setTable: () => this.applied.push('table') },
       alerts: { configure: () => this.applied.push('alerts') },
       endpoints: { configure: () => undefined },
-      discovery: {
-        configure: () => this.applied.push('discovery'),
+      discovery: { configure: () => this.applied.push('discovery') },
+      targets: {
+        configure: () => undefined,
+        setTable: () => undefined,
         replayTo: (worker) => this.replayed.push(worker),
       },
       tracing: { configure: () => Promise.resolve() },

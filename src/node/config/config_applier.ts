@@ -7,6 +7,7 @@ import type {
   DiscoveryManager,
   LocalWorkers,
   RuleManager,
+  TargetAssigner,
   WorkerMessage,
 } from '../../actors/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../base/index.ts';
@@ -42,7 +43,8 @@ interface Parts {
   readonly workers: Pick<LocalWorkers, 'running'>;
   readonly rules: Pick<RuleManager, 'configure' | 'setTable'>;
   readonly alerts: Pick<AlertService, 'configure'>;
-  readonly discovery: Pick<DiscoveryManager, 'configure' | 'replayTo'>;
+  readonly discovery: Pick<DiscoveryManager, 'configure'>;
+  readonly targets: Pick<TargetAssigner, 'configure' | 'setTable' | 'replayTo'>;
   readonly endpoints: Pick<AlertmanagerEndpoints, 'configure'>;
   readonly tracing: Pick<Tracing, 'configure'>;
   readonly queryLog: Pick<QueryLog, 'open' | 'use'>;
@@ -118,6 +120,7 @@ export class ConfigApplier {
       );
     this.#config = config;
     queryLog.use(opened);
+    this.#parts.targets.configure(config.prometheus.scrapeConfigs);
     discovery.configure(config.prometheus.scrapeConfigs);
     this.#parts.endpoints.configure(config.prometheus.alerting.alertmanagers);
     rules.configure(config.ruleGroups, this.#ruleOptions(config.prometheus));
@@ -151,7 +154,7 @@ export class ConfigApplier {
     // The cluster state goes first, so that writes and queries work even if the scrape jobs fail.
     this.#tellCluster(worker);
     this.#configure(worker, config)
-      .then(() => this.#parts.discovery.replayTo(worker))
+      .then(() => this.#parts.targets.replayTo(worker))
       .catch((error: unknown) => {
         this.#parts.log.error({ err: errorText(error) }, 'Failed to send the configuration to a worker');
         this.#tellAgainLater(worker);
@@ -181,6 +184,7 @@ export class ConfigApplier {
     const { scrapeAdjustTimestamps, scrapeTimestampToleranceMs } = this.#flags;
     const settings = {
       configs: withScrapeFeatures(prometheus.scrapeConfigs, this.#flags.enableFeatures),
+      isPartial: config.isPartial === true,
       settleMs: settleIntervals * slowestMs,
       evaluationIntervalMs: prometheus.global.evaluationIntervalMs,
       timestampToleranceMs: scrapeAdjustTimestamps ? scrapeTimestampToleranceMs : 0,
@@ -231,6 +235,8 @@ export class ConfigApplier {
   /** Sends the shard table and the member list to the workers. */
   tellWorkers(): void {
     for (const worker of this.#parts.workers.running) this.#tellCluster(worker);
+    const table = this.#parts.cluster.table();
+    if (table !== undefined) this.#parts.targets.setTable(table);
   }
 
   #tellCluster(worker: ActorRef<WorkerMessage>): void {

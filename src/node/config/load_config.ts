@@ -33,6 +33,8 @@ export interface LoadedConfig {
   readonly alertmanager: (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
   /** As in this node's file; see `policyInForce` for the cluster's. */
   readonly policy: Policy;
+  /** Jobs and rules may be missing, because the Prometheus Operator objects have not been read yet. */
+  readonly isPartial?: boolean;
   /** Equal on nodes that were given the same files. */
   readonly hash: string;
   readonly summary: ConfigSummary;

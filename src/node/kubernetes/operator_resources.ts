@@ -141,7 +141,9 @@ export class OperatorResources {
     if (this.#stop.signal.aborted) return;
     const [before, after] = [configsOf(this.#outcomes), configsOf(outcomes)];
     const isSame = before.length === after.length && before.every((config, i) => config === after[i]);
-    if (files !== this.#files || !isSame) await this.#apply(withObjects(files, after));
+    const isPartial = !isSynced && !this.#isLoaded;
+    if (files !== this.#files || !isSame || (isSynced && !this.#isLoaded))
+      await this.#apply({ ...withObjects(files, after), isPartial });
     this.#report(outcomes);
     this.#files = files;
     this.#outcomes = outcomes;

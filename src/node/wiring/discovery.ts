@@ -1,19 +1,23 @@
 /** Wires the discovery of scrape targets and of external Alertmanagers. */
-import { DiscoveryManager, SharedDiscoveries } from '../../actors/index.ts';
+import { DiscoveryManager, SharedDiscoveries, TargetAssigner } from '../../actors/index.ts';
 import { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface DiscoveryServices {
   readonly discovery: DiscoveryManager;
+  readonly targets: TargetAssigner;
   readonly endpoints: AlertmanagerEndpoints;
 }
 
 export function wireDiscovery(context: ClusterContext): DiscoveryServices {
-  const { cluster, system, link, workers, registry, discoveryDeps: deps } = context;
+  const { cluster, system, link, registry, discoveryDeps: deps } = context;
   const shared = new SharedDiscoveries(system, link, deps);
   cluster.subscribe({ onTable: (table) => shared.setTable(table) });
+  const targets = new TargetAssigner({ ...context, nodeId: cluster.nodeId });
+  const onGroups = targets.setGroups.bind(targets);
   return {
-    discovery: new DiscoveryManager(system, workers, deps, undefined, shared.create),
+    targets,
+    discovery: new DiscoveryManager(system, deps, { name: 'scrape', onGroups }, shared.create),
     endpoints: new AlertmanagerEndpoints(() => ownAlertmanager(context), {
       system,
       registry,

@@ -53,6 +53,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const alerting = wireAlerting(context, queries, discovery.endpoints);
   const storage = wireStorage(context, () => tellWorkers());
   const reports = new Reports(cluster, workers, alerting.rules, clock);
+  reports.provide('droppedTargets', () => discovery.targets.droppedTargets());
   wireInspection(context, reports, queries);
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
 

@@ -5,13 +5,13 @@ import {
   diskName,
   RemoteHandler,
   RemoteStorage,
-  ScrapeManager,
+  startScraping,
   workerName,
   workerProps,
+  writerNotes,
 } from '../../actors/index.ts';
 import { type Clock, CodedError, type Logger, NodeClock, type Random, Registry } from '../../base/index.ts';
 import { ReceivedWrites, Router } from '../../ingest/index.ts';
-import type { BatchMetadata } from '../../model/index.ts';
 import { Engine, type EngineFeatures } from '../../promql/index.ts';
 import type { QueryLimits } from '../../reads/index.ts';
 import {
@@ -120,7 +120,7 @@ export async function startWorker(
   const thread = connectThread(system, link, 'control');
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
   const disk = thread.remoteRef<DiskMessage>(`/${diskName}`);
-  const { layout, nodeId, clusterName, version, limits, features } = settings;
+  const { layout, nodeId, version, limits, features } = settings;
   const { hasRoom, isMemoryLow } = guardMemory(index, settings.memoryLimitBytes, { clock, log, registry });
   const hosted = await HostedShards.open(
     { ...settings, workerIndex: index, isMemoryLow, ...diskAccess(settings, deps) },
@@ -140,7 +140,7 @@ export async function startWorker(
   const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
-  const notesOf = (store: ShardStore): readonly BatchMetadata[] => remoteStorage.handoffNotes(store);
+  const notesOf = (store: ShardStore) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
   const replication = new Replication(view, hosted, { ...shared, moves, peers });
   const antiEntropy = new AntiEntropy(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
@@ -157,7 +157,7 @@ export async function startWorker(
     moves,
     followed: new FollowedShards(view, hosted, { clock, log, replication }),
     ...{ view, hosted, router, handOver },
-    scrapes: new ScrapeManager(view, hosted, router, { ...deps, ...shared, system, version, clusterName }),
+    ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor }, settings),
     queries: new Queries(engine, replicasFor, {
       clock,
       cache: createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry }),

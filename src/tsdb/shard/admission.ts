@@ -3,12 +3,14 @@
  * samples to the head, and collects the WAL record. Within a batch earlier samples count for later ones. One instance
  * serves all shards of a store and reuses its columns, so a batch of known series allocates nothing per sample.
  */
+
 import type { BatchExemplar, BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../model/index.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { type ExemplarRing, ExemplarVerdict } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
 import type { NewSeries, SampleParts } from '../wal/record.ts';
+import { setMetadata } from './observer.ts';
 import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from './verdicts.ts';
 
 /** How far ahead of this node's clock a sample may be. */
@@ -348,7 +350,7 @@ function takeMetadata({ metadata }: AdmitPlace, batch: WriteBatch): BatchMetadat
     const known = metadata.get(one.metric);
     if (known?.type === one.type && known.unit === one.unit && known.help === one.help) continue;
     if (known === undefined && metadata.size >= metadataMax) continue;
-    metadata.set(one.metric, one);
+    setMetadata(metadata, one);
     changed.push(one);
   }
   return changed;

@@ -8,6 +8,12 @@ import { type NewSeries, noSamples, type SampleParts } from '../wal/record.ts';
 
 export const notePrefix = '\0';
 
+/** Stores the entry. A note with the empty text removes the note. */
+export function setMetadata(metadata: Map<string, BatchMetadata>, entry: BatchMetadata): void {
+  if (entry.help === '' && entry.metric.startsWith(notePrefix)) metadata.delete(entry.metric);
+  else metadata.set(entry.metric, entry);
+}
+
 export interface ShardObserver {
   /**
    * Called for every append, before it is logged. The next append overwrites the columns. `series` lists the batch's

@@ -4,12 +4,14 @@
  * ID is released. Plain samples are grouped by series before they go to the head; everything else is applied in
  * record order.
  */
+
 import type { BatchMetadata, Labels, Matcher } from '../../model/index.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
 import type { RecordSink, ReplayColumns } from '../wal/record.ts';
 import { IdTable } from './id_table.ts';
+import { setMetadata } from './observer.ts';
 import type { ReplayLot } from './replay_lot.ts';
 
 /** In place of a reference: the series has no sample yet. */
@@ -160,7 +162,7 @@ export class HeadReplay implements RecordSink {
   }
 
   metadata(one: BatchMetadata): void {
-    this.#metadata.set(one.metric, one);
+    setMetadata(this.#metadata, one);
   }
 
   deletion(matchers: readonly Matcher[], fromMs: number, toMs: number): void {

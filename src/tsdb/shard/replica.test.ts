@@ -211,6 +211,18 @@ test('exemplars and metadata reach a replica, also one that begins to follow lat
     assert.equal(found.length, 1);
   }));
 
+test('a note with the empty text removes the note from the owner and the replica', () =>
+  withPair(async (pair) => {
+    await pair.startReplica();
+    for (const help of ['text', '']) {
+      const batch = new WriteBatchBuilder();
+      for (const metric of ['\0note', 'metric']) batch.addMetadata({ metric, type: '', unit: '', help });
+      await pair.append(batch.finish(), 1);
+    }
+    for (const store of [pair.owner, pair.replica])
+      assert.deepEqual([...store.metadata().keys()], ['metric']);
+  }));
+
 test('a series that a replica met by an exemplar it refused has its samples after a restart', () =>
   withPair(async (pair) => {
     const series = Labels.fromRecord({ __name__: 'a_total' });

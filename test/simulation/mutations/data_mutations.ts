@@ -71,9 +71,16 @@ export const dataMutations: readonly Mutation[] = [
   ),
   broken(
     'a former owner goes on scraping',
-    scrapes('if (!wanted.has(key)) this.#end', 'if (!discovered.has(key)) this.#end'),
+    scrapes('(isLocal || this.#view.owns(shard)) && ', ''),
+    inSource('actors/discovery/target_assigner')('else this.#feedOf(target)?.remove(job.name, target);', ''),
   ),
-  broken('a move leaves stale markers', scrapes('if (isElsewhere) {', 'if (false) {')),
+  broken(
+    'a move leaves stale markers',
+    inSource('staleness/ended_series')(
+      'if (timeMs >= completedMs) continue;',
+      'mark(markers, series, timeMs + 1);',
+    ),
+  ),
   broken(
     'each node has offsets of its own',
     scrapes('xxHash64([deps.clusterName])', 'xxHash64([view.self])'),

@@ -8,6 +8,8 @@ import type { VirtualTargets } from './targets.ts';
 export interface VirtualConfig {
   /** Values by flag name, without the dashes. */
   readonly flags?: Readonly<Record<string, string>>;
+  /** Sections of prometheus.yml, in place of those for the cluster's targets. */
+  readonly sections?: object;
   /** The text of a rule file. */
   readonly rules?: string;
   /** The text of alertmanager.yml. */
@@ -26,11 +28,11 @@ export function virtualFlags({ shards }: ClusterOptions, { flags }: VirtualConfi
 
 export function loadVirtualConfig(
   targets: VirtualTargets,
-  { rules, alertmanager }: VirtualConfig,
+  { sections, rules, alertmanager }: VirtualConfig,
 ): Promise<LoadedConfig> {
   const files: Record<string, string | undefined> = {
     '/prometheus.yml': JSON.stringify({
-      ...targets.configSections,
+      ...(sections ?? targets.configSections),
       rule_files: rules === undefined ? [] : ['/rules.yml'],
       storage: { exemplars: { max_exemplars: 10 } },
     }),

@@ -77,7 +77,7 @@ export class VirtualNode {
   readonly id: string;
   readonly #options: ClusterOptions;
   readonly #settings: WorkerSettings;
-  readonly #config: VirtualConfig;
+  #config: VirtualConfig;
   readonly #parts: NodeParts;
   disk: VirtualDisk;
   /** How far the machine's wall clock is ahead. */
@@ -205,6 +205,14 @@ export class VirtualNode {
       tell();
     };
     return cluster.subscribe({ onTable: tell, onMembers: tell, onFrozen });
+  }
+
+  /** Changes the node's files, and reloads them if it is running. */
+  async reload(changes: VirtualConfig): Promise<void> {
+    this.#config = { ...this.#config, ...changes };
+    if (this.#life === undefined) return;
+    const config = await loadVirtualConfig(this.#parts.targets, this.#config);
+    await this.#serve(({ services }) => services.applier.apply(config));
   }
 
   /** As a process ends that is killed. */

@@ -38,6 +38,8 @@ export class VirtualTargets {
   /** How far a scrape may be from its offset: 0, except while a node works by a time that it measured at its peers. */
   toleranceMs = 0;
   responseMs = 2;
+  /** The expositions of targets that a test has configured itself. Their schedule is not checked. */
+  expose: ((url: URL) => string) | undefined;
   readonly served: ServedScrape[] = [];
   readonly intervalMs: number;
   readonly #deps: Deps;
@@ -75,12 +77,12 @@ export class VirtualTargets {
     return {
       get: async ({ url }) => {
         const startMs = process.trueMs();
-        this.#scraped(url, id, startMs);
+        if (this.expose === undefined) this.#scraped(url, id, startMs);
         await delay(process, this.responseMs);
         this.served.push({ instance: new URL(url).hostname, by, startMs });
         return {
           contentType: 'text/plain; version=0.0.4',
-          body: Buffer.from(`scraped ${process.trueMs()}\n`),
+          body: Buffer.from(this.expose?.(new URL(url)) ?? `scraped ${process.trueMs()}\n`),
         };
       },
       close: async () => undefined,

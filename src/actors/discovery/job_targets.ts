@@ -1,0 +1,207 @@
+/**
+ * The discovered targets of one job and their shards. It keeps no relabeled labels, only references into the discovered
+ * groups, and relabels only the targets that an update has changed.
+ */
+import { placementShard } from '../../cluster/index.ts';
+import { fromFlat, type Labels, LabelsBuilder } from '../../model/index.ts';
+import {
+  populateDiscoveredLabels,
+  populateTarget,
+  Relabeler,
+  type ScrapeConfig,
+} from '../../scrape/settings.ts';
+import type { GroupMessage } from '../worker/messages.ts';
+import { sameGroup } from './group_messages.ts';
+
+/** A target that relabeling has not dropped. */
+export interface PlacedTarget {
+  /** Unique on this node. */
+  readonly id: number;
+  /** `noShard` for an invalid target. */
+  readonly shard: number;
+  /** Equal for duplicates. Only computed for `target_limit`. */
+  identity: bigint | undefined;
+  group: GroupMessage;
+  index: number;
+}
+
+export interface TargetChanges {
+  readonly added: PlacedTarget[];
+  readonly removed: PlacedTarget[];
+  /** The reasons of the new invalid targets. */
+  readonly invalid: string[];
+}
+
+export interface Placing {
+  readonly config: ScrapeConfig;
+  readonly shards: number;
+  readonly nextId: () => number;
+}
+
+const noShard = -1;
+const allDropped: readonly PlacedTarget[] = [];
+
+/** The targets of groups that are gone, by group labels and own labels. Null stands for a dropped target. */
+type Former = Map<string, Map<string, PlacedTarget | null>>;
+
+const groupKey = ({ labels, isLocal }: GroupMessage): string => JSON.stringify([isLocal, labels]);
+
+export class JobTargets {
+  readonly #groups = new Map<GroupMessage, readonly PlacedTarget[]>();
+  /** The number of targets with each identity. */
+  readonly #identities = new Map<bigint, number>();
+  #placing: Placing | undefined;
+  #relabeler = new Relabeler([]);
+
+  /** Not empty if the job has more targets than its `target_limit`: all of them then fail. */
+  get refusal(): string {
+    const [count, limit] = [this.#identities.size, this.#placing?.config.targetLimit ?? 0];
+    return limit > 0 && count > limit
+      ? `target_limit exceeded (number of targets: ${count}, limit: ${limit})`
+      : '';
+  }
+
+  *targets(): Generator<PlacedTarget> {
+    for (const targets of this.#groups.values()) yield* targets;
+  }
+
+  /** The targets that relabeling has dropped. Call a function to get the discovered labels. */
+  *dropped(): Generator<() => Labels> {
+    const config = this.#placing?.config;
+    if (config === undefined) return;
+    for (const [group, placed] of this.#groups) {
+      const kept = new Set(placed.map(({ index }) => index));
+      for (const index of group.targets.keys()) {
+        if (!kept.has(index))
+          yield () => populateDiscoveredLabels(discoveredLabels({ group, index }), config);
+      }
+    }
+  }
+
+  /** Yields where the caller may pause. The set of targets changes in the last step only. */
+  *update(groups: readonly GroupMessage[], placing: Placing): Generator<void, TargetChanges> {
+    const isReplaced = placing.config !== this.#placing?.config || placing.shards !== this.#placing.shards;
+    const { relabelConfigs, metricNameValidationScheme } = placing.config;
+    if (isReplaced) this.#relabeler = new Relabeler(relabelConfigs, metricNameValidationScheme);
+    this.#placing = placing;
+    const current = new Set(groups);
+    const gone = [...this.#groups.keys()].filter((group) => !current.has(group));
+    const due = [...current].filter((group) => isReplaced || !this.#groups.has(group));
+    const changes: TargetChanges = { added: [], removed: [], invalid: [] };
+    const next = new Map<GroupMessage, readonly PlacedTarget[]>();
+    const unmatched = new Set(gone);
+    if (!isReplaced) yield* this.#adoptEqual(due, unmatched, next);
+    const former = yield* this.#formerOf(isReplaced || next.size === due.length ? [] : unmatched);
+    for (const group of due) {
+      if (!next.has(group)) next.set(group, yield* this.#place(group, former, changes));
+    }
+    this.#commit([...gone, ...due], next, changes);
+    return changes;
+  }
+
+  /** After a failover of discovery all groups are new objects, and nearly all are equal to the old ones. */
+  *#adoptEqual(
+    due: readonly GroupMessage[],
+    unmatched: Set<GroupMessage>,
+    next: Map<GroupMessage, readonly PlacedTarget[]>,
+  ): Generator<void> {
+    const bySource = new Map([...unmatched].map((group) => [group.source, group]));
+    for (const group of bySource.size > 0 ? due : []) {
+      const old = bySource.get(group.source);
+      if (old === undefined || !sameGroup(group, old) || !unmatched.delete(old)) continue;
+      next.set(group, this.#groups.get(old) ?? allDropped);
+      yield;
+    }
+  }
+
+  *#formerOf(groups: Iterable<GroupMessage>): Generator<void, Former> {
+    const former: Former = new Map();
+    for (const group of groups) {
+      const placed = new Map(this.#groups.get(group)?.map((target) => [target.index, target]));
+      const byLabels = former.get(groupKey(group)) ?? new Map();
+      former.set(groupKey(group), byLabels);
+      for (const [index, own] of group.targets.entries()) {
+        byLabels.set(JSON.stringify(own), placed.get(index) ?? null);
+        yield;
+      }
+    }
+    return former;
+  }
+
+  *#place(
+    group: GroupMessage,
+    former: Former,
+    changes: TargetChanges,
+  ): Generator<void, readonly PlacedTarget[]> {
+    const byLabels = former.size === 0 ? undefined : former.get(groupKey(group));
+    const byIndex = new Map(this.#groups.get(group)?.map((target) => [target.index, target]));
+    const placed: PlacedTarget[] = [];
+    for (const [index, own] of group.targets.entries()) {
+      yield;
+      const key = byLabels === undefined ? '' : JSON.stringify(own);
+      const known = byLabels?.get(key);
+      if (known) byLabels?.delete(key);
+      const target = known === undefined ? this.#relabel(group, index, byIndex.get(index), changes) : known;
+      if (target !== null) placed.push(Object.assign(target, { group, index }));
+    }
+    return placed.length === 0 ? allDropped : placed.slice();
+  }
+
+  /** `before` is the same target under the previous configuration. */
+  #relabel(
+    group: GroupMessage,
+    index: number,
+    before: PlacedTarget | undefined,
+    changes: TargetChanges,
+  ): PlacedTarget | null {
+    const { config, shards, nextId } = this.#placing as Placing;
+    const outcome = populateTarget(discoveredLabels({ group, index }), config, this.#relabeler);
+    if (outcome.kind === 'dropped') return null;
+    if (outcome.kind === 'invalid') changes.invalid.push(outcome.error.message);
+    const shard = outcome.kind === 'target' ? placementShard(outcome.publicLabels, shards) : noShard;
+    const identity = outcome.kind === 'target' && config.targetLimit > 0 ? outcome.labels.hash() : undefined;
+    if (before?.shard === shard) {
+      this.#count(before, -1);
+      before.identity = identity;
+      this.#count(before, 1);
+      return before;
+    }
+    const target = { id: nextId(), shard, identity, group, index };
+    changes.added.push(target);
+    return target;
+  }
+
+  #commit(
+    replaced: readonly GroupMessage[],
+    next: ReadonlyMap<GroupMessage, readonly PlacedTarget[]>,
+    { added, removed }: TargetChanges,
+  ): void {
+    const kept = new Set([...next.values()].flat());
+    for (const group of replaced) {
+      for (const target of this.#groups.get(group) ?? []) if (!kept.has(target)) removed.push(target);
+      this.#groups.delete(group);
+    }
+    for (const [group, targets] of next) {
+      for (const target of targets) target.group = group;
+      this.#groups.set(group, targets);
+    }
+    for (const target of added) this.#count(target, 1);
+    for (const target of removed) this.#count(target, -1);
+  }
+
+  #count({ identity }: PlacedTarget, step: number): void {
+    if (identity === undefined) return;
+    const count = (this.#identities.get(identity) ?? 0) + step;
+    if (count > 0) this.#identities.set(identity, count);
+    else this.#identities.delete(identity);
+  }
+}
+
+/** A target's own labels over its group's. */
+export function discoveredLabels({ group, index }: Pick<PlacedTarget, 'group' | 'index'>): Labels {
+  const own = fromFlat(group.targets[index] ?? []);
+  if (group.labels.length === 0) return own;
+  const builder = new LabelsBuilder(fromFlat(group.labels));
+  for (const [name, value] of own) builder.set(name, value);
+  return builder.labels();
+}

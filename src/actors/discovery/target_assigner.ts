@@ -1,0 +1,219 @@
+/**
+ * Keeps the node's one list of all targets, and gives each worker the targets of the shards that it owns. A takeover
+ * needs neither discovery nor relabeling on this thread.
+ */
+import { type Clock, errorText, type Logger, Pace, type Registry } from '../../base/index.ts';
+import type { ShardTable } from '../../cluster/index.ts';
+import type { ActorRef } from '../../runtime/index.ts';
+import { createSyncMetrics, type ScrapeConfig, type SyncMetrics } from '../../scrape/settings.ts';
+import { workerOfShard } from '../../shards/index.ts';
+import type { LocalWorkers } from '../control/local_workers.ts';
+import type { GroupMessage, TargetsSync, WorkerMessage } from '../worker/messages.ts';
+import { JobTargets, type PlacedTarget, type TargetChanges } from './job_targets.ts';
+import { WorkerFeed } from './worker_feed.ts';
+
+interface Deps {
+  readonly nodeId: string;
+  readonly workers: Pick<LocalWorkers, 'layout' | 'at'>;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+interface Job {
+  readonly name: string;
+  config: ScrapeConfig;
+  readonly targets: JobTargets;
+  /** The newest result of discovery. */
+  found: { readonly groups: readonly GroupMessage[]; readonly isComplete: boolean };
+  /** Whether `targets` has been updated from a complete result. */
+  isComplete: boolean;
+  refusal: string;
+}
+
+const neverAborted = new AbortController().signal;
+
+export class TargetAssigner {
+  readonly #deps: Deps;
+  readonly #metrics: SyncMetrics;
+  readonly #feeds: readonly WorkerFeed[];
+  readonly #jobs = new Map<string, Job>();
+  readonly #outdated = new Set<Job>();
+  /** By shard. Its length is the number of shards. */
+  #owned: readonly boolean[];
+  #isUpdating = false;
+  #lastId = 0;
+
+  constructor(deps: Deps) {
+    const { workers, clock, log } = deps;
+    this.#deps = deps;
+    this.#metrics = createSyncMetrics(deps.registry);
+    this.#owned = Array.from({ length: workers.layout.shards }, () => false);
+    this.#feeds = Array.from(
+      { length: workers.layout.workers },
+      (_, index) =>
+        new WorkerFeed({
+          clock,
+          worker: () => workers.at(index),
+          refusalOf: (job) => this.#jobs.get(job)?.refusal ?? '',
+          sync: () => this.#sync(),
+          onError: (error) => log.error({ err: errorText(error) }, 'Failed to send targets to a worker'),
+        }),
+    );
+  }
+
+  /** Call after the workers have the same jobs. They drop the targets of removed jobs themselves. */
+  configure(configs: readonly ScrapeConfig[]): void {
+    const names = new Set(configs.map(({ jobName }) => jobName));
+    for (const [name, job] of this.#jobs) {
+      if (names.has(name)) continue;
+      this.#jobs.delete(name);
+      this.#outdated.delete(job);
+      for (const feed of this.#feeds) feed.forget(name);
+      const { poolSyncs, targetsFailed, syncLength } = this.#metrics;
+      for (const metric of [poolSyncs, targetsFailed, syncLength]) metric.remove({ scrape_job: name });
+    }
+    for (const config of configs) {
+      const { jobName: name } = config;
+      const job = this.#jobs.get(name);
+      if (job === undefined) {
+        const found = { groups: [], isComplete: false };
+        this.#jobs.set(name, {
+          name,
+          config,
+          targets: new JobTargets(),
+          found,
+          isComplete: false,
+          refusal: '',
+        });
+      } else if (placingText(job.config) !== placingText(config)) {
+        job.config = config;
+        this.#update(job);
+      }
+    }
+    for (const feed of this.#feeds) feed.sync();
+  }
+
+  setGroups(name: string, groups: readonly GroupMessage[], isComplete: boolean): void {
+    const job = this.#jobs.get(name);
+    if (job === undefined) return;
+    job.found = { groups, isComplete };
+    this.#update(job);
+  }
+
+  setTable({ shards }: ShardTable): void {
+    const [before, owned] = [this.#owned, shards.map(({ owner }) => owner === this.#deps.nodeId)];
+    if (owned.length === before.length && owned.every((isOwned, shard) => isOwned === before[shard])) return;
+    this.#owned = owned;
+    for (const job of this.#jobs.values()) {
+      for (const target of job.targets.targets()) {
+        const isOwned = owned[target.shard] === true;
+        if (target.group.isLocal || isOwned === (before[target.shard] === true)) continue;
+        if (isOwned) this.#feedOf(target)?.add(job.name, target);
+        else this.#feedOf(target)?.remove(job.name, target);
+      }
+      // The first table may have another number of shards than this node was started with.
+      if (owned.length !== before.length) this.#update(job);
+    }
+    for (const feed of this.#feeds) feed.sync();
+  }
+
+  /** Sends all of its targets to a worker that has started again. */
+  replayTo(worker: ActorRef<WorkerMessage>): void {
+    const feed = this.#feeds.find((_, index) => this.#deps.workers.at(index) === worker);
+    for (const { name, targets } of this.#jobs.values()) {
+      for (const target of targets.targets())
+        if (this.#isScrapedHere(target) && this.#feedOf(target) === feed) feed?.add(name, target);
+    }
+    feed?.sync();
+  }
+
+  /** In the shape of /api/v1/targets. An item with `omitted` counts the targets beyond `keep_dropped_targets`. */
+  async droppedTargets(): Promise<object[]> {
+    const pace = new Pace(this.#deps.clock, neverAborted);
+    const items: object[] = [];
+    for (const { name: scrapePool, config, targets } of [...this.#jobs.values()]) {
+      const dropped = [...targets.dropped()];
+      const shown = dropped.slice(0, config.keepDroppedTargets || dropped.length);
+      for (const labels of shown) {
+        items.push({ discoveredLabels: labels().toRecord(), scrapePool });
+        if (pace.due) await pace.pause();
+      }
+      if (shown.length < dropped.length) items.push({ scrapePool, omitted: dropped.length - shown.length });
+    }
+    return items;
+  }
+
+  #isScrapedHere({ shard, group }: PlacedTarget): boolean {
+    return group.isLocal === true || this.#owned[shard] === true;
+  }
+
+  /** Undefined for an invalid target. */
+  #feedOf({ shard }: PlacedTarget): WorkerFeed | undefined {
+    return shard < 0 ? undefined : this.#feeds[workerOfShard(shard, this.#deps.workers.layout)];
+  }
+
+  #sync(): TargetsSync {
+    const incomplete = [...this.#jobs.values()].filter(({ isComplete }) => !isComplete);
+    return {
+      shards: this.#owned.flatMap((isOwned, shard) => (isOwned ? [shard] : [])),
+      incompleteJobs: incomplete.map(({ name }) => name),
+    };
+  }
+
+  #update(job: Job): void {
+    // A witness scrapes nothing.
+    if (this.#feeds.length === 0) return;
+    this.#outdated.add(job);
+    if (this.#isUpdating) return;
+    this.#isUpdating = true;
+    this.#updateAll().catch((error: unknown) =>
+      this.#deps.log.error({ err: errorText(error) }, 'Failed to update the targets'),
+    );
+  }
+
+  async #updateAll(): Promise<void> {
+    const { clock } = this.#deps;
+    const pace = new Pace(clock, neverAborted);
+    try {
+      // A job that changes again meanwhile is added to the set again, and visited again.
+      for (const job of this.#outdated) {
+        this.#outdated.delete(job);
+        const { config, found } = job;
+        const startMs = clock.monotonicMs();
+        const placing = { config, shards: this.#owned.length, nextId: () => ++this.#lastId };
+        const steps = job.targets.update(found.groups, placing);
+        let step = steps.next();
+        for (; !step.done; step = steps.next()) if (pace.due) await pace.pause();
+        if (this.#jobs.get(job.name) !== job) continue;
+        this.#send(job, step.value, found.isComplete);
+        this.#count(job, step.value, clock.monotonicMs() - startMs);
+      }
+    } finally {
+      this.#isUpdating = false;
+    }
+  }
+
+  #send(job: Job, { added, removed }: TargetChanges, isComplete: boolean): void {
+    const { name, targets } = job;
+    for (const target of added) if (this.#isScrapedHere(target)) this.#feedOf(target)?.add(name, target);
+    for (const target of removed) if (this.#isScrapedHere(target)) this.#feedOf(target)?.remove(name, target);
+    if (job.refusal !== targets.refusal) for (const feed of this.#feeds) feed.touch(name);
+    if (job.isComplete !== isComplete) for (const feed of this.#feeds) feed.sync();
+    job.refusal = targets.refusal;
+    job.isComplete = isComplete;
+  }
+
+  #count({ name: job, refusal }: Job, { invalid }: TargetChanges, tookMs: number): void {
+    const { poolSyncs, targetsFailed, syncLength, exceededTargetLimit } = this.#metrics;
+    if (invalid.length > 0)
+      this.#deps.log.warn({ job, count: invalid.length, first: invalid[0] }, 'Skipping invalid targets');
+    poolSyncs.inc({ scrape_job: job });
+    targetsFailed.inc({ scrape_job: job }, invalid.length);
+    syncLength.observe({ scrape_job: job }, tookMs / 1000);
+    if (refusal !== '') exceededTargetLimit.inc();
+  }
+}
+
+const placingText = (config: ScrapeConfig): string =>
+  JSON.stringify({ ...config, serviceDiscoveryConfigs: [] });

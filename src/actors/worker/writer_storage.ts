@@ -1,0 +1,82 @@
+/** Connects staleness to a worker's shards. A writer is listed as a note, which is replicated and moves with its shard. */
+import { type Clock, CodedError, type Logger } from '../../base/index.ts';
+import type { Router } from '../../ingest/index.ts';
+import { type BatchMetadata, WriteBatchBuilder } from '../../model/index.ts';
+import { type Replicas, selectSeries } from '../../query/index.ts';
+import type { ClusterView, HostedShards } from '../../shards/index.ts';
+import { type MarkerDeps, Staleness, type WriterLists } from '../../staleness/index.ts';
+import { notePrefix, type ShardStore } from '../../tsdb/index.ts';
+
+export interface StalenessParts {
+  readonly view: ClusterView;
+  readonly hosted: HostedShards;
+  readonly router: Router;
+  readonly replicasFor: (deadlineMs: number) => Replicas;
+  readonly lookbackMs: number;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const writerPrefix = `${notePrefix}writer/`;
+const readDeadlineMs = 30_000;
+
+/** For a handoff, which carries no notes by itself. */
+export const writerNotes = (store: ShardStore): BatchMetadata[] =>
+  [...store.metadata().values()].filter(({ metric }) => metric.startsWith(writerPrefix));
+
+export function createStaleness(parts: StalenessParts): Staleness {
+  const staleness = new Staleness(writerLists(parts), { ...parts, ...markerAccess(parts) });
+  let handoffs = new Map<number, number>();
+  parts.view.onUpdate(() => {
+    const before = handoffs;
+    handoffs = new Map();
+    for (const [shard, { holders }] of parts.view.table.shards.entries())
+      if (holders.length > 0) handoffs.set(shard, holders.length);
+    const received = [...before].filter(([shard, count]) => (handoffs.get(shard) ?? 0) < count);
+    if (received.length > 0) staleness.received(new Set(received.map(([shard]) => shard)));
+  });
+  return staleness;
+}
+
+function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
+  const owns = (shard: number): boolean => view.owns(shard) && hosted.isMine(shard);
+  return {
+    owns,
+    shards: () => hosted.hosted.filter(owns),
+    // A replica on release 0.2.0 keeps removed notes with the empty text.
+    get: (shard, id) =>
+      hosted
+        .store(shard)
+        ?.metadata()
+        .get(writerPrefix + id)?.help || undefined,
+    entries: (shard) => {
+      const store = hosted.store(shard);
+      const notes = store === undefined ? [] : writerNotes(store);
+      return notes.map(({ metric, help }) => [metric.slice(writerPrefix.length), help]);
+    },
+    set: async (shard, id, help) => {
+      const metadata = [{ metric: writerPrefix + id, type: '', unit: '', help }];
+      await router.write(shard, { ...new WriteBatchBuilder().finish(), metadata }, { mayWait: true });
+    },
+  };
+}
+
+function markerAccess({ router, replicasFor }: StalenessParts): Pick<MarkerDeps, 'read' | 'append'> {
+  return {
+    read: ({ isNewestOnly, ...request }, signal) =>
+      selectSeries(
+        replicasFor(readDeadlineMs),
+        {
+          ...request,
+          stepMs: 0,
+          ...(isNewestOnly && { newestAt: { firstMs: request.toMs, stepMs: 1, steps: 1 } }),
+        },
+        { timeoutMs: readDeadlineMs },
+        signal,
+      ),
+    append: async (markers) => {
+      const { unavailable, unavailableReason = '' } = await router.ingest(markers);
+      if (unavailable > 0) throw new CodedError('unavailable', unavailableReason);
+    },
+  };
+}
