@@ -22,5 +22,5 @@ export { predecessors } from './pairing.ts';
 export { type Problem, Problems } from './problems.ts';
 export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';
-export { type Observations, RecentSummary } from './recent_summary.ts';
+export { type Observations, poolQuantiles, RecentSummary } from './recent_summary.ts';
 export { hostOfServerName, serverNameOf } from './server_name.ts';

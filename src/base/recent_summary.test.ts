@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Registry } from 'prom-client';
-import { RecentSummary } from './recent_summary.ts';
+import { AggregatorRegistry, Registry } from 'prom-client';
+import { poolQuantiles, RecentSummary } from './recent_summary.ts';
 
 test("the summary has the format of a client library's, with quantiles over the latest observations", async () => {
   const name = 'interval_length_seconds';
@@ -20,4 +20,18 @@ test("the summary has the format of a client library's, with quantiles over the 
     `${name}_sum{interval="15s"} ${952 * 100 + 2048 * 15}`,
     `${name}_count{interval="15s"} 3000`,
   ]);
+});
+
+test('the quantiles of several threads are those of all their observations', async () => {
+  const threads = await Promise.all(
+    [[1, 2], [3, 4, 5], []].map((observed) => {
+      const registry = new Registry();
+      const summary = new RecentSummary(registry, { name: 's', help: 'S.', quantiles: [0.5] }).of();
+      for (const value of observed) summary.observe(value);
+      return registry.getMetricsAsJSON();
+    }),
+  );
+  poolQuantiles(threads.flat());
+  const text = await AggregatorRegistry.aggregate(threads).metrics();
+  assert.deepEqual(text.trim().split('\n').slice(2), ['s{quantile="0.5"} 3', 's_sum 15', 's_count 5']);
 });

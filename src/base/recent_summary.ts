@@ -21,7 +21,36 @@ interface Value {
   /** Set if it differs from the summary's name. */
   readonly metricName?: string;
   readonly labels: Readonly<Record<string, string | number>>;
-  readonly value: number;
+  value: number;
+  /** The sorted observations behind a quantile, for `poolQuantiles`. */
+  readonly recent?: Float64Array;
+}
+
+const quantileOf = (sorted: Float64Array, quantile: number): number =>
+  sorted[Math.min(sorted.length - 1, Math.floor(quantile * sorted.length))] ?? 0;
+
+/**
+ * Prepares the metrics of several threads to be added up. Quantiles do not add, so the first thread's value becomes the
+ * quantile of all threads' observations, and the others become 0.
+ */
+export function poolQuantiles(
+  metrics: readonly { readonly name: string; readonly values: readonly object[] }[],
+): void {
+  const quantiles = metrics.flatMap(({ name, values }) =>
+    (values as readonly Value[])
+      .filter(({ recent }) => recent !== undefined)
+      .map((value) => ({ name, value })),
+  );
+  for (const same of Map.groupBy(
+    quantiles,
+    ({ name, value }) => name + JSON.stringify(value.labels),
+  ).values()) {
+    if (same.length === 1) continue;
+    const pooled = Float64Array.from(same.flatMap(({ value }) => [...(value.recent ?? [])])).sort();
+    for (const [i, { value }] of same.entries()) {
+      value.value = i === 0 ? quantileOf(pooled, Number(value.labels['quantile'])) : 0;
+    }
+  }
 }
 
 /** The observations of one label value. */
@@ -40,7 +69,8 @@ export class Observations {
     return [
       ...quantiles.map((quantile) => ({
         labels: { quantile, ...labels },
-        value: sorted[Math.min(sorted.length - 1, Math.floor(quantile * sorted.length))] ?? 0,
+        value: quantileOf(sorted, quantile),
+        recent: sorted,
       })),
       { metricName: `${name}_sum`, labels, value: this.#sum },
       { metricName: `${name}_count`, labels, value: this.#count },

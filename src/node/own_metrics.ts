@@ -7,6 +7,7 @@ import {
   errorText,
   Gauge,
   type Logger,
+  poolQuantiles,
   Registry,
 } from '../base/index.ts';
 import { buildInfo, version } from './version.ts';
@@ -102,6 +103,7 @@ export async function ownMetrics(
   );
   const own = await ofProcess(registry);
   const all = [own, ...(ofWorkers as MetricObjectWithValues<MetricValue<string>>[][])];
+  poolQuantiles(all.flat());
   const body = await AggregatorRegistry.aggregate(all).metrics();
   return { contentType: registry.contentType, body };
 }

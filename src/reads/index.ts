@@ -2,15 +2,13 @@ export { Executions } from './executions.ts';
 export { federate } from './federation.ts';
 export { Lookups } from './lookups.ts';
 export type {
-  BatchMessage,
+  BatchResults,
   BatchSpec,
   LookupSpec,
   QueryLimits,
   QuerySpec,
   ResponseMessage,
-  SelectMessage,
-  SelectSpec,
-  VectorMessage,
+  VectorResult,
 } from './messages.ts';
 export { Queries } from './queries.ts';
 export { createQueryCache } from './query_cache.ts';

@@ -1,5 +1,5 @@
 /** Queries and their results as they travel between threads. */
-import type { HistogramFields, LabelsFlat, MatchType } from '../model/index.ts';
+import type { FloatHistogram, Labels } from '../model/index.ts';
 import type { QueryStats } from '../promql/index.ts';
 import type { BatchedQuery } from '../query/index.ts';
 
@@ -48,8 +48,13 @@ export interface ResponseMessage {
 }
 
 /** An instant vector as rules need it. */
-export interface VectorMessage {
-  readonly samples: readonly VectorSampleMessage[];
+export interface VectorResult {
+  readonly samples: readonly {
+    readonly labels: Labels;
+    /** 0 beside a histogram. */
+    readonly value: number;
+    readonly histogram?: FloatHistogram;
+  }[];
   readonly warnings: readonly string[];
   /** Data of the present may be missing. */
   readonly isUnsettled: boolean;
@@ -64,30 +69,7 @@ export interface BatchSpec extends Omit<QuerySpec, 'expr'> {
 }
 
 /** For each query of a batch; see BatchOutcome. Queries beyond its end were not run. */
-export type BatchMessage = readonly (VectorMessage | 'empty' | 'failed')[];
-
-export interface VectorSampleMessage {
-  readonly labels: LabelsFlat;
-  /** 0 beside a histogram. */
-  readonly value: number;
-  readonly histogram?: HistogramFields;
-}
-
-/** Raw series, stale markers included, as restoring rules needs them. */
-export interface SelectSpec {
-  readonly matchers: readonly { readonly type: MatchType; readonly name: string; readonly value: string }[];
-  readonly fromMs: number;
-  readonly toMs: number;
-}
-
-export interface SelectMessage {
-  readonly series: readonly {
-    readonly labels: LabelsFlat;
-    readonly timestamps: Float64Array;
-    readonly values: Float64Array;
-  }[];
-  readonly isIncomplete: boolean;
-}
+export type BatchResults = readonly (VectorResult | 'empty' | 'failed')[];
 
 export interface LookupSpec extends Partial<Pick<QuerySpec, 'partialResponse' | 'isTableOld'>> {
   /** `format` and `tree` read no data: they lay an expression out, or give its syntax tree. */

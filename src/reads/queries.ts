@@ -1,8 +1,14 @@
 /** Runs queries over the cluster in this worker, and turns results into what the control thread hands out. */
 
 import type { Clock } from '../base/index.ts';
-import { Matcher, MatchType, metricNameLabel } from '../model/index.ts';
-import { type Engine, ExecutionError, type QueryValue, selectorsOf } from '../promql/index.ts';
+import { Labels, type Matcher, MatchType, metricNameLabel } from '../model/index.ts';
+import {
+  type Engine,
+  ExecutionError,
+  type QueryValue,
+  type SelectRequest,
+  selectorsOf,
+} from '../promql/index.ts';
 import {
   type CoordinatedResult,
   Coordinator,
@@ -17,15 +23,7 @@ import {
   runBatch,
   selectSeries,
 } from '../query/index.ts';
-import type {
-  BatchMessage,
-  BatchSpec,
-  QuerySpec,
-  ResponseMessage,
-  SelectMessage,
-  SelectSpec,
-  VectorMessage,
-} from './messages.ts';
+import type { BatchResults, BatchSpec, QuerySpec, ResponseMessage, VectorResult } from './messages.ts';
 import { statsJson } from './query_stats.ts';
 import type { AskingQuery } from './remote_replicas.ts';
 import { responseJson } from './response_json.ts';
@@ -82,7 +80,7 @@ export class Queries {
   }
 
   /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
-  async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorMessage> {
+  async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorResult> {
     const { value, warnings, isUnsettled, stats } = await this.#run(spec, signal);
     const metrics = selectorsOf(this.#engine.parse(spec.expr)).map(({ matchers }) => metricNameOf(matchers));
     const isNamed = metrics.every((name) => name !== undefined);
@@ -90,7 +88,7 @@ export class Queries {
   }
 
   /** The same for several queries that were small the last time. */
-  async vectors({ queries, ...spec }: BatchSpec, signal: AbortSignal): Promise<BatchMessage> {
+  async vectors({ queries, ...spec }: BatchSpec, signal: AbortSignal): Promise<BatchResults> {
     const { startMs, endMs, stepMs, instant, limits, partialResponse } = spec;
     const replicas = this.#replicasFor(limits.timeoutMs, { ...spec, isSmall: true });
     // Retention warnings and remote reads are worked out query by query.
@@ -177,19 +175,12 @@ export class Queries {
   }
 
   /** Raw series of the whole cluster. */
-  async select(
-    { matchers, fromMs, toMs }: SelectSpec,
-    deadlineMs: number,
+  select(
+    request: SelectRequest,
+    limits: Parameters<typeof selectSeries>[2] & { readonly timeoutMs: number },
     signal: AbortSignal,
-  ): Promise<SelectMessage> {
-    const compiled = matchers.map(({ type, name, value }) => Matcher.create(type, name, value));
-    const request = { matchers: compiled, fromMs, toMs, stepMs: 0 };
-    const replicas = this.#replicasFor(deadlineMs);
-    const { series, isIncomplete } = await selectSeries(replicas, request, { timeoutMs: deadlineMs }, signal);
-    return {
-      series: series.map(({ labels, timestamps, values }) => ({ labels: labels.flat, timestamps, values })),
-      isIncomplete,
-    };
+  ): ReturnType<typeof selectSeries> {
+    return selectSeries(this.#replicasFor(limits.timeoutMs), request, limits, signal);
   }
 }
 
@@ -207,14 +198,14 @@ function limited(value: QueryValue, seriesMax: number): { value: QueryValue; isC
   return { value, isCut: false };
 }
 
-function vectorOf(value: QueryValue): VectorMessage['samples'] {
+function vectorOf(value: QueryValue): VectorResult['samples'] {
   if (value.type === 'vector') {
     const { labels, values, histograms } = value;
-    return labels.map(({ flat }, i) => {
+    return labels.map((each, i) => {
       const histogram = histograms?.[i] ?? null;
-      return { labels: flat, value: values[i] as number, ...(histogram === null ? {} : { histogram }) };
+      return { labels: each, value: values[i] as number, ...(histogram === null ? {} : { histogram }) };
     });
   }
-  if (value.type === 'scalar') return [{ labels: [], value: value.value }];
+  if (value.type === 'scalar') return [{ labels: Labels.empty, value: value.value }];
   throw new ExecutionError('rule result is not a vector or scalar');
 }

@@ -3,7 +3,7 @@
  * expression returns. Its state is also written as series: `ALERTS{alertstate}` = 1 and `ALERTS_FOR_STATE` =
  * when it became active, in seconds, from which a restarted rule restores how long it has been pending.
  */
-import { errorText } from '../base/index.ts';
+import { type Clock, errorText } from '../base/index.ts';
 import { Labels, LabelsBuilder, metricNameLabel } from '../model/index.ts';
 import {
   type CompiledTemplate,
@@ -18,6 +18,7 @@ import {
 import { type Alert, type AlertState, isUnconfirmed, needsSending, resolvedRetentionMs } from './alert.ts';
 import type { RuleConfig } from './config.ts';
 import { DuplicateAlertLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
+import { forEachPaced } from './paced.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { PartialDataPolicy, QueryFunc, VectorSample } from './types.ts';
 
@@ -43,6 +44,7 @@ export interface EvaluationContext {
   readonly limit: number;
   readonly query: QueryFunc;
   readonly partialData: PartialDataPolicy;
+  readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Called for each label and annotation that was expanded. */
   readonly noteExpansion?: (isGood: boolean) => void;
@@ -142,11 +144,11 @@ export class AlertingRule {
     this.inheritedActiveAtMs = undefined;
     const samples: VectorSample[] = [];
     let activeCount = 0;
-    for (const [key, alert] of this.#active) {
-      if (!this.#advance(key, alert, found.has(key), context.timeMs)) continue;
+    await forEachPaced(this.#active, context, ([key, alert]) => {
+      if (!this.#advance(key, alert, found.has(key), context.timeMs)) return;
       activeCount++;
       if (this.restored) samples.push(...this.#samples(alert));
-    }
+    });
     if (context.limit > 0 && activeCount > context.limit) {
       this.#active.clear();
       throw new RuleLimitError(context.limit, activeCount, 'alerts');
@@ -180,12 +182,12 @@ export class AlertingRule {
     context: EvaluationContext,
   ): Promise<Map<string, Alert>> {
     const found = new Map<string, Alert>();
-    for (const sample of vector) {
+    await forEachPaced(vector, context, async (sample) => {
       const alert = await this.#newAlert(sample, context);
       const key = alert.labels.key();
       if (found.has(key)) throw new DuplicateAlertLabelsError();
       found.set(key, alert);
-    }
+    });
     return found;
   }
 

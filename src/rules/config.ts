@@ -21,6 +21,8 @@ export interface RuleGroupConfig {
   readonly name: string;
   /** Path of the rule file as configured. */
   readonly file: string;
+  /** `file` names a Kubernetes object, so it is the same on all nodes. */
+  readonly isObject?: true;
   /** 0: the global evaluation interval applies. */
   readonly intervalMs: number;
   /** undefined: the global rule_query_offset applies. */

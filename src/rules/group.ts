@@ -13,6 +13,7 @@ import { PartialDataError, RuleSuspendedError } from './errors.ts';
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
+import { forEachPaced } from './paced.ts';
 import { QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
@@ -27,7 +28,6 @@ import type {
   BatchQueryFunc,
   GroupQueryFunc,
   PartialDataPolicy,
-  PostedAlert,
   QueryResponse,
   SeriesReader,
   VectorSample,
@@ -160,7 +160,7 @@ export class RuleGroup {
       },
     });
     if (!lacksPast || context.partialData === 'evaluate') {
-      await this.#write(this.rules.indexOf(rule), samples, slotMs);
+      await this.#write(this.rules.indexOf(rule), samples, slotMs, signal);
       this.#deps.metrics?.backfilled.inc({ rule_group: this.key });
     }
     this.#missedSteps?.written(rule, slotMs);
@@ -172,8 +172,9 @@ export class RuleGroup {
   }
 
   /** Loads the saved alerts if the group has just arrived on this node. */
-  takeOver(): void {
-    if (this.#deps.shared?.takeOver() !== true) return;
+  async takeOver(): Promise<void> {
+    if (this.#deps.shared?.mustTakeOver !== true) return;
+    await this.#deps.shared.takeOver();
     this.#unresumed = new Set(this.alertingRules);
     this.#missedSteps?.forget();
   }
@@ -184,7 +185,7 @@ export class RuleGroup {
     if (this.#deferred?.has(rule)) throw this.#deferred.get(rule);
     if (!(rule instanceof AlertingRule)) return;
     if (shared?.isSuspended) throw new RuleSuspendedError();
-    this.takeOver();
+    if (shared?.mustTakeOver) await this.takeOver();
     // One attempt only: a read that keeps failing must not stop the rule for good.
     if (!this.#unresumed.delete(rule) || readSeries === undefined) return;
     const timeMs = slotMs - this.queryOffsetMs;
@@ -235,7 +236,8 @@ export class RuleGroup {
     this.#countSlot(slotMs);
     this.lastEvaluationMs = this.#deps.clock.nowMs();
     const startMs = this.#deps.clock.monotonicMs();
-    this.takeOver();
+    // Each alerting rule tries again, and reports the failure.
+    await this.takeOver().catch(() => undefined);
     this.#deferred = await this.#missedSteps?.catchUp(slotMs, signal);
     const stepStartMs = this.#deps.clock.monotonicMs();
     const sends: Promise<void>[] = [];
@@ -247,6 +249,7 @@ export class RuleGroup {
     this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - stepStartMs);
     await this.#markOrphans(slotMs);
     await Promise.all(sends);
+    await this.#deps.shared?.prune();
     this.#evaluations++;
     if (this.#restorePending && this.#evaluations >= evaluationsBeforeRestore) await this.#restore(signal);
     this.evaluationDurationMs = this.#deps.clock.monotonicMs() - startMs;
@@ -287,7 +290,7 @@ export class RuleGroup {
       rule.status.succeed();
       if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
       // Staleness markers would hide the state that is still to be restored.
-      if (rule instanceof RecordingRule || rule.restored) await this.#write(index, samples, slotMs);
+      if (rule instanceof RecordingRule || rule.restored) await this.#write(index, samples, slotMs, signal);
       if (rule instanceof RecordingRule) this.#missedSteps?.written(rule, slotMs);
       written = samples.length;
       if (wasFailing) log.info({ group: this.config.name, rule: rule.name }, 'Rule evaluation recovered');
@@ -342,6 +345,7 @@ export class RuleGroup {
       limit: this.config.limit,
       query: (expr, timeMs, querySignal) => this.#deps.query(expr, timeMs, querySignal, this.config),
       partialData: this.config.partialData ?? this.#options.partialData,
+      clock: this.#deps.clock,
       signal,
       noteExpansion: (isGood) => {
         this.#deps.metrics?.expansions.inc();
@@ -351,19 +355,25 @@ export class RuleGroup {
   }
 
   /** Writes a rule's samples, and stale markers for the series that it no longer has. */
-  async #write(index: number, samples: readonly VectorSample[], slotMs: number): Promise<void> {
+  async #write(
+    index: number,
+    samples: readonly VectorSample[],
+    slotMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     if (samples.length === 0 && this.#seriesBefore[index]?.size === 0) return;
     const timestampMs = slotMs - this.queryOffsetMs;
     const builder = new WriteBatchBuilder();
     const series = new Map<string, Labels>();
-    for (const { labels, value, histogram } of samples) {
+    const pacing = { clock: this.#deps.clock, signal };
+    await forEachPaced(samples, pacing, ({ labels, value, histogram }) => {
       series.set(labels.key(), labels);
       if (histogram === undefined) builder.add(labels, timestampMs, value);
       else builder.addHistogram(labels, timestampMs, histogram);
-    }
-    for (const [key, labels] of this.#seriesBefore[index] ?? []) {
+    });
+    await forEachPaced(this.#seriesBefore[index] ?? [], pacing, ([key, labels]) => {
       if (!series.has(key)) builder.addFrom(labels, timestampMs, staleValue, 0);
-    }
+    });
     if (builder.sampleCount > 0) await this.#deps.append(builder.finish());
     this.#seriesBefore[index] = series;
   }
@@ -404,20 +414,17 @@ export class RuleGroup {
     if (due.length === 0 || shared?.isSuspended) return;
     // Counted from now: after a stalled evaluation, an end counted from the slot may have passed, which means resolved.
     const earliestEndMs = shared?.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
-    const before = due.map((alert) => alert.lastSentAtMs);
-    const posted: PostedAlert[] = [];
-    for (const alert of due) {
-      alert.lastSentAtMs = slotMs;
-      alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, earliestEndMs);
-      const out = postedAlert(alert, rule.config.expr, this.#options.outgoing);
-      if (out !== undefined) posted.push(out);
-    }
     try {
-      for (let at = 0; at < posted.length; at += alertsPerPostMax) {
-        await this.#deps.sendAlerts(posted.slice(at, at + alertsPerPostMax));
+      for (let at = 0; at < due.length; at += alertsPerPostMax) {
+        const alerts = due.slice(at, at + alertsPerPostMax);
+        const posted = alerts.flatMap((alert) => {
+          alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, earliestEndMs);
+          return postedAlert(alert, rule.config.expr, this.#options.outgoing) ?? [];
+        });
+        if (posted.length > 0) await this.#deps.sendAlerts(posted);
+        for (const alert of alerts) alert.lastSentAtMs = slotMs;
       }
     } catch (error) {
-      for (const [i, alert] of due.entries()) alert.lastSentAtMs = before[i];
       this.#deps.metrics?.alertSendFailures.inc({ rule_group: this.key });
       this.#deps.log.warn({ group: this.config.name, rule: rule.name, err: error }, 'sending alerts failed');
     }
@@ -425,7 +432,7 @@ export class RuleGroup {
 
   /** Sends every firing and recently resolved alert again: for a dispatcher that just took over. */
   async resendAlerts(nowMs: number): Promise<void> {
-    this.takeOver();
+    await this.takeOver();
     const validUntilMs = nowMs + 4 * Math.max(this.schedule.intervalMs, this.#options.resendDelayMs);
     const posts = this.alertingRules
       .filter((rule) => !this.#unresumed.has(rule))
@@ -453,7 +460,7 @@ export class RuleGroup {
 
   /** Stale markers for everything the group wrote: when it is removed from the configuration. */
   async retire(timeMs: number): Promise<void> {
-    for (const series of this.#seriesBefore) this.#orphans.push(...series.values());
+    this.#orphans = this.#orphans.concat(this.#seriesBefore.flatMap((series) => [...series.values()]));
     this.#seriesBefore.fill(new Map());
     await Promise.all([this.#markOrphans(timeMs), this.#deps.shared?.clear()]);
   }

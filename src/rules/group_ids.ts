@@ -26,3 +26,14 @@ export function groupsById<G extends Named>(groups: readonly G[]): Map<string, G
     }),
   );
 }
+
+export interface IdentifiedGroup {
+  /** See `groupsById`. It changes with the other groups, so it serves only to compare the lists of two nodes. */
+  readonly id: string;
+  readonly config: RuleGroupConfig;
+}
+
+/** The key that places a group. It leaves out a file's path, so groups of one name in several files run together. */
+export function placementKey({ file, name, isObject }: Named & Pick<RuleGroupConfig, 'isObject'>): string {
+  return `${isObject ? file : ''};${name}`;
+}

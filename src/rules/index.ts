@@ -16,7 +16,7 @@ export {
   type RuleGroupOptions,
   ruleGroupKey,
 } from './group.ts';
-export { groupsById } from './group_ids.ts';
+export { groupsById, type IdentifiedGroup, placementKey } from './group_ids.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
 export type { OutgoingOptions } from './outgoing.ts';
 export { RecordingRule } from './recording_rule.ts';

@@ -9,8 +9,10 @@ const shared: SharedGroupState = {
   isSuspended: false,
   lifetimeMinMs: 0,
   attach: () => undefined,
-  takeOver: () => false,
-  save: async () => undefined,
+  mustTakeOver: false,
+  takeOver: async () => undefined,
+  save: async () => true,
+  prune: async () => undefined,
   clear: async () => undefined,
 };
 const complete = { vector: vector([{}, 1]), incomplete: false, warnings: [] };

@@ -3,6 +3,7 @@ import { Labels, LabelsBuilder, metricNameLabel } from '../model/index.ts';
 import { type EvaluationContext, queryVector } from './alerting_rule.ts';
 import type { RuleConfig } from './config.ts';
 import { DuplicateRecordingLabelsError, RuleLimitError } from './errors.ts';
+import { forEachPaced } from './paced.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { VectorSample } from './types.ts';
 
@@ -23,12 +24,13 @@ export class RecordingRule {
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const vector = await queryVector(this.config.expr, context);
     const seen = new Set<string>();
-    const samples = vector.map(({ labels, ...sample }) => {
+    const samples: VectorSample[] = [];
+    await forEachPaced(vector, context, ({ labels, ...sample }) => {
       const builder = new LabelsBuilder(labels).set(metricNameLabel, this.name);
       for (const [name, text] of this.labels) builder.set(name, text);
       const recorded = builder.labels();
       seen.add(recorded.key());
-      return { ...sample, labels: recorded };
+      samples.push({ ...sample, labels: recorded });
     });
     if (seen.size < samples.length) throw new DuplicateRecordingLabelsError();
     if (context.limit > 0 && samples.length > context.limit) {

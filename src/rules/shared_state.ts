@@ -8,10 +8,14 @@ export interface SharedGroupState {
   readonly lifetimeMinMs: number;
   /** Names the group's alerting rules, at its start and after each reload. */
   attach(rules: readonly AlertingRule[]): void;
-  /** Gives the rules their saved alerts if another node may have run the group since the last call; returns whether so. */
-  takeOver(): boolean;
-  /** Saves the rule's state transitions. Never rejects: what could not be saved is saved by the next call. */
-  save(rule: AlertingRule): Promise<void>;
+  /** Another node may have run the group since the last `takeOver`. */
+  readonly mustTakeOver: boolean;
+  /** Gives the rules their saved alerts. */
+  takeOver(): Promise<void>;
+  /** Saves the rule's state transitions. Never rejects: false means that the next call has to save them. */
+  save(rule: AlertingRule): Promise<boolean>;
+  /** Removes the state of rules that are no longer configured. Never rejects. */
+  prune(): Promise<void>;
   /** Removes the state of a group that is no longer configured. Never rejects. */
   clear(): Promise<void>;
 }

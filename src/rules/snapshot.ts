@@ -2,6 +2,7 @@
  * A rule group's state as plain data (version 1), so that it can move to another node or survive a reload:
  * alerts, the series written last (for stale markers), and the last slot (for the schedule).
  */
+import { predecessors } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import type { Alert } from './alert.ts';
 import { AlertingRule } from './alerting_rule.ts';
@@ -18,6 +19,7 @@ export interface RuleSnapshot {
   readonly type: 'alerting' | 'recording';
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
+  readonly expr: string;
   readonly alerts: readonly AlertSnapshot[];
   readonly series: readonly Readonly<Record<string, string>>[];
 }
@@ -46,6 +48,7 @@ export function writeSnapshot(state: {
       type: rule.type,
       name: rule.name,
       labels: rule.labels.toRecord(),
+      expr: rule.config.expr,
       alerts:
         rule instanceof AlertingRule
           ? rule.alerts.map((alert) => ({ ...alert, labels: alert.labels.toRecord() }))
@@ -55,9 +58,11 @@ export function writeSnapshot(state: {
   };
 }
 
-const identity = (type: string, name: string, labels: Labels): string => `${type}\n${name}\n${labels.key()}`;
+type RuleIdentity = Pick<RuleSnapshot, 'type' | 'name' | 'labels' | 'expr'>;
 
-/** Gives each rule its state; rules are matched by type, name and labels, equal ones in order. */
+const identity = ({ type, name, labels }: RuleIdentity): string => JSON.stringify([type, name, labels]);
+
+/** Gives each rule its state. Rules are matched by type, name and labels; equal ones by expression, or else in order. */
 export function readSnapshot(
   snapshot: GroupSnapshot,
   rules: readonly Rule[],
@@ -65,20 +70,26 @@ export function readSnapshot(
   if (snapshot.version !== groupSnapshotVersion) {
     throw new SnapshotFormatError(`version ${snapshot.version} is not known here`);
   }
-  const waiting = new Map<string, RuleSnapshot[]>();
-  for (const rule of snapshot.rules) {
-    const key = identity(rule.type, rule.name, Labels.fromRecord(rule.labels));
-    waiting.set(key, [...(waiting.get(key) ?? []), rule]);
-  }
-  const seriesBefore = rules.map((rule) => {
-    const from = waiting.get(identity(rule.type, rule.name, rule.labels))?.shift();
+  const before = predecessors<RuleIdentity>(
+    snapshot.rules,
+    rules.map(({ type, name, labels, config }) => ({
+      type,
+      name,
+      labels: labels.toRecord(),
+      expr: config.expr,
+    })),
+    (rule) => identity(rule) + rule.expr,
+    identity,
+  ) as (RuleSnapshot | undefined)[];
+  const seriesBefore = rules.map((rule, i) => {
+    const from = before[i];
     if (from !== undefined && rule instanceof AlertingRule) rule.replaceAlerts(from.alerts.map(readAlert));
     return new Map((from?.series ?? []).map(readSeries));
   });
-  const orphans = snapshot.orphans.map((record) => Labels.fromRecord(record));
-  for (const left of waiting.values()) {
-    for (const rule of left) orphans.push(...rule.series.map((record) => Labels.fromRecord(record)));
-  }
+  const removed = snapshot.rules.filter((rule) => !before.includes(rule));
+  const orphans = [snapshot.orphans, ...removed.map(({ series }) => series)]
+    .flat()
+    .map((record) => Labels.fromRecord(record));
   return { seriesBefore, orphans };
 }
 

@@ -164,6 +164,11 @@ export class ClusterView {
     return memberVersions === undefined || (memberVersions.get(nodeId) ?? 0) >= clusterVersions[version];
   }
 
+  /** Whether the cluster has no other member, up or down. */
+  get isOnlyMember(): boolean {
+    return this.#state.disks?.size === 1;
+  }
+
   /** Whether any other node is there. */
   get hasOthers(): boolean {
     return this.#state.live.some((nodeId) => nodeId !== this.self);

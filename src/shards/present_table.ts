@@ -31,6 +31,11 @@ export class PresentTable {
     this.#clock = clock;
   }
 
+  /** The time since the table was last known to be current. */
+  get ageMs(): number {
+    return this.#clock.monotonicMs() - this.#knownMs;
+  }
+
   /**
    * Resolves when a query may start: usually at once, and after `withinMs` at the latest. False means that the table
    * may be stale, and the result must say so. It is also false without a quorum, which may return before the query

@@ -18,7 +18,7 @@ import { CodedError, type Random, seededRandom, silentLogger, systemClock } from
 import { dataNodes, type ShardEntry, type ShardTable, singleEntry } from '../../src/cluster/index.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { startWorker } from '../../src/node/index.ts';
-import type { VectorMessage } from '../../src/reads/index.ts';
+import type { ResponseMessage } from '../../src/reads/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/runtime/index.ts';
 import type { RemoteWriteOutcome } from '../../src/shards/index.ts';
@@ -223,10 +223,17 @@ class Member implements Peers {
     );
   }
 
-  vector(expr: string): Promise<VectorMessage> {
+  async vector(expr: string): Promise<{ samples: { value: number }[]; warnings: readonly string[] }> {
     const range = { startMs: nowMs, endMs: nowMs, stepMs: 1, instant: true };
     const spec = { expr, ...range, limits, partialResponse: true, seriesMax: 0 };
-    return this.worker.ask((replyTo) => ({ type: 'vector', id: ++this.#id, spec, replyTo }), 10_000);
+    const { data, warnings } = await this.worker.ask<ResponseMessage>(
+      (replyTo) => ({ type: 'query', id: ++this.#id, spec, replyTo }),
+      10_000,
+    );
+    const { result } = JSON.parse(new TextDecoder().decode(data)) as {
+      result: { value: [number, string] }[];
+    };
+    return { samples: result.map(({ value }) => ({ value: Number(value[1]) })), warnings };
   }
 }
 

@@ -4,13 +4,12 @@
  * reach each other, no group may be evaluated at two of them for the same moment, nor at the same time.
  */
 
-import { RuleManager } from '../../src/actors/index.ts';
-import { seededRandom, silentLogger } from '../../src/base/index.ts';
+import type { RuleManager } from '../../src/actors/index.ts';
+import { RuleCluster, RuleNode, testRuleOptions } from '../../src/actors/rules/testing/rule_node.ts';
+import { seededRandom } from '../../src/base/index.ts';
 import type { ShardTable } from '../../src/cluster/index.ts';
-import { Labels } from '../../src/model/index.ts';
-import type { QueryResponse, RuleGroupOptions } from '../../src/rules/index.ts';
+import type { QueryResponse } from '../../src/rules/index.ts';
 import { groupConfig, ruleConfig } from '../../src/rules/testing/world.ts';
-import { NodeLink } from '../../src/runtime/index.ts';
 import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../src/runtime/testing/index.ts';
 import { calmOptions } from './options.ts';
 import { SimCluster } from './sim_cluster.ts';
@@ -67,15 +66,6 @@ function record(seed: number): News[] {
   return news;
 }
 
-const ruleOptions: RuleGroupOptions = {
-  defaultIntervalMs: intervalMs,
-  defaultQueryOffsetMs: 0,
-  resendDelayMs: 60_000,
-  partialData: 'hold',
-  outgoing: { externalLabels: Labels.empty, externalUrl: 'http://n', relabel: (labels) => labels },
-  restore: { outageToleranceMs: 3_600_000, gracePeriodMs: 600_000 },
-};
-
 /** One life of one node's process. */
 interface Life {
   readonly id: string;
@@ -110,22 +100,18 @@ class RuleWorld {
 
   #start(id: string): void {
     const { system } = testWorld({ scheduler: this.#scheduler, name: id });
-    const link = new NodeLink(system, this.#network.transport(id), id);
-    const deps = {
-      query: (expr: string, timeMs: number) => this.#evaluate(life, expr, timeMs),
-      append: async (): Promise<void> => undefined,
-      sendAlerts: async (): Promise<void> => undefined,
-      clock: this.#scheduler.clock,
-      log: silentLogger,
-    };
-    const rules = new RuleManager({ system, link, log: silentLogger, groups: deps });
+    const { manager: rules } = new RuleNode({
+      ...{ id, system, clock: this.#scheduler.clock, transport: this.#network.transport(id) },
+      cluster: new RuleCluster(),
+      sources: { query: (expr, timeMs) => this.#evaluate(life, expr, timeMs), append: async () => undefined },
+    });
     const life: Life = { id, rules, alive: true };
     this.#lives.set(id, life);
     this.#connect();
     const configs = Array.from({ length: groups }, (_, i) =>
       groupConfig([ruleConfig({ record: 'r', expr: `x${i}` })], { name: `g${i}`, intervalMs }),
     );
-    rules.configure(configs, ruleOptions);
+    rules.configure(configs, testRuleOptions);
   }
 
   #crash(id: string): void {

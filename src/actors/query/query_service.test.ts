@@ -8,7 +8,8 @@ import { QueryMetrics } from '../../reads/index.ts';
 import { TestInbox, VirtualClock } from '../../runtime/testing/index.ts';
 import { LocalWorkers } from '../control/local_workers.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
-import { type QueryRecord, QueryService } from './query_service.ts';
+import type { QueryRecord } from './query_accounting.ts';
+import { QueryService } from './query_service.ts';
 
 const spec: QuerySpec = {
   expr: 'up',
@@ -183,17 +184,4 @@ test('a finished query is counted and reported with its statistics and queue tim
   assert.match(metrics, /^prometheus_engine_queries 0$/m);
   assert.match(metrics, /^prometheus_engine_queries_concurrent_max 1$/m);
   assert.match(metrics, /^prometheus_engine_query_samples_total 7$/m);
-});
-
-test("a rule's query starts while users' queries take every slot", async () => {
-  const world = new World(1);
-  const users = [1, 2].map(() => world.service.query(spec, never, {}).catch(() => undefined));
-  const rule = world.service.vector(spec, never, {});
-  const [first, second, ...more] = await world.messages();
-  assert.ok(first?.type === 'query' && second?.type === 'vector' && more.length === 0);
-  second.replyTo.ok({ samples: [], warnings: [], isUnsettled: false });
-  await rule;
-  first.replyTo.ok(response);
-  (await world.queries())[0]?.replyTo.ok(response);
-  await Promise.all(users);
 });

@@ -5,7 +5,7 @@ import { steppedClock } from '../../base/testing/stepped_clock.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from '../../rules/testing/world.ts';
 import { ActorSystem } from '../../runtime/index.ts';
 import { DeterministicScheduler } from '../../runtime/testing/index.ts';
-import { ruleGroupKind, ruleGroupProps } from './rule_group_actor.ts';
+import { ruleGroupProps } from './rule_group_actor.ts';
 
 const minuteMs = 60_000;
 const config = groupConfig([ruleConfig({ alert: 'Down', forMs: 10 * minuteMs })]);
@@ -29,7 +29,10 @@ for (const stepMs of [-3_600_000, -95_000, 7_217_000, 40 * 86_400_000]) {
     });
     const world = worldWithAlert();
     const group = world.group(config);
-    system.spawn({ kind: ruleGroupKind, ...ruleGroupProps(() => ({ makeGroup: () => group })) }, 'group');
+    system.spawn(
+      ruleGroupProps(() => ({ makeGroup: () => group })),
+      'group',
+    );
     const state = (): string | undefined => group.alertingRules[0]?.state;
     await scheduler.runFor(3 * minuteMs);
 

@@ -1,7 +1,6 @@
 /**
- * One rule group on the node that owns its key. It evaluates the group once per slot, never twice at a time. Mailbox:
- * the default bound, for the few messages of reloads, new leaders and views. After a failure the group restarts and
- * loads its alerts from the replicated state.
+ * One rule group, in the worker that hosts the shard of its key. Drives the group from slot to slot, one evaluation at a
+ * time. After a failure the group starts anew and loads its alerts from the replicated state.
  */
 
 import { ClockSteps } from '../../base/index.ts';
@@ -40,9 +39,10 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
     this.#group = deps.makeGroup();
   }
 
-  started(context: ActorContext<RuleGroupMessage>): void {
-    this.#group.takeOver();
+  async started(context: ActorContext<RuleGroupMessage>): Promise<void> {
     this.#schedule(context);
+    // The first evaluation tries again, and reports a failure.
+    await this.#group.takeOver().catch(() => undefined);
   }
 
   stopped(): void {
@@ -120,8 +120,10 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
   }
 }
 
-export const ruleGroupKind = 'rule_group';
-
-export function ruleGroupProps(deps: () => RuleGroupActorDeps): Omit<ActorProps<RuleGroupMessage>, 'kind'> {
-  return { create: () => new RuleGroupBehavior(deps()), supervision: { restartsMax: 100 } };
+export function ruleGroupProps(deps: () => RuleGroupActorDeps): ActorProps<RuleGroupMessage> {
+  return {
+    kind: 'rule_group',
+    create: () => new RuleGroupBehavior(deps()),
+    supervision: { restartsMax: 100 },
+  };
 }

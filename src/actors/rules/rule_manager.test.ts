@@ -1,29 +1,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Registry, silentLogger } from '../../base/index.ts';
 import { type ShardTable, singleEntry } from '../../cluster/index.ts';
 import { isStaleNaN, Labels, type WriteBatch } from '../../model/index.ts';
-import {
-  createRuleMetrics,
-  type PostedAlert,
-  type QueryResponse,
-  type RuleGroupConfig,
-  type RuleGroupOptions,
-} from '../../rules/index.ts';
+import type { PostedAlert, QueryResponse, RuleGroupConfig } from '../../rules/index.ts';
 import { groupConfig, ruleConfig } from '../../rules/testing/world.ts';
-import { NodeLink } from '../../runtime/index.ts';
 import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
-import { RuleManager } from './rule_manager.ts';
+import { testRuleOptions as options, RuleCluster, RuleNode } from './testing/rule_node.ts';
 
 const intervalMs = 10_000;
-const options: RuleGroupOptions = {
-  defaultIntervalMs: intervalMs,
-  defaultQueryOffsetMs: 0,
-  resendDelayMs: 60_000,
-  partialData: 'hold',
-  outgoing: { externalLabels: Labels.empty, externalUrl: 'http://n', relabel: (labels) => labels },
-  restore: { outageToleranceMs: 3_600_000, gracePeriodMs: 600_000 },
-};
 const recording = (record: string): RuleGroupConfig =>
   groupConfig([ruleConfig({ record, expr: 'up' })], { intervalMs });
 const alerting = groupConfig([ruleConfig({ alert: 'Down', expr: 'up == 0' })], { intervalMs });
@@ -33,8 +17,7 @@ const tableOf = (version: number, owner: string, ...holders: string[]): ShardTab
   shards: [singleEntry(owner, version, holders)],
 });
 
-interface Node {
-  readonly manager: RuleManager;
+interface Node extends RuleNode {
   /** Evaluations that began, by expression. */
   readonly evaluated: string[];
   readonly written: string[];
@@ -43,6 +26,7 @@ interface Node {
 
 class World {
   readonly scheduler = new DeterministicScheduler(3);
+  readonly #cluster = new RuleCluster();
   readonly #network = new MemoryNetwork(this.scheduler);
   /** Evaluations that run at this moment, on all nodes together. */
   running = 0;
@@ -50,11 +34,10 @@ class World {
   /** Queries wait for this promise. */
   gate: Promise<void> = Promise.resolve();
 
-  node(id: string, registry = new Registry()): Node {
+  node(id: string): Node {
     const { system } = testWorld({ scheduler: this.scheduler, name: id });
-    const link = new NodeLink(system, this.#network.transport(id), id);
-    const [evaluated, written, alerts]: [string[], string[], PostedAlert[]] = [[], [], []];
-    const groups = {
+    const [evaluated, written]: [string[], string[]] = [[], []];
+    const sources = {
       query: async (expr: string): Promise<QueryResponse> => {
         evaluated.push(expr);
         this.running++;
@@ -70,19 +53,10 @@ class World {
           written.push(`${series.at(ref)?.get('__name__')}=${shown}`);
         }
       },
-      sendAlerts: async (posted: readonly PostedAlert[]): Promise<void> => {
-        alerts.push(...posted);
-      },
-      metrics: createRuleMetrics(registry),
-      clock: this.scheduler.clock,
-      log: silentLogger,
     };
-    return {
-      manager: new RuleManager({ system, link, log: silentLogger, groups }),
-      evaluated,
-      written,
-      alerts,
-    };
+    const [transport, { clock }] = [this.#network.transport(id), this.scheduler];
+    const node = new RuleNode({ id, system, transport, clock, cluster: this.#cluster, sources });
+    return Object.assign(node, { evaluated, written, alerts: this.#cluster.posted });
   }
 
   async run(forMs: number): Promise<void> {
@@ -100,7 +74,7 @@ test('a group runs on the node that the table names and nowhere else', async () 
   await world.run(intervalMs * 3);
   assert.equal(a.evaluated.length, 3);
   assert.equal(b.evaluated.length, 0);
-  assert.equal((await world.scheduler.runUntilSettled(a.manager.views())).length, 1);
+  assert.equal((await world.scheduler.runUntilSettled(a.views())).length, 1);
 });
 
 test('a group that moves is never evaluated twice, and writes no staleness markers on the way', async () => {
@@ -161,7 +135,8 @@ test('a reload in the middle of an evaluation loses none of its results', async 
 
 test('a group that is not configured any more ends its series', async () => {
   const world = new World();
-  const { manager, written, evaluated } = world.node('a');
+  const node = world.node('a');
+  const { manager, written, evaluated } = node;
   manager.configure([recording('r')], options);
   manager.setTable(tableOf(1, 'a'));
   await world.run(intervalMs);
@@ -169,7 +144,7 @@ test('a group that is not configured any more ends its series', async () => {
   await world.run(intervalMs * 3);
   assert.deepEqual(written, ['r=1', 'r=stale']);
   assert.equal(evaluated.length, 1);
-  assert.deepEqual(await world.scheduler.runUntilSettled(manager.views()), []);
+  assert.deepEqual(await world.scheduler.runUntilSettled(node.views()), []);
 });
 
 test('a new leader is sent every active alert at once', async () => {
@@ -185,8 +160,8 @@ test('a new leader is sent every active alert at once', async () => {
 });
 
 test('a group that moves away takes its metrics off the node', async () => {
-  const [world, registry] = [new World(), new Registry()];
-  const { manager } = world.node('a', registry);
+  const world = new World();
+  const { manager, registry } = world.node('a');
   manager.configure([alerting], options);
   for (const [version, owner] of ['a', 'b'].entries()) {
     manager.setTable(tableOf(version + 1, owner));

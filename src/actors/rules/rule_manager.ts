@@ -1,103 +1,143 @@
 /**
- * The rule groups as virtual actors: one per configured group in the whole cluster, on the owner of the shard that
- * its key hashes to. The committed table thus ensures that a group runs once, and a new owner first asks the old one
- * to stop it.
+ * Decides on the control thread which rule groups run on this node, and assigns them to the workers. Each placement key
+ * is a virtual actor that only holds a lease: the committed table says that it runs once, and its new node asks the old
+ * one to release it first. A release is confirmed once the worker has stopped the key's groups.
  */
-import { ReplicatedRuleState, type RuleStateDeps } from '../../alerting/index.ts';
-import { errorText, type Logger } from '../../base/index.ts';
-import type { ShardFence, ShardTable } from '../../cluster/index.ts';
-import {
-  groupsById,
-  type PostedAlert,
-  RuleGroup,
-  type RuleGroupConfig,
-  type RuleGroupDeps,
-  type RuleGroupOptions,
-  type RuleGroupView,
-  ruleGroupKey,
-} from '../../rules/index.ts';
-import type { ActorSystem, NodeLink, VirtualActors } from '../../runtime/index.ts';
-import { KeyPlacement } from '../../shards/index.ts';
+import type { QuorumWatch, RuleAuthority } from '../../alerting/index.ts';
+import { type Clock, errorText, type Logger } from '../../base/index.ts';
+import type { ClusterNode, ShardTable } from '../../cluster/index.ts';
+import { groupsById, placementKey, type RuleGroupConfig, type RuleGroupView } from '../../rules/index.ts';
+import type { ActorSystem, Behavior, NodeLink, ReplyTo, VirtualActors } from '../../runtime/index.ts';
+import { KeyPlacement, workerOfShard } from '../../shards/index.ts';
+import type { LocalWorkers } from '../control/local_workers.ts';
 import { jsonMessages } from '../json_messages.ts';
-import {
-  type RuleGroupActorDeps,
-  type RuleGroupMessage,
-  ruleGroupKind,
-  ruleGroupProps,
-} from './rule_group_actor.ts';
+import type { QueryActivityReport } from '../query/query_activity.ts';
+import { AssignmentSender } from './assignment_sender.ts';
+import type { RuleOptions, RuleSettings } from './messages.ts';
 
-const viewDeadlineMs = 5_000;
+const reportDeadlineMs = 4_000;
 
-interface Configured {
-  readonly config: RuleGroupConfig;
-  readonly options: RuleGroupOptions;
+/** Answered once the lease is held. */
+interface LeaseMessage {
+  readonly type: 'ready';
+  readonly replyTo: ReplyTo<void>;
 }
 
-interface Deps {
+export interface RuleManagerDeps {
   readonly system: ActorSystem;
   readonly link: NodeLink;
+  readonly workers: Pick<LocalWorkers, 'layout' | 'get' | 'running'>;
+  readonly cluster: Pick<ClusterNode, 'isFrozen' | 'isProvisional' | 'members' | 'hasVersion'>;
+  readonly quorum: Pick<QuorumWatch, 'mayActAlone'>;
+  readonly clock: Clock;
   readonly log: Logger;
-  readonly groups: Omit<RuleGroupDeps, 'sendAlerts'> & {
-    readonly sendAlerts: (alerts: readonly PostedAlert[], fence?: ShardFence) => Promise<void>;
-  };
-  /** Without it, a group's state stays in memory. */
-  readonly replication?: RuleStateDeps;
 }
 
 export class RuleManager {
-  readonly #deps: Deps;
-  readonly #virtual: VirtualActors<RuleGroupMessage>;
-  #configured = new Map<string, Configured>();
+  readonly #deps: RuleManagerDeps;
+  readonly #leases: VirtualActors<LeaseMessage>;
   readonly #placement = new KeyPlacement();
+  readonly #senders: readonly AssignmentSender[];
+  readonly #heldKeys = new Set<string>();
+  #settings: RuleSettings | undefined;
+  #table: ShardTable | undefined;
+  #authority: RuleAuthority;
+  #resends = 0;
 
-  constructor(deps: Deps) {
+  constructor(deps: RuleManagerDeps) {
+    const { system, link, workers } = deps;
     this.#deps = deps;
-    this.#virtual = deps.system.virtual<RuleGroupMessage>({
-      kind: ruleGroupKind,
-      props: (key) => ruleGroupProps(() => this.#actorDeps(key)),
-      selfNodeId: deps.link.selfNodeId,
-      link: deps.link,
-      codec: jsonMessages<RuleGroupMessage>(['resend', 'view']),
+    this.#authority = this.#currentAuthority();
+    this.#senders = Array.from(
+      { length: workers.layout.workers },
+      (_, index) =>
+        new AssignmentSender(
+          () => workers.get(index),
+          () => this.#assignmentOf(index),
+          deps,
+        ),
+    );
+    this.#leases = system.virtual<LeaseMessage>({
+      // Release 0.2.0 claims and releases its groups under this kind too.
+      kind: 'rule_group',
+      props: (key) => ({ create: () => this.#lease(key) }),
+      selfNodeId: link.selfNodeId,
+      link,
+      codec: jsonMessages<LeaseMessage>([]),
       ...this.#placement.options,
     });
   }
 
-  #configOf(key: string): Configured {
-    const configured = this.#configured.get(key);
-    if (configured === undefined) throw new RangeError(`rule group ${key} is not configured on this node`);
-    return configured;
+  #lease(key: string): Behavior<LeaseMessage> {
+    const sender = this.#senders[this.#workerOf(key)];
+    return {
+      started: () => {
+        this.#heldKeys.add(key);
+        void sender?.send();
+      },
+      receive: ({ replyTo }) => replyTo.ok(),
+      stopped: () => {
+        this.#heldKeys.delete(key);
+        return sender?.send();
+      },
+    };
   }
 
-  #actorDeps(key: string): RuleGroupActorDeps {
-    const { groups, replication } = this.#deps;
-    let deps: RuleGroupDeps = groups;
-    if (replication !== undefined) {
-      const shared = new ReplicatedRuleState(key, this.#placement.shardOf(key), replication);
-      deps = { ...groups, shared, sendAlerts: (alerts) => groups.sendAlerts(alerts, shared.fence) };
-    }
-    return { makeGroup: () => new RuleGroup(this.#configOf(key).config, this.#configOf(key).options, deps) };
+  #workerOf(key: string): number {
+    return workerOfShard(this.#placement.shardOf(key), this.#deps.workers.layout);
   }
 
-  /** Takes a new set of groups; those that go on keep their state. */
-  configure(groups: readonly RuleGroupConfig[], options: RuleGroupOptions): void {
-    const before = this.#configured;
-    this.#configured = new Map([...groupsById(groups)].map(([id, config]) => [id, { config, options }]));
-    const pathKey = ({ config }: Configured): string => ruleGroupKey(config.file, config.name);
-    const paths = new Set([...this.#configured.values()].map(pathKey));
-    for (const key of this.#virtual.localKeys) {
-      const [old, now] = [before.get(key), this.#configured.get(key)];
-      if (now === undefined) {
-        // A group that only changes its key continues its series.
-        if (old !== undefined && !paths.has(pathKey(old))) this.#virtual.ref(key).tell({ type: 'retire' });
-      } else if (JSON.stringify(now) !== JSON.stringify(old))
-        this.#virtual.ref(key).tell({ type: 'reconfigure' });
-    }
-    this.#settle(this.#virtual.setEagerKeys([...this.#configured.keys()]));
+  #assignmentOf(worker: number): ReturnType<AssignmentSender['current']> {
+    if (this.#settings === undefined) return undefined;
+    const own = [...this.#heldKeys].filter((key) => this.#workerOf(key) === worker);
+    const keys = new Map(own.map((key) => [key, this.#placement.shardOf(key)]));
+    return { settings: this.#settings, keys, authority: this.#authority, resends: this.#resends };
+  }
+
+  #currentAuthority(): RuleAuthority {
+    const { cluster, quorum, link } = this.#deps;
+    return {
+      epochs: (this.#table?.shards ?? []).map(({ owner, epoch }) =>
+        owner === link.selfNodeId ? epoch : null,
+      ),
+      hasQuorum: !cluster.isFrozen && !cluster.isProvisional,
+      mayActAlone: quorum.mayActAlone,
+      hasOtherMembers: cluster.members().length > 1,
+    };
+  }
+
+  /** Takes a new set of groups. Those that stay keep their state. */
+  configure(configs: readonly RuleGroupConfig[], options: RuleOptions): void {
+    const isUpgraded = this.#deps.cluster.hasVersion('0.3');
+    // Release 0.2.0 places a group by its ID, so all nodes do while it may be running.
+    const groups = [...groupsById(configs)].map(([id, config]) => ({
+      id,
+      config,
+      key: isUpgraded ? placementKey(config) : id,
+    }));
+    this.#settings = { groups, options, isUpgraded };
+    this.#settle(this.#leases.setEagerKeys(groups.map(({ key }) => key)));
+    void this.tellWorkers();
   }
 
   setTable(table: ShardTable): void {
+    this.#table = table;
     this.#placement.setTable(table);
-    this.#settle(this.#virtual.placementChanged());
+    this.followCluster();
+    this.#settle(this.#leases.placementChanged());
+  }
+
+  /** Call when the members, the cluster version, the leader or the quorum may have changed. */
+  followCluster(): void {
+    const before = JSON.stringify(this.#authority);
+    this.#authority = this.#currentAuthority();
+    if (this.#settings?.isUpgraded === false && this.#deps.cluster.hasVersion('0.3')) {
+      const { groups, options } = this.#settings;
+      this.configure(
+        groups.map(({ config }) => config),
+        options,
+      );
+    } else if (JSON.stringify(this.#authority) !== before) void this.tellWorkers();
   }
 
   #settle(moves: Promise<void>): void {
@@ -106,32 +146,52 @@ export class RuleManager {
     );
   }
 
-  /** Every active alert of the groups here again, for a new leader. */
+  /** Sends each worker its assignment; also for a worker that has restarted. Never rejects. */
+  async tellWorkers(): Promise<void> {
+    await Promise.all(this.#senders.map((sender) => sender.send()));
+  }
+
+  /** Makes this node's groups send every active alert again, for a new dispatcher. */
   resendAlerts(): void {
-    for (const key of this.#runningKeys) this.#virtual.ref(key).tell({ type: 'resend' });
+    this.#resends++;
+    this.#authority = this.#currentAuthority();
+    void this.tellWorkers();
   }
 
-  get #runningKeys(): string[] {
-    return this.#virtual.localKeys.filter((key) => this.#configured.has(key));
+  stop(): void {
+    for (const sender of this.#senders) sender.stopRetries();
   }
 
-  /** The groups that run here, as the API shows them, with their IDs for `withLocalPaths`. */
-  views(): Promise<(RuleGroupView & { readonly id?: string })[]> {
-    return Promise.all(
-      this.#runningKeys.map(async (key) => ({
-        id: key,
-        ...(await this.#virtual
-          .ref(key)
-          .ask<RuleGroupView>((replyTo) => ({ type: 'view', replyTo }), viewDeadlineMs)),
-      })),
+  /** The groups that run here as the API shows them, with their IDs for `withLocalPaths`: a JSON list per worker. */
+  async views(): Promise<Uint8Array[]> {
+    // Groups that a reload or a move has just brought here are listed too.
+    const starting = this.#leases.localKeys.filter((key) => !this.#heldKeys.has(key));
+    await Promise.allSettled(
+      starting.map((key) =>
+        this.#leases.ref(key).ask((replyTo) => ({ type: 'ready', replyTo }), reportDeadlineMs),
+      ),
     );
+    await Promise.all(this.#senders.map((sender) => sender.sent()));
+    return Promise.all(
+      this.#deps.workers.running.map((worker) =>
+        worker.ask<Uint8Array>((replyTo) => ({ type: 'ruleViews', replyTo }), reportDeadlineMs),
+      ),
+    );
+  }
+
+  /** The running and the costliest rule queries of each worker that responds in time. */
+  async queryActivity(): Promise<QueryActivityReport[]> {
+    const reports = await Promise.allSettled(
+      this.#deps.workers.running.map((worker) =>
+        worker.ask<QueryActivityReport>((replyTo) => ({ type: 'ruleQueries', replyTo }), reportDeadlineMs),
+      ),
+    );
+    return reports.flatMap((report) => (report.status === 'fulfilled' ? [report.value] : []));
   }
 
   /** Shows other nodes' groups under the paths that their files have on this node. */
   withLocalPaths(views: readonly (RuleGroupView & { readonly id?: string })[]): RuleGroupView[] {
-    return views.map(({ id = '', ...view }) => ({
-      ...view,
-      file: this.#configured.get(id)?.config.file ?? view.file,
-    }));
+    const files = new Map(this.#settings?.groups.map(({ id, config }) => [id, config.file]));
+    return views.map(({ id = '', ...view }) => ({ ...view, file: files.get(id) ?? view.file }));
   }
 }

@@ -1,71 +1,145 @@
-/** Connects rule groups to the cluster's query service, and to the owners of the series that they write. */
+/** The reads and writes of a worker's rule groups. Queries are coordinated, and results routed, by the worker itself. */
 
-import { CodedError, type Logger } from '../../base/index.ts';
-import type { IngestOutcome } from '../../ingest/index.ts';
+import { type Clock, CodedError, Gate, type Logger, type Registry } from '../../base/index.ts';
+import type { Router } from '../../ingest/index.ts';
+import type { WriteBatch } from '../../model/index.ts';
 import {
-  encodeWriteBatch,
-  FloatHistogram,
-  fromFlat,
-  type Matcher,
-  type WriteBatch,
-} from '../../model/index.ts';
-import type { QueryLimits, QuerySpec, SelectMessage, VectorMessage } from '../../reads/index.ts';
-import type { BatchQueryFunc, QueryResponse, SeriesReader } from '../../rules/index.ts';
-import type { LocalWorkers } from '../control/local_workers.ts';
-import type { QueryService } from '../query/query_service.ts';
+  type Queries,
+  type QueryLimits,
+  QueryMetrics,
+  type QuerySpec,
+  type VectorResult,
+} from '../../reads/index.ts';
+import type { BatchQueryFunc, QueryResponse, RuleGroupDeps } from '../../rules/index.ts';
+import type { ActorRef } from '../../runtime/index.ts';
+import type { ClusterView } from '../../shards/index.ts';
+import type { Tracer } from '../../tracing/index.ts';
+import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
+import type { QueryActivity } from '../query/query_activity.ts';
+import type { RuleOptions, RuleSupportMessage } from './messages.ts';
+import { TableCheck } from './table_check.ts';
 
-const appendDeadlineMs = 20_000;
-const readDeadlineMs = 35_000;
+const readDeadlineMs = 30_000;
 
 const emptyResponse: QueryResponse = { vector: [], warnings: [], incomplete: false, samplesRead: 0 };
 
-function responseOf({ samples, warnings, isUnsettled, stats, metrics }: VectorMessage): QueryResponse {
-  const vector = samples.map(({ labels, value, histogram }) => ({
-    labels: fromFlat(labels),
-    value,
-    ...(histogram === undefined ? {} : { histogram: new FloatHistogram(histogram) }),
-  }));
+function responseOf({ samples, warnings, isUnsettled, stats, metrics }: VectorResult): QueryResponse {
   const lacksPast = warnings.some((warning) => warning.startsWith('incomplete '));
   const samplesRead = stats?.samples.totalSamples;
-  return { vector, warnings, incomplete: isUnsettled, lacksPast, samplesRead, metricsRead: metrics };
+  return { vector: samples, warnings, incomplete: isUnsettled, lacksPast, samplesRead, metricsRead: metrics };
+}
+
+/** Rules never wait behind users' queries. A group runs one request at a time, which bounds the queue. */
+const gateOf = (max: number): Gate =>
+  new Gate({ max, waitingMax: Number.POSITIVE_INFINITY, whenFull: () => new RangeError('unbounded') });
+
+export interface RuleSourcesDeps {
+  readonly queries: Pick<Queries, 'vector' | 'vectors' | 'select'>;
+  readonly router: Pick<Router, 'ingest'>;
+  readonly view: ClusterView;
+  /** Delays a query until the worker has reported any data that it lost. */
+  readonly whenServing: <T>(run: () => Promise<T>) => Promise<T>;
+  readonly support: ActorRef<RuleSupportMessage>;
+  readonly limits: QueryLimits;
+  readonly tracer: Tracer;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
 }
 
 export class RuleSources {
-  readonly #queries: QueryService;
-  readonly #workers: LocalWorkers;
-  readonly #limits: QueryLimits;
+  readonly #deps: RuleSourcesDeps;
+  readonly #accounting: QueryAccounting;
+  readonly #table: TableCheck;
+  #options: Pick<RuleOptions, 'queryConcurrencyMax' | 'hasQueryLog'> = {
+    queryConcurrencyMax: 0,
+    hasQueryLog: false,
+  };
+  #gate = gateOf(0);
 
-  readonly #log: Logger;
-
-  constructor(queries: QueryService, workers: LocalWorkers, limits: QueryLimits, log: Logger) {
-    this.#log = log;
-    this.#queries = queries;
-    this.#workers = workers;
-    this.#limits = { ...limits, isEssential: true };
+  constructor(deps: RuleSourcesDeps) {
+    this.#deps = deps;
+    this.#table = new TableCheck(deps);
+    this.#accounting = new QueryAccounting({
+      ...deps,
+      // The node's metrics are sums over its threads, and the control thread reports the limit.
+      metrics: new QueryMetrics(deps.registry, 0),
+      onDone: (record) => {
+        if (this.#options.hasQueryLog)
+          deps.support.tellWhenRoom({ type: 'logQuery', record }).catch(() => undefined);
+      },
+    });
   }
 
-  async query(
-    expr: string,
-    timeMs: number,
-    signal: AbortSignal,
-    { file, name }: { readonly file: string; readonly name: string },
-  ): Promise<QueryResponse> {
-    return responseOf(
-      await this.#queries.vector({ ...this.#specAt(timeMs), expr }, signal, { ruleGroup: { file, name } }),
+  get activity(): QueryActivity {
+    return this.#accounting.activity;
+  }
+
+  configure(options: RuleOptions): void {
+    if (options.queryConcurrencyMax !== this.#options.queryConcurrencyMax)
+      this.#gate = gateOf(options.queryConcurrencyMax);
+    this.#options = options;
+  }
+
+  readonly forGroups: Pick<RuleGroupDeps, 'query' | 'queryBatch' | 'append' | 'readSeries'> = {
+    query: async (expr, timeMs, signal, { file, name }) =>
+      responseOf(
+        await this.#accounting.one(
+          { ...this.#specAt(timeMs), expr },
+          { ruleGroup: { file, name } },
+          (turn, spec) =>
+            this.#run(spec, turn, signal, (admitted) => this.#deps.queries.vector(admitted, signal)),
+        ),
+      ),
+    queryBatch: (...args) => this.#queryBatch(...args),
+    append: (batch) => this.#append(batch),
+    readSeries: async (matchers, fromMs, toMs, signal) => {
+      const { series, isIncomplete } = await this.#deps.queries.select(
+        { matchers, fromMs, toMs, stepMs: 0 },
+        { timeoutMs: readDeadlineMs },
+        signal,
+      );
+      return { series, incomplete: isIncomplete };
+    },
+  };
+
+  readonly #queryBatch: BatchQueryFunc = async (queries, timeMs, signal, { file, name }) => {
+    const results = await this.#accounting.batch(
+      { ...this.#specAt(timeMs), queries },
+      { ruleGroup: { file, name } },
+      (turn, spec) =>
+        this.#run(spec, turn, signal, (admitted) => this.#deps.queries.vectors(admitted, signal)),
     );
-  }
-
-  readonly queryBatch: BatchQueryFunc = async (queries, timeMs, signal, { file, name }) => {
-    const spec = { ...this.#specAt(timeMs), queries };
-    const outcomes = await this.#queries.vectors(spec, signal, { ruleGroup: { file, name } });
-    return outcomes.map((outcome) => {
-      if (outcome === 'failed') return undefined;
-      return outcome === 'empty' ? emptyResponse : responseOf(outcome);
+    return results.map((result) => {
+      if (result === 'failed') return undefined;
+      return result === 'empty' ? emptyResponse : responseOf(result);
     });
   };
 
+  async #run<S extends Omit<QuerySpec, 'expr'>, R>(
+    spec: S,
+    turn: Turn,
+    signal: AbortSignal,
+    execute: (spec: S) => Promise<R>,
+  ): Promise<R> {
+    const { clock, whenServing } = this.#deps;
+    const gate = this.#gate;
+    if (!gate.tryEnter()) {
+      const startMs = clock.monotonicMs();
+      await gate.enter(signal);
+      turn.queueSeconds = (clock.monotonicMs() - startMs) / 1000;
+    }
+    try {
+      const isTableOld = !(await this.#table.isCurrent());
+      signal.throwIfAborted();
+      return await whenServing(() => execute({ ...spec, isTableOld }));
+    } finally {
+      gate.leave();
+    }
+  }
+
   #specAt(timeMs: number): Omit<QuerySpec, 'expr'> {
-    const limits = this.#limits;
+    const limits = { ...this.#deps.limits, isEssential: true };
     return {
       startMs: timeMs,
       endMs: timeMs,
@@ -77,35 +151,16 @@ export class RuleSources {
     };
   }
 
-  /**
-   * Rejects if some samples could not be delivered. Samples that the store refuses are the rule's mistake, and are
-   * only reported.
-   */
-  async append(batch: WriteBatch): Promise<void> {
-    const bytes = encodeWriteBatch(batch);
-    const { unavailable, unavailableReason, firstError } = await this.#workers
-      .next()
-      .ask<IngestOutcome>((replyTo) => ({ type: 'ingest', batch: bytes, replyTo }), appendDeadlineMs);
+  /** Rejects if some samples could not be stored. Rejected samples are the rule's own mistake, and are only logged. */
+  async #append(batch: WriteBatch): Promise<void> {
+    const { unavailable, unavailableReason, firstError } = await this.#deps.router.ingest(batch);
     if (firstError !== undefined)
-      this.#log.warn({ reason: firstError }, 'Some rule results were rejected by storage');
+      this.#deps.log.warn({ reason: firstError }, 'Some rule results were rejected by storage');
     if (unavailable > 0) {
       throw new CodedError(
         'unavailable',
         `${unavailable} samples were not stored: ${unavailableReason ?? ''}`,
       );
     }
-  }
-
-  async read(matchers: readonly Matcher[], fromMs: number, toMs: number): ReturnType<SeriesReader> {
-    const spec = { matchers: matchers.map(({ type, name, value }) => ({ type, name, value })), fromMs, toMs };
-    const { series, isIncomplete } = await this.#workers
-      .next()
-      .ask<SelectMessage>((replyTo) => ({ type: 'select', spec, replyTo }), readDeadlineMs);
-    const columns = series.map(({ labels, timestamps, values }) => ({
-      labels: fromFlat(labels),
-      timestamps,
-      values,
-    }));
-    return { series: columns, incomplete: isIncomplete };
   }
 }

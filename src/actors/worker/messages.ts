@@ -6,22 +6,14 @@
 import type { IngestOutcome } from '../../ingest/index.ts';
 import type { LabelsFlat } from '../../model/index.ts';
 import type { UnevenRetention } from '../../query/index.ts';
-import type {
-  BatchMessage,
-  BatchSpec,
-  LookupSpec,
-  QuerySpec,
-  ResponseMessage,
-  SelectMessage,
-  SelectSpec,
-  VectorMessage,
-} from '../../reads/index.ts';
+import type { LookupSpec, QuerySpec, ResponseMessage } from '../../reads/index.ts';
 import type { RemoteStorageSettings } from '../../remote_storage/index.ts';
 import type { ReplyTo } from '../../runtime/index.ts';
 import type { ScrapeConfig } from '../../scrape/index.ts';
 import type { ClusterState, RemoteMessage, StoreAction } from '../../shards/index.ts';
 import type { TracingConfig } from '../../tracing/index.ts';
 import type { AppendOutcome, StoreSettings } from '../../tsdb/index.ts';
+import type { RuleMessage } from '../rules/messages.ts';
 
 /** One source's targets of a job, as discovery found them. */
 export interface GroupMessage {
@@ -151,24 +143,12 @@ export type WorkerMessage =
       readonly replyTo: ReplyTo<ResponseMessage>;
     }
   | {
-      readonly type: 'vector';
-      readonly id: number;
-      readonly spec: QuerySpec;
-      readonly replyTo: ReplyTo<VectorMessage>;
-    }
-  | {
-      readonly type: 'vectors';
-      readonly id: number;
-      readonly spec: BatchSpec;
-      readonly replyTo: ReplyTo<BatchMessage>;
-    }
-  | {
       readonly type: 'lookup';
       readonly id: number;
       readonly spec: LookupSpec;
       readonly replyTo: ReplyTo<ResponseMessage>;
     }
-  | { readonly type: 'select'; readonly spec: SelectSpec; readonly replyTo: ReplyTo<SelectMessage> }
+  | RuleMessage
   | { readonly type: 'cancel'; readonly id: number }
   | { readonly type: 'cancelExecute'; readonly id: number }
   | { readonly type: 'scrape'; readonly settings: ScrapeSettings; readonly replyTo: ReplyTo<void> }

@@ -7,14 +7,7 @@ import { CodedError, errorText, type Logger, type NodeClock, Pace, type Registry
 import type { IngestOutcome, ReceivedWrites, Router } from '../../ingest/index.ts';
 import { decodeWriteBatch } from '../../model/index.ts';
 import { combineResponses } from '../../query/index.ts';
-import type {
-  Executions,
-  Lookups,
-  Queries,
-  ResponseMessage,
-  SelectMessage,
-  SelectSpec,
-} from '../../reads/index.ts';
+import type { Executions, Lookups, Queries, ResponseMessage } from '../../reads/index.ts';
 import type {
   AntiEntropy,
   FollowedShards,
@@ -31,6 +24,7 @@ import type { Staleness } from '../../staleness/index.ts';
 import type { Tracing } from '../../tracing/index.ts';
 import { WorkerTransfers } from '../../transfer/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
+import type { RuleGroups } from '../rules/rule_groups.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind, ScrapeSettings, WorkerMessage } from './messages.ts';
 import type { RemoteHandler } from './remote_handler.ts';
@@ -38,7 +32,6 @@ import type { RemoteStorage } from './remote_storage.ts';
 import { reportOf } from './reports.ts';
 
 const workerMailboxMax = 4096;
-const lookupDeadlineMs = 30_000;
 const maintenanceIntervalMs = 60_000;
 
 export interface WorkerParts {
@@ -57,6 +50,7 @@ export interface WorkerParts {
   readonly antiEntropy: AntiEntropy;
   readonly scrapes: ScrapeManager;
   readonly staleness: Staleness;
+  readonly rules: RuleGroups;
   readonly queries: Queries;
   readonly lookups: Lookups;
   readonly executions: Executions;
@@ -123,13 +117,13 @@ class WorkerBehavior implements Behavior<Message> {
         settle(this.#combine(message.answers), message.replyTo, ({ buffer }) => [buffer]);
         break;
       case 'query':
-      case 'vector':
-      case 'vectors':
       case 'lookup':
         this.#startQuery(message, context);
         break;
-      case 'select':
-        settle(this.#select(message.spec), message.replyTo);
+      case 'assignRules':
+      case 'ruleViews':
+      case 'ruleQueries':
+        this.#parts.rules.receive(message);
         break;
       case 'cancelExecute':
         this.#parts.executions.cancel(message.id);
@@ -217,7 +211,7 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   #startQuery(
-    message: Extract<WorkerMessage, { type: 'query' | 'vector' | 'vectors' | 'lookup' }>,
+    message: Extract<WorkerMessage, { type: 'query' | 'lookup' }>,
     context: ActorContext<Message>,
   ): void {
     const { queries, lookups } = this.#parts;
@@ -226,16 +220,6 @@ class WorkerBehavior implements Behavior<Message> {
       case 'query': {
         const { spec, replyTo } = message;
         this.#query(context, id, replyTo, (signal) => queries.answer(spec, signal), buffersOf);
-        break;
-      }
-      case 'vector': {
-        const { spec, replyTo } = message;
-        this.#query(context, id, replyTo, (signal) => queries.vector(spec, signal));
-        break;
-      }
-      case 'vectors': {
-        const { spec, replyTo } = message;
-        this.#query(context, id, replyTo, (signal) => queries.vectors(spec, signal));
         break;
       }
       case 'lookup': {
@@ -255,17 +239,6 @@ class WorkerBehavior implements Behavior<Message> {
 
   async #ingest(batch: Uint8Array): Promise<IngestOutcome> {
     return this.#parts.router.ingest(decodeWriteBatch(batch));
-  }
-
-  async #select(spec: SelectSpec): Promise<SelectMessage> {
-    const abort = new AbortController();
-    const late = new CodedError('timeout', 'reading the series took too long');
-    const timer = this.#parts.clock.after(lookupDeadlineMs, () => abort.abort(late));
-    try {
-      return await this.#parts.queries.select(spec, lookupDeadlineMs, abort.signal);
-    } finally {
-      timer.cancel();
-    }
   }
 
   #combine(answers: readonly Uint8Array[]): Promise<Uint8Array<ArrayBuffer>> {

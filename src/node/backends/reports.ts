@@ -55,10 +55,8 @@ export class Reports {
     const provider = this.#providers.get(kind);
     if (provider !== undefined) return [encoder.encode(JSON.stringify([await provider()]))];
     switch (kind) {
-      case 'rules': {
-        const groups = (await this.#rules.views()).map((group) => ({ ...group, node: this.#cluster.nodeId }));
-        return [encoder.encode(JSON.stringify(groups))];
-      }
+      case 'rules':
+        return this.#rules.views();
       case 'problems':
         return this.#problems();
       case 'clock':

@@ -27,7 +27,7 @@ type Message =
 interface Deps {
   readonly cluster: Pick<
     ClusterNode,
-    'nodeId' | 'members' | 'controlMembers' | 'table' | 'subscribe' | 'problems'
+    'nodeId' | 'members' | 'controlMembers' | 'hasVersion' | 'table' | 'subscribe' | 'problems'
   >;
   readonly system: ActorSystem;
   readonly link: NodeLink;
@@ -143,7 +143,10 @@ export class ConfigAgreement {
     const placement = new KeyPlacement();
     const table = this.#deps.cluster.table();
     if (table !== undefined) placement.setTable(table);
-    this.#report(differences(summaries, placement.options.place));
+    // From cluster version 0.3 on, the groups of files are placed by their name alone.
+    const keyOf = (id: string): string =>
+      this.#deps.cluster.hasVersion('0.3') ? id.slice(id.indexOf(';')) : id;
+    this.#report(differences(summaries, (id) => placement.options.place(keyOf(id))));
   }
 
   async #fetchSummary(nodeId: string): Promise<void> {

@@ -7,16 +7,16 @@ import type {
   DiscoveryManager,
   LocalWorkers,
   RuleManager,
+  RuleOptions,
   TargetAssigner,
   WorkerMessage,
 } from '../../actors/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../base/index.ts';
 import { type ClusterNode, emptyTable } from '../../cluster/index.ts';
-import { compareBytes, type Labels, LabelsBuilder } from '../../model/index.ts';
+import { compareBytes } from '../../model/index.ts';
 import type { Deletions } from '../../replication/index.ts';
-import type { RuleGroupOptions } from '../../rules/index.ts';
 import type { ActorRef } from '../../runtime/index.ts';
-import { Relabeler, withScrapeFeatures } from '../../scrape/settings.ts';
+import { withScrapeFeatures } from '../../scrape/settings.ts';
 import type { Tracing } from '../../tracing/index.ts';
 import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
@@ -41,7 +41,7 @@ interface Parts {
   /** Workers get no shard table until this node has applied the deletions that it missed. */
   readonly deletions: Pick<Deletions, 'isBehind'>;
   readonly workers: Pick<LocalWorkers, 'running'>;
-  readonly rules: Pick<RuleManager, 'configure' | 'setTable'>;
+  readonly rules: Pick<RuleManager, 'configure' | 'setTable' | 'tellWorkers'>;
   readonly alerts: Pick<AlertService, 'configure'>;
   readonly discovery: Pick<DiscoveryManager, 'configure'>;
   readonly targets: Pick<TargetAssigner, 'configure' | 'setTable' | 'replayTo'>;
@@ -60,6 +60,7 @@ type Flags = Pick<
   | 'agentTruncateIntervalMs'
   | 'clusterShards'
   | 'enableFeatures'
+  | 'queryMaxConcurrency'
   | 'rulesResendDelayMs'
   | 'rulesForOutageToleranceMs'
   | 'rulesForGracePeriodMs'
@@ -155,6 +156,7 @@ export class ConfigApplier {
     this.#tellCluster(worker);
     this.#configure(worker, config)
       .then(() => this.#parts.targets.replayTo(worker))
+      .finally(() => void this.#parts.rules.tellWorkers())
       .catch((error: unknown) => {
         this.#parts.log.error({ err: errorText(error) }, 'Failed to send the configuration to a worker');
         this.#tellAgainLater(worker);
@@ -196,20 +198,17 @@ export class ConfigApplier {
     this.#taken.set(worker, config);
   }
 
-  #ruleOptions({ global, alerting }: PrometheusConfig): RuleGroupOptions {
-    const relabeler = new Relabeler(alerting.alertRelabelConfigs, global.metricNameValidationScheme);
-    const externalLabels = new LabelsBuilder();
-    for (const [name, value] of Object.entries(global.externalLabels)) externalLabels.set(name, value);
+  #ruleOptions({ global, alerting }: PrometheusConfig): RuleOptions {
     return {
       defaultIntervalMs: global.evaluationIntervalMs,
       defaultQueryOffsetMs: global.ruleQueryOffsetMs,
       resendDelayMs: this.#flags.rulesResendDelayMs,
       partialData: 'hold',
-      outgoing: {
-        externalLabels: externalLabels.labels(),
-        externalUrl: this.#parts.externalUrl,
-        relabel: (labels) => relabeled(relabeler, labels),
-      },
+      externalLabels: global.externalLabels,
+      externalUrl: this.#parts.externalUrl,
+      alertRelabeling: [alerting.alertRelabelConfigs, global.metricNameValidationScheme],
+      queryConcurrencyMax: this.#flags.queryMaxConcurrency,
+      hasQueryLog: global.queryLogFile !== '',
       restore: {
         outageToleranceMs: this.#flags.rulesForOutageToleranceMs,
         gracePeriodMs: this.#flags.rulesForGracePeriodMs,
@@ -249,9 +248,4 @@ export class ConfigApplier {
         log.error({ err: errorText(error) }, 'Failed to send the shard table to a worker'),
       );
   }
-}
-
-function relabeled(relabeler: Relabeler, labels: Labels): Labels | undefined {
-  const builder = new LabelsBuilder(labels);
-  return relabeler.apply(builder) ? builder.labels() : undefined;
 }

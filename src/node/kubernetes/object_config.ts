@@ -34,7 +34,10 @@ export async function decodeObject(
   return {
     scrapeConfigs: jobs.value,
     jobPlaces: placesOf(jobs.value, id, jobs.shownYaml),
-    ruleGroups: parseRuleFile(JSON.stringify({ groups: ruleGroups }), id, checks),
+    ruleGroups: parseRuleFile(JSON.stringify({ groups: ruleGroups }), id, checks).map((group) => ({
+      ...group,
+      isObject: true,
+    })),
   };
 }
 

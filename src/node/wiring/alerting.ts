@@ -1,10 +1,11 @@
 /** Wires rule evaluation, silences and notifications. */
 
-import { AlertService, type QueryService, RuleManager, RuleSources } from '../../actors/index.ts';
+import { AlertService, RuleManager, ruleSupportName, ruleSupportProps } from '../../actors/index.ts';
 import { capacityProblems, QuorumWatch, SilenceStore } from '../../alerting/index.ts';
 import { createAlertmanagerMetrics } from '../../alertmanager/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
-import { createRuleMetrics, type PostedAlert } from '../../rules/index.ts';
+import type { PostedAlert } from '../../rules/index.ts';
+import type { PresentTable } from '../../shards/index.ts';
 import { AlertSender } from '../alertmanagers/alert_sender.ts';
 import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { ClusterContext } from './context.ts';
@@ -17,7 +18,7 @@ export interface AlertingServices {
 
 export function wireAlerting(
   context: ClusterContext,
-  queries: QueryService,
+  table: PresentTable,
   endpoints: AlertmanagerEndpoints,
 ): AlertingServices {
   const { cluster, system, link, flags, externalUrl, clock, random, log, registry } = context;
@@ -28,7 +29,7 @@ export function wireAlerting(
   });
   const sender = new AlertSender(endpoints, { clock, log, registry });
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
-  const rules = wireRules(context, queries, quorum, (posted, fence) => {
+  const rules = wireRules(context, table, quorum, (posted, fence) => {
     // Rule evaluation does not wait for external Alertmanagers.
     void sender.send(posted);
     return alerts.post(posted, fence);
@@ -62,26 +63,17 @@ export function wireAlerting(
 
 function wireRules(
   context: ClusterContext,
-  queries: QueryService,
+  table: PresentTable,
   quorum: QuorumWatch,
-  sendAlerts: (alerts: readonly PostedAlert[], fence?: ShardFence) => Promise<void>,
+  sendAlerts: (alerts: readonly PostedAlert[], fence: ShardFence) => Promise<void>,
 ): RuleManager {
-  const { system, link, workers, settings, clock, log, registry } = context;
-  const sources = new RuleSources(queries, workers, settings.limits, log);
-  return new RuleManager({
-    system,
-    link,
-    log,
-    replication: { cluster: context.cluster, quorum, clock, log },
-    groups: {
-      query: (expr, timeMs, signal, group) => sources.query(expr, timeMs, signal, group),
-      queryBatch: sources.queryBatch,
-      append: (batch) => sources.append(batch),
-      readSeries: (matchers, fromMs, toMs) => sources.read(matchers, fromMs, toMs),
-      sendAlerts,
-      clock,
-      log,
-      metrics: createRuleMetrics(registry),
-    },
-  });
+  const { cluster, system, queryLog } = context;
+  const logQuery = queryLog.write.bind(queryLog);
+  system.spawn(ruleSupportProps({ cluster, table, sendAlerts, logQuery }), ruleSupportName);
+  const rules = new RuleManager({ ...context, quorum });
+  const follow = (): void => rules.followCluster();
+  quorum.onChange(follow);
+  context.onStop(cluster.subscribe({ onMembers: follow, onLeader: follow, onFrozen: follow }));
+  context.onStop(() => rules.stop());
+  return rules;
 }

@@ -1,5 +1,10 @@
 /** Wires this node's part of /api/v1/status/queries and /api/v1/status/nodes. */
-import type { LocalWorkers, QueryService } from '../../actors/index.ts';
+import {
+  type LocalWorkers,
+  mergeQueryActivity,
+  type QueryService,
+  type RuleManager,
+} from '../../actors/index.ts';
 import type { Reports } from '../backends/reports.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -26,9 +31,12 @@ export function wireInspection(
   { cluster, workers }: ClusterContext,
   reports: Reports,
   queries: QueryService,
+  rules: RuleManager,
 ): void {
   const node = cluster.nodeId;
-  reports.provide('queries', async () => queries.activity.report(node));
+  reports.provide('queries', async () =>
+    mergeQueryActivity([queries.activity.report(node), ...(await rules.queryActivity())]),
+  );
   reports.provide('usage', async () => ({
     node,
     series: await headSeries(workers),

@@ -6,6 +6,7 @@
 import type { QueryService } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { NodeLink } from '../../runtime/index.ts';
+import { PresentTable } from '../../shards/index.ts';
 import { Reports } from '../backends/reports.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
 import { watchClusterWarnings } from '../peers/cluster_warnings.ts';
@@ -48,13 +49,14 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   // Storage may report that it has caught up before the applier exists.
   let tellWorkers = (): void => undefined;
 
-  const queries = wireQueries(context);
+  const table = new PresentTable(cluster, clock);
+  const queries = wireQueries(context, table);
   const discovery = wireDiscovery(context);
-  const alerting = wireAlerting(context, queries, discovery.endpoints);
+  const alerting = wireAlerting(context, table, discovery.endpoints);
   const storage = wireStorage(context, () => tellWorkers());
   const reports = new Reports(cluster, workers, alerting.rules, clock);
   reports.provide('droppedTargets', () => discovery.targets.droppedTargets());
-  wireInspection(context, reports, queries);
+  wireInspection(context, reports, queries, alerting.rules);
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
 
   watchClusterWarnings(context);

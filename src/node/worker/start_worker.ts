@@ -5,6 +5,10 @@ import {
   diskName,
   RemoteHandler,
   RemoteStorage,
+  RuleGroups,
+  RuleSources,
+  type RuleSupportMessage,
+  ruleSupportName,
   startScraping,
   workerName,
   workerProps,
@@ -32,7 +36,7 @@ import {
   startRepair,
 } from '../../replication/index.ts';
 import type { openListener as OpenListener, StreamListenerOptions } from '../../rpc/index.ts';
-import { ActorSystem, connectThread, type LinkPort } from '../../runtime/index.ts';
+import { ActorSystem, connectThread, type LinkPort, type ThreadLink } from '../../runtime/index.ts';
 import type { createHttpClient } from '../../scrape/index.ts';
 import type { ControlMessage } from '../../shards/index.ts';
 import {
@@ -168,7 +172,8 @@ export async function startWorker(
     ...shared,
   };
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
-  system.spawn(workerProps({ ...parts, remoteStorage }), workerName);
+  const rules = startRules(parts, settings, system, thread);
+  system.spawn(workerProps({ ...parts, remoteStorage, rules }), workerName);
   return async () => {
     for (const part of [remoteStorage, parts.repair, neighbours, handOver, router, replication, antiEntropy])
       part.stop();
@@ -183,10 +188,26 @@ function sendLastSpans(tracer: Tracing, clock: Clock): Promise<void> {
   return Promise.race([tracer.stop(), promise]).finally(() => timer.cancel());
 }
 
-function startRemoteStorage(
-  parts: Omit<Parameters<typeof workerProps>[0], 'remoteStorage'>,
-  { layout: { workers }, version }: WorkerSettings,
-): RemoteStorage {
+type Parts = Omit<Parameters<typeof workerProps>[0], 'remoteStorage' | 'rules'>;
+
+function startRules(
+  parts: Parts,
+  { nodeId, limits }: WorkerSettings,
+  system: ActorSystem,
+  thread: ThreadLink,
+): RuleGroups {
+  const support = thread.remoteRef<RuleSupportMessage>(`/${ruleSupportName}`);
+  const { losses } = parts.repair;
+  const sources = new RuleSources({
+    ...parts,
+    support,
+    limits,
+    whenServing: (run) => losses.whenServing(run),
+  });
+  return new RuleGroups({ ...parts, nodeId, system, support, sources });
+}
+
+function startRemoteStorage(parts: Parts, { layout: { workers }, version }: WorkerSettings): RemoteStorage {
   const remoteStorage = new RemoteStorage({
     ...parts,
     readers: [parts.queries, parts.lookups],

@@ -22,7 +22,7 @@ import {
   unsettledMs,
 } from '../../cluster/index.ts';
 import { encodeWriteBatch, Labels, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
-import type { QuerySpec, ResponseMessage, VectorMessage } from '../../reads/index.ts';
+import type { QuerySpec, ResponseMessage } from '../../reads/index.ts';
 import { encodeRemoteWrite } from '../../remote/testing/encode_write.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../runtime/index.ts';
 import type { RemoteWriteOutcome } from '../../shards/index.ts';
@@ -149,11 +149,12 @@ class Node implements Peers {
     return this.worker.ask((replyTo) => ({ type: 'query', id: ++this.#id, spec, replyTo }), 5_000);
   }
 
-  vector(expr: string): Promise<VectorMessage> {
-    return this.worker.ask(
-      (replyTo) => ({ type: 'vector', id: ++this.#id, spec: specOf(expr), replyTo }),
-      5_000,
-    );
+  async vector(expr: string): Promise<{ samples: { value: number }[]; warnings: readonly string[] }> {
+    const { data, warnings } = await this.range(specOf(expr));
+    const { result } = JSON.parse(new TextDecoder().decode(data)) as {
+      result: { value: [number, string] }[];
+    };
+    return { samples: result.map(({ value }) => ({ value: Number(value[1]) })), warnings };
   }
 
   #id = 0;
@@ -239,9 +240,9 @@ test('what was acknowledged is there after a restart, staleness markers too', as
     await node.worker.ask((replyTo) => ({ type: 'ingest', batch, replyTo }), 5_000);
     const again = await restart();
     again.own(() => 'a');
-    const { samples, isUnsettled } = await again.vector('sum by (job) (m)');
+    const { samples, warnings } = await again.vector('sum by (job) (m)');
     assert.equal(samples[0]?.value, 190 - 5);
-    assert.equal(isUnsettled, false);
+    assert.deepEqual(warnings, []);
     assert.match(text(await again.query('count(m)')), /"19"/);
   });
 });
@@ -340,7 +341,7 @@ test('a node that does not answer is named, and its part alone is missing', asyn
     const { warnings } = await node.query('count(m)');
     assert.equal(warnings.length, 1);
     assert.match(warnings[0] ?? '', /node b did not answer \(transport_unavailable\).*shard 0 is missing/);
-    assert.equal((await node.vector('count(m)')).isUnsettled, true);
+    assert.match((await node.vector('count(m)')).warnings.join(), /^incomplete answer/);
   });
 });
 

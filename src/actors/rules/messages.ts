@@ -1,0 +1,77 @@
+/** The messages about rule groups between the control thread and the workers. None carries the results of a query. */
+import type { RuleAuthority } from '../../alerting/index.ts';
+import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
+import type { IdentifiedGroup, PostedAlert, RuleGroupOptions } from '../../rules/index.ts';
+import type { ReplyTo } from '../../runtime/index.ts';
+import type { Relabeler } from '../../scrape/settings.ts';
+import type { QueryRecord } from '../query/query_accounting.ts';
+import type { QueryActivityReport } from '../query/query_activity.ts';
+
+/** RuleGroupOptions as plain data, with the settings of rule queries. */
+export interface RuleOptions extends Omit<RuleGroupOptions, 'outgoing'> {
+  readonly externalLabels: Readonly<Record<string, string>>;
+  readonly externalUrl: string;
+  readonly alertRelabeling: ConstructorParameters<typeof Relabeler>;
+  readonly queryConcurrencyMax: number;
+  readonly hasQueryLog: boolean;
+}
+
+export interface PlacedGroup extends IdentifiedGroup {
+  readonly key: string;
+}
+
+export interface RuleSettings {
+  /** All groups of the configuration, wherever they run. */
+  readonly groups: readonly PlacedGroup[];
+  readonly options: RuleOptions;
+  /** No member runs release 0.2.0. */
+  readonly isUpgraded: boolean;
+}
+
+/** All that a worker needs to run its groups. Each assignment replaces the previous one. */
+export interface RuleAssignment {
+  /** Absent if the worker has them already. */
+  readonly settings?: RuleSettings;
+  /** The placement keys whose groups run in this worker, with their shards. */
+  readonly keys: ReadonlyMap<string, number>;
+  readonly authority: RuleAuthority;
+  /** Changes when a new dispatcher needs all active alerts. */
+  readonly resends: number;
+}
+
+export type RuleMessage =
+  /** Acknowledged once the groups that belong elsewhere have stopped. */
+  | { readonly type: 'assignRules'; readonly assignment: RuleAssignment; readonly replyTo: ReplyTo<void> }
+  /** The worker's groups for the rules API, as a JSON list. */
+  | { readonly type: 'ruleViews'; readonly replyTo: ReplyTo<Uint8Array> }
+  | { readonly type: 'ruleQueries'; readonly replyTo: ReplyTo<QueryActivityReport> };
+
+export interface ConfirmedTable {
+  readonly version: number;
+  /** The time since it was known to be the current one. */
+  readonly ageMs: number;
+}
+
+export const ruleSupportName = 'rule-support';
+
+export type RuleSupportMessage =
+  | {
+      readonly type: 'load';
+      readonly namespaces: readonly string[];
+      readonly replyTo: ReplyTo<readonly KeyedEntry[]>;
+    }
+  | {
+      readonly type: 'commit';
+      readonly updates: readonly EntryUpdate[];
+      readonly fence: ShardFence;
+      readonly replyTo: ReplyTo<void>;
+    }
+  | {
+      readonly type: 'post';
+      readonly alerts: readonly PostedAlert[];
+      readonly fence: ShardFence;
+      readonly replyTo: ReplyTo<void>;
+    }
+  /** The reply is undefined if the shard table may be out of date. */
+  | { readonly type: 'confirmTable'; readonly replyTo: ReplyTo<ConfirmedTable | undefined> }
+  | { readonly type: 'logQuery'; readonly record: QueryRecord };

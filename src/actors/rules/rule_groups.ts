@@ -1,0 +1,197 @@
+/** The rule groups of one worker: starts, reconfigures and stops a RuleGroupActor for each group that is assigned to it. */
+import {
+  ReplicatedRuleState,
+  type RuleAuthority,
+  type RuleStateDeps,
+  RuleStateKeys,
+} from '../../alerting/index.ts';
+import type { Clock, Logger, Registry } from '../../base/index.ts';
+import type { ShardFence } from '../../cluster/index.ts';
+import { type Labels, LabelsBuilder } from '../../model/index.ts';
+import {
+  createRuleMetrics,
+  type PostedAlert,
+  RuleGroup,
+  type RuleGroupDeps,
+  type RuleGroupOptions,
+  type RuleGroupView,
+  type RuleMetrics,
+  ruleGroupKey,
+} from '../../rules/index.ts';
+import { type ActorRef, type ActorSystem, settle } from '../../runtime/index.ts';
+import { Relabeler } from '../../scrape/settings.ts';
+import type {
+  PlacedGroup,
+  RuleAssignment,
+  RuleMessage,
+  RuleOptions,
+  RuleSettings,
+  RuleSupportMessage,
+} from './messages.ts';
+import { type RuleGroupActorDeps, type RuleGroupMessage, ruleGroupProps } from './rule_group_actor.ts';
+import type { RuleSources } from './rule_sources.ts';
+
+const viewDeadlineMs = 4_000;
+/** The control thread has shorter deadlines of its own. */
+const supportDeadlineMs = 10_000;
+
+export interface RuleGroupsDeps {
+  readonly nodeId: string;
+  readonly system: ActorSystem;
+  readonly support: ActorRef<RuleSupportMessage>;
+  readonly sources: Pick<RuleSources, 'forGroups' | 'configure' | 'activity'>;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+/** The configuration that a group's actor runs with, or is about to. */
+interface Slot {
+  group: PlacedGroup;
+  options: RuleGroupOptions;
+  isUpgraded: boolean;
+}
+
+interface Running {
+  readonly slot: Slot;
+  readonly actor: ActorRef<RuleGroupMessage>;
+}
+
+const nameOf = ({ config }: PlacedGroup): string => ruleGroupKey(config.file, config.name);
+
+export class RuleGroups {
+  readonly #deps: RuleGroupsDeps;
+  readonly #metrics: RuleMetrics;
+  /** By file and name, as is `#configured`. */
+  readonly #running = new Map<string, Running>();
+  #configured = new Map<string, PlacedGroup>();
+  #byName = new Map<string, PlacedGroup[]>();
+  #shared: (Omit<Slot, 'group'> & { readonly text: string }) | undefined;
+  #authority: RuleAuthority = { epochs: [], hasQuorum: false, mayActAlone: false, hasOtherMembers: false };
+  #resends = 0;
+  #started = 0;
+
+  constructor(deps: RuleGroupsDeps) {
+    this.#deps = deps;
+    this.#metrics = createRuleMetrics(deps.registry);
+  }
+
+  receive(message: RuleMessage): void {
+    switch (message.type) {
+      case 'assignRules':
+        settle(this.#assign(message.assignment), message.replyTo);
+        break;
+      case 'ruleViews':
+        settle(this.#views(), message.replyTo);
+        break;
+      case 'ruleQueries':
+        message.replyTo.ok(this.#deps.sources.activity.report(this.#deps.nodeId));
+        break;
+    }
+  }
+
+  async #assign({ settings, keys, authority, resends }: RuleAssignment): Promise<void> {
+    const { system } = this.#deps;
+    this.#authority = authority;
+    if (settings !== undefined) this.configure(settings);
+    const moves: Promise<void>[] = [];
+    for (const [name, { slot, actor }] of this.#running) {
+      const key = this.#configured.get(name)?.key;
+      if (key === slot.group.key && keys.has(key)) {
+        if (resends !== this.#resends) actor.tell({ type: 'resend' });
+        continue;
+      }
+      this.#running.delete(name);
+      if (key !== undefined) moves.push(system.kill(actor));
+      else {
+        actor.tell({ type: 'retire' });
+        void system.stop(actor);
+      }
+    }
+    this.#resends = resends;
+    for (const [name, group] of this.#configured) {
+      const shard = keys.get(group.key);
+      if (shard !== undefined && !this.#running.has(name)) this.#start(group, shard);
+    }
+    await Promise.all(moves);
+  }
+
+  configure({ groups, options, isUpgraded }: RuleSettings): void {
+    this.#deps.sources.configure(options);
+    this.#configured = new Map(groups.map((group) => [nameOf(group), group]));
+    this.#byName = Map.groupBy(groups, ({ config }) => config.name);
+    const text = JSON.stringify([options, isUpgraded]);
+    const isSame = text === this.#shared?.text;
+    this.#shared = { text, isUpgraded, options: groupOptions(options) };
+    for (const [name, { slot, actor }] of this.#running) {
+      const group = this.#configured.get(name);
+      if (group?.key !== slot.group.key) continue;
+      const isUnchanged = isSame && JSON.stringify(group.config) === JSON.stringify(slot.group.config);
+      Object.assign(slot, this.#shared, { group });
+      if (!isUnchanged) actor.tell({ type: 'reconfigure' });
+    }
+  }
+
+  #start(group: PlacedGroup, shard: number): void {
+    if (this.#shared === undefined) return;
+    const slot = { ...this.#shared, group };
+    const props = ruleGroupProps(() => this.#actorDeps(slot, shard));
+    // A predecessor of the same name may still be stopping.
+    const actor = this.#deps.system.spawn(props, `rule-group-${++this.#started}-${group.config.name}`);
+    this.#running.set(nameOf(group), { slot, actor });
+  }
+
+  #actorDeps(slot: Slot, shard: number): RuleGroupActorDeps {
+    const { sources, clock, log } = this.#deps;
+    const namesakes = (): PlacedGroup[] => this.#byName.get(slot.group.config.name) ?? [];
+    const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes, slot.isUpgraded);
+    const shared = new ReplicatedRuleState(shard, keys, this.#stateDeps());
+    const deps: RuleGroupDeps = {
+      ...sources.forGroups,
+      ...{ shared, clock, log, metrics: this.#metrics },
+      sendAlerts: (alerts) => this.#post(alerts, shared.fence),
+    };
+    return { makeGroup: () => new RuleGroup(slot.group.config, slot.options, deps) };
+  }
+
+  #stateDeps(): RuleStateDeps {
+    const { support, clock, log } = this.#deps;
+    return {
+      authority: () => this.#authority,
+      load: (namespaces) =>
+        support.ask((replyTo) => ({ type: 'load', namespaces, replyTo }), supportDeadlineMs),
+      commit: (updates, fence) =>
+        support.ask((replyTo) => ({ type: 'commit', updates, fence, replyTo }), supportDeadlineMs),
+      clock,
+      log,
+    };
+  }
+
+  #post(alerts: readonly PostedAlert[], fence: ShardFence): Promise<void> {
+    return this.#deps.support.ask((replyTo) => ({ type: 'post', alerts, fence, replyTo }), supportDeadlineMs);
+  }
+
+  async #views(): Promise<Uint8Array> {
+    const views = await Promise.allSettled(
+      [...this.#running.values()].map(async ({ slot, actor }) => ({
+        id: slot.group.id,
+        ...(await actor.ask<RuleGroupView>((replyTo) => ({ type: 'view', replyTo }), viewDeadlineMs)),
+        node: this.#deps.nodeId,
+      })),
+    );
+    // The API names the groups that no node has listed.
+    const listed = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []));
+    return new TextEncoder().encode(JSON.stringify(listed));
+  }
+}
+
+function groupOptions(options: RuleOptions): RuleGroupOptions {
+  const relabeler = new Relabeler(...options.alertRelabeling);
+  const relabel = (labels: Labels): Labels | undefined => relabeler.relabel(labels);
+  const externalLabels = new LabelsBuilder();
+  for (const [name, value] of Object.entries(options.externalLabels)) externalLabels.set(name, value);
+  return {
+    ...options,
+    outgoing: { externalLabels: externalLabels.labels(), externalUrl: options.externalUrl, relabel },
+  };
+}

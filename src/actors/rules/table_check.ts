@@ -1,0 +1,45 @@
+/** Confirms that a worker's shard table is current before a rule reads by it. See PresentTable for the reason. */
+import type { Clock } from '../../base/index.ts';
+import type { ActorRef } from '../../runtime/index.ts';
+import { type ClusterView, tableValidMs } from '../../shards/index.ts';
+import type { ConfirmedTable, RuleSupportMessage } from './messages.ts';
+
+/** Longer than PresentTable waits. */
+const confirmDeadlineMs = 10_000;
+/** The table is on its way from the control thread, unless the node holds it back to apply missed deletions. */
+const arrivalMsMax = 1_000;
+
+interface Deps {
+  readonly view: Pick<ClusterView, 'table' | 'changed' | 'isOnlyMember' | 'hasQuorum'>;
+  readonly support: ActorRef<RuleSupportMessage>;
+  readonly clock: Clock;
+}
+
+export class TableCheck {
+  readonly #deps: Deps;
+  /** When the table was last known to be current. */
+  #knownMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** Never rejects. */
+  async isCurrent(): Promise<boolean> {
+    const { view, support, clock } = this.#deps;
+    const startMs = clock.monotonicMs();
+    // No other node can change the table of a cluster of one, which saves a Raft commit per evaluation.
+    if ((view.isOnlyMember && view.hasQuorum) || startMs - this.#knownMs <= tableValidMs) return true;
+    const confirmed = await support
+      .ask<ConfirmedTable | undefined>((replyTo) => ({ type: 'confirmTable', replyTo }), confirmDeadlineMs)
+      .catch(() => undefined);
+    if (confirmed === undefined) return false;
+    const endMs = clock.monotonicMs() + arrivalMsMax;
+    while (view.table.version < confirmed.version) {
+      if (clock.monotonicMs() >= endMs) return false;
+      await view.changed(arrivalMsMax);
+    }
+    this.#knownMs = Math.max(this.#knownMs, startMs - confirmed.ageMs);
+    return true;
+  }
+}

@@ -1,0 +1,92 @@
+/** The rule machinery of one node with one worker, in one actor system, over scripted queries and a Raft state in memory. */
+import { type Clock, Registry, silentLogger } from '../../../base/index.ts';
+import type { ClusterNode, ControlCommand, KeyedEntry } from '../../../cluster/index.ts';
+import type { PostedAlert, RuleGroupDeps, RuleGroupView } from '../../../rules/index.ts';
+import { type ActorRef, type ActorSystem, NodeLink, type NodeTransport } from '../../../runtime/index.ts';
+import { QueryActivity } from '../../query/query_activity.ts';
+import type { WorkerMessage } from '../../worker/messages.ts';
+import type { RuleMessage, RuleOptions } from '../messages.ts';
+import { RuleGroups } from '../rule_groups.ts';
+import { RuleManager } from '../rule_manager.ts';
+import { ruleSupportProps } from '../rule_support_actor.ts';
+
+export const testRuleOptions: RuleOptions = {
+  defaultIntervalMs: 10_000,
+  defaultQueryOffsetMs: 0,
+  resendDelayMs: 60_000,
+  partialData: 'hold',
+  externalLabels: {},
+  externalUrl: 'http://n',
+  alertRelabeling: [[]],
+  queryConcurrencyMax: 20,
+  hasQueryLog: false,
+  restore: { outageToleranceMs: 3_600_000, gracePeriodMs: 600_000 },
+};
+
+/** What the nodes of a test share. */
+export class RuleCluster {
+  readonly entries: Map<string, KeyedEntry> = new Map();
+  readonly posted: PostedAlert[] = [];
+  isUpgraded = true;
+
+  apply(command: ControlCommand): void {
+    for (const update of command.kind === 'updateEntries' ? command.updates : []) {
+      if ('put' in update) this.entries.set(update.put.key, update.put);
+      else this.entries.delete(update.remove);
+    }
+  }
+}
+
+export interface RuleNodeDeps {
+  readonly id: string;
+  readonly system: ActorSystem;
+  readonly transport: NodeTransport;
+  readonly clock: Clock;
+  readonly cluster: RuleCluster;
+  readonly sources: Pick<RuleGroupDeps, 'query' | 'append'>;
+}
+
+export class RuleNode {
+  readonly manager: RuleManager;
+  readonly registry: Registry = new Registry();
+
+  constructor({ id, system, transport, clock, cluster, sources }: RuleNodeDeps) {
+    const raft = {
+      keyed: () => ({ entries: () => cluster.entries.values() }),
+      propose: async (command: ControlCommand) => cluster.apply(command),
+    } as unknown as ClusterNode;
+    const support = system.spawn(
+      ruleSupportProps({
+        cluster: raft,
+        table: { ready: async () => true, ageMs: 0 },
+        sendAlerts: async (alerts) => void cluster.posted.push(...alerts),
+        logQuery: () => undefined,
+      }),
+      'support',
+    );
+    const groups = new RuleGroups({
+      ...{ nodeId: id, system, support, clock, log: silentLogger, registry: this.registry },
+      sources: { forGroups: sources, configure: () => undefined, activity: new QueryActivity(clock) },
+    });
+    const receive = (message: WorkerMessage): void => groups.receive(message as RuleMessage);
+    const worker: ActorRef<WorkerMessage> = system.spawn(
+      { kind: 'worker', create: () => ({ receive }) },
+      'worker',
+    );
+    this.manager = new RuleManager({
+      ...{ system, clock, log: silentLogger, link: new NodeLink(system, transport, id) },
+      workers: { layout: { shards: 128, stores: 1, workers: 1 }, get: () => worker, running: [worker] },
+      cluster: {
+        isFrozen: false,
+        isProvisional: false,
+        members: () => [],
+        hasVersion: () => cluster.isUpgraded,
+      },
+      quorum: { mayActAlone: false },
+    });
+  }
+
+  async views(): Promise<RuleGroupView[]> {
+    return (await this.manager.views()).flatMap((bytes) => JSON.parse(new TextDecoder().decode(bytes)));
+  }
+}
