@@ -1,14 +1,17 @@
 # Alerts about Torchring itself, for nodes that are scraped as job "torchring". docs/runbooks.md has an entry for each.
+# The compose cluster and the Helm chart both load this file.
 groups:
   - name: torchring
     rules:
       # Not "up == 0": DNS discovery drops a node that is down.
       - alert: TorchringNodeDown
-        expr: max by (job) (torchring_cluster_members{state="dead"}) > 0
+        expr: max by (job, code, member) (torchring_cluster_problem{code="node_down"})
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Torchring nodes that are down: {{ $value }}."
+          summary: Torchring node {{ $labels.member }} is down.
+          description: &remedy >-
+            {{ with printf "torchring_problem_info{code=%q}" $labels.code | query }}{{ . | first | label "remedy" }}{{ end }}
           runbook: docs/runbooks.md#torchringnodedown
       - alert: TorchringNoLeader
         expr: count by (job) (torchring_raft_has_leader == 0)
@@ -32,18 +35,25 @@ groups:
           summary: "Shard replicas that are not in sync: {{ $value }}."
           runbook: docs/runbooks.md#torchringreplicasoutofsync
       - alert: TorchringError
-        expr: max by (job, instance, code) (torchring_node_problem{severity="error"}) > 0
+        # Codes that have an alert of their own are left out, here and in TorchringWarning.
+        expr: |
+          max by (job, instance, code) (torchring_node_problem{severity="error"})
+          or max by (job, member, code) (torchring_cluster_problem{severity="error", code!~"node_down|no_leader|no_quorum"})
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: Node {{ $labels.instance }} reports {{ $labels.code }}.
+          summary: Torchring reports {{ $labels.code }}{{ with or $labels.instance $labels.member }} for node {{ . }}{{ end }}.
+          description: *remedy
           runbook: docs/runbooks.md#torchringerror
       - alert: TorchringWarning
-        expr: max by (job, code) (torchring_node_problem{severity="warning"}) > 0
+        expr: |
+          max by (job, code) (torchring_node_problem{severity="warning", code!="reload_failed"})
+          or max by (job, code) (torchring_cluster_problem{severity="warning", code!="shards_under_replicated"})
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: Torchring reports {{ $labels.code }}.
+          description: *remedy
           runbook: docs/runbooks.md#torchringwarning
       - alert: TorchringReloadFailed
         expr: count by (job) (prometheus_config_last_reload_successful{job="torchring"} == 0)

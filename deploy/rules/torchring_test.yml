@@ -2,22 +2,26 @@
 rule_files: [torchring.yml]
 
 tests:
-  - name: one alert for a dead node that two nodes report, and none for a stopped node
+  - name: one alert for a node that two others find down, with the remedy of the status
     input_series:
-      - series: torchring_cluster_members{job="torchring", instance="a", state="dead"}
-        values: 0x4 1x5
-      - series: torchring_cluster_members{job="torchring", instance="b", state="dead"}
-        values: 0x4 1x5
-      - series: torchring_cluster_members{job="torchring", instance="a", state="left"}
+      - series: torchring_cluster_problem{job="torchring", instance="a", code="node_down", severity="error", member="c"}
+        values: _x5 1x5
+      - series: torchring_cluster_problem{job="torchring", instance="b", code="node_down", severity="error", member="c"}
+        values: _x5 1x5
+      - series: torchring_cluster_problem{job="torchring", instance="a", code="node_stopped", severity="warning", member="d"}
         values: 1x10
+      - series: torchring_problem_info{job="torchring", instance="a", code="node_down", remedy="Start it."}
+        values: _x5 1x5
     alert_rule_test:
       - { eval_time: 6m, alertname: TorchringNodeDown }
+      - { eval_time: 9m, alertname: TorchringError }
       - eval_time: 7m
         alertname: TorchringNodeDown
         exp_alerts:
-          - exp_labels: { job: torchring, severity: critical }
+          - exp_labels: { job: torchring, code: node_down, member: c, severity: critical }
             exp_annotations:
-              summary: "Torchring nodes that are down: 1."
+              summary: "Torchring node c is down."
+              description: "Start it."
               runbook: docs/runbooks.md#torchringnodedown
 
   - name: a lasting loss of the leader, but not an election
@@ -73,6 +77,10 @@ tests:
         values: _x3 1x5
       - series: torchring_node_problem{job="torchring", instance="a", code="clock_offset", severity="warning"}
         values: 1x8
+      - series: torchring_cluster_problem{job="torchring", instance="a", code="data_unavailable", severity="error", member="b"}
+        values: _x3 1x5
+      - series: torchring_problem_info{job="torchring", instance="a", code="disk_full", remedy="Free up space."}
+        values: _x3 1x5
     alert_rule_test:
       - { eval_time: 4m, alertname: TorchringError }
       - eval_time: 5m
@@ -80,7 +88,13 @@ tests:
         exp_alerts:
           - exp_labels: { job: torchring, instance: a, code: disk_full, severity: critical }
             exp_annotations:
-              summary: "Node a reports disk_full."
+              summary: "Torchring reports disk_full for node a."
+              description: "Free up space."
+              runbook: docs/runbooks.md#torchringerror
+          - exp_labels: { job: torchring, member: b, code: data_unavailable, severity: critical }
+            exp_annotations:
+              summary: "Torchring reports data_unavailable for node b."
+              description: ""
               runbook: docs/runbooks.md#torchringerror
 
   - name: one alert for a warning of several nodes
@@ -88,6 +102,8 @@ tests:
       - series: torchring_node_problem{job="torchring", instance="a", code="config_mismatch", severity="warning"}
         values: 1x20
       - series: torchring_node_problem{job="torchring", instance="b", code="config_mismatch", severity="warning"}
+        values: 1x20
+      - series: torchring_cluster_problem{job="torchring", instance="a", code="node_drained", severity="warning", member="c"}
         values: 1x20
     alert_rule_test:
       - { eval_time: 14m, alertname: TorchringWarning }
@@ -97,6 +113,12 @@ tests:
           - exp_labels: { job: torchring, code: config_mismatch, severity: warning }
             exp_annotations:
               summary: "Torchring reports config_mismatch."
+              description: ""
+              runbook: docs/runbooks.md#torchringwarning
+          - exp_labels: { job: torchring, code: node_drained, severity: warning }
+            exp_annotations:
+              summary: "Torchring reports node_drained."
+              description: ""
               runbook: docs/runbooks.md#torchringwarning
 
   - name: a failed reload of Torchring, but not of a Prometheus

@@ -160,8 +160,8 @@ export interface JobPlacementView {
   readonly mixedUntil: string | null;
 }
 
-/** The cluster as the answering node knows it. */
-export interface ClusterView {
+/** The cluster as the responding node knows it. */
+export interface ClusterState {
   readonly name: string;
   /** The answering node. */
   readonly self: string;
@@ -196,6 +196,28 @@ export interface ClusterView {
   readonly placement: readonly JobPlacementView[];
   /** What the nodes report about themselves, errors first. Absent from the responses of release 0.1.0. */
   readonly problems?: readonly (Problem & { readonly node: string })[];
+}
+
+export interface StatusProblem extends Pick<Problem, 'code' | 'severity'> {
+  /** `cluster`: derived from the member list and the shard table. `node`: reported by nodes about themselves. */
+  readonly scope: 'cluster' | 'node';
+  /** The nodes that it is about, if any. */
+  readonly nodes: readonly string[];
+  readonly title: string;
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+export interface Verdict {
+  readonly state: 'ok' | Problem['severity'];
+  /** `all is well`, or the numbers of errors and warnings. */
+  readonly summary: string;
+  /** Errors first. */
+  readonly problems: readonly StatusProblem[];
+}
+
+export interface ClusterView extends ClusterState {
+  readonly verdict: Verdict;
 }
 
 export interface PrometheusBackend {

@@ -6,6 +6,7 @@ export type {
   AlertsQuery,
   ClusterAction,
   ClusterMemberView,
+  ClusterState,
   ClusterView,
   JobPlacementView,
   LiveNotifications,
@@ -21,8 +22,10 @@ export type {
   Reply,
   RulesFilter,
   SelectorsRequest,
+  StatusProblem,
   TargetMetadataFilter,
   TargetsFilter,
+  Verdict,
 } from './backend.ts';
 export { ApiError } from './errors.ts';
 export type { InspectionBackend } from './prometheus/inspection_routes.ts';

@@ -19,6 +19,7 @@ export {
 export { clockToleranceMs, NodeClock } from './node_clock.ts';
 export { nextTurn, Pace } from './pace.ts';
 export { predecessors } from './pairing.ts';
+export { type ProblemCode, problemKinds } from './problem_kinds.ts';
 export { type Problem, Problems } from './problems.ts';
 export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';

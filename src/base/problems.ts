@@ -1,11 +1,11 @@
 /** Ongoing conditions that need an operator's attention, shown by `/api/v1/cluster`, `cluster status` and a metric. */
 import { Gauge, type Registry } from './metrics.ts';
+import type { ProblemCode } from './problem_kinds.ts';
 
 export interface Problem {
-  /** Stable, in snake case, for example `disk_full`. */
-  readonly code: string;
+  readonly code: ProblemCode;
   readonly severity: 'warning' | 'error';
-  /** What is wrong, and what to do about it. */
+  /** What is wrong, and with what. The remedy belongs to the code. */
   readonly message: string;
 }
 

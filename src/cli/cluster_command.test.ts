@@ -3,14 +3,11 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import type { ClusterMemberView, ClusterView } from '../api/index.ts';
+import type { ClusterMemberView, ClusterState, ClusterView } from '../api/index.ts';
 import { type Member, type MemberMeta, type ShardTable, singleEntry } from '../cluster/index.ts';
 import { clusterView, type KnownCluster } from '../node/index.ts';
 import { VirtualClock } from '../runtime/testing/index.ts';
 import { type ClusterArguments, runCluster } from './cluster_command.ts';
-import { clusterProblems } from './cluster_report.ts';
-
-const nowMs = Date.parse('2026-01-01T00:01:00Z');
 
 function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView {
   return {
@@ -29,7 +26,8 @@ function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMe
   };
 }
 
-function view(changes: Partial<ClusterView> = {}): ClusterView {
+/** Without a verdict, as release 0.2.0 sends it. */
+function view(changes: Partial<ClusterView> = {}): ClusterState {
   return {
     name: 'c',
     self: 'a',
@@ -82,28 +80,6 @@ test('the view shows owners, voters, transfers, and transfers that wait for a no
   assert.deepEqual([seen.leader, seen.frozen, seen.notifier, seen.version], [null, true, null, 7]);
 });
 
-test('problems are listed worst first', () => {
-  assert.deepEqual(clusterProblems(view(), nowMs), []);
-  const dead = member('b', { state: 'dead' });
-  const broken = view({
-    leader: null,
-    frozen: true,
-    notifier: null,
-    members: [member('a'), dead, member('c', { configHash: 'y' }), member('d', { state: 'left' })],
-    movements: [{ shard: 1, from: 'b', to: 'a', handover: true, waiting: true, progress: null }],
-  });
-  assert.deepEqual(clusterProblems(broken, nowMs), [
-    'No quorum, 1 of 2 voters are up (down: b): shard placement is frozen. Notifications are on hold',
-    'b went down 1m ago; its data for 1 shard is unavailable',
-    'nodes have different configurations: a | c',
-  ]);
-  assert.match(
-    clusterProblems({ ...broken, notifier: 'a' }, nowMs)[0] ?? '',
-    /a sends notifications; duplicates are possible$/,
-  );
-  assert.match(clusterProblems(view({ controlGroup: null }), nowMs)[0] ?? '', /to bootstrap/);
-});
-
 interface Outcome {
   readonly code: number;
   readonly out: string;
@@ -154,6 +130,30 @@ test('a cluster is shown as tables or JSON, and the exit code says how it is', a
   assert.equal((JSON.parse(ill.out) as ClusterView).frozen, true);
   const shards = await run(context, frozen, (url) => ({ action: 'shards', json: false, url }));
   assert.match(shards.out, /\n1 +a +2 +b\n$/);
+});
+
+test('each problem is printed with its remedy, and only errors of the cluster change the exit code', async (context) => {
+  const problems = [{ node: 'b', code: 'disk_full', severity: 'error', message: 'No\u001b space' }] as const;
+  const members = [
+    member('a'),
+    member('b'),
+    member('c', { status: 'drained' }),
+    member('d', { status: 'forgotten', state: 'left' }),
+  ];
+  const { code, out } = await run(context, [{ data: view({ problems, members }) }]);
+  assert.equal(code, 0);
+  assert.deepEqual(out.split('\n').slice(0, 4), [
+    'c: 1 error, 1 warning',
+    '  error (b): No  space [disk_full]',
+    '    Free up space or fix the disk; no restart is needed.',
+    '  warning: c is drained but still running, with no shards [node_drained]',
+  ]);
+  assert.match(out, /\n3 nodes, led by a/);
+  assert.doesNotMatch(out, /forgotten/);
+  const down = await run(context, [
+    { data: view({ members: [member('a'), member('b', { state: 'dead' })] }) },
+  ]);
+  assert.equal(down.code, 3);
 });
 
 test('a node is drained, and waited for', async (context) => {

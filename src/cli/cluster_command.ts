@@ -3,7 +3,8 @@ import type { ClusterAction, ClusterView } from '../api/index.ts';
 import { delay, errorText, systemClock } from '../base/index.ts';
 import { statusText as httpStatusText } from '../http/index.ts';
 import { ApiClient, type NodeResponse, type QueriedNode } from './api_client.ts';
-import { clusterProblems, count, membersText, shardsText, statusText, timeLeft } from './cluster_report.ts';
+import { count, membersText, shardsText, statusText, timeLeft } from './cluster_report.ts';
+import { withVerdict } from './compat/verdict.ts';
 
 export type ClusterArguments = QueriedNode &
   (
@@ -63,15 +64,18 @@ function show(
   output: ClusterOutput,
 ): number {
   const nowMs = systemClock.nowMs();
-  const problems = clusterProblems(view, nowMs);
   const texts = {
-    status: () => (json ? view : statusText(view, problems, nowMs)),
+    status: () => (json ? view : statusText(view, nowMs)),
     members: () => (json ? view.members : membersText(view, nowMs)),
     shards: () => (json ? view.shards : shardsText(view)),
   };
   const shown = texts[action]();
   output.out(`${typeof shown === 'string' ? shown : JSON.stringify(shown, undefined, 2)}\n`);
-  return action === 'status' && problems.length > 0 ? exitUnwell : 0;
+  // Scripts wait for exit code 0 before they stop the next node, which warnings and a node's own problems must not block.
+  const isUnwell = view.verdict.problems.some(
+    ({ scope, severity }) => scope === 'cluster' && severity === 'error',
+  );
+  return action === 'status' && isUnwell ? exitUnwell : 0;
 }
 
 const twoVotersNote =
@@ -107,7 +111,7 @@ const named = ({ replicas, inSync, holders }: ClusterView['shards'][number]): re
 async function queryCluster(client: ApiClient): Promise<ClusterView> {
   const response = await client.ask('GET', 'cluster', deadlineMs);
   const { data } = (response.json ?? {}) as { data?: ClusterView };
-  if (data?.members !== undefined) return data;
+  if (data?.members !== undefined) return withVerdict(data, systemClock.nowMs());
   throw refusal(response);
 }
 

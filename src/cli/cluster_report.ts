@@ -1,74 +1,20 @@
 /** The output of `torchring cluster status`: problems first, then tables. */
-import type { ClusterMemberView, ClusterView, MovementView } from '../api/index.ts';
+import type { ClusterMemberView, ClusterView, MovementView, StatusProblem } from '../api/index.ts';
 import { formatDuration } from '../model/index.ts';
 
 const isThere = ({ state }: ClusterMemberView): boolean => state === 'alive' || state === 'suspect';
 
-/** One sentence per problem, worst first. */
-export function clusterProblems(view: ClusterView, nowMs: number): string[] {
-  const problems: string[] = [];
-  if (view.controlGroup === null) problems.push('the cluster is waiting for more nodes to bootstrap');
-  else if (view.frozen) problems.push(frozenText(view, view.controlGroup.voters));
-  else if (view.leader === null) problems.push('the cluster has no leader');
-  else if (view.version === 0) problems.push('there is no shard table yet');
-  for (const member of view.members) {
-    if (!isThere(member)) problems.push(...absence(view, member, nowMs));
-  }
-  // The nodes' own report names the differences. Hashes are comparable within one release only.
-  if (view.problems?.some(({ code }) => code === 'config_mismatch')) return problems;
-  return [
-    ...problems,
-    ...[...Map.groupBy(view.members, ({ version }) => version).values()].flatMap(configurations),
-  ];
-}
-
-function frozenText({ members, notifier }: ClusterView, voters: readonly string[]): string {
-  const there = new Set(members.filter(isThere).map(({ id }) => id));
-  const away = voters.filter((voter) => !there.has(voter));
-  const who = away.length === 0 ? '' : ` (down: ${away.join(', ')})`;
-  const count = `${voters.length - away.length} of ${voters.length} voters are up${who}`;
-  const paged =
-    notifier === null
-      ? 'Notifications are on hold'
-      : `${notifier} sends notifications; duplicates are possible`;
-  return `No quorum, ${count}: shard placement is frozen. ${paged}`;
-}
-
-/** A node that stopped cleanly with no pending handoff is not a problem. */
-function absence(
-  { movements }: ClusterView,
-  { id, state, since }: ClusterMemberView,
-  nowMs: number,
-): string[] {
-  const missing = movements.filter(({ from, handover }) => handover && from === id).length;
-  if (state === 'left' && missing === 0) return [];
-  const what = missing === 0 ? '' : `; its data for ${count(missing, 'shard')} is unavailable`;
-  return [`${id} ${state === 'left' ? 'left' : 'went down'} ${ago(since, nowMs)} ago${what}`];
-}
-
-function configurations(members: readonly ClusterMemberView[]): string[] {
-  const byHash = new Map<string, string[]>();
-  for (const member of members.filter(isThere)) {
-    byHash.set(member.configHash, [...(byHash.get(member.configHash) ?? []), member.id]);
-  }
-  if (byHash.size < 2) return [];
-  const groups = [...byHash.values()].map((ids) => ids.join(', '));
-  return [`nodes have different configurations: ${groups.join(' | ')}`];
-}
-
-export function statusText(view: ClusterView, problems: readonly string[], nowMs: number): string {
-  const { name, members, leader, shards, version, controlGroup } = view;
+export function statusText(view: ClusterView, nowMs: number): string {
+  const { name, leader, shards, version, controlGroup, verdict } = view;
+  const members = view.members.filter(({ status }) => status !== 'forgotten');
   const there = members.filter(isThere).length;
   const nodes =
     there === members.length ? count(there, 'node') : `${there} of ${count(members.length, 'node')}`;
   const led = leader === null ? 'no leader' : `led by ${leader}`;
   const summary = `${nodes}, ${led} in term ${controlGroup?.term ?? 0}, ${count(shards.length, 'shard')}, table version ${version}`;
-  const reported = view.problems ?? [];
-  const total = problems.length + reported.filter(({ severity }) => severity === 'error').length;
   return [
-    `${name}: ${total === 0 ? 'all is well' : count(total, 'problem')}`,
-    ...problems.map((problem) => `  ! ${problem}`),
-    ...reportedLines(reported),
+    `${name}: ${verdict.summary}`,
+    ...verdict.problems.flatMap(problemLines),
     '',
     summary,
     '',
@@ -78,16 +24,15 @@ export function statusText(view: ClusterView, problems: readonly string[], nowMs
   ].join('\n');
 }
 
-/** One line per distinct problem, naming every node that reports it. */
-function reportedLines(reported: NonNullable<ClusterView['problems']>): string[] {
-  const groups = Map.groupBy(reported, ({ message, code }) => `${message} [${code}]`);
-  return [...groups].map(
-    ([text, same]) => `  ${same[0]?.severity} (${same.map(({ node }) => node).join(', ')}): ${text}`,
-  );
+function problemLines({ severity, scope, nodes, reason, code, remedy }: StatusProblem): string[] {
+  const reporters = scope === 'node' ? ` (${nodes.join(', ')})` : '';
+  // A reason may quote the response of another server, which must not control the terminal.
+  return [`  ${severity}${reporters}: ${reason.replace(/\p{Cc}+/gu, ' ')} [${code}]`, `    ${remedy}`];
 }
 
 export function membersText({ members, leader, controlGroup }: ClusterView, nowMs: number): string {
-  const rows = members.map((member) => [
+  const shown = members.filter((member) => member.status !== 'forgotten' || isThere(member));
+  const rows = shown.map((member) => [
     member.id,
     member.status === 'active' ? member.state : `${member.state}, ${member.status}`,
     ago(member.since, nowMs),

@@ -134,7 +134,10 @@ export class ClusterNode {
       propose: (command) => this.propose(command),
     });
     this.#metrics = clusterMetrics(deps.registry, {
-      memberCounts: () => this.#parts?.membership.counts() ?? {},
+      memberCounts: () => {
+        const forgotten = this.controlMembers().filter(({ status }) => status === 'forgotten');
+        return this.#parts?.membership.counts((id) => !forgotten.some((one) => one.id === id)) ?? {};
+      },
       term: () => this.term(),
       isLeader: () => this.isLeader(),
       isFrozen: () => this.isFrozen,

@@ -73,9 +73,10 @@ export class Membership {
   }
 
   /** How many there are of each state. */
-  counts(): Readonly<Partial<Record<MemberState, number>>> {
+  counts(isCounted: (id: string) => boolean): Readonly<Partial<Record<MemberState, number>>> {
     const counts: Partial<Record<MemberState, number>> = { alive: 0, suspect: 0, dead: 0, left: 0 };
-    for (const { state } of this.members()) counts[state] = (counts[state] ?? 0) + 1;
+    for (const { state, meta } of this.members())
+      if (isCounted(meta.id)) counts[state] = (counts[state] ?? 0) + 1;
     return counts;
   }
 

@@ -3,7 +3,7 @@
  * bootstrap; it is checked on every request. Also refuses nodes whose release is too old for this cluster.
  * See docs/design/identity-and-upgrades.md.
  */
-import type { Clock, Logger, Problem, Problems } from '../base/index.ts';
+import type { Clock, Logger, Problem, ProblemCode, Problems } from '../base/index.ts';
 import {
   type CallContext,
   clusterIdMismatch,
@@ -44,7 +44,7 @@ export class PeerAdmission {
   readonly #deps: Deps;
   readonly #throttle: LogThrottle;
   /** The latest refusal in each direction, by problem code. */
-  readonly #refusals = new Map<string, { readonly message: string; readonly atMs: number }>();
+  readonly #refusals = new Map<ProblemCode, { readonly message: string; readonly atMs: number }>();
 
   /** By node ID: the processes that were refused for their release. Most of their packets do not show it. */
   readonly #outdated = new Map<string, { readonly reason: string; readonly startedAtMs: number }>();
@@ -138,7 +138,7 @@ export class PeerAdmission {
       this.#deps.log.warn({ from, reason }, 'Refused a node of another cluster');
   }
 
-  #record(code: string, message: string): void {
+  #record(code: ProblemCode, message: string): void {
     this.#refusals.set(code, { message, atMs: this.#deps.clock.monotonicMs() });
   }
 

@@ -4,7 +4,7 @@
  * cannot serve yet), and finally scraping and rule evaluation start.
  */
 
-import type { Clock, Logger, Random } from '../base/index.ts';
+import { type Clock, type Logger, Problems, type Random } from '../base/index.ts';
 import { type ClusterNode, startCluster } from '../cluster/index.ts';
 import { MoveBudget } from '../replication/index.ts';
 import type { ThreadGroup } from '../runtime/index.ts';
@@ -22,6 +22,7 @@ import type { ParsedNodeFlags } from './flags/flags.ts';
 import { nodeZone } from './kubernetes/node_zone.ts';
 import type { OperatorResources } from './kubernetes/operator_resources.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
+import { StallWatch } from './status/stall_watch.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
 import { PowerMark } from './storage/power_mark.ts';
 import { version } from './version.ts';
@@ -56,6 +57,7 @@ export class TorchringNode {
   #services: NodeServices | undefined;
   #agreement: ConfigAgreement | undefined;
   #operator: OperatorResources | undefined;
+  #stalls: StallWatch | undefined;
   #stopping: Promise<void> | undefined;
   #onQuit: () => void = () => undefined;
 
@@ -77,6 +79,7 @@ export class TorchringNode {
       ...deps,
     });
     reportIneffectiveSettings(registry, flags, this.#reloader);
+    Problems.of(registry).watch(() => [...this.#reloader.problems(), ...(this.#stalls?.problems() ?? [])]);
     const listenersMax = flags.webMaxNotificationsSubscribers;
     this.#notifications = new Notifications(listenersMax, () => clock.nowMs(), registry);
     this.#notifications.add(notificationTexts.starting);
@@ -173,6 +176,7 @@ export class TorchringNode {
     await this.#reloader.start(config);
     if (autoReloads(flags.enableFeatures)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
     this.#notifications.remove(notificationTexts.starting);
+    this.#stalls = new StallWatch(clock);
     log.info({ node: settings.nodeId, version }, 'Node started');
   }
 
@@ -217,6 +221,7 @@ export class TorchringNode {
   async #stopInOrder(): Promise<void> {
     this.#notifications.add(notificationTexts.stopping);
     this.#reloader.stop();
+    this.#stalls?.stop();
     this.#agreement?.stop();
     await this.#http.close();
     await this.#operator?.stop();

@@ -4,8 +4,9 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { parse } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { realTool, skipWithoutPeers } from '../peers/programs.ts';
+import { servicesUp, skipWithoutServices } from '../peers/services.ts';
 
 const root = new URL('../../', import.meta.url);
 const read = (path: string) => readFileSync(new URL(path, root), 'utf8');
@@ -51,4 +52,36 @@ test('every alert has a runbook entry, and is tested both silent and firing', ()
       .filter(({ alertname }) => alertname === alert);
     assert.equal(new Set(cases.map(({ exp_alerts }) => exp_alerts === undefined)).size, 2, alert);
   }
+});
+
+test('the chart has the same alerts, and applies defaultRules to them', {
+  skip: skipWithoutServices,
+}, async () => {
+  const run = async (program: string, ...words: string[]) =>
+    (await promisify(execFile)(program, words, { cwd: root })).stdout;
+  const binaries = (await run(servicesUp, 'install', 'kubernetes')).trim().split('\n').at(-1);
+  type Rule = { alert: string; for?: string };
+  const rendered = async (...words: string[]): Promise<Rule[]> => {
+    const text = await run(
+      `${binaries}/helm`,
+      'template',
+      'deploy/helm/torchring',
+      '-s',
+      'templates/config.yaml',
+      '--set=image.repository=torchring',
+      ...words,
+    );
+    const rules: Rule[] = parse(parseAllDocuments(text)[0]?.toJS().data['rules.yml']).groups[0].rules;
+    return rules.filter(({ alert }) => alert.startsWith('Torchring'));
+  };
+  assert.deepEqual(await rendered(), parse(read('deploy/rules/torchring.yml')).groups[0].rules);
+  const changed = await rendered(
+    '--set=defaultRules.downFor=7m,defaultRules.disabled={TorchringProblem,TorchringTwoNodes}',
+  );
+  assert.deepEqual(
+    changed
+      .filter((rule) => rule.for === '7m' || rule.alert === 'TorchringTwoNodes')
+      .map(({ alert }) => alert),
+    ['TorchringNodeDown', 'TorchringReloadFailed'],
+  );
 });

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { problemKinds } from '../../src/base/index.ts';
 import { environmentName, flagTable } from '../../src/node/flags/flag_table.ts';
 import { ignoredFlags } from '../../src/node/flags/ignored_flags.ts';
 
@@ -101,6 +102,16 @@ test('docs/errors.md has every error code of the modules, and no other', () => {
     (code) => !codes.includes(code) && !errorTypes.includes(code) && !anywhere.includes(`'${code}'`),
   );
   assert.deepEqual(sorted(unknown), [], 'lines without a code');
+});
+
+test('docs/status.md has every problem in the words of the code, and no other', () => {
+  const rows = Object.entries(problemKinds).map(
+    ([code, kind]) => `| \`${code}\` | ${kind.title} | ${kind.remedy} |`,
+  );
+  const documented = section(read('docs/status.md'), 'Problems')
+    .split('\n')
+    .filter((line) => line.startsWith('| `'));
+  assert.deepEqual(sorted(documented.map((line) => line.replaceAll(/`(--[\w.*-]+)`/g, '$1'))), sorted(rows));
 });
 
 const pages = [

@@ -283,6 +283,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await owned.waitFor();
     await demo.nodes[2]?.kill();
     await see('node-3 is down');
+    await see('torchring cluster forget NODE');
     await see('under-replicated');
     await see(/^Owned shards0$/, card);
     await page

@@ -145,6 +145,7 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       shards: [],
       movements: [],
       placement: [],
+      verdict: { state: 'ok', summary: 'all is well', problems: [] },
     }),
     reloadCluster: async () => [],
     verifyCluster: async () => [],

@@ -1,5 +1,5 @@
 /** The cluster as one node knows it, in the shape of `/api/v1/cluster`. */
-import type { ClusterMemberView, ClusterView } from '../../api/index.ts';
+import type { ClusterMemberView, ClusterState } from '../../api/index.ts';
 import type { Clock } from '../../base/index.ts';
 import { type ClusterNode, dataNodes, type Member, unsettledMs } from '../../cluster/index.ts';
 import { movementsOf } from './movements.ts';
@@ -14,7 +14,7 @@ export function clusterView(
   cluster: KnownCluster,
   notifier: string | undefined,
   clock: Clock,
-): ClusterView {
+): ClusterState {
   const table = cluster.table();
   const shards = table?.shards ?? [];
   const owned = new Map<string, number>();
@@ -67,7 +67,7 @@ function memberView(
   };
 }
 
-function controlGroup(cluster: KnownCluster): ClusterView['controlGroup'] {
+function controlGroup(cluster: KnownCluster): ClusterState['controlGroup'] {
   const group = cluster.group();
   if (group === undefined) return null;
   return { id: group.groupId, term: cluster.term(), voters: [...group.voters].sort() };

@@ -1,13 +1,7 @@
 /** The backend of the Prometheus API, served by the actors of this node and its peers. */
 
 import { cpus, hostname } from 'node:os';
-import type {
-  AlertService,
-  LocalWorkers,
-  QueryOrigin,
-  QueryService,
-  RuleManager,
-} from '../../actors/index.ts';
+import type { LocalWorkers, QueryOrigin, QueryService, RuleManager } from '../../actors/index.ts';
 import type {
   AdminBackend,
   ClusterAction,
@@ -29,38 +23,31 @@ import { type Clock, CodedError } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { parseSelector } from '../../promql/language.ts';
 import type { LookupSpec, QueryLimits, QuerySpec } from '../../reads/index.ts';
-import type { MoveReport } from '../../replication/index.ts';
 import type { RuleGroupView } from '../../rules/index.ts';
 import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { FeatureList } from '../flags/feature_list.ts';
 import type { ConfigStatus } from '../own_metrics.ts';
+import { unreachableInfos } from '../peers/unreachable_nodes.ts';
+import type { ClusterStatus } from '../status/cluster_status.ts';
 import { buildInfo } from '../version.ts';
 import { type ChangingCluster, changeCluster } from './cluster_changes.ts';
-import { clusterView, type KnownCluster } from './cluster_view.ts';
+import type { KnownCluster } from './cluster_view.ts';
 import { globalUrl } from './global_url.ts';
-import { withProgress } from './movements.ts';
-import { collectProblems } from './node_problems.ts';
 import type { Reports } from './reports.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
 import { askedEntries, tsdbStatus, ValueCounter, type WorkerCardinality } from './tsdb_status.ts';
 import { verifyCluster } from './verification.ts';
 
 const encoder = new TextEncoder();
-/** How long to wait for the senders' transfer progress. */
-const movesDeadlineMs = 500;
-/** How long the cluster view waits to catch up with the leader before it returns this node's own state. */
-const catchUpMs = 1_000;
 
 /** Available once the node has joined its cluster. */
-import { unreachableInfos } from '../peers/unreachable_nodes.ts';
-
 export interface ClusterParts {
-  readonly cluster: KnownCluster & ChangingCluster & Pick<ClusterNode, 'member' | 'catchUp'>;
+  readonly cluster: KnownCluster & ChangingCluster & Pick<ClusterNode, 'member'>;
+  readonly status: Pick<ClusterStatus, 'view'>;
   readonly queries: QueryService;
   readonly reports: Pick<Reports, 'here' | 'everywhere' | 'from' | 'ofNode'>;
   readonly admin: AdminBackend;
   readonly endpoints: Pick<AlertmanagerEndpoints, 'list'>;
-  readonly alerts: Pick<AlertService, 'notifier'>;
   readonly rules: Pick<RuleManager, 'withLocalPaths'>;
   readonly reloadCluster: () => Promise<readonly ReloadResult[]>;
   readonly configText: () => string;
@@ -74,7 +61,6 @@ export interface ClusterParts {
 export interface BackendDeps {
   /** Undefined while the node starts; requests that need it get "unavailable". */
   readonly parts: () => ClusterParts | undefined;
-  readonly clusterName: string;
   readonly clock: Clock;
   readonly workers: LocalWorkers;
   readonly limits: QueryLimits;
@@ -361,16 +347,7 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   async cluster(): Promise<ClusterView> {
-    const { cluster, alerts, reports } = this.#parts;
-    // Makes a change just made through another node visible here. That needs a leader.
-    if (!cluster.isFrozen && cluster.leader() !== undefined) await cluster.catchUp(catchUpMs);
-    const view = clusterView(this.#deps.clusterName, cluster, alerts.notifier, this.#deps.clock);
-    const senders = new Set(view.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
-    const [moves, problems] = await Promise.all([
-      reports.from([...senders], 'moves', movesDeadlineMs) as Promise<readonly MoveReport[]>,
-      collectProblems(cluster.members(), reports),
-    ]);
-    return { ...view, movements: withProgress(view.movements, moves), problems };
+    return this.#parts.status.view();
   }
 
   verifyCluster(start: boolean): Promise<readonly NodeVerification[]> {

@@ -3,7 +3,7 @@
  * the requesting node merges them, and names the nodes that did not respond.
  */
 import type { LocalWorkers, ReportFilter, ReportKind, RuleManager } from '../../actors/index.ts';
-import { type Clock, CodedError, errorText } from '../../base/index.ts';
+import { type Clock, CodedError, errorText, type Problem } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { requestUnlessSilent } from '../../rpc/index.ts';
 import { executeRequest } from '../peers/peer_calls.ts';
@@ -11,6 +11,11 @@ import { executeRequest } from '../peers/peer_calls.ts';
 export const reportPrefix = 'report.';
 const reportDeadlineMs = 5_000;
 const problemsDeadlineMs = 500;
+const silentWorker: Problem = {
+  code: 'worker_unavailable',
+  severity: 'warning',
+  message: 'A shard worker did not report in time, so its problems are unknown',
+};
 
 /** Reports of the workers, and those of the control thread. */
 export type NodeReport = ReportKind | 'droppedTargets' | 'clock' | 'rules' | 'queries' | 'usage';
@@ -84,8 +89,10 @@ export class Reports {
       this.#ask(worker, 'problems', {}, problemsDeadlineMs),
     );
     const responses = await Promise.allSettled(asked);
+    const own = this.#cluster.problems.list();
+    if (responses.some(({ status }) => status === 'rejected')) own.push(silentWorker);
     return [
-      encoder.encode(JSON.stringify(this.#cluster.problems.list())),
+      encoder.encode(JSON.stringify(own)),
       ...responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : [])),
     ];
   }

@@ -148,9 +148,9 @@ export class ClockMonitor {
       return;
     }
     const amount = formatDuration(Math.round(Math.abs(offsetMs) / 1000) * 1000);
-    const message = `The system clock is ${amount} ${offsetMs > 0 ? 'ahead of' : 'behind'} ${reference}. Check NTP`;
+    const message = `The system clock is ${amount} ${offsetMs > 0 ? 'ahead of' : 'behind'} ${reference}`;
     Problems.of(registry).report({ code: problemCode, severity: 'warning', message });
-    if (!wasOff) log.warn({ offsetSeconds: Math.round(offsetMs / 1000) }, message);
+    if (!wasOff) log.warn({ offsetSeconds: Math.round(offsetMs / 1000) }, `${message}. Check NTP`);
   }
 }
 

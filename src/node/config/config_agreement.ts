@@ -4,7 +4,15 @@
  */
 import { jsonMessages } from '../../actors/index.ts';
 import type { ReloadResult } from '../../api/index.ts';
-import { type Clock, errorText, Gauge, type Logger, type Registry, type Timer } from '../../base/index.ts';
+import {
+  type Clock,
+  errorText,
+  Gauge,
+  type Logger,
+  problemKinds,
+  type Registry,
+  type Timer,
+} from '../../base/index.ts';
 import type { ClusterNode, Member } from '../../cluster/index.ts';
 import { type ActorRef, type ActorSystem, type NodeLink, type ReplyTo, settle } from '../../runtime/index.ts';
 import { KeyPlacement } from '../../shards/index.ts';
@@ -161,7 +169,6 @@ export class ConfigAgreement {
     const { cluster, log } = this.#deps;
     const text = found.join('; ');
     const code = 'config_mismatch';
-    const advice = 'Give all nodes the same files and run "torchring cluster reload"';
     // The status lists the problems of all nodes, and one copy of this one is enough.
     const isFirst = this.#compared().every(({ meta }) => meta.id >= cluster.nodeId);
     if (text === '' || !isFirst) cluster.problems.clear(code);
@@ -169,12 +176,12 @@ export class ConfigAgreement {
       cluster.problems.report({
         code,
         severity: 'warning',
-        message: `Nodes have different configurations: ${text}. ${advice}`,
+        message: `Nodes have different configurations: ${text}`,
       });
     if (text === this.#reported) return;
     this.#reported = text;
     this.#gauge.set(text === '' ? 0 : 1);
     if (text === '') log.info({}, 'All nodes have the same configuration again');
-    else log.warn({ differences: text }, `Nodes have different configurations. ${advice}`);
+    else log.warn({ differences: text }, `Nodes have different configurations. ${problemKinds[code].remedy}`);
   }
 }

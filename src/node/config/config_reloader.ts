@@ -3,7 +3,14 @@
  * be read or applied changes nothing: the old one stays in force, and the log, the metrics and the caller get the
  * reason.
  */
-import { type Clock, CodedError, errorText, type Logger, type Timer } from '../../base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  errorText,
+  type Logger,
+  type Problem,
+  type Timer,
+} from '../../base/index.ts';
 import { ConfigError } from '../../config/index.ts';
 import { quoteGo } from '../../model/index.ts';
 import type { ConfigStatus } from '../own_metrics.ts';
@@ -12,6 +19,7 @@ import type { LoadedConfig } from './load_config.ts';
 
 /** The minimum interval between checks of the files. */
 const lookIntervalMsMin = 1_000;
+const failureLengthMax = 1_000;
 
 interface Deps {
   readonly source: ConfigSource;
@@ -27,6 +35,8 @@ export class ConfigReloader {
   readonly #deps: Deps;
   #isLastReloadGood = false;
   #lastConfigMs = 0;
+  /** Why the last reload failed. */
+  #failure: string | undefined;
   #warnings: readonly string[] = [];
   /** Settled once the first configuration is in force, or never will be. */
   readonly #started = Promise.withResolvers<void>();
@@ -45,6 +55,12 @@ export class ConfigReloader {
   /** The settings of the active configuration that have no effect. */
   get warnings(): readonly string[] {
     return this.#warnings;
+  }
+
+  problems(): Problem[] {
+    if (this.#failure === undefined) return [];
+    const message = `The last reload failed, so the node runs its previous configuration: ${this.#failure}`;
+    return [{ code: 'reload_failed', severity: 'warning', message }];
   }
 
   /** The first configuration. */
@@ -72,6 +88,7 @@ export class ConfigReloader {
       onReload?.(true);
     } catch (error) {
       this.#isLastReloadGood = false;
+      this.#failure = errorText(error).slice(0, failureLengthMax);
       onReload?.(false);
       log.error(
         { file, err: errorText(error) },
@@ -108,6 +125,7 @@ export class ConfigReloader {
       );
     }
     this.#isLastReloadGood = true;
+    this.#failure = undefined;
     this.#warnings = config.notYetEffective;
     this.#lastConfigMs = clock.nowMs();
   }

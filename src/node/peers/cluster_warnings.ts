@@ -1,13 +1,12 @@
 /** Reports a cluster port without authentication, and members that hold back the features of this version. */
-import type { Logger, Problem } from '../../base/index.ts';
+import { type Logger, type Problem, problemKinds } from '../../base/index.ts';
 import { type ClusterNode, memberHasVersion } from '../../cluster/index.ts';
 import type { NodeFlags } from '../flags/flags.ts';
 
 const unauthenticated: Problem = {
   code: 'cluster_unauthenticated',
   severity: 'warning',
-  message:
-    'The cluster has no secret: anyone who can reach the cluster port can read, write and delete data. Set --cluster.secret-file or the --cluster.tls-* flags on every node',
+  message: 'The cluster has no secret: anyone who can reach the cluster port can read, write and delete data',
 };
 
 interface Deps {
@@ -26,7 +25,10 @@ export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
       if (isReported || (members.length < 2 && !expectsPeers)) return;
       isReported = true;
       cluster.problems.report(unauthenticated);
-      log.warn({ code: unauthenticated.code }, unauthenticated.message);
+      log.warn(
+        { code: unauthenticated.code },
+        `${unauthenticated.message}. ${problemKinds[unauthenticated.code].remedy}`,
+      );
     },
   });
 }

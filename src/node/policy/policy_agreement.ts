@@ -69,8 +69,8 @@ export class PolicyAgreement {
     if (own === undefined || own.digest === digest) return [];
     if (this.#clock.nowMs() - own.sinceMs < differenceToleranceMs) return [];
     const message = this.#cluster.hasVersion('0.3')
-      ? "This node's --policy.file is not the policy in force. Give all nodes the same file and reload them"
-      : '--policy.file has no effect until every member runs release 0.3.0. Finish the upgrade';
+      ? "This node's --policy.file is not the policy in force"
+      : '--policy.file has no effect until every member runs release 0.3.0';
     return [{ code: 'policy_not_in_force', severity: 'warning', message }];
   }
 

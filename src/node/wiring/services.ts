@@ -14,6 +14,7 @@ import { onMemberDeath } from '../peers/dead_members.ts';
 import { ClusterTransport } from '../peers/node_transport.ts';
 import { peerHandlers } from '../peers/peer_handlers.ts';
 import { releaseOwnership } from '../peers/release_ownership.ts';
+import type { ClusterStatus } from '../status/cluster_status.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
@@ -23,6 +24,7 @@ import { wireMonitors } from './monitors.ts';
 import { wirePolicy } from './policy.ts';
 import { wirePushgateway } from './pushgateway.ts';
 import { wireQueries } from './queries.ts';
+import { wireStatus } from './status.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
 
 export interface NodeServices extends DiscoveryServices, AlertingServices, StorageServices {
@@ -31,6 +33,7 @@ export interface NodeServices extends DiscoveryServices, AlertingServices, Stora
   readonly externalUrl: string;
   readonly queries: QueryService;
   readonly reports: Reports;
+  readonly status: ClusterStatus;
   readonly pushgateway: ReturnType<typeof wirePushgateway>;
   /** Nothing is scraped or evaluated until this has applied a configuration. */
   readonly applier: ConfigApplier;
@@ -69,9 +72,10 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   wireDisk(context);
   context.onStop(() => releaseOwnership(context));
   const pushgateway = wirePushgateway(context, () => applier.config?.prometheus);
+  const status = wireStatus(context, reports, alerting.alerts);
 
   const stop = async (): Promise<void> => {
     for (const step of stopSteps) await step();
   };
-  return { ...services, link: context.link, applier, pushgateway, stop };
+  return { ...services, link: context.link, applier, pushgateway, status, stop };
 }

@@ -32,7 +32,7 @@ export function guardMemory(
   const problem = (severity: Problem['severity'], refused: string): Problem => ({
     code: 'memory_pressure',
     severity,
-    message: `The node is close to its memory limit of ${Math.round(limitBytes / 2 ** 20)} MiB and refuses ${refused}. Add memory or nodes, or drop series`,
+    message: `The node is close to its memory limit of ${Math.round(limitBytes / 2 ** 20)} MiB and refuses ${refused}`,
   });
   const full = problem('error', 'new series and heavy queries');
   // Memory belongs to the process, so one worker reports for all.

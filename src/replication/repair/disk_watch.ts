@@ -38,7 +38,7 @@ export class DiskWatch {
     });
     Problems.of(deps.registry).watch(() => {
       if (this.#refusal === undefined) return [];
-      const message = `This node serves reads but stores no samples: ${this.#refusal}. Free up space or fix the disk; no restart is needed`;
+      const message = `This node serves reads but stores no samples: ${this.#refusal}`;
       return [{ code: 'disk_full', severity: 'error', message }];
     });
   }

@@ -164,6 +164,19 @@ export interface Movement {
   progress: { bytesDone: number; bytesTotal: number | null; secondsLeft: number | null } | null;
 }
 
+export interface Verdict {
+  state: 'ok' | 'warning' | 'error';
+  summary: string;
+  problems: {
+    code: string;
+    severity: 'warning' | 'error';
+    nodes: string[];
+    title: string;
+    reason: string;
+    remedy: string;
+  }[];
+}
+
 export interface Cluster {
   name: string;
   self: string;
@@ -175,4 +188,6 @@ export interface Cluster {
   shards: Shard[];
   movements: Movement[];
   problems?: { node: string; code: string; severity: string; message: string }[];
+  /** Absent when a load balancer passes the request to a node of release 0.2.0. */
+  verdict?: Verdict;
 }

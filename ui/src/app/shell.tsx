@@ -9,7 +9,7 @@ import { useApi, useCluster, useFlags } from '../api/hooks.ts';
 import { IconButton } from '../components/controls.tsx';
 import { Empty, ErrorBoundary, Loading, Notice, Status } from '../components/feedback.tsx';
 import { formatDuration } from '../lib/time.ts';
-import { clusterProblems } from '../pages/cluster/health.ts';
+import { toneOf } from '../pages/cluster/health.ts';
 import logo from './logo.svg';
 import { sections } from './routes.ts';
 
@@ -77,7 +77,7 @@ function Sidebar({ path }: { path: string }) {
   const isDark = useComputedColorScheme() === 'dark';
   const flags = useFlags().data?.data;
   const { data, isError } = useCluster();
-  const problems = data ? clusterProblems(data.data) : [];
+  const verdict = data?.data.verdict;
   const onNavigate = () => {
     setOpen(false);
     scrollTo(0, 0);
@@ -117,8 +117,8 @@ function Sidebar({ path }: { path: string }) {
                 >
                   <page.icon />
                   {page.title}
-                  {page.path === '/cluster' && problems[0] && (
-                    <Status tone={problems[0].tone}>{problems.length}</Status>
+                  {page.path === '/cluster' && verdict && verdict.state !== 'ok' && (
+                    <Status tone={toneOf[verdict.state]}>{verdict.problems.length}</Status>
                   )}
                 </Link>
               ))}

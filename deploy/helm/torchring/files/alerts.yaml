@@ -42,21 +42,3 @@ rules:
     labels: { severity: warning }
     annotations:
       summary: Volume {{ $labels.namespace }}/{{ $labels.persistentvolumeclaim }} is {{ printf "%.0f" $value }}% full.
-  - alert: TorchringNodeDown
-    expr: max(torchring_cluster_members{state="dead"}) > 0
-    for: DOWN_FOR
-    labels: { severity: critical }
-    annotations:
-      summary: A Torchring node is down. Run "torchring cluster status".
-  - alert: TorchringReloadFailed
-    expr: prometheus_config_last_reload_successful{job="torchring"} == 0
-    for: DOWN_FOR
-    labels: { severity: warning }
-    annotations:
-      summary: Pod {{ $labels.pod }} rejected its configuration and cannot restart with it. See its log.
-  - alert: TorchringProblem
-    expr: max by (code) (torchring_node_problem{severity="error"})
-    for: DOWN_FOR
-    labels: { severity: warning }
-    annotations:
-      summary: Torchring reports {{ $labels.code }}. Run "torchring cluster status".

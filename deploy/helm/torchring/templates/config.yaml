@@ -12,6 +12,13 @@
   {{- range (fromYaml $text).rules }}
     {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
   {{- end }}
+  {{- /* files/torchring.yml is a symbolic link to deploy/rules/torchring.yml. TorchringProblem is a former name. */}}
+  {{- $own := (.Files.Get "files/torchring.yml" | fromYaml).groups | required "files/torchring.yml is not a rule file: check out the repository with symbolic links" }}
+  {{- $disabled := ternary (append $defaults.disabled "TorchringError") $defaults.disabled (has "TorchringProblem" $defaults.disabled) }}
+  {{- range (first $own).rules }}
+    {{- if has .alert (list "TorchringNodeDown" "TorchringReloadFailed" "TorchringError") }}{{ $_ = set . "for" $defaults.downFor }}{{ end }}
+    {{- if not (has .alert $disabled) }}{{ $rules = append $rules . }}{{ end }}
+  {{- end }}
   {{- $groups = prepend $groups (dict "name" "torchring-defaults" "rules" $rules) }}
 {{- end }}
 apiVersion: v1

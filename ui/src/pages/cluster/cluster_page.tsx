@@ -2,14 +2,14 @@ import './cluster.css';
 import { Progress, Stack } from '@mantine/core';
 import { Server } from 'lucide-react';
 import { useApi, useCluster } from '../../api/hooks.ts';
-import type { Cluster, Movement } from '../../api/types.ts';
+import type { Cluster, Movement, Verdict } from '../../api/types.ts';
 import { type Column, DataTable, numberColumn, textColumn } from '../../components/data_table.tsx';
 import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { nodeColor } from '../../lib/colors.ts';
 import { formatBytes, plural } from '../../lib/format.ts';
 import { formatDuration } from '../../lib/time.ts';
-import { clusterProblems, currentMembers, isUp } from './health.ts';
+import { currentMembers, isUp, toneOf } from './health.ts';
 import { NodeCard, type NodeUsage } from './node_card.tsx';
 import { ShardMap } from './shard_map.tsx';
 
@@ -40,24 +40,10 @@ export function ClusterPage() {
 function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean }) {
   const usage = useApi<NodeUsage[]>('status/nodes', {}, { refreshMs: 5_000 }).data?.data;
   const members = currentMembers(cluster);
-  const problems = clusterProblems(cluster);
   const { shards, movements } = cluster;
   return (
     <>
-      <Stack gap={8}>
-        {problems.length === 0 && isCurrent && (
-          <Notice tone="good" title="No problems">
-            The cluster has a quorum, and every shard is fully replicated.
-          </Notice>
-        )}
-        <ShowMore items={problems} first={5}>
-          {({ tone, title, detail }) => (
-            <Notice key={title + detail} tone={tone} title={title}>
-              {detail}
-            </Notice>
-          )}
-        </ShowMore>
-      </Stack>
+      <Problems verdict={cluster.verdict} isCurrent={isCurrent} />
       <div className="node-cards">
         {members.map((member, index) => (
           <NodeCard
@@ -76,7 +62,7 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
         }
       >
         {shards.length > 0 ? (
-          <ShardMap shards={shards} members={members} />
+          <ShardMap shards={shards} members={members} frozen={cluster.frozen} />
         ) : (
           <Empty icon={Server} title="No shards placed yet">
             Shards are placed once the expected nodes have joined.
@@ -89,6 +75,40 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
         </Card>
       )}
     </>
+  );
+}
+
+function Problems({ verdict, isCurrent }: { verdict?: Verdict; isCurrent: boolean }) {
+  if (!verdict)
+    return (
+      <Notice tone="info" title="Problems are not shown">
+        The node that responded runs an older release. Run "torchring cluster status".
+      </Notice>
+    );
+  if (verdict.state === 'ok')
+    return (
+      isCurrent && (
+        <Notice tone="good" title="All is well">
+          No problems: the cluster has a quorum, and every shard is fully replicated.
+        </Notice>
+      )
+    );
+  return (
+    <Stack gap={8}>
+      <ShowMore items={verdict.problems.map((problem, index) => ({ ...problem, index }))} first={5}>
+        {({ index, code, severity, nodes, title, reason, remedy }) => (
+          <Notice
+            key={index}
+            tone={toneOf[severity]}
+            title={nodes.length === 0 ? title : `${title} (${nodes.join(', ')})`}
+            action={<code className="muted">{code}</code>}
+          >
+            <p>{reason}</p>
+            <p className="muted">{remedy}</p>
+          </Notice>
+        )}
+      </ShowMore>
+    </Stack>
   );
 }
 

@@ -7,6 +7,7 @@ import { type ReplicaState, replicaState, shardHealth } from './health.ts';
 interface Props {
   shards: Shard[];
   members: Member[];
+  frozen: boolean;
 }
 
 const healthColors = { healthy: '#2fb667', degraded: '#e5a50a', incomplete: '#ef4444' };
@@ -19,12 +20,12 @@ const legend: Record<ReplicaState, string> = {
 };
 
 /** Shards are ordered by owner and replicas, so that those with the same placement form one block. */
-export function ShardMap({ shards, members }: Props) {
+export function ShardMap({ shards, members, frozen }: Props) {
   const placement = ({ owner, replicas }: Shard) => [owner, ...replicas.toSorted()].join(' ');
   const sorted = shards.toSorted((a, b) => placement(a).localeCompare(placement(b), 'en', { numeric: true }));
   return (
     <div className="shard-map">
-      <Ring shards={sorted} members={members} />
+      <Ring shards={sorted} members={members} frozen={frozen} />
       <div className="shard-rows">
         {members.map(
           (member, index) =>
@@ -46,9 +47,9 @@ export function ShardMap({ shards, members }: Props) {
 }
 
 /** One segment per shard: its owner's color outside, its health inside. */
-function Ring({ shards, members }: Props) {
+function Ring({ shards, members, frozen }: Props) {
   const { length } = shards;
-  const healthy = shards.filter((shard) => shardHealth(shard, members) === 'healthy').length;
+  const healthy = shards.filter((shard) => shardHealth(shard, members, frozen) === 'healthy').length;
   const segment = { pathLength: length, strokeDasharray: `0.74 ${length}` };
   return (
     <svg
@@ -59,14 +60,19 @@ function Ring({ shards, members }: Props) {
     >
       {shards.map((shard, i) => (
         <g key={shard.shard} transform={`rotate(${(360 * (i + 0.13)) / length - 90})`}>
-          <title>{`Shard ${shard.shard}: ${shardHealth(shard, members)}, owned by ${shard.owner}`}</title>
+          <title>{`Shard ${shard.shard}: ${shardHealth(shard, members, frozen)}, owned by ${shard.owner}`}</title>
           <circle
             {...segment}
             r={88}
             strokeWidth={22}
             stroke={nodeColor(members.findIndex(({ id }) => id === shard.owner))}
           />
-          <circle {...segment} r={71} strokeWidth={4} stroke={healthColors[shardHealth(shard, members)]} />
+          <circle
+            {...segment}
+            r={71}
+            strokeWidth={4}
+            stroke={healthColors[shardHealth(shard, members, frozen)]}
+          />
         </g>
       ))}
       <text y={3} fontSize={26} fontWeight={650} fill="var(--text)">

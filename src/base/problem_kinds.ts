@@ -1,0 +1,189 @@
+/** Every condition that the status can show, with its title and remedy. docs/status.md has the same table. */
+export const problemKinds = {
+  // The cluster as a whole.
+  awaiting_bootstrap: {
+    title: 'Not bootstrapped',
+    remedy: 'Start as many nodes as --cluster.expect names, and check their --cluster.join.',
+  },
+  no_quorum: {
+    title: 'No quorum',
+    remedy: 'Start the voters that are down, or restore the network between the nodes.',
+  },
+  no_leader: {
+    title: 'No leader',
+    remedy: 'An election takes a few seconds. If this lasts, check the cluster port between the nodes.',
+  },
+  quorum_lost: {
+    title: 'Quorum lost for good',
+    remedy: 'Restore the data directories of the voters, or run "torchring cluster recover".',
+  },
+  node_down: {
+    title: 'Node down',
+    remedy: 'Start the node again. If it will not return, run "torchring cluster forget NODE".',
+  },
+  node_stopped: {
+    title: 'Node stopped',
+    remedy:
+      'Start the node again before you stop another. If it will not return, run "torchring cluster forget NODE".',
+  },
+  node_unresponsive: {
+    title: 'Node not responding',
+    remedy: "If this lasts, check the node's CPU, memory and network.",
+  },
+  node_drained: {
+    title: 'Node drained',
+    remedy:
+      'Stop the node and run "torchring cluster forget NODE", or put it back with "torchring cluster undrain NODE".',
+  },
+  data_unavailable: {
+    title: 'Data unavailable',
+    remedy:
+      'Start the node with its data directory. To give up the samples that only it has, run "torchring cluster forget NODE".',
+  },
+  shards_under_replicated: {
+    title: 'Missing replicas',
+    remedy:
+      'Stop no further node until the replicas have caught up. Those of a node that is down are replaced after five minutes.',
+  },
+  too_few_shards: {
+    title: 'Too few shards',
+    remedy:
+      'Start a new cluster with a higher --cluster.shards, and move the data with "torchring backup" and "torchring restore".',
+  },
+
+  // Membership.
+  awaiting_state: {
+    title: 'Waiting for the cluster state',
+    remedy: 'Start the other nodes with their data directories.',
+  },
+  cluster_unauthenticated: {
+    title: 'No cluster secret',
+    remedy: 'Set --cluster.secret-file or the --cluster.tls-* flags on every node.',
+  },
+  foreign_node: {
+    title: 'Node of another cluster',
+    remedy:
+      'Remove its address from --cluster.join, or start it with --cluster.join and an empty data directory.',
+  },
+  peer_refused: {
+    title: 'Refused by a peer',
+    remedy:
+      'Check that --cluster.join names only members, and that all have the same cluster name and secret.',
+  },
+  outdated_node: {
+    title: 'Outdated node',
+    remedy: 'Upgrade the node that was refused.',
+  },
+  upgrade_pending: {
+    title: 'Upgrade pending',
+    remedy: 'Upgrade the remaining members, and forget those that will not return.',
+  },
+  worker_port_unavailable: {
+    title: 'Worker port unavailable',
+    remedy: 'Free the ports of --cluster.worker-ports, or choose another range.',
+  },
+
+  // Configuration.
+  reload_failed: {
+    title: 'Reload failed',
+    remedy: 'Fix the file and reload. Do not restart the node before that: it would fail to start.',
+  },
+  config_mismatch: {
+    title: 'Different configurations',
+    remedy: 'Give all nodes the same files and run "torchring cluster reload".',
+  },
+  policy_not_in_force: {
+    title: 'Policy not in force',
+    remedy: 'Finish any upgrade, give all nodes the same --policy.file, and run "torchring cluster reload".',
+  },
+  setting_without_effect: {
+    title: 'Setting without effect',
+    remedy: 'Correct or remove the setting.',
+  },
+  operator_field_ignored: {
+    title: 'Operator field ignored',
+    remedy: 'Remove the field from the object.',
+  },
+  operator_object_invalid: {
+    title: 'Invalid Operator object',
+    remedy: 'Correct or delete the object.',
+  },
+
+  // The machine.
+  node_stalled: {
+    title: 'Node stalled',
+    remedy: "Check the machine's CPU limit, load and swapping. Give the node more CPU, or drain it.",
+  },
+  worker_unavailable: {
+    title: 'Worker unavailable',
+    remedy: "If this lasts, look for a crash in the node's log, and check its CPU and memory.",
+  },
+  memory_pressure: {
+    title: 'Memory pressure',
+    remedy: 'Add memory or nodes, or drop series.',
+  },
+  clock_offset: {
+    title: 'Wrong clock',
+    remedy: 'Check NTP on the machine.',
+  },
+
+  // Storage.
+  disk_full: {
+    title: 'Disk full or failing',
+    remedy: 'Free up space or fix the disk; no restart is needed.',
+  },
+  raft_log_unwritable: {
+    title: 'Raft log unwritable',
+    remedy: 'Free up space or fix the disk; no restart is needed.',
+  },
+  raft_log_quarantined: {
+    title: 'Raft log replaced',
+    remedy: 'Replace the disk if it is failing. This warning ends when the directory is removed.',
+  },
+  replica_damaged: {
+    title: 'Replica damaged',
+    remedy: 'Keep the other nodes running until the repair is complete.',
+  },
+  data_quarantined: {
+    title: 'Damaged data repaired',
+    remedy: 'Replace the disk if it is failing. This warning ends when the directory is removed.',
+  },
+  data_lost: {
+    title: 'Samples lost',
+    remedy: 'Run "torchring restore" if you have a backup. This error ends when the directory is removed.',
+  },
+
+  // Collecting and sending samples.
+  discovery_failed: {
+    title: 'Service discovery failing',
+    remedy: "Check the provider's address, credentials and permissions. Its last targets are still scraped.",
+  },
+  pushgateway_not_stored: {
+    title: 'Pushed metrics not stored',
+    remedy: 'Fix the other problems of the cluster; the write is retried.',
+  },
+  remote_write_failing: {
+    title: 'Remote write failing',
+    remedy: 'Check the receiver, and the remote_write URL and credentials.',
+  },
+  remote_write_refused: {
+    title: 'Remote write refused',
+    remedy: 'Fix the cause that the receiver names. Refused samples are not sent again.',
+  },
+
+  // Alerting.
+  alert_leader_silent: {
+    title: 'Nobody is notified',
+    remedy: 'Give every node the same --alertmanager.config.file.',
+  },
+  alerting_suspended: {
+    title: 'Alerting suspended',
+    remedy: 'Restore the network between this node and the others.',
+  },
+  alert_state_full: {
+    title: 'Alert state almost full',
+    remedy: 'Reduce the number of alerts, or the size of their labels and annotations.',
+  },
+} as const;
+
+export type ProblemCode = keyof typeof problemKinds;

@@ -1,0 +1,136 @@
+/** The problems that follow from the member list and the shard table. Every node derives them for itself. Pure. */
+import type { ClusterMemberView, ClusterState } from '../../api/index.ts';
+import type { Problem } from '../../base/index.ts';
+import { formatDuration } from '../../model/index.ts';
+
+export interface ClusterFacts {
+  readonly view: ClusterState;
+  readonly nowMs: number;
+  /** Active members that gossip does not know: down for over a day, or since all nodes restarted. */
+  readonly unseen?: readonly string[];
+  /** Members with samples from a time without a quorum, which may belong to any shard. */
+  readonly unlisted?: readonly string[];
+  /** Live members whose own problems could not be read. */
+  readonly silent?: readonly string[];
+  /** This node's workers. The other nodes are assumed to have the same. */
+  readonly workers?: { readonly count: number; readonly ofShard: (shard: number) => number };
+}
+
+export interface ClusterProblem extends Problem {
+  /** The member that the problem is about, if it is about one. */
+  readonly member?: string;
+}
+
+/** A restart takes less. After this, a node that stopped cleanly counts as down. */
+const stoppedMsMax = 3 * 60_000;
+
+const isUp = ({ state }: ClusterMemberView): boolean => state === 'alive' || state === 'suspect';
+const shardCount = (count: number): string => `${count} ${count === 1 ? 'shard' : 'shards'}`;
+
+export function clusterProblems(facts: ClusterFacts): ClusterProblem[] {
+  const { view, unseen = [] } = facts;
+  const up = new Set(view.members.filter(isUp).map(({ id }) => id));
+  return [
+    ...leadership(view, up),
+    ...unavailableData(facts, up),
+    ...view.members.flatMap((member) => memberProblem(member, facts) ?? []),
+    ...unseen.map((member): ClusterProblem => {
+      const message = `${member} is down: it is a member, but no running node knows its address`;
+      return { code: 'node_down', severity: 'error', message, member };
+    }),
+    ...underReplicated(view, up),
+    ...tooFewShards(facts),
+  ];
+}
+
+function leadership(view: ClusterState, up: ReadonlySet<string>): Problem[] {
+  const error = (code: Problem['code'], message: string): Problem[] => [{ code, severity: 'error', message }];
+  if (view.controlGroup === null)
+    return error('awaiting_bootstrap', 'The cluster is waiting for more nodes to bootstrap');
+  if (view.frozen) return error('no_quorum', noQuorum(view, view.controlGroup.voters, up));
+  if (view.leader === null) return error('no_leader', 'The cluster has no leader');
+  return view.version === 0 ? error('awaiting_bootstrap', 'There is no shard table yet') : [];
+}
+
+function noQuorum({ notifier }: ClusterState, voters: readonly string[], up: ReadonlySet<string>): string {
+  const down = voters.filter((voter) => !up.has(voter));
+  const names = down.length === 0 ? '' : ` (down: ${down.join(', ')})`;
+  const count = `${voters.length - down.length} of ${voters.length} voters are up${names}`;
+  const paging =
+    notifier === null
+      ? 'Notifications are on hold'
+      : `${notifier} sends notifications; duplicates are possible`;
+  return `No quorum, ${count}: shard placement and silences are frozen. ${paging}`;
+}
+
+function memberProblem(one: ClusterMemberView, facts: ClusterFacts): ClusterProblem | undefined {
+  const { id, state, status } = one;
+  const problem = (code: Problem['code'], severity: Problem['severity'], text: string): ClusterProblem => ({
+    code,
+    severity,
+    message: `${id} ${text}`,
+    member: id,
+  });
+  if (status === 'drained' || status === 'forgotten') {
+    if (isUp(one))
+      return problem('node_drained', 'warning', `is ${status} but still running, with no shards`);
+    return status === 'drained'
+      ? problem('node_drained', 'warning', 'is drained and stopped, but still a member')
+      : undefined;
+  }
+  // Never negative, because clocks differ.
+  const downMs = Math.max(0, Math.round((facts.nowMs - Date.parse(one.since)) / 1000)) * 1000;
+  const ago = `${formatDuration(downMs)} ago`;
+  if (state === 'dead') return problem('node_down', 'error', `is down: it stopped responding ${ago}`);
+  if (state === 'left') {
+    return downMs < stoppedMsMax
+      ? problem('node_stopped', 'warning', `was stopped ${ago}`)
+      : problem('node_down', 'error', `is down: it was stopped ${ago} and has not returned`);
+  }
+  if (state === 'suspect') return problem('node_unresponsive', 'warning', 'does not respond to probes');
+  return facts.silent?.includes(id) === true
+    ? problem('node_unresponsive', 'warning', 'did not report in time, so its own problems are unknown')
+    : undefined;
+}
+
+/** Queries need one in-sync replica of each shard, and every node with a pending handoff. */
+function unavailableData({ view, unlisted = [] }: ClusterFacts, up: ReadonlySet<string>): ClusterProblem[] {
+  const needed = view.shards.flatMap(({ owner, inSync, holders }) => {
+    const replicas = [owner, ...inSync].filter((id) => id !== '');
+    const handoffs = holders.filter((id) => id !== owner);
+    const nodes = [...handoffs, ...unlisted, ...(replicas.some((id) => up.has(id)) ? [] : replicas)];
+    return [...new Set(nodes)].filter((id) => !up.has(id));
+  });
+  return Array.from(
+    Map.groupBy(needed, (id) => id),
+    ([member, shards]) => ({
+      code: 'data_unavailable',
+      severity: 'error',
+      message: `Query results are incomplete: ${member} is unreachable, and has samples of ${shardCount(shards.length)} that no running node may have`,
+      member,
+    }),
+  );
+}
+
+function underReplicated({ shards }: ClusterState, up: ReadonlySet<string>): Problem[] {
+  // A draining node's replica counts until its replacement has caught up.
+  const lacking = shards.filter(({ owner, inSync, replicas }) => {
+    const current = new Set([owner, ...inSync].filter((id) => up.has(id))).size;
+    return current > 0 && current < replicas.length;
+  }).length;
+  if (lacking === 0) return [];
+  const message = `${shardCount(lacking)} ${lacking === 1 ? 'is' : 'are'} under-replicated: fewer replicas are in sync than configured`;
+  return [{ code: 'shards_under_replicated', severity: 'warning', message }];
+}
+
+function tooFewShards({ view: { members, shards }, workers }: ClusterFacts): Problem[] {
+  if (workers === undefined || shards.length === 0) return [];
+  const nodes = members.filter((one) => isUp(one) && one.role === 'node' && one.status === 'active').length;
+  const total = nodes * workers.count;
+  // With enough shards, idle workers belong to new nodes that are still receiving theirs.
+  if (shards.length >= total) return [];
+  const idle = total - new Set(shards.map(({ owner, shard }) => `${owner}/${workers.ofShard(shard)}`)).size;
+  if (2 * idle <= total) return [];
+  const message = `The cluster has outgrown its ${shardCount(shards.length)}: ${idle} of its ${total} workers own none, so they scrape nothing`;
+  return [{ code: 'too_few_shards', severity: 'warning', message }];
+}

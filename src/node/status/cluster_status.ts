@@ -1,0 +1,91 @@
+/** Gathers what the verdict is derived from, for `/api/v1/cluster` and for the status metrics. */
+import type { ClusterState, ClusterView, Verdict } from '../../api/index.ts';
+import { type Clock, delay, type Problem } from '../../base/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import type { MoveReport } from '../../replication/index.ts';
+import { type StoreLayout, workerOfShard } from '../../shards/index.ts';
+import { clusterView, type KnownCluster } from '../backends/cluster_view.ts';
+import { withProgress } from '../backends/movements.ts';
+import type { Reports } from '../backends/reports.ts';
+import { verdictOf } from './verdict.ts';
+
+/** How long to wait for the senders' transfer progress. */
+const movesDeadlineMs = 500;
+const problemsDeadlineMs = 1_000;
+/** How long to wait to catch up with the leader before this node's own state is returned. */
+const catchUpMs = 1_000;
+
+interface Deps {
+  readonly name: string;
+  readonly cluster: KnownCluster & Pick<ClusterNode, 'catchUp' | 'hasUnlistedData'>;
+  readonly reports: Pick<Reports, 'from' | 'ofNode'>;
+  readonly notifier: () => string | undefined;
+  readonly layout: StoreLayout;
+  readonly clock: Clock;
+}
+
+export class ClusterStatus {
+  readonly #deps: Deps;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** With the problems of all live nodes. */
+  async view(): Promise<ClusterView> {
+    const { cluster, reports } = this.#deps;
+    // Makes a change just made through another node visible here. That needs a leader.
+    if (!cluster.isFrozen && cluster.leader() !== undefined) await cluster.catchUp(catchUpMs);
+    const state = this.#state();
+    const senders = new Set(state.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
+    const live = state.members.filter((member) => member.state === 'alive').map(({ id }) => id);
+    const [moves, view] = await Promise.all([
+      reports.from([...senders], 'moves', movesDeadlineMs) as Promise<readonly MoveReport[]>,
+      this.#judge(state, live),
+    ]);
+    return { ...view, movements: withProgress(state.movements, moves) };
+  }
+
+  /** With this node's problems only. If every scrape asked every node, the cost would be quadratic. */
+  async ownVerdict(): Promise<Verdict> {
+    return (await this.#judge(this.#state(), [this.#deps.cluster.nodeId])).verdict;
+  }
+
+  #state(): ClusterState {
+    const { name, cluster, notifier, clock } = this.#deps;
+    return clusterView(name, cluster, notifier(), clock);
+  }
+
+  async #judge(state: ClusterState, nodes: readonly string[]): Promise<ClusterView> {
+    const { cluster, layout, clock } = this.#deps;
+    const known = new Set(state.members.map(({ id }) => id));
+    const expected = cluster.controlMembers().filter(({ status }) => status !== 'forgotten');
+    const unlisted = cluster.members().filter((one) => cluster.hasUnlistedData(one));
+    const lists = await Promise.all(nodes.map((node) => this.#problemsOf(node)));
+    const problems = lists.flatMap((list) => list ?? []);
+    problems.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
+    const view = { ...state, problems };
+    const verdict = verdictOf({
+      view,
+      nowMs: clock.nowMs(),
+      unseen: expected.filter(({ id, status }) => status !== 'drained' && !known.has(id)).map(({ id }) => id),
+      unlisted: unlisted.map(({ meta }) => meta.id).filter((id) => expected.some((one) => one.id === id)),
+      silent: nodes.filter((_, index) => lists[index] === undefined),
+      workers: { count: layout.workers, ofShard: (shard) => workerOfShard(shard, layout) },
+    });
+    return { ...view, verdict };
+  }
+
+  /** Undefined if the node does not respond in time. */
+  async #problemsOf(node: string): Promise<(Problem & { node: string })[] | undefined> {
+    const { reports, clock } = this.#deps;
+    const done = new AbortController();
+    const deadline = delay(clock, problemsDeadlineMs, done.signal);
+    const reported = await Promise.race([reports.ofNode(node, 'problems'), deadline]).catch(() => undefined);
+    done.abort();
+    if (!Array.isArray(reported)) return undefined;
+    // Several workers of a node may report the same problem.
+    const distinct = new Map((reported as Problem[]).map((one) => [`${one.code}/${one.message}`, one]));
+    return [...distinct.values()].map(({ code, severity, message }) => ({ node, code, severity, message }));
+  }
+}
