@@ -47,6 +47,7 @@ export async function serveProvider(
 export interface RunningProvider {
   targets: Record<string, string>[];
   problems(): string;
+  metrics(): Promise<string>;
   until(condition: () => boolean): Promise<void>;
 }
 
@@ -59,9 +60,11 @@ export function runProvider(context: TestContext, mechanism: string, settings: o
     file: 'test.yml',
   }).value.sections;
   assert.ok(section);
-  const metrics = createDiscoveryMetrics(new Registry());
+  const registry = new Registry();
+  const metrics = createDiscoveryMetrics(registry);
   const provider: RunningProvider = {
     targets: [],
+    metrics: () => registry.metrics(),
     problems: () =>
       metrics.problems
         .list()

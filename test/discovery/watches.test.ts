@@ -1,6 +1,7 @@
 /** Kubernetes watches and Consul blocking queries, in situations that real servers do not produce on demand. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { kubernetesSd } from '../../src/discovery/config/kubernetes.ts';
@@ -69,6 +70,84 @@ test('with an exec plugin, a forbidden namespace is reported and does not hide t
   await provider.until(() => provider.targets.length === 1);
   assert.equal(api.requests[0]?.headers.authorization, 'Bearer plugin');
   assert.match(provider.problems(), /^discovery_failed: .*closed\/pods.*403 Forbidden: pods is forbidden/);
+});
+
+test('after a 401 the exec plugin runs again, once for all watches of its file', async (context) => {
+  const api = new PodApi();
+  api.put('a');
+  let token = 'first';
+  const server = await serveProvider(
+    context,
+    (request, response) =>
+      request.headers.authorization === `Bearer ${token}`
+        ? api.handle(request, response)
+        : void response.writeHead(401).end(),
+    { tls: firstIdentity },
+  );
+  const directory = testDirectory(context);
+  const issue = (): void => writeFileSync(join(directory, 'issued'), JSON.stringify({ status: { token } }));
+  const apiVersion = 'client.authentication.k8s.io/v1';
+  const exec = {
+    apiVersion,
+    command: 'sh',
+    args: ['-c', 'echo "$KUBERNETES_EXEC_INFO" >> "$DIRECTORY/runs"; cat "$DIRECTORY/issued"'],
+    env: [{ name: 'DIRECTORY', value: directory }],
+    provideClusterInfo: true,
+  };
+  const cluster = { server, 'certificate-authority-data': btoa(firstIdentity.cert) };
+  const extensions = [{ name: 'client.authentication.k8s.io/exec', extension: { audience: 'x' } }];
+  const kubeconfig = {
+    'current-context': 'c',
+    contexts: [{ name: 'c', context: { cluster: 'c', user: 'u' } }],
+    clusters: [{ name: 'c', cluster: { ...cluster, extensions } }],
+    users: [{ name: 'u', user: { exec } }],
+  };
+  writeFileSync(join(directory, 'config'), JSON.stringify(kubeconfig));
+  issue();
+  const provider = runProvider(context, 'kubernetes', {
+    role: 'pod',
+    kubeconfig_file: join(directory, 'config'),
+    namespaces: { names: ['a', 'b', 'c'] },
+  });
+  await provider.until(() => api.watches.size === 3);
+  token = 'second';
+  issue();
+  for (const watch of api.watches) watch.end();
+  await provider.until(() => api.requests.length === 9);
+  assert.equal(provider.problems(), '');
+  const spec = { interactive: false, cluster: { ...cluster, config: { audience: 'x' } } };
+  const runs = readFileSync(join(directory, 'runs'), 'utf8').trim().split('\n');
+  assert.deepEqual(
+    runs.map((line) => JSON.parse(line)),
+    Array(2).fill({ kind: 'ExecCredential', apiVersion, spec }),
+  );
+});
+
+test('a watch resumes after a cut connection or a 500, and lists again only if it cannot', async (context) => {
+  const api = new PodApi();
+  api.put('a');
+  let failuresLeft = 0;
+  const apiServer = await serveProvider(context, (request, response) =>
+    failuresLeft-- > 0 ? void response.writeHead(500).end() : api.handle(request, response),
+  );
+  const provider = runProvider(context, 'kubernetes', { role: 'pod', api_server: apiServer });
+  const versions = () => api.requests.map(({ query }) => query.get('resourceVersion') ?? 'list');
+  const breakWatch = async (end: (watch: ServerResponse) => void, requests: number): Promise<void> => {
+    await provider.until(() => api.watches.size === 1);
+    const before = api.requests.length;
+    for (const watch of api.watches) end(watch);
+    await provider.until(() => api.requests.length === before + requests);
+  };
+  await provider.until(() => api.watches.size === 1);
+  api.put('b');
+  await provider.until(() => provider.targets.length === 2);
+  await breakWatch((watch) => watch.write('{"type":"ADD', () => watch.destroy()), 1);
+  assert.match(await provider.metrics(), /^prometheus_sd_kubernetes_failures_total 0$/m);
+  failuresLeft = 1;
+  await breakWatch((watch) => watch.destroy(), 1);
+  assert.match(await provider.metrics(), /^prometheus_sd_kubernetes_failures_total 1$/m);
+  await breakWatch((watch) => watch.write('<html>\n'), 2);
+  assert.deepEqual(versions(), ['list', '1', '2', '2', 'list', '2']);
 });
 
 test('Consul gets each filter on its own endpoint, and an index that goes backwards is reset', async (context) => {

@@ -4,12 +4,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { errorText } from '../../base/index.ts';
 import { type HttpClientConfig, httpClient } from '../../config/index.ts';
 import { readSecret, type TakeChunk } from '../../http/index.ts';
-import { ApiClient } from '../api_client.ts';
+import { ApiClient, type ApiRequest } from '../api_client.ts';
 import type { KubernetesSdConfig } from '../config/kubernetes.ts';
+import { hasStatus } from '../errors.ts';
 import { hostPort } from '../meta_labels.ts';
 import type { DiscoveryDeps } from '../refresh.ts';
 import { withDeadline } from '../waiting.ts';
-import type { Kubeconfig, ServerConnection } from './kubeconfig.ts';
+import type { ServerConnection } from './kubeconfig.ts';
 
 /** Without `apiServer` and `kubeconfigFile`, the client uses the pod's service account. */
 export type KubernetesAccess = Pick<KubernetesSdConfig, 'apiServer' | 'kubeconfigFile' | 'httpClientConfig'>;
@@ -47,7 +48,6 @@ async function inCluster(defaults: HttpClientConfig): Promise<ServerConnection> 
 export class KubernetesClient {
   readonly #access: KubernetesAccess;
   readonly #deps: DiscoveryDeps;
-  #kubeconfig: Kubeconfig | undefined;
   #current: { readonly http: HttpClientConfig; readonly api: ApiClient } | undefined;
 
   constructor(access: KubernetesAccess, deps: DiscoveryDeps) {
@@ -55,24 +55,43 @@ export class KubernetesClient {
     this.#deps = deps;
   }
 
-  async get<T>(path: string, signal: AbortSignal): Promise<T> {
-    const { api, ...request } = await this.#prepare(path, signal);
-    return api.json<T>(request, signal);
+  get<T>(path: string, signal: AbortSignal): Promise<T> {
+    return this.#request(path, signal, (api, request) => api.json<T>(request, signal));
   }
 
   /** Resolves when the server ends the response. */
   async stream(path: string, timeoutMs: number, stream: () => TakeChunk, signal: AbortSignal): Promise<void> {
-    const { api, ...request } = await this.#prepare(path, signal);
-    await api.request({ ...request, timeoutMs, stream }, signal);
+    await this.#request(path, signal, (api, request) =>
+      api.request({ ...request, timeoutMs, stream }, signal),
+    );
   }
 
   async close(): Promise<void> {
     await this.#current?.api.close();
   }
 
+  /** A plugin's credential can be revoked before it expires, so a 401 is retried once with a new one. */
+  async #request<T>(
+    path: string,
+    signal: AbortSignal,
+    send: (api: ApiClient, request: ApiRequest) => Promise<T>,
+  ): Promise<T> {
+    for (let attempt = 1; ; attempt++) {
+      const { api, discardCredentials, ...request } = await this.#prepare(path, signal);
+      try {
+        return await send(api, request);
+      } catch (error) {
+        if (attempt > 1 || discardCredentials === undefined || !hasStatus(error, 401)) throw error;
+        discardCredentials();
+      }
+    }
+  }
+
   /** Credentials are resolved for each request, because tokens and certificates rotate. */
   async #prepare(path: string, signal: AbortSignal) {
-    const { server, headers, http } = await withDeadline(this.#deps.clock, signal, () => this.#connection());
+    const { server, headers, http, discardCredentials } = await withDeadline(this.#deps.clock, signal, () =>
+      this.#connection(),
+    );
     const previous = this.#current;
     const current =
       previous && isDeepStrictEqual(previous.http, http)
@@ -82,6 +101,7 @@ export class KubernetesClient {
     if (current !== previous) await previous?.api.close();
     return {
       api: current.api,
+      discardCredentials,
       url: server.replace(/\/+$/, '') + path,
       headers: { accept: 'application/json', ...headers },
     };
@@ -93,8 +113,8 @@ export class KubernetesClient {
       return { server: apiServer.includes('://') ? apiServer : `https://${apiServer}`, headers: {}, http };
     if (kubeconfigFile === '') return inCluster(http);
     const { Kubeconfig } = await import('./kubeconfig.ts');
-    this.#kubeconfig ??= new Kubeconfig(kubeconfigFile);
-    return this.#kubeconfig.connection(http).catch((error: unknown) => {
+    const connection = Kubeconfig.of(kubeconfigFile).connection(http, this.#deps.clock);
+    return connection.catch((error: unknown) => {
       // Further lines of a YAML error quote the file, which holds credentials.
       throw new Error(`kubeconfig ${kubeconfigFile}: ${errorText(error).split('\n')[0]}`);
     });

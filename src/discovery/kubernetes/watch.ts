@@ -112,7 +112,8 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
   readonly #deps: DiscoveryDeps;
   readonly #health: ProviderHealth;
   readonly #stop = new AbortController();
-  #resourceVersion = '';
+  /** Where the next watch resumes. Undefined: the collection has to be listed first. */
+  #resourceVersion: string | undefined;
 
   constructor(client: KubernetesClient, resource: KubernetesResource, deps: DiscoveryDeps) {
     this.#client = client;
@@ -131,8 +132,7 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
     const { clock, random } = this.#deps;
     for (let failures = 0; !signal.aborted; ) {
       try {
-        // Any failure leads to a new list: a restored server may not know the last resource version.
-        await this.#list(signal);
+        if (this.#resourceVersion === undefined) await this.#list(signal);
         while (!signal.aborted) {
           const nextMs = clock.monotonicMs() + watchIntervalMsMin;
           await this.#watch(signal);
@@ -141,6 +141,7 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
         }
       } catch (error) {
         if (signal.aborted) break;
+        if (needsList(error)) this.#resourceVersion = undefined;
         if (this.#resource.optional && hasStatus(error, 404)) {
           this.#recovered();
           this.#replace([]);
@@ -152,14 +153,16 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
   }
 
   async #list(signal: AbortSignal): Promise<void> {
+    let resourceVersion = '';
     const objects = await allPages(async (token) => {
       const path = pathOf(this.#resource, { limit: String(pageSize), continue: token });
       const { items, metadata } = await this.#client.get<ListPage>(path, signal);
       if (items === undefined)
         throw new ApiError(0, `the response is not a list of ${this.#resource.plural}`);
-      this.#resourceVersion = metadata?.resourceVersion ?? '';
+      resourceVersion = metadata?.resourceVersion ?? '';
       return { items: (items ?? []).map((item) => this.#compact(item)), next: metadata?.continue };
     });
+    this.#resourceVersion = resourceVersion;
     this.#count(this.isSynced ? 'update' : 'add', objects.length);
     this.#replace(objects);
   }
@@ -176,16 +179,29 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
     const path = pathOf(this.#resource, {
       watch: 'true',
       allowWatchBookmarks: 'true',
-      resourceVersion: this.#resourceVersion,
+      resourceVersion: this.#resourceVersion ?? '',
       timeoutSeconds: String(seconds),
     });
+    let hasBegun = false;
     const receive = (): TakeChunk => {
+      hasBegun = true;
       this.#recovered();
-      return lineReader((line) => this.#apply(JSON.parse(line) as WatchEvent));
+      return lineReader((line) => this.#applyLine(line));
     };
     await this.#client.stream(path, seconds * 1000 + watchGraceMs, receive, signal).catch((error: Error) => {
-      throw error.cause instanceof ApiError ? error.cause : error;
+      if (error.cause instanceof ApiError || error.cause instanceof BadEventError) throw error.cause;
+      // Load balancers cut long connections. The next watch resumes, and reports it if the server is really down.
+      if (!hasBegun) throw error;
     });
+  }
+
+  #applyLine(line: string): void {
+    try {
+      this.#apply(JSON.parse(line) as WatchEvent);
+    } catch (error) {
+      if (error instanceof ApiError) throw error;
+      throw new BadEventError(`invalid event in the watch of ${this.#resource.plural}: ${errorText(error)}`);
+    }
   }
 
   #apply({ type, object }: WatchEvent): void {
@@ -233,6 +249,17 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
   }
 }
 
+/** A resumed watch would get the same event again. */
+class BadEventError extends Error {}
+
+/** Whether a watch cannot resume after this error. */
+function needsList(error: unknown): boolean {
+  // 410: the version is too old. 403 to 405: an account or a resource that cannot watch still gets updates by listing.
+  if ([410, 403, 404, 405].some((status) => hasStatus(error, status))) return true;
+  // The second is a server that was restored from a backup.
+  return error instanceof BadEventError || errorText(error).includes('Too large resource version');
+}
+
 function lineReader(onLine: (line: string) => void): TakeChunk {
   const decoder = new StringDecoder();
   let rest = '';
@@ -240,7 +267,8 @@ function lineReader(onLine: (line: string) => void): TakeChunk {
     const lines = decoder.write(chunk).split('\n');
     lines[0] = rest + lines[0];
     rest = lines.pop() ?? '';
-    if (rest.length > eventLengthMax) throw new Error(`a watch event is larger than ${eventLengthMax} bytes`);
+    if (rest.length > eventLengthMax)
+      throw new BadEventError(`a watch event is larger than ${eventLengthMax} bytes`);
     for (const line of lines) if (line.trim() !== '') onLine(line);
     return true;
   };
