@@ -74,7 +74,7 @@ async function copyCluster(
 ): Promise<BackupResult> {
   const { clusterId, shards, nowMs: startedMs } = client.info;
   const name = backupName(startedMs, clusterId);
-  const sizes = isFull ? new Map<string, number>() : await repository.blockSizes();
+  const sizes = isFull ? new Map<string, number>() : await repository.readableBlockSizes();
   const earlier = (await earlierRanges(repository, name, reporter)).filter(
     ({ fingerprint, blocks }) => !isFull && fingerprint && blocks.every((block) => isStored(block, sizes)),
   );

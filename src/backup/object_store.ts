@@ -5,7 +5,12 @@ export interface StoredObject {
   readonly bytes: number;
   /** By the store's clock. */
   readonly modifiedMs: number;
+  /** Whether `get` would reject with ArchivedError. Absent in a store that archives nothing. */
+  readonly isArchived?: () => Promise<boolean>;
 }
+
+/** The object exists, but the store has moved it to where it cannot be read. */
+export class ArchivedError extends Error {}
 
 /** Every method rejects with a message that names the object. */
 export interface ObjectStore {

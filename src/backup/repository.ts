@@ -1,8 +1,9 @@
 /** The backups in one location. Blocks are named by their checksum, so backups share them and none is ever changed. */
 import { hash } from 'node:crypto';
 import { errorText } from '../base/index.ts';
+import { mapAhead } from './concurrency.ts';
 import { type BlockEntry, clusterOf, decodeManifest, encodeManifest, type Manifest } from './manifest.ts';
-import type { ObjectStore } from './object_store.ts';
+import { ArchivedError, type ObjectStore, type StoredObject } from './object_store.ts';
 
 const manifestKey = (name: string): string => `backups/${name}.json.gz`;
 const manifestPattern = /^backups\/(\d{8}T\d{9}Z-[0-9a-f]{8})\.json\.gz$/;
@@ -11,7 +12,7 @@ const blockPattern = /^blocks\/[0-9a-f]{2}\/[0-9a-f]{64}(\.[0-9a-f-]{36}\.tmp)?$
 
 export const blockKey = (sha256: string): string => `blocks/${sha256.slice(0, 2)}/${sha256}`;
 
-/** A block of the backup is missing or is not what was written. */
+/** A block of the backup is missing, archived, or not what was written. */
 export class DamagedBlockError extends Error {}
 
 export class Repository {
@@ -62,16 +63,31 @@ export class Repository {
 
   /** The size of each block by its key. Files that are not ours are left out. */
   async blockSizes(): Promise<Map<string, number>> {
+    return new Map((await this.#blocks()).map(({ key, bytes }) => [key, bytes]));
+  }
+
+  /** Like `blockSizes`, without the archived blocks: a new backup must be restorable at once. */
+  async readableBlockSizes(): Promise<Map<string, number>> {
     const sizes = new Map<string, number>();
-    for await (const { key, bytes } of this.store.list('blocks'))
-      if (blockPattern.test(key)) sizes.set(key, bytes);
+    const readable = async (block: StoredObject) => ((await block.isArchived?.()) ? undefined : block);
+    for await (const block of mapAhead(await this.#blocks(), readable))
+      if (block) sizes.set(block.key, block.bytes);
     return sizes;
+  }
+
+  async #blocks(): Promise<StoredObject[]> {
+    const blocks: StoredObject[] = [];
+    for await (const object of this.store.list('blocks'))
+      if (blockPattern.test(object.key)) blocks.push(object);
+    return blocks;
   }
 
   /** Rejects with DamagedBlockError, or with the store's error. */
   async block({ sha256 }: BlockEntry): Promise<Uint8Array> {
     const key = blockKey(sha256);
-    const bytes = await this.store.get(key);
+    const bytes = await this.store.get(key).catch((error: unknown) => {
+      throw error instanceof ArchivedError ? new DamagedBlockError(error.message) : error;
+    });
     if (bytes === undefined) throw new DamagedBlockError(`${key} is missing`);
     if (hash('sha256', bytes) !== sha256) throw new DamagedBlockError(`${key} does not match its checksum`);
     return bytes;

@@ -1,18 +1,18 @@
-/** Objects in a bucket of Amazon S3 or a compatible server, with the default AWS credential chain. */
+/** Objects in a bucket of Amazon S3 or a compatible server, with the default AWS credential chain. Loaded on first use. */
 import { hash } from 'node:crypto';
-import { XMLParser } from 'fast-xml-parser';
-import { type Clock, delay, errorText } from '../base/index.ts';
-import { type HttpClientConfig, httpClient, sigv4 } from '../config/index.ts';
 import {
-  type AwsSigner,
-  BodyBeginning,
-  createAwsSigner,
-  type HttpConnections,
-  openDispatcher,
-  requestErrorText,
-  send,
-} from '../http/index.ts';
-import type { ObjectStore, StoredObject } from './object_store.ts';
+  DeleteObjectCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3';
+import { type Clock, delay, errorText } from '../base/index.ts';
+import { sigv4 } from '../config/index.ts';
+import { AwsCredentialsError, type AwsSigner, createAwsSigner } from '../http/index.ts';
+import { ArchivedError, type ObjectStore, type StoredObject } from './object_store.ts';
+import { openS3Transport, type S3Transport, TransportError } from './s3_transport.ts';
 
 export interface S3Options {
   /** Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3. */
@@ -22,81 +22,75 @@ export interface S3Options {
   readonly isVirtualHosted?: boolean | undefined;
 }
 
-interface Response {
-  readonly status: number;
-  readonly body: Buffer;
+/** The fields of the SDK's errors that are used here. */
+interface S3Failure extends Error {
+  readonly Code?: string;
+  readonly Region?: string;
+  readonly $metadata?: { readonly clockSkewCorrected?: boolean };
+  readonly $response?: { readonly statusCode: number; readonly headers: Readonly<Record<string, string>> };
 }
-
-interface Document {
-  readonly Error?: { readonly Code?: string; readonly Message?: string };
-  readonly ListBucketResult?: {
-    readonly Contents?: readonly {
-      readonly Key: string;
-      readonly Size: string;
-      readonly LastModified: string;
-    }[];
-    readonly IsTruncated?: string;
-    readonly NextContinuationToken?: string;
-  };
-}
-
-type Method = 'GET' | 'PUT' | 'DELETE';
 
 const attemptsMax = 10;
+const credentialsDeadlineMs = 120_000;
 const pauseMsMax = 20_000;
-const requestDeadlineMs = 600_000;
-const objectBytesMax = 512 << 20;
-const connectionLimits = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
-const xml = new XMLParser({
-  parseTagValue: false,
-  trimValues: false,
-  isArray: (name) => name === 'Contents',
-});
+/** Objects of these classes have to be restored in S3 before they can be read. */
+const archiveClasses: readonly unknown[] = ['GLACIER', 'DEEP_ARCHIVE'];
+const transientCodes: readonly unknown[] = [
+  'RequestTimeout',
+  'ExpiredToken',
+  'OperationAborted',
+  'BadDigest',
+];
 
-/** As Signature Version 4 wants it. */
-const escaped = (text: string): string =>
-  encodeURIComponent(text).replace(/[!'()*]/g, (c) => `%${c.charCodeAt(0).toString(16).toUpperCase()}`);
-
-/** Without a trailing slash. Amazon's certificates do not cover bucket names with dots. */
-export function bucketUrl(endpoint: string, bucket: string, isVirtualHosted = false): string {
+/** Amazon's own endpoints take the bucket in the host name. */
+export function usesPathStyle(endpoint: string | undefined, isVirtualHosted = false): boolean {
+  if (!endpoint) return false;
   const url = URL.parse(endpoint);
   if (url === null || !/^https?:$/.test(url.protocol))
     throw new Error(`the S3 endpoint ${endpoint} is not an http:// or https:// URL`);
-  const isAmazon = /^s3[.-].*amazonaws\.com(\.cn)?$/.test(url.hostname);
-  const path = url.pathname.replace(/\/+$/, '');
-  return isVirtualHosted || (isAmazon && !bucket.includes('.'))
-    ? `${url.protocol}//${bucket}.${url.host}${path}`
-    : `${url.origin}${path}/${bucket}`;
+  return !isVirtualHosted && !/^s3[.-].*amazonaws\.com(\.cn)?$/.test(url.hostname);
 }
 
 /** `location` is `s3://BUCKET` or `s3://BUCKET/PREFIX`. */
 export async function openS3Store(location: string, options: S3Options, clock: Clock): Promise<ObjectStore> {
-  const [bucket = '', ...folders] = location.slice('s3://'.length).split('/');
-  if (!/^[\w.-]+$/.test(bucket) || folders.some((folder) => /^\.\.?$/.test(folder)))
+  const [name = '', ...folders] = location.slice('s3://'.length).split('/');
+  if (!/^[\w.-]+$/.test(name) || folders.some((folder) => /^\.\.?$/.test(folder)))
     throw new Error(`${location} is not of the form s3://BUCKET/PREFIX`);
   const { env } = process;
   const endpoint = options.endpoint || env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'];
+  const forcePathStyle = usesPathStyle(endpoint, options.isVirtualHosted);
   const signerFor = (region: string): Promise<AwsSigner> =>
     createAwsSigner({ ...sigv4.initial(), region }, 's3', clock);
-  const signer = await signerFor(options.region ?? '').catch((cause: unknown) => {
+  const { region, credentials } = await signerFor(options.region ?? '').catch((cause: unknown) => {
     // Most other servers have no regions, and expect this one.
     if (endpoint) return signerFor('us-east-1');
     throw new Error('no AWS region is set; use --s3.region or AWS_REGION', { cause });
   });
-  const url = bucketUrl(endpoint || signer.endpoint, bucket, options.isVirtualHosted);
-  const config = { ...httpClient().initial(), proxyFromEnvironment: true, followRedirects: false };
-  const connections = await openDispatcher(config, connectionLimits);
+  const transport = await openS3Transport();
+  const client = new S3Client({
+    ...(endpoint && { endpoint }),
+    region,
+    credentials: () => credentials(AbortSignal.timeout(credentialsDeadlineMs)),
+    forcePathStyle,
+    requestHandler: transport,
+    expectContinueHeader: false,
+    // The SDK's retries end within seconds, and cannot tell a wrong endpoint from an outage.
+    maxAttempts: 1,
+    // Many compatible servers refuse the SDK's default checksums. Uploads carry Content-MD5, and blocks have a SHA-256.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+  });
   const prefix = folders.map((folder) => (folder === '' ? '' : `${folder}/`)).join('');
-  return new S3Store(location, { url, prefix, signer, config, connections, clock });
+  return new S3Store(location, { name, prefix, region, client, transport, clock });
 }
 
 interface Bucket {
-  readonly url: string;
+  readonly name: string;
   /** Empty, or with a trailing slash. */
   readonly prefix: string;
-  readonly signer: AwsSigner;
-  readonly config: HttpClientConfig;
-  readonly connections: HttpConnections;
+  readonly region: string;
+  readonly client: S3Client;
+  readonly transport: S3Transport;
   readonly clock: Clock;
 }
 
@@ -112,87 +106,102 @@ class S3Store implements ObjectStore {
   }
 
   async put(key: string, bytes: Uint8Array): Promise<void> {
-    await this.#request('PUT', this.#pathOf(key), bytes);
+    // A bucket with Object Lock refuses an upload without a checksum.
+    const input = { ...this.#object(key), Body: bytes, ContentMD5: hash('md5', bytes, 'base64') };
+    await this.#request('upload', key, (client) => client.send(new PutObjectCommand(input)));
   }
 
   get(key: string): Promise<Uint8Array | undefined> {
-    return this.#request('GET', this.#pathOf(key));
+    return this.#request('download', key, async (client) => {
+      const object = await client.send(new GetObjectCommand(this.#object(key))).catch(unlessMissing);
+      return object?.Body?.transformToByteArray();
+    });
   }
 
   async *list(folder: string): AsyncGenerator<StoredObject> {
-    const { prefix, url } = this.#bucket;
-    for (let continuation = ''; ; ) {
-      const query = `/?list-type=2&prefix=${escaped(`${prefix}${folder}/`)}${continuation}`;
-      const page = parsed(await this.#request('GET', query)).ListBucketResult;
-      const token = page?.NextContinuationToken;
-      // An incomplete list of manifests would make blocks look unused.
-      if (page === undefined || (page.IsTruncated === 'true' && !token))
-        throw new Error(`${url} did not respond with a complete S3 object list`);
-      for (const { Key, Size, LastModified } of page.Contents ?? [])
-        yield { key: Key.slice(prefix.length), bytes: Number(Size), modifiedMs: Date.parse(LastModified) };
-      if (page.IsTruncated !== 'true') return;
-      continuation = `&continuation-token=${escaped(token ?? '')}`;
-    }
+    const { name, prefix } = this.#bucket;
+    let token: string | undefined;
+    do {
+      const input = { Bucket: name, Prefix: `${prefix}${folder}/`, ContinuationToken: token };
+      const page = await this.#request('list', `${folder}/`, async (client) => {
+        const listed = await client.send(new ListObjectsV2Command(input));
+        // An incomplete list of manifests would make blocks look unused.
+        const isComplete = listed.IsTruncated
+          ? listed.NextContinuationToken
+          : (listed.IsTruncated ?? listed.Name) !== undefined;
+        if (!isComplete) throw new Error('the server did not respond with a complete S3 object list');
+        return listed;
+      });
+      for (const { Key = '', Size = 0, LastModified, StorageClass } of page.Contents ?? []) {
+        const key = Key.slice(prefix.length);
+        const isArchived = (): Promise<boolean> => this.#isArchived(key, StorageClass);
+        yield { key, bytes: Size, modifiedMs: Number(LastModified), isArchived };
+      }
+      token = page.IsTruncated ? page.NextContinuationToken : undefined;
+    } while (token !== undefined);
   }
 
   async delete(key: string): Promise<void> {
-    await this.#request('DELETE', this.#pathOf(key));
+    await this.#request('delete', key, (client) =>
+      client.send(new DeleteObjectCommand(this.#object(key))).catch(unlessMissing),
+    );
   }
 
   close(): Promise<void> {
     this.#closed.abort();
-    return this.#bucket.connections.destroy();
+    return this.#bucket.transport.close();
   }
 
-  #pathOf(key: string): string {
-    return `/${(this.#bucket.prefix + key).split('/').map(escaped).join('/')}`;
+  #object(key: string): { Bucket: string; Key: string } {
+    return { Bucket: this.#bucket.name, Key: this.#bucket.prefix + key };
   }
 
-  /** Resolves with the response's body, or with undefined if the object does not exist. */
-  async #request(method: Method, path: string, body?: Uint8Array): Promise<Buffer | undefined> {
-    const url = this.#bucket.url + path;
+  /** A list does not show whether Intelligent-Tiering has moved an object to one of its archive tiers. */
+  async #isArchived(key: string, storageClass: string | undefined): Promise<boolean> {
+    if (storageClass !== 'INTELLIGENT_TIERING') return archiveClasses.includes(storageClass);
+    const head = await this.#request('check', key, (client) =>
+      client.send(new HeadObjectCommand(this.#object(key))),
+    );
+    return head.ArchiveStatus !== undefined;
+  }
+
+  async #request<T>(verb: string, key: string, send: (client: S3Client) => Promise<T>): Promise<T> {
+    const { name, prefix, region, client, clock } = this.#bucket;
     for (let attempt = 1; ; attempt++) {
-      const response = await this.#send(method, url, body);
-      let reason = response;
-      if (typeof response !== 'string') {
+      try {
+        const result = await send(client);
         this.#hasResponded = true;
-        const { status } = response;
-        if (status >= 200 && status < 300) return response.body;
-        const { Code = '', Message = '' } = parsed(response.body).Error ?? {};
-        if (Code === 'NoSuchKey' && method !== 'PUT') return undefined;
-        reason = `HTTP ${status} ${Code}${Message && `: ${Message}`}`;
-        if (status < 500 && status !== 429 && Code !== 'RequestTimeout') attempt = attemptsMax;
+        return result;
+      } catch (cause) {
+        const failure = cause as S3Failure;
+        this.#hasResponded ||= failure.$response !== undefined;
+        const object = `s3://${name}/${prefix}${key}`;
+        if (failure.Code === 'InvalidObjectState')
+          throw new ArchivedError(`${object} is in an archive storage class; restore it in S3 first`);
+        // An endpoint that has never responded is more likely wrong than down.
+        if (attempt === attemptsMax || !this.#hasResponded || !isTransient(failure))
+          throw new Error(`cannot ${verb} ${object}: ${failureText(failure, region)}`);
       }
-      // An endpoint that has never responded is more likely wrong than down.
-      if (attempt >= attemptsMax || !this.#hasResponded) throw new Error(`${method} ${url}: ${reason}`);
-      await delay(this.#bucket.clock, Math.min(100 * 2 ** attempt, pauseMsMax), this.#closed.signal);
-    }
-  }
-
-  /** Resolves with the reason when there is no complete response. */
-  async #send(method: Method, url: string, body: Uint8Array | undefined): Promise<Response | string> {
-    const { signer, config, connections } = this.#bucket;
-    const signal = AbortSignal.timeout(requestDeadlineMs);
-    // The server refuses a body that does not match.
-    const unsigned = { method, url, headers: { 'x-amz-content-sha256': hash('sha256', body ?? '') } };
-    const headers = await signer.sign(unsigned, signal).catch((cause: unknown) => {
-      throw new Error(`no AWS credentials for ${this.location}: ${errorText(cause)}`, { cause });
-    });
-    const received = new BodyBeginning(objectBytesMax);
-    try {
-      const request = { method, url, headers, signal, receive: () => received.take, ...(body && { body }) };
-      const { status } = await send(request, config, connections);
-      return { status, body: received.bytes };
-    } catch (error) {
-      return requestErrorText(error);
+      await delay(clock, Math.min(100 * 2 ** attempt, pauseMsMax), this.#closed.signal);
     }
   }
 }
 
-function parsed(body: Buffer | undefined): Document {
-  try {
-    return xml.parse(body ?? '', true) as Document;
-  } catch {
-    return {};
-  }
+function unlessMissing(failure: S3Failure): undefined {
+  if (failure.Code !== 'NoSuchKey') throw failure;
+}
+
+function isTransient(failure: S3Failure): boolean {
+  if (failure instanceof TransportError || failure instanceof AwsCredentialsError) return true;
+  const status = failure.$response?.statusCode ?? 0;
+  if (status >= 500 || status === 429 || transientCodes.includes(failure.Code)) return true;
+  return failure.$metadata?.clockSkewCorrected === true;
+}
+
+function failureText(failure: S3Failure, region: string): string {
+  const { $response, Code, message } = failure;
+  if ($response === undefined) return errorText(failure);
+  const actual = $response.headers['x-amz-bucket-region'] ?? failure.Region ?? region;
+  if (actual !== region) return `the bucket is in region ${actual}, not ${region}; use --s3.region=${actual}`;
+  return `HTTP ${$response.statusCode} ${Code === undefined ? 'with a body that is not from S3' : `${Code}: ${message}`}`;
 }

@@ -1,18 +1,15 @@
-/** The only module that imports the AWS libraries; see sigv4.ts. */
+/** Signing and credentials with the AWS libraries; see sigv4.ts. */
 import { addAbortListener } from 'node:events';
 import { fromNodeProviderChain, fromTemporaryCredentials } from '@aws-sdk/credential-providers';
 import { Sha256 } from '@smithy/core/checksum';
 import { loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS } from '@smithy/core/config';
 import { SignatureV4 } from '@smithy/signature-v4';
-import { type Clock, errorText, systemClock } from '../base/index.ts';
+import type { Clock } from '../base/index.ts';
 import type { SigV4Config } from '../config/index.ts';
-import type { AwsCredentials, AwsRequest, AwsSigner } from './sigv4.ts';
+import { type CredentialProvider, unexpired } from './aws_credentials.ts';
+import type { AwsRequest, AwsSigner } from './sigv4.ts';
 import { trustSystemRoots } from './system_roots.ts';
 
-type CredentialProvider = () => Promise<AwsCredentials>;
-
-/** Credentials that expire sooner may not outlast a request. */
-const expiryMarginMs = 5_000;
 /** Without a logger the SDK prints a failed renewal to the console. It is reported once the credentials expire. */
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 const stsTimeouts = { connectionTimeout: 10_000, socketTimeout: 30_000 };
@@ -50,30 +47,6 @@ function credentialProvider(config: SigV4Config, region: string): CredentialProv
   return fromTemporaryCredentials({ masterCredentials: source, params, clientConfig, logger });
 }
 
-/**
- * When a renewal fails, the SDK keeps returning the expired credentials and tries again only minutes later. AWS refuses
- * those with 403, which callers take as final. A new provider has no cache, so it renews at once or rejects.
- */
-function unexpired(create: () => CredentialProvider): CredentialProvider {
-  let provider = create();
-  // The SDK judges expiry by the system's clock.
-  const leftMs = ({ expiration }: AwsCredentials): number =>
-    (expiration?.getTime() ?? Number.POSITIVE_INFINITY) - systemClock.nowMs();
-  const current = async (): Promise<AwsCredentials> => {
-    const used = provider;
-    const cached = await used();
-    if (leftMs(cached) > expiryMarginMs) return cached;
-    if (provider === used) provider = create();
-    const renewed = await provider();
-    if (leftMs(renewed) > 0) return renewed;
-    throw new Error(`the newest ones expired at ${renewed.expiration?.toISOString()}`);
-  };
-  return () =>
-    current().catch((cause: unknown) => {
-      throw new Error(`no valid AWS credentials: ${errorText(cause)}`);
-    });
-}
-
 async function signedHeaders(
   signer: SignatureV4,
   request: AwsRequest,
@@ -95,27 +68,27 @@ export async function openSigner(config: SigV4Config, service: string, clock: Cl
   trustSystemRoots();
   const region = await resolveRegion(config);
   const credentials = unexpired(() => credentialProvider(config, region));
-  const isS3 = service === 's3';
   const signer = new SignatureV4({
     region,
     service,
     credentials,
     sha256: Sha256,
-    applyChecksum: isS3,
-    uriEscapePath: !isS3,
+    applyChecksum: false,
   });
   return {
     region,
+    credentials: (signal) => untilAborted(credentials(), signal),
     endpoint:
       process.env[`AWS_ENDPOINT_URL_${service.toUpperCase()}`] ||
       process.env['AWS_ENDPOINT_URL'] ||
       `https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
-    sign(request, signal) {
-      // Credential providers take no signal, so the caller only stops waiting for them.
-      const aborted = Promise.withResolvers<never>();
-      const listener = addAbortListener(signal, () => aborted.reject(signal.reason));
-      const headers = signedHeaders(signer, request, new Date(clock.nowMs()));
-      return Promise.race([headers, aborted.promise]).finally(() => listener[Symbol.dispose]());
-    },
+    sign: (request, signal) => untilAborted(signedHeaders(signer, request, new Date(clock.nowMs())), signal),
   };
+}
+
+/** Credential providers take no signal, so the caller only stops waiting for them. */
+function untilAborted<T>(result: Promise<T>, signal: AbortSignal): Promise<T> {
+  const aborted = Promise.withResolvers<never>();
+  const listener = addAbortListener(signal, () => aborted.reject(signal.reason));
+  return Promise.race([result, aborted.promise]).finally(() => listener[Symbol.dispose]());
 }

@@ -15,7 +15,7 @@ export interface Reply {
 export type TakeChunk = (chunk: Uint8Array) => boolean;
 
 export interface ExchangeOptions {
-  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'DELETE';
   readonly origin: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;

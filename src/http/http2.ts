@@ -77,7 +77,7 @@ export class Http2Connection implements Connection {
     stream.on('response', (headers) => {
       isAnswered = true;
       const status = headers[':status'] ?? 0;
-      if (status === 200) bytesMissing = Number(headers['content-length'] ?? 0);
+      if (status === 200 && options.method !== 'HEAD') bytesMissing = Number(headers['content-length'] ?? 0);
       reader.start({ status, headers });
     });
     stream.on('data', (chunk: Buffer) => {

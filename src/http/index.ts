@@ -1,3 +1,4 @@
+export { AwsCredentialsError } from './aws_credentials.ts';
 export { Dialer, isForwarded } from './dialer.ts';
 export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
 export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';

@@ -141,7 +141,7 @@ test('backup and restore', async (context) => {
       const server = await startService(inner, 's3');
       const lines = readFileSync(join(server.directory, 'env'), 'utf8').trim().split('\n');
       const env = Object.fromEntries(lines.map((line) => line.split('=')));
-      const words = ['s3://torchring/a b+ü/prod', `--s3.endpoint=${server.url}`];
+      const words = ["s3://torchring/a b+ü's (1)/prod", `--s3.endpoint=${server.url}`];
       await run(['backup', ...words, from], { env });
       assert.match(await run(['backup', ...words, from, '--keep=1'], { env }), /Deleted 1 older backup /);
       await deleteSeries(two[0].url, '{job=~".%2B"}');
