@@ -1,7 +1,7 @@
 export { AlertService } from './alerts/alert_service.ts';
 export { controlProps, type Peers, type SyncChange } from './control/control_actor.ts';
 export { diskName, diskProps } from './control/disk_actor.ts';
-export { LocalWorkers, type ShardExecution, type ShardWrite } from './control/local_workers.ts';
+export { LocalWorkers } from './control/local_workers.ts';
 export { DiscoveryManager } from './discovery/discovery_manager.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';
 export { TargetAssigner } from './discovery/target_assigner.ts';
@@ -17,6 +17,7 @@ export { ruleSupportProps } from './rules/rule_support_actor.ts';
 export { startScraping } from './scrape/start_scraping.ts';
 export type { ReportFilter, ReportKind, WorkerMessage } from './worker/messages.ts';
 export { controlName, workerName } from './worker/names.ts';
+export { PeerRequests } from './worker/peer_requests.ts';
 export { RemoteHandler } from './worker/remote_handler.ts';
 export { RemoteStorage } from './worker/remote_storage.ts';
 export { workerProps } from './worker/worker_actor.ts';

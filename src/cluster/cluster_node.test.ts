@@ -5,21 +5,22 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { clone, create } from '@bufbuild/protobuf';
+import { create } from '@bufbuild/protobuf';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import { Registry } from 'prom-client';
 import { GossipPacketSchema } from '../../proto/gen/torchring/v1/gossip_pb.ts';
-import {
-  EnvelopeSchema,
-  type ExecuteChunk,
-  ExecuteChunkSchema,
-  ExecuteRequestSchema,
-  StoreAnswerSchema,
-} from '../../proto/gen/torchring/v1/node_pb.ts';
+import { EnvelopeSchema } from '../../proto/gen/torchring/v1/node_pb.ts';
 import { ProposeRequestSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import { CodedError, type Logger, seededRandom, silentLogger, systemClock } from '../base/index.ts';
 import { reportFigure } from '../base/testing/measure.ts';
-import { ClientPool, TransportError, transportErrorCodes } from '../rpc/index.ts';
+import {
+  ChannelServer,
+  ClientPool,
+  requestKinds,
+  type Serve,
+  TransportError,
+  transportErrorCodes,
+} from '../rpc/index.ts';
 import { type ClusterNode, startCluster } from './cluster_node.ts';
 import { proposalErrorCodes } from './errors.ts';
 import type { ClusterHooks } from './hooks.ts';
@@ -205,60 +206,27 @@ async function callsPass(a: ClusterNode, b: ClusterNode): Promise<void> {
     a.client('b').deliver(create(EnvelopeSchema), options),
     (error) => error instanceof TransportError && error.code === transportErrorCodes.notServed,
   );
-  let cancelled = Promise.withResolvers<void>();
-  const isTaken = Promise.withResolvers<void>();
+  const abort = new AbortController();
+  const cancelled = Promise.withResolvers<Uint8Array[]>();
+  const serve: Serve = async (request, { signal }) => {
+    if (request.kind === 'moved') throw new CodedError('SHARD_MOVED', 'shard 7 moved to c');
+    if (request.kind === 'echo') return [request.payload];
+    signal.addEventListener('abort', () => cancelled.resolve([]));
+    abort.abort();
+    return cancelled.promise;
+  };
   b.handle({
     deliver: async (envelope, { from }) =>
       create(EnvelopeSchema, { from: b.nodeId, payload: payload(`${from} ${envelope.kind}`) }),
-    store: async ({ writes }) => {
-      const shard = writes[0]?.shard ?? 0;
-      if (shard === 7) throw new CodedError('SHARD_MOVED', 'shard 7 moved to c');
-      if (shard === 1) await isTaken.promise;
-      return create(StoreAnswerSchema, { results: [{ appended: shard }] });
-    },
-    async *execute(request, { signal }) {
-      signal.addEventListener('abort', () => cancelled.resolve());
-      for (let i = 0; i < 1_000; i++) yield create(ExecuteChunkSchema, { payload: request.payload });
-    },
+    channel: (pipe) => new ChannelServer(pipe, serve, systemClock),
   });
   const response = await a.client('b').deliver(create(EnvelopeSchema, { kind: 'hello' }), options);
   assert.equal(new TextDecoder().decode(response.payload), 'a hello');
-  const store = async (shard: number, deadlineMs = 60_000): Promise<number | undefined> => {
-    const { results } = await a.client('b').store({ writes: [{ shard }] }, { deadlineMs });
-    return results[0]?.appended;
-  };
-  const slow = store(1);
-  assert.equal(await store(5), 5, 'what is done first is answered first');
-  await assert.rejects(store(1, 50), { code: transportErrorCodes.deadline });
-  isTaken.resolve();
-  assert.equal(await slow, 1);
-  await assert.rejects(
-    store(7),
-    (error) =>
-      error instanceof TransportError && error.code === 'SHARD_MOVED' && /moved to c/.test(error.message),
-  );
-  const request = create(ExecuteRequestSchema, { kind: 'select', payload: new Uint8Array(100_000) });
-  let chunks = 0;
-  const count = ({ payload: bytes }: ExecuteChunk): void => {
-    assert.equal(bytes.length, 100_000);
-    chunks++;
-  };
-  // Concurrent calls each get their own response.
-  await Promise.all(
-    [1, 2].map(() => a.client('b').execute(clone(ExecuteRequestSchema, request), count, options)),
-  );
-  assert.equal(chunks, 2_000);
-  const refuse = (): void => {
-    throw new CodedError('bad_answer', 'not wanted');
-  };
-  await assert.rejects(a.client('b').execute(request, refuse, options), { code: 'bad_answer' });
-  await cancelled.promise;
-  cancelled = Promise.withResolvers<void>();
-  const abort = new AbortController();
-  const { signal } = abort;
-  const drained = a.client('b').execute(request, () => abort.abort(), { ...options, signal });
-  await assert.rejects(drained, TransportError);
-  // The server learns that the caller went away.
+  // Larger than any gRPC message.
+  const large = new Uint8Array(70 << 20).fill(7);
+  assert.deepEqual(await a.client('b').request({ kind: 'echo', payload: large, ...options }), [large]);
+  await assert.rejects(a.client('b').request({ kind: 'moved', ...options }), { code: 'SHARD_MOVED' });
+  await assert.rejects(a.client('b').request({ kind: 'slow', ...options }, abort.signal));
   await cancelled.promise;
   const pool = new ClientPool(
     {
@@ -279,7 +247,7 @@ async function callsPass(a: ClusterNode, b: ClusterNode): Promise<void> {
   }
   pool.close();
   await assert.rejects(
-    a.client('nobody').store({}, options),
+    a.client('nobody').request({ kind: 'echo', ...options }),
     (error) => error instanceof TransportError && error.code === transportErrorCodes.unknownNode,
   );
 }
@@ -494,12 +462,11 @@ test('a node notifies its reachable peers before it continues without a quorum',
   const d = await start({ nodeId: 'alone-d', ...seed });
   await Promise.all([a, d].map((node) => when(node, () => owners(node).length === 4)));
   const told: boolean[] = [];
-  d.handle({
-    store: async ({ copies }) => {
-      told.push(copies?.isAlone === true && copies.shards.length === 0 && !a.isProvisional);
-      return create(StoreAnswerSchema);
-    },
-  });
+  const serve: Serve = async ({ kind }) => {
+    told.push(kind === requestKinds.noteUnlisted && !a.isProvisional);
+    return [];
+  };
+  d.handle({ channel: (pipe) => new ChannelServer(pipe, serve, systemClock) });
   await Promise.all([b, c].map(stop));
   await when(a, () => a.isProvisional, 30_000);
   assert.deepEqual(told, [true]);

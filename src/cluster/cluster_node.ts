@@ -38,7 +38,7 @@ import { Subscribers } from './subscribers.ts';
 import { TakeOverTimer } from './take_over.ts';
 import { askToNote, UnlistedData } from './unlisted_data.ts';
 import { VoterChanges } from './voter_changes.ts';
-import { openGrpcTransport, type Transport } from './wire/transport.ts';
+import { openGrpcTransport, peerAddress, type Transport } from './wire/transport.ts';
 
 const proposalDeadlineMs = 5_000;
 
@@ -242,7 +242,7 @@ export class ClusterNode {
 
   /** Calls to another node. They fail with TransportError while it is unknown. */
   client(nodeId: string): PeerClient {
-    return new PeerClient(nodeId, this.#started().pool, (id) => this.#addressOf(id));
+    return new PeerClient(nodeId, this.#started().pool, () => peerAddress(this.member(nodeId)));
   }
 
   /** Leader-only proposals and quorum probes. */

@@ -10,7 +10,7 @@ import { packetFromWire, responseToWire } from './wire/gossip_codec.ts';
 import { bootstrapFromWire, raftFromWire, raftResponseToWire } from './wire/raft_codec.ts';
 
 /** The calls that other modules handle. */
-export type UpperHandlers = Partial<Pick<NodeHandlers, 'deliver' | 'store' | 'execute'>>;
+export type UpperHandlers = Partial<Pick<NodeHandlers, 'deliver' | 'channel'>>;
 
 interface Parts {
   readonly membership: Membership;
@@ -49,8 +49,7 @@ export function nodeHandlers(targets: HandlerTargets): NodeHandlers {
     },
     propose: async (request) => parts().group.respondToProposal(request.command),
     deliver: async (request, context) => upper('deliver')(request, context),
-    store: async (request, context) => upper('store')(request, context),
-    execute: (request, context) => upper('execute')(request, context),
+    channel: (pipe, context) => upper('channel')(pipe, context),
   };
 }
 

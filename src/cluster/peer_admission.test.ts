@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { create } from '@bufbuild/protobuf';
-import { EnvelopeSchema, ExecuteRequestSchema } from '../../proto/gen/torchring/v1/node_pb.ts';
+import { EnvelopeSchema } from '../../proto/gen/torchring/v1/node_pb.ts';
 import { ProposeRequestSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import { CodedError, Problems, Registry, silentLogger, systemClock } from '../base/index.ts';
-import { type NodeHandlers, transportErrorCodes } from '../rpc/index.ts';
+import { ChannelServer, type NodeHandlers, type Pipe, transportErrorCodes } from '../rpc/index.ts';
 import type { GossipPacket, MemberMeta } from './gossip/types.ts';
 import type { ClusterOptions } from './options.ts';
 import { PeerAdmission } from './peer_admission.ts';
@@ -27,7 +27,10 @@ async function open(
     clusterVersion: () => 2,
     member: () => undefined,
   });
-  const handlers = new Proxy({} as NodeHandlers, { get: () => admitted });
+  const channel = (pipe: Pipe): ChannelServer => new ChannelServer(pipe, admitted, systemClock);
+  const handlers = new Proxy({} as NodeHandlers, {
+    get: (_, name) => (name === 'channel' ? channel : admitted),
+  });
   const options = { nodeId, clusterName: 'c', secret } as ClusterOptions;
   const transport = await openGrpcTransport(options, handlers, deps, admission);
   context.after(() => {
@@ -40,11 +43,13 @@ async function open(
 /** The distinct outcomes of the calls that read or change data. */
 async function outcomes({ pool }: Transport, port: number): Promise<unknown[]> {
   const [address, options] = [`127.0.0.1:${port}`, { deadlineMs: 30_000 }];
+  const request = { shards: [0], payload: new Uint8Array(), ...options };
   const calls = [
     pool.call(address, 'propose', create(ProposeRequestSchema), options),
     pool.call(address, 'deliver', create(EnvelopeSchema), options),
-    pool.store(address, {}, options),
-    pool.execute(address, create(ExecuteRequestSchema), () => undefined, options),
+    pool.controlChannel({ address, isLegacy: false }).request({ kind: 'select', ...request }),
+    pool.controlChannel({ address, isLegacy: true }).request({ kind: 'select', ...request }),
+    pool.controlChannel({ address, isLegacy: true }).request({ kind: 'replicate', ...request }),
   ];
   return [...new Set(await Promise.all(calls.map((call) => call.catch(({ code }: CodedError) => code))))];
 }

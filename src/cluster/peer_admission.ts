@@ -6,6 +6,7 @@
 import type { Clock, Logger, Problem, ProblemCode, Problems } from '../base/index.ts';
 import {
   type CallContext,
+  checkedPipe,
   clusterIdMismatch,
   LogThrottle,
   type NodeHandlers,
@@ -67,8 +68,13 @@ export class PeerAdmission {
       raft: async (request, caller) => handlers.raft(request, this.#notOutdated(this.#notForeign(caller))),
       propose: async (request, caller) => handlers.propose(request, this.#member(caller)),
       deliver: async (request, caller) => handlers.deliver(request, this.#member(caller)),
-      store: async (request, caller) => handlers.store(request, this.#member(caller)),
-      execute: (request, caller) => handlers.execute(request, this.#member(caller)),
+      channel: (pipe, caller) => {
+        this.#member(caller);
+        handlers.channel(
+          checkedPipe(pipe, () => this.#member(caller)),
+          caller,
+        );
+      },
     };
   }
 

@@ -4,7 +4,7 @@
  * queries find them even if their owner never returns.
  */
 import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
-import type { PeerClient } from '../rpc/index.ts';
+import { type PeerClient, requestKinds } from '../rpc/index.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 
 /**
@@ -127,7 +127,7 @@ export class UnlistedData {
  * Asks the peers to set their flag too, because they may already have received writes that this node is about to
  * acknowledge without the unreachable replicas. Resolves when they have, or are down.
  */
-export async function askToNote(others: readonly Pick<PeerClient, 'store'>[]): Promise<void> {
-  const copies = { shards: [], frames: new Uint8Array(), isAlone: true };
-  await Promise.allSettled(others.map((node) => node.store({ copies }, { deadlineMs: requestDeadlineMs })));
+export async function askToNote(others: readonly Pick<PeerClient, 'request'>[]): Promise<void> {
+  const request = { kind: requestKinds.noteUnlisted, deadlineMs: requestDeadlineMs };
+  await Promise.allSettled(others.map((node) => node.request(request)));
 }

@@ -1,6 +1,7 @@
 /** Batches for shards of this worker that came from another thread or node. */
 import { type Clock, CodedError } from '../base/index.ts';
-import type { ClusterView, HostedShards, ShardBatch } from '../shards/index.ts';
+import type { ShardBatch } from '../rpc/index.ts';
+import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import type { Router } from './router.ts';
@@ -52,25 +53,6 @@ export class ReceivedWrites {
         (replyTo) => ({ type: 'append', batch, epoch: underEpoch, bypassOutOfOrder, isRepeated, replyTo }),
         appendDeadlineMs,
       ),
-    );
-  }
-
-  /**
-   * The same for a sender that has a quorum. It fails if this owner has no quorum, or loses it while waiting for
-   * replicas.
-   */
-  async appendWithQuorum(one: ShardBatch): Promise<AppendOutcome> {
-    this.#assertCommitted();
-    const outcome = await this.append(one);
-    this.#assertCommitted();
-    return outcome;
-  }
-
-  #assertCommitted(): void {
-    if (!this.#view.isProvisional) return;
-    throw new CodedError(
-      actorErrorCodes.unavailable,
-      `${this.#view.self} has no quorum and may no longer own the shard`,
     );
   }
 }

@@ -4,8 +4,9 @@ import { CodedError, seededRandom } from '../base/index.ts';
 import { placementShard, sampleEpoch, singleEntry } from '../cluster/index.ts';
 import { Labels, type WriteBatch, WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
-import type { ControlMessage, HostedShards, ShardMessage } from '../shards/index.ts';
-import { ClusterView, PeerChannel } from '../shards/index.ts';
+import type { HostedShards, ShardMessage } from '../shards/index.ts';
+import { ClusterView } from '../shards/index.ts';
+import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import { noVerdict } from './batch_split.ts';
 import { emptyOutcome } from './ingest_outcome.ts';
@@ -18,12 +19,12 @@ const appended = (count: number): AppendOutcome => {
   return { ...outcome, appended: count };
 };
 type Append = Extract<ShardMessage, { type: 'append' }>;
-type Route = Extract<ControlMessage, { type: 'route' }>;
+type Route = Extract<PeerCall, { type: 'append' }>;
 
 class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view = new ClusterView('a', shards, this.scheduler.clock);
-  readonly control = new TestInbox<ControlMessage>('/control');
+  readonly peers = new TestInbox<PeerCall>('/peers');
   readonly shard = new TestInbox<ShardMessage>('/shard');
   onHost: () => void = () => undefined;
   readonly router = new Router(
@@ -35,7 +36,7 @@ class World {
         return { actor: this.shard };
       },
     } as unknown as HostedShards,
-    new PeerChannel(this.control, this.scheduler.clock),
+    inboxPeers(this.peers),
     this.scheduler.clock,
     seededRandom(1),
     2,
@@ -52,7 +53,7 @@ class World {
 
   async routes(): Promise<Route[]> {
     await this.scheduler.runFor(0);
-    return this.control.takeAll() as Route[];
+    return this.peers.takeAll() as Route[];
   }
 
   async appends(): Promise<Append[]> {

@@ -21,7 +21,6 @@ export { FlagError, type GivenFlags, normalizeArguments, resolveNodeFlags } from
 export type { NodeFlags, ParsedNodeFlags } from './flags/flags.ts';
 export { ignoredFlags } from './flags/ignored_flags.ts';
 export { TorchringNode } from './node.ts';
-export { executeRequest } from './peers/peer_calls.ts';
 export { verdictOf } from './status/verdict.ts';
 export { version } from './version.ts';
 export { EarlyWorkers, workerCount } from './worker/early_workers.ts';

@@ -1,4 +1,4 @@
-/** The payloads of Execute calls (proto/torchring/v1/query.proto) to and from bytes. */
+/** The payloads of read requests (proto/torchring/v1/query.proto) to and from bytes. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import {
   type ExecutePayload,

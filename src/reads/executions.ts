@@ -11,67 +11,34 @@ import {
   ShardReads,
   StaleTableError,
 } from '../query/index.ts';
-import type { ReplyTo } from '../runtime/index.ts';
+import type { ChannelRequest } from '../rpc/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
-import { noTableError, type ShardsRequest, streamQueryMs } from '../shards/index.ts';
+import { noTableError } from '../shards/index.ts';
 
-/** More would hold up the samples that go the same way. */
-const lineBytesMax = 1 << 20;
+type ShardsRequest = Pick<ChannelRequest, 'shards' | 'payload'>;
 
 const tooLong = (): CodedError => new CodedError('timeout', 'the query took too long');
 
 interface Deps {
   readonly engine: Engine;
-  readonly hosted: Pick<HostedShards, 'view' | 'isMine'>;
+  readonly hosted: Pick<HostedShards, 'view'>;
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-export interface Execution extends ShardsRequest {
-  readonly id: number;
-  readonly deadlineMs: number;
-  readonly replyTo: ReplyTo<Uint8Array>;
-}
-
 export class Executions {
   readonly #deps: Deps;
-  readonly #running = new Map<number, AbortController>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
   }
 
-  /** For the control thread, which may `cancel` it. */
-  start({ id, deadlineMs, replyTo, ...request }: Execution): void {
+  /** The shards must be this worker's. Errors are encoded in the result. */
+  run(request: ChannelRequest, signal: AbortSignal): Promise<Uint8Array> {
+    const { deadlineMs } = request;
     const abort = new AbortController();
-    this.#running.set(id, abort);
-    this.#run(request, deadlineMs, abort)
-      .then((response) => replyTo.ok(response, [response.buffer]))
-      .catch((error: unknown) =>
-        this.#deps.log.error({ err: errorText(error) }, 'an execution gave no answer'),
-      )
-      .finally(() => this.#running.delete(id));
-  }
-
-  cancel(id: number): void {
-    this.#running.get(id)?.abort(new CodedError('canceled', 'the request was cancelled'));
-  }
-
-  /** For the worker at the other end of a line. Rejects when the answer is not for a line: too large, or too late. */
-  async respondOnStream(request: ShardsRequest): Promise<Uint8Array> {
-    const abort = new AbortController();
-    const response = await this.#run(request, streamQueryMs, abort);
-    abort.signal.throwIfAborted();
-    if (response.length <= lineBytesMax) return response;
-    throw new CodedError(
-      'too_large',
-      `a result of ${response.length} bytes is too large for a worker stream`,
-    );
-  }
-
-  /** Errors are encoded in the result. */
-  #run(request: ShardsRequest, deadlineMs: number, abort: AbortController): Promise<Uint8Array<ArrayBuffer>> {
+    signal.addEventListener('abort', () => abort.abort(signal.reason));
     return isBatch(request.payload)
       ? this.#runBatch(request, deadlineMs, abort).catch(errorResponse)
       : this.#runOne(request, deadlineMs, abort);
@@ -103,7 +70,7 @@ export class Executions {
     abort: AbortController,
   ): Promise<Uint8Array<ArrayBuffer>> {
     const { engine, hosted, view, clock, log } = this.#deps;
-    const own = hosted.view(shards.filter((shard) => hosted.isMine(shard)));
+    const own = hosted.view(shards);
     const stop = (): void => abort.abort(tooLong());
     let reads: ShardReads | undefined;
     let timer = clock.after(deadlineMs, stop);

@@ -173,7 +173,7 @@ export class RemoteReplicas implements Replicas {
       isReplaceable: this.#view.hasReplicas(nodeId, shards, noNodes),
       traceparent: this.#query.traceparent,
     };
-    const responses = await peers.execute(execution, { isSmall: this.#isNear, signal });
+    const responses = await peers.execute(execution, { signal });
     const isLittle = (this.#isNear && kind !== ExecuteKind.Batch) || kind === ExecuteKind.PastChanges;
     if (isLittle && at.nodeId !== this.#view.self)
       this.#view.notePace(at.nodeId, clock.monotonicMs() - startMs);

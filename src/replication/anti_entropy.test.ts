@@ -4,8 +4,8 @@ import { Registry } from 'prom-client';
 import { CodedError, silentLogger } from '../base/index.ts';
 import { Labels, type SeriesColumns } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
-import type { ControlMessage } from '../shards/index.ts';
 import { ClusterView } from '../shards/index.ts';
+import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import { openStoreDirectory, type ShardStore } from '../tsdb/index.ts';
 import { batchOf, type Row, storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
@@ -18,7 +18,7 @@ const minuteMs = 60_000;
 class Replica {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view: ClusterView;
-  readonly control = new TestInbox<ControlMessage>('/control');
+  readonly control = new TestInbox<PeerCall>('/control');
   readonly mended: string[] = [];
   readonly registry = new Registry();
   retainedFromMs = Number.NEGATIVE_INFINITY;
@@ -42,7 +42,7 @@ class Replica {
         store: () => ({ select, stats: () => undefined }) as unknown as ShardStore,
       },
       {
-        control: this.control,
+        peers: inboxPeers(this.control),
         clock: this.scheduler.clock,
         log: silentLogger,
         registry: this.registry,
@@ -68,7 +68,7 @@ async function compare(a: Replica, b: Replica, ms: number): Promise<number> {
   for (let left = ms; left > 0; left -= 500) {
     await a.scheduler.runFor(500);
     for (const message of a.control.takeAll()) {
-      assert.ok(message.type === 'fetch' && message.nodeId === 'b');
+      assert.ok(message.type === 'execute' && message.nodeId === 'b');
       questions++;
       message.replyTo.ok([await b.antiEntropy.answer(message.payload)]);
     }
@@ -124,7 +124,7 @@ test('a difference that passes is none, and who is not in sync, or silent, is no
   b.table(['a', 'b']);
   await a.scheduler.runFor(minuteMs);
   for (const message of a.control.takeAll()) {
-    if (message.type === 'fetch') message.replyTo.fail(new CodedError('unavailable', 'nobody is there'));
+    if (message.type === 'execute') message.replyTo.fail(new CodedError('unavailable', 'nobody is there'));
   }
   await a.scheduler.runFor(0);
   assert.deepEqual(a.mended, []);
@@ -171,7 +171,7 @@ test('a shard has the same digest however its samples came and lie', async () =>
           store: () => store,
         },
         {
-          control: new TestInbox<ControlMessage>('/control'),
+          peers: inboxPeers(new TestInbox<PeerCall>('/peers')),
           clock: new DeterministicScheduler(1).clock,
           log: silentLogger,
           registry: new Registry(),

@@ -14,8 +14,7 @@ import {
   type Registry,
   type Timer,
 } from '../base/index.ts';
-import type { ActorRef } from '../runtime/index.ts';
-import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
+import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
 import {
   addDigests,
   compareKind,
@@ -60,7 +59,7 @@ type Shards = Pick<HostedShards, 'isMine' | 'store' | 'retainedFromMs'> & {
 };
 
 interface Deps {
-  readonly control: ActorRef<ControlMessage>;
+  readonly peers: Pick<PeerChannel, 'execute'>;
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -77,7 +76,6 @@ export class AntiEntropy {
   readonly #differences: Counter;
   readonly #stopped = new AbortController();
   #timer: Timer | undefined;
-  #calls = 0;
 
   constructor(view: ClusterView, hosted: Shards, deps: Deps) {
     this.#view = view;
@@ -211,20 +209,8 @@ export class AntiEntropy {
 
   async #ask(nodeId: string, request: DigestRequest): Promise<Uint8Array> {
     const payload = encodeDigestRequest(request);
-    const id = `compare-${this.#view.self}-${request.shard}-${++this.#calls}`;
-    const [answer] = await this.#deps.control.ask<readonly Uint8Array[]>(
-      (replyTo) => ({
-        type: 'fetch',
-        id,
-        nodeId,
-        kind: compareKind,
-        shards: [request.shard],
-        payload,
-        deadlineMs,
-        replyTo,
-      }),
-      deadlineMs,
-    );
+    const execution = { nodeId, kind: compareKind, shards: [request.shard], payload, deadlineMs };
+    const [answer] = await this.#deps.peers.execute(execution);
     return answer ?? encodeDigest(undefined);
   }
 }

@@ -6,7 +6,8 @@ import { singleEntry } from '../cluster/index.ts';
 import { Labels, WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
 import type { ControlMessage } from '../shards/index.ts';
-import { ClusterView, PeerChannel } from '../shards/index.ts';
+import { ClusterView } from '../shards/index.ts';
+import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import type { BlockCopy, ExportedBatch, ShardStore } from '../tsdb/index.ts';
 import { decodeFrames, encodeStatuses, type FrameStatus } from './frames.ts';
 import { Handoff } from './handoff.ts';
@@ -23,7 +24,7 @@ function batch(epoch: number, value: number): ExportedBatch {
 class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view = new ClusterView('a', 1, this.scheduler.clock);
-  readonly control = new TestInbox<ControlMessage>('/control');
+  readonly control = new TestInbox<ControlMessage | PeerCall>('/control');
   data: (ExportedBatch | BlockCopy)[] = [batch(1, 1), batch(1, 2), batch(3, 3)];
   readonly written: string[] = [];
   readonly events: string[] = [];
@@ -70,7 +71,7 @@ class World {
       registry: new Registry(),
       control: this.control,
       random: seededRandom(1),
-      peers: new PeerChannel(this.control, this.scheduler.clock),
+      peers: inboxPeers(this.control),
       moves: { begin: () => undefined, leave: () => Promise.resolve() },
       queryTimeoutMs,
     },
@@ -139,7 +140,7 @@ test('blocks are handed off unchanged, and skipped if the owner has them', async
   for (const response of responses) {
     await world.scheduler.runFor(200);
     const [message] = world.control.takeAll();
-    assert.ok(message?.type === 'copy' && message.nodeId === 'b');
+    assert.ok(message?.type === 'replicate' && message.nodeId === 'b');
     const [handOver, frame] = decodeFrames(message.frames);
     assert.equal(handOver?.kind, 'handOver');
     sent.push(`${frame?.kind} ${Buffer.from(frame?.bytes ?? [])}`);

@@ -295,7 +295,7 @@ export class Handoff {
       bytes: new Uint8Array(),
     };
     const delivery = await fetchBlock(copy, frame, {
-      call: (frames) => this.#deps.peers.replicate(owner, [from, ...frames], encodeFrames),
+      call: (frames) => this.#deps.peers.replicate(owner, [from, ...frames], encodeFrames, { isBulk: true }),
       clock,
       isOver: () => this.#isStopped || this.#epochOf(shard) !== epoch,
       leave: (bytes) => moves.leave(shard, owner, 0, bytes),

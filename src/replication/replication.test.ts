@@ -6,7 +6,8 @@ import type { ShardEntry } from '../cluster/index.ts';
 import { WriteBatchBuilder } from '../model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
 import type { ControlMessage } from '../shards/index.ts';
-import { ClusterView, PeerChannel } from '../shards/index.ts';
+import { ClusterView } from '../shards/index.ts';
+import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import type { ExportedBatch, ShardStore } from '../tsdb/index.ts';
 import { decodeFrames, encodeStatuses, type FrameStatus } from './frames.ts';
 import { Replication } from './replication.ts';
@@ -18,7 +19,7 @@ type Change = Extract<ControlMessage, { type: 'changeInSync' }>;
 class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view = new ClusterView('a', 1, this.scheduler.clock);
-  readonly control = new TestInbox<ControlMessage>('/control');
+  readonly control = new TestInbox<ControlMessage | PeerCall>('/control');
   /** What b answers; undefined: nothing. */
   peer: FrameStatus | undefined = 'ok';
   readonly changes: Change[] = [];
@@ -52,7 +53,7 @@ class World {
     {
       control: this.control,
       random: seededRandom(1),
-      peers: new PeerChannel(this.control, this.scheduler.clock),
+      peers: inboxPeers(this.control),
       clock: this.scheduler.clock,
       log: silentLogger,
       registry: this.registry,
@@ -89,10 +90,10 @@ class World {
     await this.scheduler.runFor(0);
   }
 
-  #take(message: ControlMessage): void {
+  #take(message: ControlMessage | PeerCall): void {
     if (message.type === 'changeInSync') this.changes.push(message);
     if (message.type === 'foundData') this.found.push(message.nodeId ?? '');
-    if (message.type !== 'copy') return;
+    if (message.type !== 'replicate') return;
     const { peer } = this;
     if (peer === undefined) message.replyTo.fail(new CodedError('unavailable', 'nobody is there'));
     else {

@@ -323,7 +323,7 @@ export class Replication {
       const isAwaited = (): boolean => this.#isAwaited(shard, owned, node);
       const frame = { shard, epoch: owned.epoch, stream: this.#nextStream(), dataEpoch: 0 };
       const call = (frames: readonly ReplicaFrame[]): Promise<readonly Uint8Array[]> =>
-        this.#deps.peers.replicate(node, frames, encodeFrames);
+        this.#deps.peers.replicate(node, frames, encodeFrames, { isBulk: true });
       const leave = (bytes: number): Promise<void> => moves.leave(shard, node, 0, bytes);
       const options = { call, clock, leave, isOver: () => !isAwaited() };
       const delivery = isAwaited() ? await fetchBlock(copy, frame, options) : 'lost';

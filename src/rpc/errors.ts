@@ -23,6 +23,10 @@ export const transportErrorCodes = {
   listen: 'CLUSTER_LISTEN_ADDRESS',
 } as const;
 
+/** Gives an error the code with which it crosses a thread or node boundary. */
+export const codedError = (error: unknown): CodedError =>
+  error instanceof CodedError ? error : new TransportError(transportErrorCodes.failed, errorText(error));
+
 /** Whether the peer's host is reachable and nothing listens on the port. */
 export function isConnectionRefused(error: unknown): boolean {
   return /ECONNREFUSED|connection refused/.test(errorText(error));

@@ -3,7 +3,6 @@ export { actorErrorCodes, noTableError, notOwnerError } from './errors.ts';
 export { HostedShards } from './hosted_shards.ts';
 export { KeyPlacement } from './key_placement.ts';
 export type { ClusterState, ControlMessage, StoreAction, StreamListeners } from './messages.ts';
-export { Neighbours } from './neighbours.ts';
 export { PeerChannel } from './peer_channel.ts';
 export { PresentTable } from './present_table.ts';
 export type {
@@ -22,13 +21,5 @@ export type { ShardMessage } from './shard_actor.ts';
 export { actOnStores, repeatDeletions } from './store_actions.ts';
 export type { GuardedStore } from './store_damage.ts';
 export { type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';
-export {
-  decodeShardBatch,
-  decodeShardsRequest,
-  encodeOutcome,
-  type ShardBatch,
-  type ShardsRequest,
-  streamKinds,
-  streamQueryMs,
-} from './stream_messages.ts';
 export { isListed, shardsToHandOver, tableValidMs } from './table_view.ts';
+export { WorkerConnections } from './worker_connections.ts';

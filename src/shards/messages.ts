@@ -1,9 +1,9 @@
 /** What a worker is told about the cluster, and what it requests from the control thread. */
+import type { MessagePort } from 'node:worker_threads';
 
 import type { ShardTable } from '../cluster/index.ts';
 import type { Policy } from '../policy/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
-import type { AppendOutcome } from '../tsdb/index.ts';
 
 /** The listeners of a node's workers: for each store, the port of the worker that has it. */
 export interface StreamListeners {
@@ -51,46 +51,18 @@ export type StoreAction =
   | { readonly type: 'snapshot'; readonly path: string };
 
 export type ControlMessage =
-  /** To the owner of the shard, wherever that is. */
+  /** Connects the port to the worker of that node, which may be this one, that has the shard. */
   | {
-      readonly type: 'route';
+      readonly type: 'connect';
+      readonly nodeId: string;
       readonly shard: number;
-      readonly epoch: number;
-      readonly bypassOutOfOrder: boolean;
-      readonly batch: Uint8Array;
-      /** See ShardWrite. */
-      readonly placedSince: number;
-      /** Somebody will be told that the samples are safe. */
-      readonly isPromised: boolean;
-      readonly deadlineMs: number;
-      readonly replyTo: ReplyTo<AppendOutcome>;
+      readonly port: MessagePort;
+      readonly replyTo: ReplyTo<void>;
     }
-  /** To a node that has copies of these shards: what replication/frames.ts encodes. */
-  | {
-      readonly type: 'copy';
-      readonly nodeId: string;
-      readonly shards: readonly number[];
-      readonly frames: Uint8Array;
-      readonly deadlineMs: number;
-      readonly replyTo: ReplyTo<readonly Uint8Array[]>;
-    }
-  /** Has a node's workers execute a payload. */
-  | {
-      readonly type: 'fetch';
-      /** For `cancelFetch`; no two of a node are the same. */
-      readonly id: string;
-      readonly nodeId: string;
-      readonly kind: string;
-      readonly shards: readonly number[];
-      readonly payload: Uint8Array;
-      readonly deadlineMs: number;
-      /** See ShardExecution. */
-      readonly isReplaceable?: boolean;
-      readonly traceparent?: string | undefined;
-      readonly replyTo: ReplyTo<readonly Uint8Array[]>;
-    }
-  /** Nobody waits for the answers any more. */
-  | { readonly type: 'cancelFetch'; readonly id: string }
+  /** Resolves if that node's control thread responds. */
+  | { readonly type: 'ping'; readonly nodeId: string; readonly replyTo: ReplyTo<unknown> }
+  /** Resolves once the node has persisted that it stores data for an owner without a quorum. */
+  | { readonly type: 'noteUnlisted'; readonly replyTo: ReplyTo<void> }
   /** There is data of these shards here that the table doesn't know of. */
   | {
       readonly type: 'foundData';

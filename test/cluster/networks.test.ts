@@ -4,10 +4,9 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { write } from '../replication/client.ts';
-import { Ledger } from '../replication/ledger.ts';
 import { query } from '../scenario/api.ts';
 import { freePorts } from '../scenario/child.ts';
+import { writeOverDirectStream } from './direct_stream.ts';
 import { memberFlags, type TestNode, TestNodes } from './test_nodes.ts';
 
 const hasIpv6 = Object.values(networkInterfaces()).some((own) =>
@@ -16,8 +15,7 @@ const hasIpv6 = Object.values(networkInterfaces()).some((own) =>
 
 async function assertClusterWorks(a: TestNode, b: TestNode): Promise<void> {
   await Promise.all([a.replicated(2), b.replicated(2)]);
-  await a.waitFor('a worker stream', async () => (await a.metric('torchring_worker_lines')) === 1);
-  assert.equal(await write(a.url, new Ledger().next('sender', Date.now()).batch), 204);
+  await writeOverDirectStream(a);
   assert.equal((await query(b.url, 'ledger')).data.result.length, 12);
 }
 

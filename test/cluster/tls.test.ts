@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { write } from '../replication/client.ts';
-import { Ledger } from '../replication/ledger.ts';
 import { query } from '../scenario/api.ts';
 import { freePorts } from '../scenario/child.ts';
+import { writeOverDirectStream } from './direct_stream.ts';
 import { memberFlags, TestNodes } from './test_nodes.ts';
 
 const file = (name: string): string => join(import.meta.dirname, '../../src/web/testing/tls', name);
@@ -22,9 +21,7 @@ test('a mutual-TLS cluster forms by IP address, also with an IP address as the s
   const a = await nodes.start({ name: 'a', flags: flags(0) });
   const b = await nodes.start({ name: 'b', flags: [...flags(1), '--cluster.tls-server-name=127.0.0.1'] });
   await Promise.all([a.replicated(2), b.replicated(2)]);
-  for (const node of [a, b])
-    await node.waitFor('a worker stream', async () => (await node.metric('torchring_worker_lines')) === 1);
-  assert.equal(await write(a.url, new Ledger().next('sender', Date.now()).batch), 204);
+  for (const node of [a, b]) await writeOverDirectStream(node);
   assert.equal((await query(b.url, 'ledger')).data.result.length, 12);
   assert.deepEqual(
     [...a.logLines(), ...b.logLines()].filter((line) => /DeprecationWarning|ServerName/.test(line)),

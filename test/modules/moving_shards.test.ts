@@ -5,24 +5,16 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
 import type { WorkerMessage } from '../../src/actors/index.ts';
-import {
-  controlName,
-  controlProps,
-  LocalWorkers,
-  type Peers,
-  type ShardExecution,
-  type ShardWrite,
-  workerName,
-} from '../../src/actors/index.ts';
+import { controlName, controlProps, LocalWorkers, type Peers, workerName } from '../../src/actors/index.ts';
 import { CodedError, type Random, seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable, singleEntry } from '../../src/cluster/index.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { startWorker } from '../../src/node/index.ts';
 import type { ResponseMessage } from '../../src/reads/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
+import type { Pipe } from '../../src/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/runtime/index.ts';
 import type { RemoteWriteOutcome } from '../../src/shards/index.ts';
-import type { AppendOutcome } from '../../src/tsdb/index.ts';
 
 const shards = 8;
 const layout = { shards, stores: 2, workers: 1 };
@@ -112,7 +104,6 @@ class Member implements Peers {
   readonly #system: ActorSystem;
   readonly #channel = new MessageChannel();
   readonly unheard: ShardTable[] = [];
-  #known: ShardTable = { version: 0, shards: [] };
   #stopWorker: () => Promise<void> = async () => undefined;
   #id = 0;
 
@@ -165,7 +156,6 @@ class Member implements Peers {
     const table = isMerged ? this.unheard.at(-1) : this.unheard.shift();
     if (table === undefined) return;
     if (isMerged) this.unheard.length = 0;
-    this.#known = table;
     this.worker.tell({
       type: 'cluster',
       state: { self: this.self, table, live: [...this.#cluster.nodes.keys()] },
@@ -176,21 +166,13 @@ class Member implements Peers {
     while (this.unheard.length > 0) this.hear();
   }
 
-  table(): ShardTable {
-    return this.#known;
+  pipeTo(nodeId: string, shard: number): Pipe {
+    return this.#peer(nodeId).workers.pipeTo(shard);
   }
 
-  write(nodeId: string, write: ShardWrite, deadlineMs: number): Promise<AppendOutcome> {
-    return this.#peer(nodeId).workers.append(write, deadlineMs);
-  }
+  async ping(): Promise<void> {}
 
-  execute(nodeId: string, execution: ShardExecution): Promise<Uint8Array[]> {
-    return this.#peer(nodeId).workers.execute(execution);
-  }
-
-  copy(nodeId: string, shards: readonly number[], frames: Uint8Array): Promise<Uint8Array[]> {
-    return this.#peer(nodeId).workers.copy(shards, frames);
-  }
+  async noteUnlisted(): Promise<void> {}
 
   async changeInSync(): Promise<void> {}
 

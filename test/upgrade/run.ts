@@ -63,7 +63,8 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
       `upgrade_pending is ${isMixed}`,
       async () => (await node.hasProblem('upgrade_pending')) === isMixed,
     );
-    await node.waitFor('worker streams', async () => (await node.metric('torchring_worker_lines')) === 2);
+    // Only upgraded nodes have direct streams to each other.
+    await node.waitFor('worker streams', async () => (await node.metric('torchring_worker_lines')) === index);
     for (const command of [program, currentProgram]) {
       const status = [command, 'cluster', 'status', `--url=${members.at(-1)?.url}`];
       await node.waitFor('cluster status exits with 0', () => run(process.execPath, status).then(() => true));

@@ -1,34 +1,25 @@
 /**
- * Handles the workers' requests to the control thread: forwarding a batch to a shard's owner, executing a payload on
- * a node, and reporting handoffs to the Raft group. It does not read payloads. Mailbox: 8192 messages, since every
- * worker sends here; when it is full, the router retries and queries fail.
+ * Handles the workers' requests to the control thread: connecting the channel, and reporting to the Raft group.
+ * Mailbox: 8192 messages, since every worker sends here.
  */
-import { CodedError } from '../../base/index.ts';
-import type { ShardTable } from '../../cluster/index.ts';
 import type { MoveBudget } from '../../replication/index.ts';
+import { type Pipe, portPipe, splice } from '../../rpc/index.ts';
 import type { ActorProps, Behavior } from '../../runtime/index.ts';
 import { settle } from '../../runtime/index.ts';
 import type { ControlMessage } from '../../shards/index.ts';
-import { actorErrorCodes } from '../../shards/index.ts';
-import { noTracer, type Span, type Tracer, traced } from '../../tracing/index.ts';
-import type { AppendOutcome } from '../../tsdb/index.ts';
-import type { LocalWorkers, ShardExecution, ShardWrite } from './local_workers.ts';
+import type { LocalWorkers } from './local_workers.ts';
 
 export type SyncChange = Omit<Extract<ControlMessage, { type: 'changeInSync' }>, 'type' | 'replyTo'>;
 
 /** Calls to other nodes. */
 export interface Peers {
   readonly self: string;
-  table(): ShardTable;
-  write(nodeId: string, write: ShardWrite, deadlineMs: number): Promise<AppendOutcome>;
-  execute(nodeId: string, execution: ShardExecution): Promise<Uint8Array[]>;
-  /** Sends frames of shards that this node owns to their replicas. */
-  copy(
-    nodeId: string,
-    shards: readonly number[],
-    frames: Uint8Array,
-    deadlineMs: number,
-  ): Promise<readonly Uint8Array[]>;
+  /** A pipe through the node's cluster port to its worker with the shard. Throws if the node is unknown. */
+  pipeTo(nodeId: string, shard: number): Pipe;
+  /** Resolves if the node's control thread responds. */
+  ping(nodeId: string): Promise<unknown>;
+  /** Persists that this node stores data for an owner without a quorum. */
+  noteUnlisted(): Promise<void>;
   /** Reports to the Raft group that a node has shard data that the table does not list. Rejects unless committed. */
   foundData(shards: readonly number[], nodeId?: string): Promise<void>;
   /** Asks the Raft group to add a replica to the in-sync set, or to remove it. Rejects unless committed. */
@@ -46,33 +37,24 @@ const controlMailboxMax = 8192;
 class ControlBehavior implements Behavior<ControlMessage> {
   readonly #workers: LocalWorkers;
   readonly #peers: Peers;
-  readonly #tracer: Tracer;
   readonly #moves: Pick<MoveBudget, 'take'>;
-  /** Requests in flight. */
-  readonly #fetches = new Map<string, AbortController>();
 
-  constructor(workers: LocalWorkers, peers: Peers, tracer: Tracer, moves: Pick<MoveBudget, 'take'>) {
+  constructor(workers: LocalWorkers, peers: Peers, moves: Pick<MoveBudget, 'take'>) {
     this.#moves = moves;
-    this.#tracer = tracer;
     this.#workers = workers;
     this.#peers = peers;
   }
 
   receive(message: ControlMessage): void {
     switch (message.type) {
-      case 'route':
-        settle(this.#route(message, message.deadlineMs), message.replyTo);
+      case 'connect':
+        settle(this.#connect(message), message.replyTo);
         break;
-      case 'copy': {
-        const { nodeId, shards, frames, deadlineMs } = message;
-        settle(this.#peers.copy(nodeId, shards, frames, deadlineMs), message.replyTo);
+      case 'ping':
+        settle(this.#peers.ping(message.nodeId), message.replyTo);
         break;
-      }
-      case 'fetch':
-        settle(this.#fetch(message), message.replyTo, largeBuffers);
-        break;
-      case 'cancelFetch':
-        this.#fetches.get(message.id)?.abort(new CodedError('canceled', 'the request was cancelled'));
+      case 'noteUnlisted':
+        settle(this.#peers.noteUnlisted(), message.replyTo);
         break;
       case 'foundData':
         settle(this.#peers.foundData(message.shards, message.nodeId), message.replyTo);
@@ -92,73 +74,23 @@ class ControlBehavior implements Behavior<ControlMessage> {
     }
   }
 
-  async #route(write: ShardWrite, deadlineMs: number): Promise<AppendOutcome> {
-    const owner = this.#peers.table().shards[write.shard]?.owner ?? '';
-    if (owner === '')
-      throw new CodedError(actorErrorCodes.unavailable, `shard ${write.shard} has no owner yet`);
-    return owner === this.#peers.self
-      ? this.#workers.append(write, deadlineMs)
-      : this.#peers.write(owner, write, deadlineMs);
-  }
-
-  /** Undefined if the request is not part of a traced query. */
-  #beginSpan({
-    nodeId,
-    kind,
-    shards,
-    traceparent,
-  }: Extract<ControlMessage, { type: 'fetch' }>): Span | undefined {
-    if (traceparent === undefined) return undefined;
-    const attributes = {
-      'torchring.node': nodeId,
-      'torchring.part': kind,
-      'torchring.shards': shards.length,
-    };
-    return this.#tracer.beginPart(`ask ${nodeId}`, 'client', traceparent, attributes);
-  }
-
-  async #fetch(message: Extract<ControlMessage, { type: 'fetch' }>): Promise<Uint8Array[]> {
-    const { id, nodeId, kind, shards, payload, deadlineMs, isReplaceable = false } = message;
-    const abort = new AbortController();
-    this.#fetches.set(id, abort);
-    const span = this.#beginSpan(message);
-    const execution = {
-      ...{ kind, shards, payload, deadlineMs, isReplaceable, signal: abort.signal },
-      ...(span === undefined ? {} : { traceparent: span.traceparent }),
-    };
-    try {
-      return await traced(span, () =>
-        nodeId === this.#peers.self
-          ? this.#workers.execute(execution)
-          : this.#peers.execute(nodeId, execution),
-      );
-    } finally {
-      this.#fetches.delete(id);
-    }
+  /** A sibling gets the port itself. Packets for another node are relayed. */
+  async #connect({ nodeId, shard, port }: Extract<ControlMessage, { type: 'connect' }>): Promise<void> {
+    if (nodeId === this.#peers.self) await this.#workers.accept(shard, port);
+    else splice(this.#peers.pipeTo(nodeId, shard), portPipe(port));
   }
 }
-
-/** Smaller buffers are copied as fast as they are transferred. */
-const movedBytesMin = 64 << 10;
-
-const largeBuffers = (responses: readonly Uint8Array[]): ArrayBuffer[] =>
-  responses.flatMap(({ buffer, byteLength }) =>
-    buffer instanceof ArrayBuffer && byteLength >= movedBytesMin && byteLength === buffer.byteLength
-      ? buffer
-      : [],
-  );
 
 const unlimited: Pick<MoveBudget, 'take'> = { take: () => Promise.resolve() };
 
 export function controlProps(
   workers: LocalWorkers,
   peers: Peers,
-  tracer: Tracer = noTracer,
   moves: Pick<MoveBudget, 'take'> = unlimited,
 ): ActorProps<ControlMessage> {
   return {
     kind: 'control',
-    create: () => new ControlBehavior(workers, peers, tracer, moves),
+    create: () => new ControlBehavior(workers, peers, moves),
     mailboxMax: controlMailboxMax,
   };
 }

@@ -3,6 +3,7 @@
  * bytes whose buffers are transferred.
  */
 
+import type { MessagePort } from 'node:worker_threads';
 import type { IngestOutcome } from '../../ingest/index.ts';
 import type { LabelsFlat } from '../../model/index.ts';
 import type { UnevenRetention } from '../../query/index.ts';
@@ -12,7 +13,7 @@ import type { ReplyTo } from '../../runtime/index.ts';
 import type { ScrapeConfig } from '../../scrape/index.ts';
 import type { ClusterState, RemoteMessage, StoreAction } from '../../shards/index.ts';
 import type { TracingConfig } from '../../tracing/index.ts';
-import type { AppendOutcome, StoreSettings } from '../../tsdb/index.ts';
+import type { StoreSettings } from '../../tsdb/index.ts';
 import type { RuleMessage } from '../rules/messages.ts';
 
 /** One source's targets of a job, as discovery found them. */
@@ -97,45 +98,16 @@ export type WorkerMessage =
       readonly timesShared: number;
       readonly replyTo: ReplyTo<void>;
     }
-  /** Frames of shards' owners, for this worker's replicas; the answer is a status for each shard. */
-  | { readonly type: 'replicate'; readonly payload: Uint8Array; readonly replyTo: ReplyTo<Uint8Array> }
   /** A bulk transfer request for one of this worker's shards. */
   | {
       readonly type: 'transfer';
       readonly payload: Uint8Array;
       readonly replyTo: ReplyTo<Uint8Array<ArrayBuffer>>;
     }
-  /** The owner's anti-entropy request to this worker's replica; the response is a digest. */
-  | { readonly type: 'compare'; readonly payload: Uint8Array; readonly replyTo: ReplyTo<Uint8Array> }
-  | {
-      readonly type: 'append';
-      readonly shard: number;
-      readonly epoch: number;
-      readonly bypassOutOfOrder: boolean;
-      readonly batch: Uint8Array;
-      /** See ShardWrite. */
-      readonly placedSince: number;
-      /** The write will be acknowledged to a client as durable. */
-      readonly isPromised: boolean;
-      readonly replyTo: ReplyTo<AppendOutcome>;
-    }
+  /** Serves the channel on this port. */
+  | { readonly type: 'accept'; readonly port: MessagePort; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'ingest'; readonly batch: Uint8Array; readonly replyTo: ReplyTo<IngestOutcome> }
   | RemoteMessage
-  | {
-      readonly type: 'execute';
-      /** For `cancelExecute`. */
-      readonly id: number;
-      readonly shards: readonly number[];
-      readonly payload: Uint8Array;
-      readonly deadlineMs: number;
-      readonly replyTo: ReplyTo<Uint8Array>;
-    }
-  /** Merges several workers' results for one partial aggregate. */
-  | {
-      readonly type: 'combine';
-      readonly answers: readonly Uint8Array[];
-      readonly replyTo: ReplyTo<Uint8Array<ArrayBuffer>>;
-    }
   | {
       readonly type: 'query';
       readonly id: number;
@@ -150,7 +122,6 @@ export type WorkerMessage =
     }
   | RuleMessage
   | { readonly type: 'cancel'; readonly id: number }
-  | { readonly type: 'cancelExecute'; readonly id: number }
   | { readonly type: 'scrape'; readonly settings: ScrapeSettings; readonly replyTo: ReplyTo<void> }
   /** The node is stopping: answered when the scrapes in flight are stored. */
   | { readonly type: 'drainScrapes'; readonly replyTo: ReplyTo<void> }

@@ -1,24 +1,16 @@
 /**
  * The entry point of a shard worker: it dispatches every message from the control thread. Nothing long is awaited, so
- * a heavy query delays appends and scrapes by one time slice at most. Mailbox: 4096 messages; when it is full,
+ * a heavy query delays scrapes by one time slice at most. Mailbox: 4096 messages; when it is full,
  * senders retry or respond with 503.
  */
-import { CodedError, errorText, type Logger, type NodeClock, Pace, type Registry } from '../../base/index.ts';
-import type { IngestOutcome, ReceivedWrites, Router } from '../../ingest/index.ts';
+import { CodedError, errorText, type Logger, type NodeClock, type Registry } from '../../base/index.ts';
+import type { IngestOutcome, Router } from '../../ingest/index.ts';
 import { decodeWriteBatch } from '../../model/index.ts';
-import { combineResponses } from '../../query/index.ts';
-import type { Executions, Lookups, Queries, ResponseMessage } from '../../reads/index.ts';
-import type {
-  AntiEntropy,
-  FollowedShards,
-  Handoff,
-  Moves,
-  Repair,
-  Replication,
-} from '../../replication/index.ts';
+import type { Lookups, Queries, ResponseMessage } from '../../reads/index.ts';
+import type { AntiEntropy, Handoff, Moves, Repair, Replication } from '../../replication/index.ts';
 import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../runtime/index.ts';
 import { settle } from '../../runtime/index.ts';
-import type { ClusterState, ClusterView, HostedShards, Neighbours } from '../../shards/index.ts';
+import type { ClusterState, ClusterView, HostedShards, WorkerConnections } from '../../shards/index.ts';
 import { actOnStores, actorErrorCodes } from '../../shards/index.ts';
 import type { Staleness } from '../../staleness/index.ts';
 import type { Tracing } from '../../tracing/index.ts';
@@ -38,22 +30,19 @@ export interface WorkerParts {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
   readonly router: Router;
-  readonly received: ReceivedWrites;
-  readonly neighbours: Neighbours;
+  readonly connections: WorkerConnections;
   readonly remote: RemoteHandler;
   readonly remoteStorage: RemoteStorage;
   readonly handOver: Handoff;
   readonly moves: Moves;
   readonly repair: Repair;
   readonly replication: Replication;
-  readonly followed: FollowedShards;
   readonly antiEntropy: AntiEntropy;
   readonly scrapes: ScrapeManager;
   readonly staleness: Staleness;
   readonly rules: RuleGroups;
   readonly queries: Queries;
   readonly lookups: Lookups;
-  readonly executions: Executions;
   readonly tracer: Tracing;
   readonly registry: Registry;
   readonly clock: NodeClock;
@@ -87,17 +76,12 @@ class WorkerBehavior implements Behavior<Message> {
       case 'cluster':
         this.#parts.repair.losses.onCluster(message.state, (state) => this.#followCluster(state));
         break;
-      case 'replicate':
-        settle(this.#parts.followed.take(message.payload), message.replyTo);
-        break;
-      case 'compare':
-        settle(this.#parts.antiEntropy.answer(message.payload), message.replyTo);
-        break;
       case 'declare':
         settle(this.#declare(message), message.replyTo);
         break;
-      case 'append':
-        settle(this.#parts.received.append(message), message.replyTo);
+      case 'accept':
+        this.#parts.connections.accept(message.port);
+        message.replyTo.ok();
         break;
       case 'ingest':
         settle(this.#ingest(message.batch), message.replyTo);
@@ -110,12 +94,6 @@ class WorkerBehavior implements Behavior<Message> {
       case 'federate':
         this.#parts.remote.receive(message);
         break;
-      case 'execute':
-        this.#parts.executions.start(message);
-        break;
-      case 'combine':
-        settle(this.#combine(message.answers), message.replyTo, ({ buffer }) => [buffer]);
-        break;
       case 'query':
       case 'lookup':
         this.#startQuery(message, context);
@@ -124,9 +102,6 @@ class WorkerBehavior implements Behavior<Message> {
       case 'ruleViews':
       case 'ruleQueries':
         this.#parts.rules.receive(message);
-        break;
-      case 'cancelExecute':
-        this.#parts.executions.cancel(message.id);
         break;
       case 'cancel':
         this.#running.get(message.id)?.tell({ type: 'cancel' });
@@ -178,9 +153,9 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   #followCluster(state: ClusterState): void {
-    const { view, neighbours, scrapes, handOver, replication } = this.#parts;
+    const { view, connections, scrapes, handOver, replication } = this.#parts;
     view.update(state);
-    neighbours.reconcile();
+    connections.reconcile();
     replication.reconcile();
     this.#parts.remoteStorage.reconcile();
     scrapes.followTable();
@@ -239,10 +214,6 @@ class WorkerBehavior implements Behavior<Message> {
 
   async #ingest(batch: Uint8Array): Promise<IngestOutcome> {
     return this.#parts.router.ingest(decodeWriteBatch(batch));
-  }
-
-  #combine(answers: readonly Uint8Array[]): Promise<Uint8Array<ArrayBuffer>> {
-    return combineResponses(answers, new Pace(this.#parts.clock, new AbortController().signal));
   }
 
   #query<R>(

@@ -11,7 +11,6 @@ import { type ClusterNode, dataNodes } from '../../cluster/index.ts';
 import type { Deletion, Deletions } from '../../replication/index.ts';
 import { type StoreAction, workerOfShard } from '../../shards/index.ts';
 import { requestDeadlineMs, shardOfRequest } from '../../transfer/index.ts';
-import { executeRequest } from '../peers/peer_calls.ts';
 import { copyIdentity } from '../storage/data_directory.ts';
 
 /** Marks such a request among those that execute parts of queries. */
@@ -186,8 +185,7 @@ export class Admin {
   }
 
   async #at(nodeId: string, payload: Uint8Array): Promise<void> {
-    const request = executeRequest({ kind: adminKind, shards: [], payload });
-    await this.#cluster.client(nodeId).execute(request, () => undefined, { deadlineMs });
+    await this.#cluster.client(nodeId).request({ kind: adminKind, payload, deadlineMs });
   }
 }
 

@@ -151,7 +151,7 @@ test('a cluster-wide report names the node that did not respond and the worker t
   };
   const rules = { views: async () => [] };
   const cluster = { nodeId: 'a', members: () => members, client, problems: Problems.of(new Registry()) };
-  const reports = new Reports(cluster, workers, rules, new VirtualClock());
+  const reports = new Reports(cluster, workers, rules);
   const broken = await reports.everywhere('targets', signal);
   assert.equal(broken.warnings.length, 2);
   assert.match(broken.warnings.join('\n'), /node a did not answer .*starting/);

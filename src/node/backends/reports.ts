@@ -3,10 +3,8 @@
  * the requesting node merges them, and names the nodes that did not respond.
  */
 import type { LocalWorkers, ReportFilter, ReportKind, RuleManager } from '../../actors/index.ts';
-import { type Clock, CodedError, errorText, type Problem } from '../../base/index.ts';
+import { CodedError, errorText, type Problem } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { requestUnlessSilent } from '../../rpc/index.ts';
-import { executeRequest } from '../peers/peer_calls.ts';
 
 export const reportPrefix = 'report.';
 const reportDeadlineMs = 5_000;
@@ -32,7 +30,6 @@ export class Reports {
   readonly #cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client' | 'problems'>;
   readonly #workers: LocalWorkers;
   readonly #rules: Pick<RuleManager, 'views'>;
-  readonly #clock: Clock;
   readonly #providers = new Map<string, () => Promise<object>>();
   /** Supplies the `clock` report. */
   clockReading: (() => object) | undefined;
@@ -41,9 +38,7 @@ export class Reports {
     cluster: Pick<ClusterNode, 'nodeId' | 'members' | 'client' | 'problems'>,
     workers: LocalWorkers,
     rules: Pick<RuleManager, 'views'>,
-    clock: Clock,
   ) {
-    this.#clock = clock;
     this.#cluster = cluster;
     this.#workers = workers;
     this.#rules = rules;
@@ -149,10 +144,9 @@ export class Reports {
 
   async #of(nodeId: string, kind: NodeReport, filter: ReportFilter, signal: AbortSignal): Promise<unknown[]> {
     const payload = encodeFilter(filter);
-    const request = executeRequest({ kind: reportPrefix + kind, shards: [], payload });
-    const options = { deadlineMs: reportDeadlineMs, signal };
     // A node that hangs is not waited for: the other reports are returned, with a warning that names it.
-    const responses = await requestUnlessSilent(this.#cluster.client(nodeId), request, options, this.#clock);
+    const request = { kind: reportPrefix + kind, payload, deadlineMs: reportDeadlineMs, isReplaceable: true };
+    const responses = await this.#cluster.client(nodeId).request(request, signal);
     return responses.flatMap(parseList);
   }
 }

@@ -1,12 +1,10 @@
 /** What the bulk transfer endpoint needs from the node. */
 import { type Clock, CodedError } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { requestFromNode } from '../../rpc/index.ts';
 import { coordinateTransfer, requestDeadlineMs, transferKind } from '../../transfer/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';
-import { executeRequest } from '../peers/peer_calls.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import type { Admin } from './admin.ts';
 import { type StateServices, stateKeeper } from './transfer_state.ts';
@@ -47,9 +45,8 @@ async function executeAt(cluster: ClusterNode, nodeId: string, payload: Uint8Arr
   });
   const unsubscribe = cluster.subscribe({ onMembers });
   try {
-    const request = executeRequest({ kind: transferKind, shards: [], payload });
-    const options = { deadlineMs: requestDeadlineMs, signal: abort.signal };
-    const [response] = await requestFromNode(cluster.client(nodeId), request, options);
+    const request = { kind: transferKind, payload, deadlineMs: requestDeadlineMs };
+    const [response] = await cluster.client(nodeId).request(request, abort.signal);
     if (response === undefined) throw new CodedError('unavailable', 'empty response');
     return response;
   } finally {

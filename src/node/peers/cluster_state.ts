@@ -1,6 +1,6 @@
 /** The cluster state that is sent to the shard workers. */
 
-import type { ClusterNode, MemberMeta, ShardTable } from '../../cluster/index.ts';
+import { type ClusterNode, type MemberMeta, memberHasVersion, type ShardTable } from '../../cluster/index.ts';
 import type { ClusterState, StreamListeners } from '../../shards/index.ts';
 import { policyInForce } from '../policy/policy_agreement.ts';
 
@@ -30,7 +30,8 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
 }
 
 /** A peer may advertise an invalid address, in which case it has no reachable workers. */
-const listenersOf = ({ advertiseAddress, streamPorts }: MemberMeta): StreamListeners => ({
-  host: advertiseAddress.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'),
-  ports: streamPorts,
+const listenersOf = (meta: MemberMeta): StreamListeners => ({
+  host: meta.advertiseAddress.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'),
+  // The workers of release 0.2.0 do not serve the channel.
+  ports: memberHasVersion(meta, '0.3') ? meta.streamPorts : [],
 });

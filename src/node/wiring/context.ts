@@ -7,6 +7,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 import { createDiscoveryMetrics, type DiscoveryDeps } from '../../discovery/index.ts';
 import { QueryMetrics } from '../../reads/index.ts';
 import type { MoveBudget } from '../../replication/index.ts';
+import type { OpenPorts } from '../../rpc/index.ts';
 import { ActorSystem, type NodeLink } from '../../runtime/index.ts';
 import { Tracing } from '../../tracing/index.ts';
 import type { WebSettings } from '../../web/index.ts';
@@ -22,6 +23,8 @@ interface Environment {
   readonly random: Random;
   readonly log: Logger;
   readonly registry: Registry;
+  /** In place of MessagePorts. */
+  readonly openPorts?: OpenPorts;
 }
 
 /** Available from the start of the process. */
@@ -59,7 +62,7 @@ export function createContext(environment: Environment): NodeContext {
     ...environment,
     clock,
     system: new ActorSystem({ ...deps, name: 'control' }),
-    workers: new LocalWorkers(settings.layout),
+    workers: new LocalWorkers(settings.layout, environment.openPorts),
     discoveryDeps: { clock, random, log, version, metrics: createDiscoveryMetrics(registry) },
     queryMetrics,
     queryLog: new QueryLog({ ...deps, metrics: queryMetrics }),

@@ -57,14 +57,14 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const discovery = wireDiscovery(context);
   const alerting = wireAlerting(context, table, discovery.endpoints);
   const storage = wireStorage(context, () => tellWorkers());
-  const reports = new Reports(cluster, workers, alerting.rules, clock);
+  const reports = new Reports(cluster, workers, alerting.rules);
   reports.provide('droppedTargets', () => discovery.targets.droppedTargets());
   wireInspection(context, reports, queries, alerting.rules);
   const services = { ...discovery, ...alerting, ...storage, cluster, externalUrl, queries, reports };
 
   watchClusterWarnings(context);
   context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => context.link.nodeLost(nodeId)) }));
-  cluster.handle(peerHandlers({ ...context, ...services, tracer: context.tracing }));
+  cluster.handle(peerHandlers({ ...context, ...services }));
   wireMonitors(context, reports);
   const applier = new ConfigApplier({ ...context, ...services, policy: wirePolicy(context) }, context.flags);
   tellWorkers = () => applier.tellWorkers();

@@ -13,9 +13,9 @@ export interface StorageServices {
 
 /** Calls `onCaughtUp` once the node has applied the deletions that it missed while it was down. */
 export function wireStorage(context: ClusterContext, onCaughtUp: () => void): StorageServices {
-  const { cluster, system, workers, tracing, moves, clock, random, log } = context;
+  const { cluster, system, workers, moves, clock, random, log } = context;
   const { dataPath, layout, storage } = context.settings;
-  system.spawn(controlProps(workers, new ClusterPeers(cluster, layout, clock), tracing, moves), controlName);
+  system.spawn(controlProps(workers, new ClusterPeers(cluster, layout), moves), controlName);
   // A node that nobody configured as a cluster member must not let its cluster port bypass the admin flag.
   const isAdminAllowed = context.flags.webEnableAdminApi || context.flags.hasClusterFlags;
   const deletions = new Deletions({

@@ -3,6 +3,7 @@
 import {
   controlName,
   diskName,
+  PeerRequests,
   RemoteHandler,
   RemoteStorage,
   RuleGroups,
@@ -14,7 +15,7 @@ import {
   workerProps,
   writerNotes,
 } from '../../actors/index.ts';
-import { type Clock, CodedError, type Logger, NodeClock, type Random, Registry } from '../../base/index.ts';
+import { type Clock, type Logger, NodeClock, type Random, Registry } from '../../base/index.ts';
 import { ReceivedWrites, Router } from '../../ingest/index.ts';
 import { Engine, type EngineFeatures } from '../../promql/index.ts';
 import type { QueryLimits } from '../../reads/index.ts';
@@ -35,21 +36,22 @@ import {
   Replication,
   startRepair,
 } from '../../replication/index.ts';
-import type { openListener as OpenListener, StreamListenerOptions } from '../../rpc/index.ts';
-import { ActorSystem, connectThread, type LinkPort, type ThreadLink } from '../../runtime/index.ts';
+import type { ListenerOptions, openListener as OpenListener, OpenPorts } from '../../rpc/index.ts';
+import {
+  type ActorRef,
+  ActorSystem,
+  connectThread,
+  type LinkPort,
+  type ThreadLink,
+} from '../../runtime/index.ts';
 import type { createHttpClient } from '../../scrape/index.ts';
 import type { ControlMessage } from '../../shards/index.ts';
 import {
   ClusterView,
-  decodeShardBatch,
-  decodeShardsRequest,
-  encodeOutcome,
   HostedShards,
-  Neighbours,
   PeerChannel,
   type StoreLayout,
-  storesOfWorker,
-  streamKinds,
+  WorkerConnections,
 } from '../../shards/index.ts';
 import { Tracing } from '../../tracing/index.ts';
 import {
@@ -86,7 +88,7 @@ export interface WorkerSettings {
   /** Of the whole process. Default: none. */
   readonly memoryLimitBytes?: number;
   /** The listener for streams from other nodes' workers; absent if there is none. */
-  readonly listener?: StreamListenerOptions;
+  readonly listener?: ListenerOptions;
   readonly features: EngineFeatures;
 }
 
@@ -102,6 +104,8 @@ export interface WorkerDeps {
   readonly onRepairNeeded?: () => void;
   /** Replaces the stream listener and its connections. */
   readonly openListener?: typeof OpenListener;
+  /** In place of MessagePorts. */
+  readonly openPorts?: OpenPorts;
   /** In place of connections to targets. */
   readonly createClient?: typeof createHttpClient;
 }
@@ -118,7 +122,7 @@ export async function startWorker(
   deps: WorkerDeps,
 ): Promise<() => Promise<void>> {
   const clock = new NodeClock(deps.clock);
-  const { random, log, openListener } = deps;
+  const { random, log } = deps;
   const registry = new Registry();
   const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}` });
   const thread = connectThread(system, link, 'control');
@@ -133,13 +137,11 @@ export async function startWorker(
   const tracer = new Tracing({ nodeId, version, log, registry });
   const shared = { control, clock, random, log, registry, tracer };
   const view = new ClusterView(nodeId, layout.shards, clock);
-  const neighbours: Neighbours = new Neighbours(view, settings.listener, {
-    ...shared,
-    openListener,
-    stores: storesOfWorker(index, layout),
-    serve: (kind, payload) => respondOnStream(kind, payload, parts),
+  const connections = new WorkerConnections(view, {
+    ...{ ...deps, ...shared, index, layout, listener: settings.listener },
+    serve: (request, context) => requests.serve(request, context),
   });
-  const peers = new PeerChannel(control, clock, neighbours);
+  const peers = new PeerChannel(view, connections, tracer);
   const router = new Router(view, hosted, peers, clock, random, settings.minInSync);
   const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
@@ -147,19 +149,18 @@ export async function startWorker(
   const notesOf = (store: ShardStore) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
   const replication = new Replication(view, hosted, { ...shared, moves, peers });
-  const antiEntropy = new AntiEntropy(view, hosted, { ...shared, mend: replication.mend.bind(replication) });
+  const mend = replication.mend.bind(replication);
+  const antiEntropy = new AntiEntropy(view, hosted, { ...shared, peers, mend });
   antiEntropy.start();
   const repairParts = { view, hosted, antiEntropy, router, peers, disk };
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const parts = {
-    neighbours,
-    received: new ReceivedWrites(view, hosted, router, clock),
+    connections,
     replication,
     antiEntropy,
     repair: startRepair(index, settings, { ...deps, ...shared, ...repairParts }),
     moves,
-    followed: new FollowedShards(view, hosted, { clock, log, replication }),
     ...{ view, hosted, router, handOver },
     ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor }, settings),
     queries: new Queries(engine, replicasFor, {
@@ -167,19 +168,37 @@ export async function startWorker(
       cache: createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, { clock, registry }),
     }),
     lookups: new Lookups(replicasFor, clock, engine),
-    executions: new Executions({ engine, hosted, view, clock, log }),
     remote: new RemoteHandler({ router, replicasFor, memoryMax, registry, clock, log }),
     ...shared,
   };
+  const requests: PeerRequests = servePeers({ ...parts, peers, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   const rules = startRules(parts, settings, system, thread);
   system.spawn(workerProps({ ...parts, remoteStorage, rules }), workerName);
   return async () => {
-    for (const part of [remoteStorage, parts.repair, neighbours, handOver, router, replication, antiEntropy])
+    for (const part of [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy])
       part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
   };
+}
+
+function servePeers(
+  parts: Parts & {
+    readonly control: ActorRef<ControlMessage>;
+    readonly peers: PeerChannel;
+    readonly engine: Engine;
+  },
+): PeerRequests {
+  const { view, hosted, router, antiEntropy, clock } = parts;
+  const followed = new FollowedShards(view, hosted, parts);
+  return new PeerRequests({
+    ...parts,
+    received: new ReceivedWrites(view, hosted, router, clock),
+    executions: new Executions(parts),
+    replicate: (frames) => followed.take(frames),
+    compare: (request) => antiEntropy.answer(request),
+  });
 }
 
 function sendLastSpans(tracer: Tracing, clock: Clock): Promise<void> {
@@ -227,25 +246,4 @@ function diskAccess(
 ): Required<Pick<WorkerDeps, 'openEngine' | 'storeFiles'>> {
   const { openEngine = engineNamed(engine), storeFiles = (path) => new DiskStoreFiles(path, engine) } = deps;
   return { openEngine, storeFiles };
-}
-
-/** Handles a request from another node's worker. */
-async function respondOnStream(
-  kind: number,
-  payload: Uint8Array,
-  {
-    received,
-    followed,
-    executions,
-  }: {
-    readonly received: ReceivedWrites;
-    readonly followed: FollowedShards;
-    readonly executions: Executions;
-  },
-): Promise<Uint8Array> {
-  if (kind === streamKinds.copies) return followed.take(payload);
-  if (kind === streamKinds.execute) return executions.respondOnStream(decodeShardsRequest(payload));
-  if (kind === streamKinds.append)
-    return encodeOutcome(await received.appendWithQuorum(decodeShardBatch(payload)));
-  throw new CodedError('bad_request', `a worker was asked for ${kind}, which it does not know`);
 }

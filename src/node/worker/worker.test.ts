@@ -5,14 +5,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
 import type { WorkerMessage } from '../../actors/index.ts';
-import {
-  controlName,
-  controlProps,
-  LocalWorkers,
-  type Peers,
-  type ShardExecution,
-  workerName,
-} from '../../actors/index.ts';
+import { controlName, controlProps, LocalWorkers, type Peers, workerName } from '../../actors/index.ts';
 import { CodedError, seededRandom, silentLogger, systemClock } from '../../base/index.ts';
 import {
   placementShard,
@@ -24,6 +17,16 @@ import {
 import { encodeWriteBatch, Labels, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
 import type { QuerySpec, ResponseMessage } from '../../reads/index.ts';
 import { encodeRemoteWrite } from '../../remote/testing/encode_write.ts';
+import {
+  ChannelClient,
+  type ChannelRequest,
+  ChannelServer,
+  encodeShardBatch,
+  type Pipe,
+  portPipe,
+  requestKinds,
+  type Serve,
+} from '../../rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../runtime/index.ts';
 import type { RemoteWriteOutcome } from '../../shards/index.ts';
 import { startWorker } from './start_worker.ts';
@@ -105,17 +108,27 @@ class Node implements Peers {
     return { version, shards, ...(placement === undefined ? {} : { placement }) };
   }
 
-  write(): Promise<never> {
-    return Promise.reject(new CodedError('store_failed', 'the other node is broken'));
+  /** Stands for the workers of all other nodes. */
+  serve: Serve = async ({ kind }) => {
+    if (kind === requestKinds.append) throw new CodedError('store_failed', 'the other node is broken');
+    throw new CodedError('transport_unavailable', 'refused');
+  };
+
+  pipeTo(): Pipe {
+    const { port1, port2 } = new MessageChannel();
+    new ChannelServer(portPipe(port1), (request, context) => this.serve(request, context), systemClock);
+    return portPipe(port2);
   }
 
-  async copy(): Promise<Uint8Array[]> {
-    throw new Error('there are no others');
+  /** As another node would send it. */
+  request(request: Omit<ChannelRequest, 'deadlineMs'>, signal?: AbortSignal): Promise<Uint8Array[]> {
+    const client = new ChannelClient(this.workers.pipeTo(0), { peer: 'a', clock: systemClock });
+    return client.request({ ...request, deadlineMs: 60_000 }, signal).finally(() => client.retire());
   }
 
-  execute(_nodeId: string, _execution: ShardExecution): Promise<Uint8Array[]> {
-    return Promise.reject(new CodedError('transport_unavailable', 'refused'));
-  }
+  async ping(): Promise<void> {}
+
+  async noteUnlisted(): Promise<void> {}
 
   listenerOpened(): Promise<void> {
     return Promise.resolve();
@@ -251,20 +264,13 @@ test('a worker without a shard table responds "unavailable" rather than empty, a
   await withNode(async (node) => {
     await assert.rejects(node.query('up'), { code: 'shard_unavailable' });
     const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
+    const write = { epoch: 1, bypassOutOfOrder: false, placedSince: 0, isPromised: false, batch };
     const append = (shard: number): Promise<unknown> =>
-      node.worker.ask(
-        (replyTo) => ({
-          type: 'append',
-          shard,
-          epoch: 1,
-          bypassOutOfOrder: false,
-          placedSince: 0,
-          isPromised: false,
-          batch,
-          replyTo,
-        }),
-        1_000,
-      );
+      node.request({
+        kind: requestKinds.append,
+        shards: [shard],
+        payload: encodeShardBatch({ shard, ...write }),
+      });
     await assert.rejects(append(0), { code: 'not_owner' });
     await assert.rejects(append(8), { code: 'unknown_shard' });
   });
@@ -313,9 +319,11 @@ test('a batch with newer placement rules is accepted only once they are known he
     node.own(() => 'a');
     const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
     const write = { shard: 0, epoch: 1, bypassOutOfOrder: false, batch, placedSince: 2, isPromised: false };
-    await assert.rejects(node.workers.append(write, 1_000), { code: 'shard_unavailable' });
+    const append = () =>
+      node.request({ kind: requestKinds.append, shards: [0], payload: encodeShardBatch(write) });
+    await assert.rejects(append(), { code: 'shard_unavailable' });
     node.place('path');
-    await node.workers.append(write, 1_000);
+    await append();
   });
 });
 
@@ -324,11 +332,8 @@ test('malformed bytes do not harm the worker', async () => {
     node.own(() => 'a');
     const batch = new Uint8Array([9, 9, 9]);
     await assert.rejects(node.worker.ask((replyTo) => ({ type: 'ingest', batch, replyTo }), 1_000));
-    const execute = node.worker.ask<Uint8Array>(
-      (replyTo) => ({ type: 'execute', id: 1, shards: [0], payload: batch, deadlineMs: 1_000, replyTo }),
-      1_000,
-    );
-    assert.equal((await execute)[0], 1, 'an error answer');
+    const [response] = await node.request({ kind: 'select', shards: [0], payload: batch });
+    assert.equal(response?.[0], 1, 'an error response');
     assert.match(text(await node.query('vector(1)')), /"1"/);
   });
 });
@@ -373,47 +378,35 @@ test('a cancelled query ends at once, also where another node works on it', { ti
   await withNode(async (node) => {
     node.own((shard) => (shard === 0 ? 'b' : 'a'), ['a', 'b']);
     const toldThere = new Promise<void>((resolve) => {
-      node.execute = (_nodeId, { signal }) =>
-        new Promise<never>(() => signal.addEventListener('abort', () => resolve()));
+      node.serve = (_, { signal }) => {
+        node.worker.tell({ type: 'cancel', id: 99 });
+        return new Promise<never>(() => signal.addEventListener('abort', () => resolve()));
+      };
     });
     const spec = { what: 'labelNames', label: '', selectors: [], fromMs: 0, toMs: nowMs, limit: 0 } as const;
     const found = node.worker.ask<ResponseMessage>(
       (replyTo) => ({ type: 'lookup', id: 99, spec, replyTo }),
       4_000,
     );
-    found.catch(() => undefined);
-    node.worker.tell({ type: 'cancel', id: 99 });
     await assert.rejects(found, { code: 'canceled' });
     await toldThere;
   });
 });
 
-test('work for another node waits for a shard table, and ends when the request is cancelled', async () => {
+test('work for another node needs a shard table', async () => {
   await withNode(async (node, restart) => {
     node.own((shard) => (shard === 0 ? 'b' : 'a'), ['a', 'b']);
-    const asked = new Promise<ShardExecution>((resolve) => {
-      node.execute = (_nodeId, execution) => {
-        resolve(execution);
-        return Promise.resolve([]);
-      };
-    });
+    const asked = Promise.withResolvers<ChannelRequest>();
+    node.serve = async (request) => {
+      asked.resolve(request);
+      return [];
+    };
     await node.query('sum(m)');
-    const { kind, payload } = await asked;
     // The same for the shards that are here.
-    const execution = { kind, payload, shards: [1, 2, 3], deadlineMs: 60_000 };
-    const abort = new AbortController();
-    const responses = node.workers.execute({ ...execution, signal: abort.signal });
-    abort.abort();
-    const [response = new Uint8Array()] = await responses;
-    assert.match(new TextDecoder().decode(response), /"code":"canceled"/);
-    const [whole = new Uint8Array()] = await node.workers.execute({
-      ...execution,
-      signal: new AbortController().signal,
-    });
-    assert.equal(whole[0], 0);
-    await assert.rejects(node.workers.execute({ ...execution, signal: abort.signal }));
-    const { workers } = await restart();
-    const [unsure] = await workers.execute({ ...execution, signal: new AbortController().signal });
+    const request = { ...(await asked.promise), shards: [1, 2, 3] };
+    const [whole] = await node.request(request);
+    assert.equal(whole?.[0], 0);
+    const [unsure] = await (await restart()).request(request);
     assert.match(new TextDecoder().decode(unsure), /"code":"shard_unavailable"/);
   });
 });

@@ -189,7 +189,7 @@ export class TailMerge {
       payload,
       deadlineMs: fetchDeadlineMs,
     };
-    const responses = (await peers.execute(execution, { isSmall: false, signal })).map(openResponse);
+    const responses = (await peers.execute(execution, { signal })).map(openResponse);
     const unreadable = responses.find((response) => response.unreadable !== undefined)?.unreadable;
     if (unreadable !== undefined) throw new CodedError('unavailable', `${nodeId} ${unreadable.reason}`);
     return responses.flatMap((response) => decodeSeries(response.payload));

@@ -5,7 +5,6 @@ import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { create } from '@bufbuild/protobuf';
 import { credentials, status } from '@grpc/grpc-js';
-import { ExecuteRequestSchema } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import { ProposeRequestSchema } from '../../../proto/gen/torchring/v1/raft_pb.ts';
 import { createLogger, systemClock } from '../../base/index.ts';
 import { freePorts } from '../../base/testing/ports.ts';
@@ -58,13 +57,16 @@ test('calls to a node that fell silent end when it is found dead, long before th
   const options = { deadlineMs: 60_000 };
   const isCancelled = (error: unknown): boolean =>
     error instanceof TransportError && error.code === transportErrorCodes.cancelled;
-  const store = assert.rejects(pool.store(address, {}, options), isCancelled);
-  const asked = pool.execute(address, create(ExecuteRequestSchema), () => undefined, options);
-  const execute = assert.rejects(asked, isCancelled);
+  const request = { kind: 'ping', shards: [], payload: new Uint8Array(), ...options };
+  const calls = [
+    pool.call(address, 'propose', create(ProposeRequestSchema), options),
+    pool.controlChannel({ address, isLegacy: false }).request(request),
+    pool.controlChannel({ address, isLegacy: true }).request({ ...request, kind: 'report.clock' }),
+  ].map((call) => assert.rejects(call, isCancelled));
   while (peer.connections() === 0) await new Promise((resolve) => setImmediate(resolve));
 
   pool.abandon(address);
-  await Promise.all([store, execute]);
+  await Promise.all(calls);
 });
 
 test('a connection that the peer closes is reported, and new ones are refused until the backoff is reset', async (context) => {

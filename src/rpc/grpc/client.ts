@@ -3,33 +3,20 @@
  * proof of its secret. A refusal is logged here too, so that the operator finds it on both sides.
  */
 import type { Message } from '@bufbuild/protobuf';
-import { type ChannelCredentials, Client, connectivityState, Metadata } from '@grpc/grpc-js';
-import type { ExecuteRequest, StoreAnswer } from '../../../proto/gen/torchring/v1/node_pb.ts';
-import { type Clock, type Logger, serverNameOf, systemClock } from '../../base/index.ts';
+import { type ChannelCredentials, type Client, connectivityState, Metadata } from '@grpc/grpc-js';
+import { NodeService } from '../../../proto/gen/torchring/v1/node_pb.ts';
+import { type Clock, type Logger, systemClock } from '../../base/index.ts';
+import { type ChannelClient, ChannelClients } from '../channel/client.ts';
+import { closedError, type Pipe } from '../channel/pipe.ts';
+import { legacyPipe } from '../compat/legacy_client.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, identityHeaders } from '../identity.ts';
-import {
-  channelsMax,
-  connectMsMin,
-  deadlineMsMax,
-  flowWindowBytes,
-  keepaliveTimeMs,
-  keepaliveTimeoutMs,
-  messageBytesMax,
-  reconnectBackoffMaxMs,
-  reconnectBackoffMinMs,
-} from '../limits.ts';
+import { channelsMax, connectMsMin, deadlineMsMax, keepaliveOptions } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
-import { ExecuteCalls, type TakeChunk } from './execute_calls.ts';
-import {
-  type GrpcMethod,
-  grpcMethod,
-  type StreamingName,
-  type UnaryCalls,
-  type UnaryName,
-} from './grpc_service.ts';
+import { type ClientStream, channelMethod, clientPipe, openStream, shardHeader } from './channel_pipes.ts';
+import { type GrpcMethod, grpcMethod, type UnaryCalls, type UnaryName } from './grpc_service.ts';
+import { newClient } from './new_client.ts';
 import { fromServiceError } from './status.ts';
-import { StoreCalls, type StoreCallsDeps, type StoreParts } from './store_calls.ts';
 
 export interface ClientPoolOptions {
   readonly identity: ClusterIdentity;
@@ -48,17 +35,10 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-const methods: ReadonlyMap<UnaryName | StreamingName, GrpcMethod> = new Map(
-  (['gossip', 'raft', 'birth', 'propose', 'deliver', 'store', 'execute'] as const).map((name) => [
-    name,
-    grpcMethod(name),
-  ]),
-);
-
-function methodNamed(name: UnaryName | StreamingName): GrpcMethod {
-  const method = methods.get(name);
-  if (method === undefined) throw new TransportError(transportErrorCodes.notServed, `no such call: ${name}`);
-  return method;
+export interface PeerAddress {
+  readonly address: string;
+  /** The node runs release 0.2.0. */
+  readonly isLegacy: boolean;
 }
 
 export class ClientPool {
@@ -72,11 +52,10 @@ export class ClientPool {
   readonly #channels = new Map<string, Client>();
   /** When each was made. */
   readonly #openedMs = new Map<string, number>();
-  /** Calls that wait for an answer, by address. */
+  /** Calls that wait for a response, and open streams, by address. */
   readonly #underWay = new Map<string, Set<Cancellable>>();
-  /** By address, as the channels. */
-  readonly #stores = new Map<string, StoreCalls>();
-  readonly #executions = new Map<string, ExecuteCalls>();
+  readonly #streams = new Set<Cancellable>();
+  readonly #controlChannels: ChannelClients;
   #onDisconnect: (address: string) => void = () => undefined;
   #closed = false;
 
@@ -86,6 +65,7 @@ export class ClientPool {
     this.#log = deps.log;
     this.#metadata = Metadata.fromHttp2Headers(identityHeaders(options.identity, ''));
     this.#throttle = new LogThrottle(deps.clock);
+    this.#controlChannels = new ChannelClients(deps.clock);
   }
 
   /** One unary call. Rejects with TransportError. */
@@ -95,7 +75,7 @@ export class ClientPool {
     request: UnaryCalls[N][0],
     options: CallOptions,
   ): Promise<UnaryCalls[N][1]> {
-    const method = methodNamed(name);
+    const method = grpcMethod(NodeService.method[name]);
     this.#followClusterId();
     return new Promise((resolve, reject) => {
       if (options.signal?.aborted) {
@@ -123,63 +103,40 @@ export class ClientPool {
     });
   }
 
-  /** Gives `take` each chunk of the answers when it comes. Rejects with TransportError, or what `take` throws. */
-  execute(
-    address: string,
-    request: ExecuteRequest,
-    take: TakeChunk,
-    { deadlineMs, signal }: CallOptions,
-  ): Promise<void> {
+  /** The channel to the node's control thread. */
+  controlChannel(peer: PeerAddress): ChannelClient {
     this.#followClusterId();
-    let calls = this.#executions.get(address);
-    if (calls === undefined) {
-      calls = new ExecuteCalls({
-        ...this.#lasting(address, 'execute'),
-        late: () => this.#giveUpConnecting(address),
-      });
-      this.#executions.set(address, calls);
-    }
-    return calls.run(request, take, Math.min(Math.max(1, deadlineMs), deadlineMsMax), signal);
+    const key = peer.isLegacy ? `${peer.address} (0.2.0)` : peer.address;
+    return this.#controlChannels.get(key, () => this.openPipe(peer));
   }
 
-  /** Rejects with TransportError. */
-  store(address: string, parts: StoreParts, { deadlineMs }: CallOptions): Promise<StoreAnswer> {
-    this.#followClusterId();
-    let calls = this.#stores.get(address);
-    if (calls === undefined) {
-      calls = new StoreCalls(this.#lasting(address, 'store'));
-      this.#stores.set(address, calls);
+  /** A pipe to the node's control thread, which relays it to the worker with `shard` if that is given. */
+  openPipe({ address, isLegacy }: PeerAddress, shard?: number): Pipe {
+    const failureOf = (error: unknown): TransportError => this.#failure(error, address);
+    const ended = (stream: ClientStream): void => this.#ended(address, stream);
+    if (isLegacy) {
+      const deps = { clock: this.#clock, address, ended, failureOf };
+      const begin = (name: 'store' | 'execute'): ClientStream =>
+        this.#openStream(address, grpcMethod(NodeService.method[name]));
+      return legacyPipe((name) => ({ ...deps, begin: () => begin(name) }));
     }
-    return calls.send(parts, Math.min(deadlineMs, deadlineMsMax));
+    const stream = this.#openStream(address, channelMethod, shard);
+    return clientPipe(stream, failureOf, () => ended(stream));
   }
 
-  /** What calls need that last as long as both nodes are there. */
-  #lasting(address: string, name: StreamingName): StoreCallsDeps {
-    const method = methodNamed(name);
-    return {
-      clock: this.#clock,
-      address,
-      begin: () => {
-        const call = this.#channel(address).makeBidiStreamRequest(
-          method.path,
-          method.serializeRequest,
-          method.deserializeResponse,
-          this.#metadata,
-        );
-        this.#begun(address, call);
-        return call;
-      },
-      ended: (call) => this.#ended(address, call),
-      failureOf: (error) => this.#failure(error, address),
-    };
+  #openStream(address: string, method: GrpcMethod, shard?: number): ClientStream {
+    this.#followClusterId();
+    const metadata = this.#metadata.clone();
+    if (shard !== undefined) metadata.set(shardHeader, String(shard));
+    const stream = openStream(this.#channel(address), method, metadata);
+    this.#begun(address, stream);
+    this.#streams.add(stream);
+    return stream;
   }
 
   /** Drops the channel to an address that is not used any more. */
   forget(address: string): void {
-    for (const calls of [this.#stores, this.#executions]) {
-      calls.get(address)?.end();
-      calls.delete(address);
-    }
+    for (const call of this.#underWay.get(address) ?? []) if (this.#streams.has(call)) call.cancel();
     this.#channels.get(address)?.close();
     this.#channels.delete(address);
     this.#openedMs.delete(address);
@@ -233,6 +190,7 @@ export class ClientPool {
   }
 
   #ended(address: string, call: Cancellable): void {
+    this.#streams.delete(call);
     const calls = this.#underWay.get(address);
     if (calls?.delete(call) === true && calls.size === 0) this.#underWay.delete(address);
   }
@@ -245,10 +203,8 @@ export class ClientPool {
   }
 
   #endStreams(): void {
-    for (const calls of [this.#stores, this.#executions]) {
-      for (const one of calls.values()) one.end();
-      calls.clear();
-    }
+    this.#controlChannels.close(closedError('this node has closed the stream'));
+    for (const stream of this.#streams) stream.cancel();
   }
 
   /** The ID changes once, when the node joins. Streams send their headers only when they open, so they start over. */
@@ -284,21 +240,7 @@ export class ClientPool {
     }
     const oldest = this.#channels.keys().next();
     if (this.#channels.size >= channelsMax && !oldest.done) this.forget(oldest.value);
-    const channel = new Client(address, this.#options.credentials, {
-      'grpc.max_receive_message_length': messageBytesMax,
-      'grpc.max_send_message_length': messageBytesMax,
-      'grpc.keepalive_time_ms': keepaliveTimeMs,
-      'grpc.keepalive_timeout_ms': keepaliveTimeoutMs,
-      'grpc-node.flow_control_window': flowWindowBytes,
-      'grpc.initial_reconnect_backoff_ms': reconnectBackoffMinMs,
-      'grpc.max_reconnect_backoff_ms': reconnectBackoffMaxMs,
-      // Proxy variables are meant for outgoing HTTP requests, not for traffic within the cluster.
-      'grpc.enable_http_proxy': 0,
-      'grpc.service_config_disable_resolution': 1,
-      // Channels must not share connections across pools: each node of a test process stands alone.
-      'grpc.use_local_subchannel_pool': 1,
-      'grpc.ssl_target_name_override': serverNameOf(this.#options.serverName ?? hostOf(address)),
-    });
+    const channel = newClient(address, this.#options.credentials, this.#options.serverName, keepaliveOptions);
     this.#channels.set(address, channel);
     this.#openedMs.set(address, this.#clock.monotonicMs());
     this.#watchConnection(address, channel);
@@ -306,10 +248,8 @@ export class ClientPool {
   }
 }
 
-const hostOf = (address: string): string => address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
-
 /** Calls to other nodes, by their addresses. */
 export type Calls = Pick<
   ClientPool,
-  'call' | 'store' | 'execute' | 'abandon' | 'onDisconnect' | 'resetBackoff' | 'close'
+  'call' | 'controlChannel' | 'openPipe' | 'abandon' | 'onDisconnect' | 'resetBackoff' | 'close'
 >;

@@ -2,17 +2,17 @@
  * The one place where the generated service meets @grpc/grpc-js: a service description becomes the table of
  * paths and codecs that the library wants, and the handlers and calls get their types back.
  */
-import { type DescMessage, type DescMethod, fromBinary, type Message, toBinary } from '@bufbuild/protobuf';
+import {
+  type DescMessage,
+  type DescMethod,
+  type DescService,
+  fromBinary,
+  type Message,
+  toBinary,
+} from '@bufbuild/protobuf';
 import type { MethodDefinition, ServiceDefinition, UntypedServiceImplementation } from '@grpc/grpc-js';
 import type { GossipPacket, GossipResponse } from '../../../proto/gen/torchring/v1/gossip_pb.ts';
-import {
-  type Envelope,
-  type ExecuteChunk,
-  type ExecuteRequest,
-  NodeService,
-  type StoreAnswer,
-  type StoreRequest,
-} from '../../../proto/gen/torchring/v1/node_pb.ts';
+import type { Envelope } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import type {
   BootstrapMessage,
   BootstrapResponse,
@@ -21,6 +21,7 @@ import type {
   RaftBatch,
   RaftBatchResponse,
 } from '../../../proto/gen/torchring/v1/raft_pb.ts';
+import type { Pipe } from '../channel/pipe.ts';
 
 /** What the receiver of a call knows besides the request. */
 export interface CallContext {
@@ -43,19 +44,17 @@ export interface UnaryCalls {
 
 export type UnaryName = keyof UnaryCalls;
 
+export const unaryNames: readonly UnaryName[] = ['gossip', 'raft', 'birth', 'propose', 'deliver'];
+
 export type UnaryHandlers = {
   [N in UnaryName]: (request: UnaryCalls[N][0], context: CallContext) => Promise<UnaryCalls[N][1]>;
 };
 
 /** What a node serves to its peers. */
 export interface NodeHandlers extends UnaryHandlers {
-  /** The answer's number is the caller's of this. */
-  store(request: StoreRequest, context: CallContext): Promise<StoreAnswer>;
-  execute(request: ExecuteRequest, context: CallContext): AsyncIterable<ExecuteChunk>;
+  /** Takes a stream of the channel: for the worker with `shard`, or else for the control thread. A throw refuses it. */
+  channel(pipe: Pipe, context: CallContext & { readonly shard?: number | undefined }): void;
 }
-
-/** The calls that are no unary ones. */
-export type StreamingName = 'store' | 'execute';
 
 export interface GrpcMethod {
   readonly path: string;
@@ -74,11 +73,10 @@ const deserializer =
   (bytes: Buffer): Message =>
     fromBinary(schema, bytes);
 
-const pathOf = (method: DescMethod): string => `/${NodeService.typeName}/${method.name}`;
+const pathOf = (method: DescMethod): string => `/${method.parent.typeName}/${method.name}`;
 
 /** The client's side of one method. */
-export function grpcMethod(name: UnaryName | StreamingName): GrpcMethod {
-  const method = NodeService.method[name];
+export function grpcMethod(method: DescMethod): GrpcMethod {
   return {
     path: pathOf(method),
     serializeRequest: serializer(method.input),
@@ -87,9 +85,9 @@ export function grpcMethod(name: UnaryName | StreamingName): GrpcMethod {
 }
 
 /** The server's side of all methods. */
-export function grpcServiceDefinition(): ServiceDefinition<UntypedServiceImplementation> {
+export function grpcServiceDefinition(service: DescService): ServiceDefinition<UntypedServiceImplementation> {
   const definition: Record<string, MethodDefinition<Message, Message>> = {};
-  for (const method of NodeService.methods) {
+  for (const method of service.methods) {
     definition[method.localName] = {
       path: pathOf(method),
       requestStream: method.methodKind === 'client_streaming' || method.methodKind === 'bidi_streaming',

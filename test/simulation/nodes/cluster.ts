@@ -50,10 +50,9 @@ export class VirtualCluster {
       isConnected: () => world.clock.monotonicMs() - this.#apartMs > scrapeIntervalMs,
       fault: (text) => this.fault(text),
     });
-    const [transports, lines] = [
-      new VirtualTransports(this.network),
-      new VirtualStreams(world, this.network),
-    ];
+    const [transports, lines] = [new VirtualTransports(this.network), new VirtualStreams(this.network)];
+    // So that every scenario also runs through the control threads.
+    lines.isBlocked = shape.seed % 4 === 3;
     const log = (line: string): void => this.note(line);
     this.#parts = {
       world,

@@ -17,16 +17,9 @@ test('a rule with 500,000 results gives the control thread no work that could de
   const cluster = new VirtualCluster({ seed: 1, nodes: 1, copies: 1, shards: 2, rules });
   const { world } = cluster;
   const traffic = { messages: 0, bytes: 0 };
-  const channel = world.channel.bind(world);
-  world.channel = (process) => {
-    const ports = channel(process);
-    for (const port of ports) {
-      port.on('message', (frames) => {
-        traffic.messages += (frames as unknown[]).length;
-        traffic.bytes += serialize(frames).length;
-      });
-    }
-    return ports;
+  world.onActorFrames = (frames) => {
+    traffic.messages += frames.length;
+    traffic.bytes += serialize(frames).length;
   };
   const trafficOfOneInterval = async (): Promise<typeof traffic> => {
     Object.assign(traffic, { messages: 0, bytes: 0 });

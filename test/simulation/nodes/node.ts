@@ -24,11 +24,13 @@ import { startWorker } from '../../../src/node/worker/start_worker.ts';
 import { decodeSeries, type EvaluationRange } from '../../../src/promql/index.ts';
 import { ExecuteKind, encodeSelect } from '../../../src/query/payload.ts';
 import { openResponse } from '../../../src/query/response.ts';
+import { ChannelClient, type OpenPorts } from '../../../src/rpc/index.ts';
 import { type ActorSystem, connectThread } from '../../../src/runtime/index.ts';
 import type { ApiResponse } from '../../peers/compare.ts';
 import type { Series } from '../../replication/client.ts';
 import { loadVirtualConfig, type VirtualConfig, virtualFlags } from './config.ts';
 import { VirtualDisk } from './disk.ts';
+import { virtualPorts } from './ports.ts';
 import type { VirtualStreams } from './streams.ts';
 import type { VirtualTargets } from './targets.ts';
 import type { VirtualTransports } from './transport.ts';
@@ -127,7 +129,13 @@ export class VirtualNode {
     const { layout } = this.#settings;
     const registry = new Registry();
     const flags = virtualFlags(this.#options, this.#config);
-    const context = createContext({ ...deps, registry, flags, settings: this.#settings });
+    const context = createContext({
+      ...deps,
+      registry,
+      flags,
+      settings: this.#settings,
+      openPorts: () => virtualPorts(world, clock),
+    });
     const { system, workers } = context;
     const stops: (() => Promise<void>)[] = [];
     for (let i = 0; i < layout.workers; i++) stops.push(await this.#startWorker(i, system, workers, deps));
@@ -175,7 +183,8 @@ export class VirtualNode {
   ): Promise<() => Promise<void>> {
     const { world, lines, targets } = this.#parts;
     const host = { id: this.id, process: deps.clock };
-    const [here, there] = world.channel(host.process);
+    const openPorts: OpenPorts = () => virtualPorts(world, host.process);
+    const { port1: here, port2: there } = openPorts();
     workers.set(
       index,
       connectThread(system, here, `worker-${index}`).remoteRef<WorkerMessage>(`/${workerName}`),
@@ -190,6 +199,7 @@ export class VirtualNode {
         this.kill();
         void this.start();
       },
+      openPorts,
       openListener: async (_, listener) => lines.open(host, listener),
       createClient: async () => targets.clientOf(host),
     });
@@ -318,17 +328,16 @@ export class VirtualNode {
 
   /** Everything in its own replica of a shard up to then, stale markers included. */
   copyOf(shard: number, toMs: number): Promise<readonly SeriesColumns[]> {
-    return this.#serve(async ({ workers }) => {
+    return this.#serve(async ({ workers, process }) => {
       const envelope = { tableVersion: Number.MAX_SAFE_INTEGER, deadlineMs: askMs };
       const payload = encodeSelect(envelope, { matchers: [], fromMs: 0, toMs }, 0);
-      const { signal } = new AbortController();
-      const responses = await workers.execute({
-        kind: ExecuteKind.Select,
-        shards: [shard],
-        payload,
-        deadlineMs: askMs,
-        signal,
+      const client = new ChannelClient(workers.pipeTo(shard), {
+        peer: this.id,
+        clock: process,
+        isLocal: true,
       });
+      const request = { kind: ExecuteKind.Select, shards: [shard], payload, deadlineMs: askMs };
+      const responses = await client.request(request).finally(() => client.retire());
       return responses.flatMap((answer) => decodeSeries(openResponse(answer).payload));
     });
   }

@@ -1,78 +1,105 @@
 /**
- * Worker streams between nodes: ordered and delayed. Peers see a process end when its streams close, or not at all if
- * its machine has lost power.
+ * Streams of the channel between nodes: ordered and delayed. Peers see a process end when its streams close, or not at
+ * all if its machine loses power.
  */
-import { Duplex } from 'node:stream';
-import { CodedError } from '../../../src/base/index.ts';
-import type { OpenedListener, StreamListenerDeps } from '../../../src/rpc/index.ts';
+import type { CodedError } from '../../../src/base/index.ts';
+import { TransportPipe } from '../../../src/rpc/channel/pipe.ts';
+import {
+  closedError,
+  codedError,
+  type ListenerDeps,
+  type Pipe,
+  type WorkerListener,
+} from '../../../src/rpc/index.ts';
 import type { Host, VirtualNetwork } from './network.ts';
-import type { World } from './world.ts';
 
 interface Listening extends Host {
-  readonly onCaller: StreamListenerDeps['onCaller'];
+  readonly onCaller: ListenerDeps['onCaller'];
 }
 
 const connectMs = 3_000;
 
+/**
+ * Returns the caller's end at once. `accept` gets the other when the stream arrives, and may throw to refuse it.
+ * `isReplaced` tells whether another process has the address now, whose machine resets the stream.
+ */
+export function openStream(
+  network: VirtualNetwork,
+  [from, to]: readonly [Host, Host],
+  accept: (pipe: Pipe) => void,
+  isReplaced: () => boolean = () => false,
+): TransportPipe {
+  const end = (host: Host, send: (arrive: () => void) => void, other: () => TransportPipe): TransportPipe => {
+    const close = (error: CodedError = closedError('the peer closed the stream')): void => {
+      forget();
+      if (!host.process.hasLostPower) send(() => other().lost(error));
+    };
+    const forget = host.process.onEnd(close);
+    return new TransportPipe({
+      send: (packet) => {
+        if (host.process.hasEnded) return;
+        if (isReplaced()) network.inOrder(to, from)(() => ours.lost(closedError('read ECONNRESET')));
+        else send(() => other().received(packet));
+      },
+      close: (error) => host.process.hasEnded || close(error),
+    });
+  };
+  const there = network.inOrder(from, to);
+  const ours: TransportPipe = end(from, there, () => theirs);
+  const theirs: TransportPipe = end(to, network.inOrder(to, from), () => ours);
+  there(() => {
+    try {
+      accept(theirs);
+    } catch (error) {
+      theirs.close(codedError(error));
+    }
+  });
+  return ours;
+}
+
+/** The workers' own ports. */
 export class VirtualStreams {
-  readonly #world: World;
   readonly #network: VirtualNetwork;
   readonly #listeners = new Map<number, Listening>();
   #lastPort = 0;
+  /** As behind a firewall that drops connections to these ports. */
+  isBlocked = false;
 
-  constructor(world: World, network: VirtualNetwork) {
-    this.#world = world;
+  constructor(network: VirtualNetwork) {
     this.#network = network;
   }
 
-  open(host: Host, { onCaller }: StreamListenerDeps): OpenedListener {
+  open(host: Host, { onCaller }: ListenerDeps): WorkerListener {
     const port = ++this.#lastPort;
     this.#listeners.set(port, { ...host, onCaller });
     return {
       port,
       close: () => this.#listeners.delete(port),
-      dial: ({ port: to }) => this.#dial(host, port, this.#listeners.get(to)),
+      dial: ({ port: to }) => this.#dial(host, this.#listeners.get(to)),
     };
   }
 
-  async #dial(host: Host, port: number, listener: Listening | undefined): Promise<Duplex> {
-    if (listener === undefined || listener.process.hasEnded)
-      throw new CodedError('refused', 'nobody listens');
-    const [there, back] = [this.#network.inOrder(host, listener), this.#network.inOrder(listener, host)];
-    const ours: Duplex = this.#end(host, there, () => theirs);
-    const theirs: Duplex = this.#end(listener, back, () => ours);
+  #dial(host: Host, listener: Listening | undefined): Promise<Pipe> {
     return new Promise((resolve, reject) => {
+      if (listener === undefined || listener.process.hasEnded) throw closedError('connect ECONNREFUSED');
+      let pipe: TransportPipe | undefined;
       const timer = host.process.after(connectMs, () => {
-        ours.destroy();
-        reject(new CodedError('timeout', `${listener.id} has not answered`));
+        reject(closedError('connection timed out'));
+        pipe?.close(closedError('connection timed out'));
       });
-      there(() => {
-        back(() => {
+      if (this.isBlocked) return;
+      const opened = openStream(this.#network, [host, listener], (theirs) => {
+        listener.onCaller(host.id, theirs);
+        this.#network.inOrder(
+          listener,
+          host,
+        )(() => {
           timer.cancel();
-          resolve(ours);
+          resolve(opened);
         });
-        listener.onCaller({ nodeId: host.id, port }, theirs);
       });
-    });
-  }
-
-  #end({ process }: Host, send: (arrive: () => void) => void, other: () => Duplex): Duplex {
-    const hangUp = (): void => {
-      if (!process.hasLostPower) send(() => other().destroy());
-    };
-    process.onEnd(hangUp);
-    return new Duplex({
-      read: () => undefined,
-      write: (piece: Buffer, _, done) => {
-        if (process.hasEnded) return;
-        this.#world.note();
-        send(() => other().push(piece));
-        done();
-      },
-      destroy: (error, done) => {
-        hangUp();
-        done(error);
-      },
+      pipe = opened;
+      opened.listen(() => undefined, reject);
     });
   }
 }

@@ -3,31 +3,27 @@
  * under way; one without power says nothing.
  */
 
-import { create } from '@bufbuild/protobuf';
-import type { ExecuteChunk } from '../../../proto/gen/torchring/v1/node_pb.ts';
-import {
-  type ExecuteRequest,
-  type StoreAnswer,
-  type StoreRequest,
-  StoreRequestSchema,
-} from '../../../proto/gen/torchring/v1/node_pb.ts';
 import { CodedError, errorText } from '../../../src/base/index.ts';
 import type { Transport } from '../../../src/cluster/wire/transport.ts';
-import type { Calls } from '../../../src/rpc/grpc/client.ts';
+import { type ChannelClient, ChannelClients } from '../../../src/rpc/channel/client.ts';
+import { TransportPipe } from '../../../src/rpc/channel/pipe.ts';
+import type { Calls, PeerAddress } from '../../../src/rpc/grpc/client.ts';
 import type {
   NodeHandlers,
   UnaryCalls,
   UnaryHandlers,
   UnaryName,
 } from '../../../src/rpc/grpc/grpc_service.ts';
-import type { StoreParts } from '../../../src/rpc/grpc/store_calls.ts';
 import {
   type CallContext,
   type CallOptions,
+  closedError,
+  type Pipe,
   TransportError,
   transportErrorCodes,
 } from '../../../src/rpc/index.ts';
 import type { Host, VirtualNetwork } from './network.ts';
+import { openStream } from './streams.ts';
 
 interface Listener extends Host {
   readonly handlers: NodeHandlers;
@@ -38,8 +34,7 @@ interface Listener extends Host {
   readonly connections: Map<Host, () => void>;
 }
 
-/** `back` runs something at the caller, in the order in which it is called, and before the answer. */
-type Serve<T> = (handlers: NodeHandlers, context: CallContext, back: (run: () => void) => void) => Promise<T>;
+type Serve<T> = (handlers: NodeHandlers, context: CallContext) => Promise<T>;
 
 const { cancelled, deadline, failed, unavailable } = transportErrorCodes;
 const neverAborted = new AbortController().signal;
@@ -83,12 +78,14 @@ class VirtualCalls implements Calls {
   readonly #listeners: ReadonlyMap<string, Listener>;
   /** What cancels each call that waits, with its address. */
   readonly #underWay = new Map<() => void, string>();
+  readonly #controlChannels: ChannelClients;
   #onDisconnect: (address: string) => void = () => undefined;
 
   constructor(host: Host, network: VirtualNetwork, listeners: ReadonlyMap<string, Listener>) {
     this.#host = host;
     this.#network = network;
     this.#listeners = listeners;
+    this.#controlChannels = new ChannelClients(host.process);
   }
 
   call<N extends UnaryName>(
@@ -102,21 +99,54 @@ class VirtualCalls implements Calls {
     );
   }
 
-  store(address: string, parts: StoreParts, options: CallOptions): Promise<StoreAnswer> {
-    const request = structuredClone(create(StoreRequestSchema, parts as StoreRequest));
-    return this.#call(address, options, (handlers, context) => handlers.store(request, context));
+  controlChannel(peer: PeerAddress): ChannelClient {
+    return this.#controlChannels.get(peer.address, () => this.openPipe(peer));
   }
 
-  execute(
-    address: string,
-    request: ExecuteRequest,
-    take: (chunk: ExecuteChunk) => void,
-    options: CallOptions,
-  ): Promise<void> {
-    return this.#call(address, options, async (handlers, { from }, back) => {
-      const { signal } = new AbortController();
-      for await (const chunk of handlers.execute(request, { from, signal })) back(() => take(chunk));
+  openPipe({ address }: PeerAddress, shard?: number): Pipe {
+    const host = this.#host;
+    const peer = this.#listeners.get(address);
+    const stream = peer?.isOpen === true ? this.#openStream(peer, address, shard) : this.#refusedStream(peer);
+    const cancel = (): void => pipe.lost(new TransportError(cancelled, `call to ${address}: cancelled`));
+    const pipe = new TransportPipe({
+      send: (packet) => stream.send(packet),
+      close: (error) => {
+        this.#underWay.delete(cancel);
+        stream.close(error);
+      },
     });
+    stream.listen(pipe.received.bind(pipe), pipe.lost.bind(pipe));
+    if (!host.process.hasEnded) this.#underWay.set(cancel, address);
+    return pipe;
+  }
+
+  #openStream(peer: Listener, address: string, shard: number | undefined): Pipe {
+    const host = this.#host;
+    const accept = (theirs: Pipe): void => {
+      if (!peer.isOpen) throw closedError('connect ECONNREFUSED');
+      const served = new TransportPipe({
+        send: (packet) => theirs.send(packet),
+        close: (error) => {
+          peer.serving.delete(stop);
+          theirs.close(error);
+        },
+      });
+      const stop = (): void => served.lost(closedError('the peer closed the stream'));
+      theirs.listen(served.received.bind(served), served.lost.bind(served));
+      peer.serving.add(stop);
+      peer.handlers.channel(served, { from: host.id, signal: neverAborted, shard });
+    };
+    return openStream(this.#network, [host, peer], accept, () => this.#listeners.get(address) !== peer);
+  }
+
+  /** A machine without power or address does not even refuse. */
+  #refusedStream(peer: Listener | undefined): Pipe {
+    const pipe = new TransportPipe({ send: () => undefined, close: () => undefined });
+    const refuse = (): void => pipe.lost(closedError('connect ECONNREFUSED'));
+    if (peer === undefined) this.#host.process.after(1, refuse);
+    else if (!peer.process.hasLostPower && !peer.process.hasLostAddress)
+      this.#network.inOrder(peer, this.#host)(refuse);
+    return pipe;
   }
 
   abandon(address: string): void {
@@ -162,7 +192,7 @@ class VirtualCalls implements Calls {
     const refuse = (): void => back(() => fail(unavailable));
     const response = async (): Promise<void> => {
       try {
-        const value = await serve(peer.handlers, { from: host.id, signal: neverAborted }, back);
+        const value = await serve(peer.handlers, { from: host.id, signal: neverAborted });
         back(() => {
           end();
           resolve(value);

@@ -1,7 +1,6 @@
 /** Time, chance, and processes that share one thread with the test: each can be paused, and ends at once when it is killed. */
 import { type Clock, type Random, seededRandom, type Timer } from '../../../src/base/index.ts';
 import { pick } from '../../../src/base/testing/pick.ts';
-import type { LinkPort } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/runtime/testing/virtual_clock.ts';
 
 /** Never settles: what a process that has ended waits for. */
@@ -23,6 +22,8 @@ export class World {
   readonly pace: Pace;
   readonly clock: VirtualClock;
   readonly random: Random;
+  /** Sees what the actors of a control thread and a worker send each other. */
+  onActorFrames: ((frames: readonly unknown[]) => void) | undefined;
   /** Messages between threads so far: while there are new ones time stands still. */
   #messages = 0;
 
@@ -71,27 +72,6 @@ export class World {
       await turn();
       await turn();
     }
-  }
-
-  /** Both ends of a channel between two threads of a process. */
-  channel(process: VirtualProcess): [LinkPort, LinkPort] {
-    const listeners: ((message: unknown) => void)[][] = [[], []];
-    const port = (own: number): LinkPort => ({
-      postMessage: (value, transfer = []) => {
-        this.#messages++;
-        const message = structuredClone(value, { transfer: [...transfer] });
-        queueMicrotask(() =>
-          process.enter(() => {
-            for (const listener of listeners[1 - own] ?? []) listener(message);
-          }),
-        );
-      },
-      on: (event: 'message' | 'close', listener: (message: unknown) => void) => {
-        if (event === 'message') listeners[own]?.push(listener);
-      },
-      close: () => undefined,
-    });
-    return [port(0), port(1)];
   }
 }
 

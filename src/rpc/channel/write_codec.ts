@@ -1,39 +1,26 @@
-/** What workers ask each other on a line (src/rpc/streams), as bytes. */
-import { ByteFormatError, ByteReader, ByteWriter, CodedError } from '../base/index.ts';
-import { type AppendOutcome, emptyOutcome } from '../tsdb/index.ts';
-
-/**
- * `append`: a batch to the owner of its shard. `copies`: what replication/frames.ts encodes, to who has copies. `execute`: a part of a
- * small query, as src/query encodes it.
- */
-export const streamKinds = { append: 0, copies: 1, execute: 2 } as const;
-
-/**
- * A line knows neither signs of life nor cancellation: after so long both ends give up a part of a query, which then goes by way of the
- * control threads.
- */
-export const streamQueryMs = 250;
+/** The payload and the response of an `append` request. */
+import { ByteFormatError, ByteReader, ByteWriter, CodedError } from '../../base/index.ts';
 
 /** A batch for one shard from another thread or node. */
 export interface ShardBatch {
   readonly shard: number;
-  /** See ShardWrite. */
+  /** The epoch under which handed-off data was stored; 0 for other writes. */
   readonly epoch: number;
   readonly bypassOutOfOrder: boolean;
   readonly batch: Uint8Array;
-  /** See ShardWrite. */
+  /** The table version that introduced the placement rules used to choose the shard; 0 if there are none. */
   readonly placedSince: number;
-  /** Somebody will be told that the samples are safe. */
+  /** The write will be acknowledged to a client as durable. */
   readonly isPromised: boolean;
 }
 
 const bypassFlag = 1;
 const promiseFlag = 2;
 
-/** Where messages are put together, one after the other: new memory would cost more than what is written to it. */
+/** Reused, because allocating costs more than encoding. */
 const shared = new ByteWriter(1 << 14);
 
-/** Holds until the next message is encoded. */
+/** Valid until the next message is encoded. */
 export function encodeShardBatch(one: ShardBatch): Uint8Array<ArrayBuffer> {
   const writer = shared;
   writer.reset();
@@ -61,31 +48,6 @@ export function decodeShardBatch(payload: Uint8Array): ShardBatch {
   });
 }
 
-/** What some shards are asked. */
-export interface ShardsRequest {
-  readonly shards: readonly number[];
-  readonly payload: Uint8Array;
-}
-
-/** Holds until the next message is encoded. */
-export function encodeShardsRequest({ shards, payload }: ShardsRequest): Uint8Array<ArrayBuffer> {
-  const writer = shared;
-  writer.reset();
-  writer.varint(shards.length);
-  for (const shard of shards) writer.varint(shard);
-  writer.raw(payload);
-  return writer.bytes.subarray(0, writer.length);
-}
-
-/** The payload shares the message's memory. Throws CodedError for what encodeShardsRequest did not write. */
-export function decodeShardsRequest(message: Uint8Array): ShardsRequest {
-  return decoded(message, (reader) => {
-    const shards: number[] = [];
-    for (let left = reader.varint(); left > 0; left--) shards.push(reader.varint());
-    return { shards, payload: reader.raw(reader.remaining) };
-  });
-}
-
 const counts = [
   'appended',
   'duplicates',
@@ -96,9 +58,11 @@ const counts = [
   'limited',
   'exemplarsRefused',
   'exemplarsOutOfOrder',
-] as const satisfies readonly (keyof AppendOutcome)[];
+] as const;
 
-/** Without the verdicts of single samples. */
+/** The store's `AppendOutcome`, without the verdicts of single samples. */
+type AppendOutcome = Record<(typeof counts)[number], number> & { firstError?: string };
+
 export function encodeOutcome(outcome: AppendOutcome): Uint8Array<ArrayBuffer> {
   const writer = shared;
   writer.reset();
@@ -110,7 +74,7 @@ export function encodeOutcome(outcome: AppendOutcome): Uint8Array<ArrayBuffer> {
 /** Throws CodedError for what encodeOutcome did not write. */
 export function decodeOutcome(payload: Uint8Array): AppendOutcome {
   return decoded(payload, (reader) => {
-    const outcome = emptyOutcome();
+    const outcome = {} as AppendOutcome;
     for (const count of counts) outcome[count] = reader.varint();
     const firstError = reader.text();
     if (firstError !== '') outcome.firstError = firstError;

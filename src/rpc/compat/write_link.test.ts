@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { create } from '@bufbuild/protobuf';
-import { WriteRequestSchema, WriteResponseSchema } from '../../proto/gen/torchring/v1/node_pb.ts';
+import {
+  WriteRequestSchema,
+  WriteResponseSchema,
+} from '../../../proto/gen/torchring/v1/compat/store_execute_pb.ts';
 import { WriteLink } from './write_link.ts';
 
 const write = (shard: number, bytes = 1): ReturnType<typeof create<typeof WriteRequestSchema>> =>

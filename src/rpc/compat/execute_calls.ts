@@ -9,25 +9,14 @@ import {
   type ExecuteChunk,
   type ExecuteRequest,
   ExecuteRequestSchema,
-} from '../../../proto/gen/torchring/v1/node_pb.ts';
-import type { Clock } from '../../base/index.ts';
+} from '../../../proto/gen/torchring/v1/compat/store_execute_pb.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
+import type { StoreCallsDeps } from './store_calls.ts';
 
 type ExecuteCall = ClientDuplexStream<Message, Message>;
 
-export interface ExecuteCallsDeps {
-  readonly clock: Clock;
-  readonly address: string;
-  readonly begin: () => ExecuteCall;
-  /** The call is over. */
-  readonly ended: (call: ExecuteCall) => void;
-  /** Something was not done in time. */
-  readonly late: () => void;
-  readonly failureOf: (error: unknown) => TransportError;
-}
-
 /** Is given each chunk when it comes; what it throws ends the request. */
-export type TakeChunk = (chunk: ExecuteChunk) => void;
+type TakeChunk = (chunk: ExecuteChunk) => void;
 
 interface Waiting {
   readonly take: TakeChunk;
@@ -38,12 +27,12 @@ interface Waiting {
 const idMax = 2 ** 32 - 1;
 
 export class ExecuteCalls {
-  readonly #deps: ExecuteCallsDeps;
+  readonly #deps: StoreCallsDeps;
   readonly #waiting = new Map<number, Waiting>();
   #call: ExecuteCall | undefined;
   #lastId = 0;
 
-  constructor(deps: ExecuteCallsDeps) {
+  constructor(deps: StoreCallsDeps) {
     this.#deps = deps;
   }
 
@@ -54,7 +43,7 @@ export class ExecuteCalls {
     deadlineMs: number,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const { address, clock, late } = this.#deps;
+    const { address, clock } = this.#deps;
     return new Promise((resolve, reject) => {
       const { cancelled, deadline } = transportErrorCodes;
       if (signal?.aborted === true) {
@@ -71,7 +60,6 @@ export class ExecuteCalls {
           id,
           new TransportError(deadline, `call to ${address}: not done within ${deadlineMs} ms`),
         );
-        late();
       });
       signal?.addEventListener('abort', onAbort, { once: true });
       const settle = (error?: unknown): void => {

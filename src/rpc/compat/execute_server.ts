@@ -1,23 +1,19 @@
-/** The other end of ExecuteCalls: everything that a caller asks for is done side by side, and told as it is done. */
+/** The other end of ExecuteCalls: requests run concurrently, and each is answered when it is done. */
 import { create, type Message } from '@bufbuild/protobuf';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import {
   type ExecuteChunk,
   ExecuteChunkSchema,
   type ExecuteRequest,
-} from '../../../proto/gen/torchring/v1/node_pb.ts';
+} from '../../../proto/gen/torchring/v1/compat/store_execute_pb.ts';
 import { CodedError, errorText } from '../../base/index.ts';
 import { transportErrorCodes } from '../errors.ts';
-import type { CallContext, NodeHandlers } from './grpc_service.ts';
 
 type Call = ServerDuplexStream<Message, Message>;
+type Execute = (request: ExecuteRequest, signal: AbortSignal) => AsyncIterable<ExecuteChunk>;
 
 /** Serves a call until it ends. */
-export function serveExecutions(
-  call: Call,
-  { signal, ...caller }: CallContext,
-  handlers: NodeHandlers,
-): void {
+export function serveExecutions(call: Call, signal: AbortSignal, execute: Execute): void {
   const running = new Map<number, AbortController>();
   // As many may wait for room as there are requests.
   call.setMaxListeners(0);
@@ -33,8 +29,7 @@ export function serveExecutions(
     }
     const abort = new AbortController();
     running.set(id, abort);
-    const context = { ...caller, signal: abort.signal };
-    void send(call, id, handlers, request, context).finally(() => running.delete(id));
+    void send(call, id, execute, request, abort.signal).finally(() => running.delete(id));
   });
   call.on('end', () => call.end());
 }
@@ -43,11 +38,10 @@ export function serveExecutions(
 async function send(
   call: Call,
   id: number,
-  handlers: NodeHandlers,
+  execute: Execute,
   request: ExecuteRequest,
-  context: CallContext,
+  signal: AbortSignal,
 ): Promise<void> {
-  const { signal } = context;
   const write = async (chunk: ExecuteChunk): Promise<void> => {
     signal.throwIfAborted();
     chunk.id = id;
@@ -56,7 +50,7 @@ async function send(
   try {
     // One behind, so that the last one can say that it is.
     let held: ExecuteChunk | undefined;
-    for await (const chunk of handlers.execute(request, context)) {
+    for await (const chunk of execute(request, signal)) {
       if (held !== undefined) await write(held);
       held = undefined;
       if (chunk.isAtWork) await write(chunk);

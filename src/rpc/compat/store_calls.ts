@@ -8,11 +8,11 @@ import {
   type StoreAnswer,
   type StoreRequest,
   StoreRequestSchema,
-} from '../../../proto/gen/torchring/v1/node_pb.ts';
+} from '../../../proto/gen/torchring/v1/compat/store_execute_pb.ts';
 import type { Clock, Timer } from '../../base/index.ts';
 import { TransportError, transportErrorCodes } from '../errors.ts';
 
-export type StoreParts = Omit<MessageInitShape<typeof StoreRequestSchema>, 'id'>;
+type StoreParts = Omit<MessageInitShape<typeof StoreRequestSchema>, 'id'>;
 
 type StoreCall = ClientDuplexStream<Message, Message>;
 

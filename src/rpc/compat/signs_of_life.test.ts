@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { VirtualClock } from '../runtime/testing/index.ts';
+import { VirtualClock } from '../../runtime/testing/index.ts';
 import { SilenceWatch, signOfLifeMs, withSignsOfLife } from './signs_of_life.ts';
 
 test('who works long says so now and then, and gives the answer at once when it is there', async () => {

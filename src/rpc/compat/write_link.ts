@@ -3,8 +3,8 @@
  * write has some for most shards, and a call costs more than the samples in it.
  */
 
-import type { WriteRequest, WriteResponse } from '../../proto/gen/torchring/v1/node_pb.ts';
-import { CodedError } from '../base/index.ts';
+import type { WriteRequest, WriteResponse } from '../../../proto/gen/torchring/v1/compat/store_execute_pb.ts';
+import { CodedError } from '../../base/index.ts';
 
 /** Of one call; a larger batch goes alone. */
 const callBytesMax = 8 << 20;

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Clock, silentLogger, systemClock } from '../../base/index.ts';
+import { ChannelClient } from '../channel/client.ts';
+import { closedError } from '../channel/pipe.ts';
+import { ChannelServer } from '../channel/server.ts';
 import { TransportError } from '../errors.ts';
+import { openListener as listen } from '../open_listener.ts';
 import type { ClusterTlsFiles } from '../tls_files.ts';
-import { type Caller, StreamListener } from './listener.ts';
-import { WorkerStream } from './worker_stream.ts';
 
 const certificates = join(import.meta.dirname, '../../web/testing/tls');
 const filesOf = (name: string): ClusterTlsFiles => ({
@@ -24,52 +26,50 @@ interface Given {
   readonly ports?: readonly number[];
 }
 
-/** A door that answers each question with itself, and who came. */
+/** A listener that echoes each request, and the nodes that have called it. */
 async function openListener(
   context: TestContext,
   { nodeId, secret = 's', tls, clock = systemClock, clusterId = '', ports = [] }: Given,
 ) {
-  const callers: Caller[] = [];
+  const callers: string[] = [];
   const identity = { clusterName: 'c', secret, nodeId, protocolMin: 1, protocolMax: 1 };
-  const line = (stream: ConstructorParameters<typeof WorkerStream>[0]): WorkerStream =>
-    new WorkerStream(stream, {
-      peer: 'peer',
-      clock: systemClock,
-      serve: async (_, payload) => payload,
-      onEnd: () => undefined,
-    });
-  const listener = await StreamListener.open(
+  const listener = await listen(
     { identity, host: '127.0.0.1', tls, ports },
     {
       clusterId: () => clusterId,
       clock,
       log: silentLogger,
-      onCaller: (caller, stream) => {
+      onCaller: (caller, pipe) => {
         callers.push(caller);
-        line(stream);
+        new ChannelServer(pipe, async ({ payload }) => [payload], systemClock);
       },
     },
   );
   context.after(() => listener.close());
-  const dial = async (port: number): Promise<WorkerStream> =>
-    line(await listener.dial({ host: '127.0.0.1', port }));
+  const dial = async (port: number): Promise<ChannelClient> => {
+    const client = new ChannelClient(await listener.dial({ host: '127.0.0.1', port }), {
+      peer: 'b',
+      clock: systemClock,
+    });
+    context.after(() => client.close(closedError('done')));
+    return client;
+  };
   return { listener, callers, dial };
 }
 
 for (const isSecured of [false, true]) {
-  test(`a line comes about between doors of one cluster, ${isSecured ? 'with' : 'without'} TLS`, async (context) => {
+  test(`workers of one cluster connect, ${isSecured ? 'with' : 'without'} TLS`, async (context) => {
     const tls = isSecured ? { tls: filesOf('server') } : {};
     const a = await openListener(context, { nodeId: 'a', ...tls });
     const b = await openListener(context, { nodeId: 'b', ...tls });
-    const line = await a.dial(b.listener.port);
+    const client = await a.dial(b.listener.port);
     const payload = new Uint8Array(3 << 20).fill(7);
-    assert.deepEqual(await line.ask(0, payload), payload);
-    assert.deepEqual(b.callers, [{ nodeId: 'a', port: a.listener.port }]);
-    line.end('done');
+    assert.deepEqual(await client.request({ kind: '', shards: [], payload, deadlineMs: 60_000 }), [payload]);
+    assert.deepEqual(b.callers, ['a']);
   });
 }
 
-test('who has another secret, or no certificate of the cluster, gets no line', async (context) => {
+test('a worker with another secret, or without a certificate of the cluster, is refused', async (context) => {
   const a = await openListener(context, { nodeId: 'a' });
   const other = await openListener(context, { nodeId: 'x', secret: 'other' });
   await assert.rejects(other.dial(a.listener.port), /secret differs/);
@@ -82,7 +82,7 @@ test('who has another secret, or no certificate of the cluster, gets no line', a
   await assert.rejects(other.dial(a.listener.port), TransportError);
 });
 
-test('a connection that comes about when it was given up, as after a split, harms nobody', async (context) => {
+test('a connection that succeeds after its timeout, as after a partition, does no harm', async (context) => {
   const deadlines: (() => void)[] = [];
   const after: Clock['after'] = (_, run) => {
     deadlines.push(run);
@@ -93,7 +93,7 @@ test('a connection that comes about when it was given up, as after a split, harm
   const late = a.dial(b.listener.port);
   deadlines.pop()?.();
   await assert.rejects(late, /connection timed out/);
-  (await a.dial(b.listener.port)).end('done');
+  await a.dial(b.listener.port);
 });
 
 test('a worker with another cluster ID is refused', async (context) => {

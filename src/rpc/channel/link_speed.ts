@@ -2,7 +2,7 @@
  * Decides whether a node's responses are worth compressing, by how fast its large responses arrived. zstd shrinks raw
  * series to a fifth, and takes as long as sending them at about 70 MB/s.
  */
-import type { Clock } from '../base/index.ts';
+import type { Clock } from '../../base/index.ts';
 
 const slowBytesPerMs = 70_000;
 /** A smaller response may have waited entirely in buffers. */
@@ -10,7 +10,7 @@ const measuredBytesMin = 1 << 20;
 /** A busy moment at either end is no slow link. */
 const slowTimesMin = 2;
 
-/** The link from one other node. */
+/** The link from one other thread. */
 export class LinkSpeed {
   readonly #clock: Clock;
   #bytes = 0;

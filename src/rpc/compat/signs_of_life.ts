@@ -2,7 +2,7 @@
  * Tells a node that works on a long query from one that hangs: who works says so now and then, and who has said nothing for
  * a while is given up, where others can answer in its place.
  */
-import { type Clock, CodedError, type Timer } from '../base/index.ts';
+import { type Clock, CodedError, type Timer } from '../../base/index.ts';
 
 /** How often a node says that it is at work. */
 export const signOfLifeMs = 250;

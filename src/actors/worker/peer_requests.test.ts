@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { systemClock } from '../../base/index.ts';
+import { type ChannelRequest, encodeShardBatch, requestKinds } from '../../rpc/index.ts';
+import { TestInbox } from '../../runtime/testing/index.ts';
+import type { ControlMessage } from '../../shards/index.ts';
+import { noTracer } from '../../tracing/index.ts';
+import { emptyOutcome } from '../../tsdb/index.ts';
+import { PeerRequests } from './peer_requests.ts';
+
+type Parts = ConstructorParameters<typeof PeerRequests>[0];
+
+/** A worker that has the even shards. */
+function serverOf(
+  parts: Partial<Parts>,
+): (request: Partial<ChannelRequest>) => Promise<readonly Uint8Array[]> {
+  const hosted = { isMine: (shard: number) => shard % 2 === 0 };
+  const requests = new PeerRequests({ hosted, clock: systemClock, tracer: noTracer, ...parts } as Parts);
+  const defaults = { kind: '', shards: [0], payload: new Uint8Array(), deadlineMs: 1_000 };
+  return (request) => requests.serve({ ...defaults, ...request }, new AbortController());
+}
+
+test('what an owner stores without a quorum does not count for a sender that has one', async () => {
+  const view = { self: 'a', isProvisional: false };
+  let appends = 0;
+  const append = async () => {
+    appends++;
+    view.isProvisional = true;
+    return emptyOutcome();
+  };
+  const serve = serverOf({ view, received: { append } });
+  const batch = new Uint8Array();
+  const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, batch, placedSince: 0, isPromised: true };
+  const send = (hasQuorum: boolean) =>
+    serve({ kind: requestKinds.append, payload: encodeShardBatch(write), hasQuorum });
+  await assert.rejects(send(true), /a has no quorum/);
+  await assert.rejects(send(true), /a has no quorum/);
+  assert.equal(appends, 1, 'the quorum was lost during the first, and the second is not attempted');
+  await send(false);
+});
+
+test('frames of an owner without a quorum are acknowledged only after the node has noted them', async () => {
+  const control = new TestInbox<ControlMessage>('/control');
+  const serve = serverOf({ control, replicate: async (frames) => frames });
+  // Encoded statuses of shard 0.
+  const [ok, stale] = [Uint8Array.of(1, 1, 0, 0), Uint8Array.of(1, 1, 0, 2)];
+  const send = (payload: Uint8Array, isProvisional: boolean) =>
+    serve({ kind: requestKinds.replicate, payload, isProvisional });
+  await send(ok, false);
+  await send(stale, true);
+  assert.deepEqual(control.takeAll(), []);
+  const acknowledged = send(ok, true);
+  assert.equal(await Promise.race([acknowledged, setImmediate('waits')]), 'waits');
+  const note = control.take();
+  assert.ok(note.type === 'noteUnlisted');
+  note.replyTo.ok();
+  assert.deepEqual(await acknowledged, [ok]);
+});
+
+test("a request with other workers' shards is divided, and large partial aggregates leave as one response", async () => {
+  const count = async (kind: string, shards: number[], bytes: number): Promise<number> => {
+    const serve = serverOf({
+      executions: { run: async () => new Uint8Array(bytes) },
+      peers: { toOwnWorkers: async () => [new Uint8Array(bytes), new Uint8Array(bytes)] },
+    });
+    return (await serve({ kind, shards })).length;
+  };
+  assert.equal(await count('select', [0, 2], 50_000), 1);
+  assert.equal(await count('select', [0, 1], 50_000), 2);
+  assert.equal(await count('partial', [0, 1], 500), 2);
+  assert.equal(await count('partial', [0, 1], 50_000), 1);
+});

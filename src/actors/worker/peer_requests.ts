@@ -1,0 +1,106 @@
+/** Serves the requests that reach a worker over the channel, behind the quorum fence. */
+import { type Clock, CodedError, Pace } from '../../base/index.ts';
+import type { ReceivedWrites } from '../../ingest/index.ts';
+import { combineResponses, ExecuteKind } from '../../query/index.ts';
+import type { Executions } from '../../reads/index.ts';
+import { compareKind, hasStored } from '../../replication/index.ts';
+import {
+  type ChannelRequest,
+  decodeShardBatch,
+  encodeOutcome,
+  type RequestContext,
+  requestKinds,
+} from '../../rpc/index.ts';
+import type { ActorRef } from '../../runtime/index.ts';
+import {
+  actorErrorCodes,
+  type ClusterView,
+  type ControlMessage,
+  type HostedShards,
+  type PeerChannel,
+} from '../../shards/index.ts';
+import { type Tracer, traced } from '../../tracing/index.ts';
+
+/** Smaller partial aggregates are not worth decoding and encoding once more. */
+const combinedBytesMin = 64 << 10;
+
+interface Parts {
+  readonly view: Pick<ClusterView, 'self' | 'isProvisional'>;
+  readonly hosted: Pick<HostedShards, 'isMine'>;
+  readonly peers: Pick<PeerChannel, 'toOwnWorkers'>;
+  readonly received: Pick<ReceivedWrites, 'append'>;
+  readonly executions: Pick<Executions, 'run'>;
+  /** Applies replication frames, and skips those of other workers' shards. */
+  readonly replicate: (frames: Uint8Array) => Promise<Uint8Array>;
+  /** Responds to an anti-entropy request. */
+  readonly compare: (request: Uint8Array) => Promise<Uint8Array>;
+  readonly control: ActorRef<ControlMessage>;
+  readonly tracer: Tracer;
+  readonly clock: Clock;
+}
+
+export class PeerRequests {
+  readonly #parts: Parts;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  serve(request: ChannelRequest, context: RequestContext): Promise<readonly Uint8Array[]> {
+    const { kind, shards, traceparent } = request;
+    if (traceparent === undefined) return this.#route(request, context);
+    const attributes = { 'torchring.part': kind, 'torchring.shards': shards.length };
+    const span = this.#parts.tracer.beginPart('execute', 'server', traceparent, attributes);
+    return traced(span, () => this.#route(request, context));
+  }
+
+  /** A request with shards of other workers is divided among them. */
+  async #route(request: ChannelRequest, context: RequestContext): Promise<readonly Uint8Array[]> {
+    const { hosted, peers, clock } = this.#parts;
+    if (request.shards.every((shard) => hosted.isMine(shard))) return [await this.#handle(request, context)];
+    const responses = await peers.toOwnWorkers(request, context.signal);
+    const bytes = responses.reduce((sum, { length }) => sum + length, 0);
+    if (request.kind !== ExecuteKind.Partial || responses.length < 2 || bytes < combinedBytesMin)
+      return responses;
+    return [await combineResponses(responses, new Pace(clock, context.signal))];
+  }
+
+  #handle(request: ChannelRequest, context: RequestContext): Promise<Uint8Array> {
+    switch (request.kind) {
+      case requestKinds.append:
+        return this.#append(request);
+      case requestKinds.replicate:
+        return this.#replicate(request);
+      case compareKind:
+        return this.#parts.compare(request.payload);
+      default:
+        return this.#parts.executions.run(request, context.signal);
+    }
+  }
+
+  /** What an owner stores without a quorum does not count for a sender that has one. */
+  async #append({ payload, hasQuorum }: ChannelRequest): Promise<Uint8Array> {
+    const { view, received } = this.#parts;
+    const fence = (): void => {
+      if (!hasQuorum || !view.isProvisional) return;
+      throw new CodedError(
+        actorErrorCodes.unavailable,
+        `${view.self} has no quorum and may no longer own the shard`,
+      );
+    };
+    fence();
+    const outcome = await received.append(decodeShardBatch(payload));
+    // The quorum may have been lost while the append waited for replicas.
+    fence();
+    return encodeOutcome(outcome);
+  }
+
+  /** An owner without a quorum hears that its frames are stored only after this node has persisted that it has such data. */
+  async #replicate({ payload, isProvisional, deadlineMs }: ChannelRequest): Promise<Uint8Array> {
+    const { replicate, control } = this.#parts;
+    const statuses = await replicate(payload);
+    if (isProvisional && hasStored(statuses))
+      await control.ask((replyTo) => ({ type: 'noteUnlisted', replyTo }), deadlineMs);
+    return statuses;
+  }
+}

@@ -1,0 +1,78 @@
+/** MessagePorts within a virtual process. Like real ones, they can be sent through each other. */
+import type { MessagePort } from 'node:worker_threads';
+import type { VirtualProcess, World } from './world.ts';
+
+let lastId = 0;
+
+class VirtualPort {
+  /** All that a structured clone keeps of the port. */
+  readonly virtualPort = ++lastId;
+  readonly #world: World;
+  readonly #process: VirtualProcess;
+  readonly #listeners = new Map<string, (value?: unknown) => void>();
+  /** Events wait until the port has a message listener. */
+  readonly #events: (readonly [event: string, value?: unknown])[] = [];
+  #other: VirtualPort | undefined;
+
+  constructor(world: World, process: VirtualProcess, other?: VirtualPort) {
+    this.#world = world;
+    this.#process = process;
+    this.#other = other;
+    if (other !== undefined) other.#other = this;
+  }
+
+  postMessage(value: unknown, transfer: readonly unknown[] = []): void {
+    const ports = transfer.filter((item) => item instanceof VirtualPort);
+    const buffers = transfer.filter((item) => item instanceof ArrayBuffer);
+    const clone = structuredClone(value, { transfer: buffers });
+    if (Array.isArray(clone)) this.#world.onActorFrames?.(clone);
+    if (this.#other !== undefined)
+      this.#other.#emit('message', ports.length > 0 ? withPorts(clone, ports) : clone);
+  }
+
+  on(event: string, listener: (value?: unknown) => void): void {
+    this.#listeners.set(event, listener);
+    this.#deliverSoon();
+  }
+
+  close(): void {
+    const other = this.#other;
+    if (other === undefined) return;
+    this.#other = undefined;
+    other.#other = undefined;
+    other.#emit('close');
+  }
+
+  #emit(event: string, value?: unknown): void {
+    this.#events.push([event, value]);
+    this.#deliverSoon();
+  }
+
+  #deliverSoon(): void {
+    this.#world.note();
+    queueMicrotask(() =>
+      this.#process.enter(() => {
+        if (!this.#listeners.has('message')) return;
+        for (const [event, value] of this.#events.splice(0)) this.#listeners.get(event)?.(value);
+      }),
+    );
+  }
+}
+
+/** Puts the ports back where the clone has only their IDs. */
+function withPorts(value: unknown, ports: readonly VirtualPort[]): unknown {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
+  if ('virtualPort' in value) return ports.find(({ virtualPort }) => virtualPort === value.virtualPort);
+  const record = value as Record<string, unknown>;
+  for (const key of Object.keys(record)) record[key] = withPorts(record[key], ports);
+  return value;
+}
+
+export function virtualPorts(
+  world: World,
+  process: VirtualProcess,
+): { port1: MessagePort; port2: MessagePort } {
+  const port1 = new VirtualPort(world, process);
+  const port2 = new VirtualPort(world, process, port1);
+  return { port1, port2 } as unknown as { port1: MessagePort; port2: MessagePort };
+}
