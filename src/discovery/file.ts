@@ -14,7 +14,7 @@ import { BadTargetsError } from './errors.ts';
 import { expandGlob, matchesWildcard } from './glob.ts';
 import { parseGroupList } from './group_list.ts';
 import { type DiscoveryDeps, runRefreshLoop } from './refresh.ts';
-import type { Discovery, Publish, TargetGroup } from './target_group.ts';
+import { type Discovery, type Publish, type TargetGroup, unreadGroup } from './target_group.ts';
 
 const filePathLabel = '__meta_filepath';
 const fileBytesMax = 64 * 1024 * 1024;
@@ -88,7 +88,7 @@ class FileDiscovery {
     return [...groups.values()].flat();
   }
 
-  /** Undefined when the file doesn't exist, or was never good. */
+  /** Undefined when the file doesn't exist. */
   async #read(path: string): Promise<readonly TargetGroup[] | undefined> {
     const { log, metrics } = this.#deps;
     try {
@@ -110,7 +110,7 @@ class FileDiscovery {
         { path, err: errorText(error) },
         'Failed to read a target file; keeping its previous targets',
       );
-      return this.#groups.get(path);
+      return this.#groups.get(path) ?? [unreadGroup(path)];
     }
   }
 

@@ -2,7 +2,7 @@
  * The types of discovery results. A mechanism only reports labels; relabeling gives them meaning. An outdated result
  * is better than a partial one, so a mechanism that fails publishes nothing.
  */
-import type { Labels } from '../model/index.ts';
+import { Labels } from '../model/index.ts';
 
 export interface TargetGroup {
   /** Names the group within its mechanism; stays the same as its targets change. */
@@ -13,7 +13,16 @@ export interface TargetGroup {
   readonly labels: Labels;
   /** Only this node knows the targets, so it scrapes them whichever node owns their shards. */
   readonly isLocal?: true;
+  /** Stands for a file, DNS name or service that the mechanism has failed to read since it started. */
+  readonly isUnread?: true;
 }
+
+export const unreadGroup = (source: string): TargetGroup => ({
+  source,
+  targets: [],
+  labels: Labels.empty,
+  isUnread: true,
+});
 
 /** Receives everything that the mechanism knows at present, not a difference. */
 export type Publish = (groups: readonly TargetGroup[]) => void;

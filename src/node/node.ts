@@ -173,6 +173,7 @@ export class TorchringNode {
     const { link, applier } = this.#services;
     const own = { config: () => applier.config ?? config, reload: () => this.reload() };
     this.#agreement = new ConfigAgreement({ ...this.#context, cluster, link, ...own });
+    this.#operator?.share(this.#services.peerLists);
     await this.#reloader.start(config);
     if (autoReloads(flags.enableFeatures)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
     this.#notifications.remove(notificationTexts.starting);

@@ -174,9 +174,9 @@ export class DiscoveryManager {
   }
 }
 
-/** Whether every section has published its targets. */
+/** Whether every section has had a full result. */
 const isKnown = (providers: RunningJob['providers']): boolean =>
-  [...providers.values()].every(({ groups }) => groups !== undefined);
+  [...providers.values()].every(({ groups }) => groups?.some(({ isUnread }) => isUnread) === false);
 
 const groupsOf = ({ providers, leftover }: RunningJob): readonly GroupMessage[] => [
   ...leftover,

@@ -1,6 +1,7 @@
 /** The difference between two lists of target groups, in pages. Groups are compared by identity. */
-import { withSharedStrings } from '../shared_strings.ts';
+
 import type { GroupMessage, GroupsDelta } from '../worker/messages.ts';
+import { compactGroup } from './group_messages.ts';
 
 /** A page ends once it has this many targets, so that encoding it does not delay gossip or Raft. */
 const pageTargets = 500;
@@ -47,7 +48,7 @@ export class DeltaReceiver {
     if (offset === 0) this.#partial = [];
     if (offset !== this.#partial.length) return undefined;
     for (const part of parts) {
-      for (const group of 'to' in part ? this.#base.slice(part.from, part.to) : [compact(part)])
+      for (const group of 'to' in part ? this.#base.slice(part.from, part.to) : [compactGroup(part)])
         this.#partial.push(group);
     }
     if (this.#partial.length !== total) return undefined;
@@ -56,9 +57,3 @@ export class DeltaReceiver {
     return this.#base;
   }
 }
-
-const compact = (group: GroupMessage): GroupMessage => ({
-  ...group,
-  labels: withSharedStrings(group.labels),
-  targets: group.targets.map(withSharedStrings),
-});

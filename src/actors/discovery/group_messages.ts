@@ -1,6 +1,7 @@
 /** Target groups in the form that is sent between threads and nodes. */
 import type { TargetGroup } from '../../discovery/index.ts';
 import { fromFlat } from '../../model/index.ts';
+import { withSharedStrings } from '../shared_strings.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 
 const messages = new WeakMap<TargetGroup, GroupMessage>();
@@ -24,10 +25,17 @@ export function groupMessages(
   });
 }
 
+/** For a group that has come from another node. */
+export const compactGroup = (group: GroupMessage): GroupMessage => ({
+  ...group,
+  labels: withSharedStrings(group.labels),
+  targets: group.targets.map(withSharedStrings),
+});
+
 /** Returns the same object for the same message. */
 export function targetGroup(message: GroupMessage): TargetGroup {
   const group = targetGroups.get(message) ?? {
-    source: message.source,
+    ...message,
     targets: message.targets.map(fromFlat),
     labels: fromFlat(message.labels),
   };
@@ -47,6 +55,7 @@ export function sameGroup(a: GroupMessage, b: GroupMessage | undefined): boolean
     b !== undefined &&
     a.source === b.source &&
     a.isLocal === b.isLocal &&
+    a.isUnread === b.isUnread &&
     sameTexts(a.labels, b.labels) &&
     a.targets.length === b.targets.length &&
     a.targets.every((target, i) => sameTexts(target, b.targets[i] ?? []))

@@ -23,6 +23,7 @@ export interface GroupMessage {
   readonly labels: LabelsFlat;
   /** See TargetGroup. */
   readonly isLocal?: true;
+  readonly isUnread?: true;
 }
 
 /** Positions `offset` to `end` of a list of `total` groups. Each part is a new group or a range of the previous list. */

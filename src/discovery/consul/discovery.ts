@@ -2,13 +2,13 @@
 import type { ConsulSdConfig } from '../config/registries.ts';
 import { metaLabels } from '../meta_labels.ts';
 import { Alarm, type DiscoveryDeps } from '../refresh.ts';
-import type { Discovery, Publish, TargetGroup } from '../target_group.ts';
+import { type Discovery, type Publish, type TargetGroup, unreadGroup } from '../target_group.ts';
 import { pause } from '../waiting.ts';
 import { ConsulClient } from './client.ts';
 import { instanceMeta, type ServiceEntry } from './labels.ts';
 
 const batchMs = 250;
-/** How long the first result waits for services that cannot be read. A partial one drops targets after a failover. */
+/** How long the first result waits for services that cannot be read. */
 const partialAfterMs = 60_000;
 
 type Catalog = Readonly<Record<string, readonly string[] | null>>;
@@ -63,7 +63,7 @@ class ConsulDiscovery {
     await this.#changed.wait();
     let deadlineMs = Number.POSITIVE_INFINITY;
     while (!this.#signal.aborted && clock.monotonicMs() < deadlineMs) {
-      const read = this.#groups().length;
+      const read = this.#groups().filter(({ isUnread }) => !isUnread).length;
       if (read === this.#services.size) return;
       if (read > 0) deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + partialAfterMs);
       this.#changed.reset();
@@ -72,7 +72,7 @@ class ConsulDiscovery {
   }
 
   #groups(): TargetGroup[] {
-    return [...this.#services.values()].flatMap(({ group }) => group ?? []);
+    return [...this.#services].map(([name, { group }]) => group ?? unreadGroup(name));
   }
 
   #matching(catalog: Catalog): Set<string> {

@@ -10,7 +10,7 @@ import { Labels } from '../../model/index.ts';
 import type { DnsSdConfig } from '../config/basic.ts';
 import { DnsError } from '../errors.ts';
 import { type DiscoveryDeps, runRefreshLoop } from '../refresh.ts';
-import { addressLabel, type Discovery, type TargetGroup } from '../target_group.ts';
+import { addressLabel, type Discovery, type TargetGroup, unreadGroup } from '../target_group.ts';
 import type { DnsRecord } from './message.ts';
 
 const nameLabel = '__meta_dns_name';
@@ -74,7 +74,7 @@ class DnsLookups {
       for (const name of waiting) await this.#refreshName(name, signal);
     };
     await Promise.all(Array.from({ length: Math.min(lookupsMax, names.length) }, work));
-    return names.flatMap((name) => this.#known.get(name) ?? []);
+    return names.map((name) => this.#known.get(name) ?? unreadGroup(name));
   }
 
   async #refreshName(name: string, signal: AbortSignal): Promise<void> {

@@ -9,11 +9,11 @@ import { pause } from '../waiting.ts';
 import { ownNamespace } from './client.ts';
 import { NamespaceGroups } from './namespace_groups.ts';
 
-/** Most responses equal the previous one, and a long list takes a while to parse. */
+/** Building groups yields to gossip and Raft after this long. */
 const sliceMs = 10;
 const retryMs = 5_000;
 
-/** Each update makes the workers walk all targets, so large jobs batch for longer. Prometheus batches for 5 s. */
+/** Each update lists all groups, so large jobs batch for longer. Prometheus batches for 5 s. */
 const batchMs = (groups: number): number => Math.min(4_000, 250 + groups / 2);
 
 /** Jobs that use the same API server run on the same node, where they share watches. */

@@ -3,7 +3,7 @@
  * finds and relabeling leaves them.
  */
 import { posix } from 'node:path';
-import { DiscoveryManager } from '../../actors/index.ts';
+import { type CreateDiscovery, DiscoveryManager } from '../../actors/index.ts';
 import { createPostClient, type PostClient } from '../../alertmanager/index.ts';
 import { errorText, Gauge, predecessors, type Registry } from '../../base/index.ts';
 import type { DiscoveryDeps } from '../../discovery/index.ts';
@@ -68,14 +68,24 @@ export class AlertmanagerEndpoints {
   /** `own` returns the URL of the built-in Alertmanager on the leader, if there is one. */
   constructor(
     own: () => string | undefined,
-    { system, registry, discovery }: { system: ActorSystem; registry: Registry; discovery: DiscoveryDeps },
+    {
+      system,
+      registry,
+      discovery,
+      create,
+    }: { system: ActorSystem; registry: Registry; discovery: DiscoveryDeps; create?: CreateDiscovery },
   ) {
     this.#own = own;
     this.#deps = discovery;
-    this.#discovery = new DiscoveryManager(system, discovery, {
-      name: 'notify',
-      onGroups: (name, groups) => this.#found.set(name, groups),
-    });
+    this.#discovery = new DiscoveryManager(
+      system,
+      discovery,
+      {
+        name: 'notify',
+        onGroups: (name, groups) => this.#found.set(name, groups),
+      },
+      create,
+    );
     const count = (): number => this.list().active.length;
     new Gauge({
       name: 'prometheus_notifications_alertmanagers_discovered',

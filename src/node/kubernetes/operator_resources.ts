@@ -1,7 +1,8 @@
 /**
  * Keeps the node's configuration equal to its files plus the valid Prometheus Operator objects. Every node reads the
- * objects itself, as it does its files, so Secrets never travel between nodes.
+ * objects itself, as it does its files. Until it can, it uses those of a peer. Secrets never travel between nodes.
  */
+import type { PeerLists } from '../../actors/index.ts';
 import { delay, errorText, Gauge, type Problem, Problems, type Timer } from '../../base/index.ts';
 import { KubernetesClient, kubernetesAccess } from '../../discovery/index.ts';
 import { type OperatorKind, operatorKinds, type Translation, translate } from '../../operator/index.ts';
@@ -43,6 +44,9 @@ export class OperatorResources {
   #batch: Timer | undefined;
   #refresh: Timer | undefined;
   #isLoaded = false;
+  /** The objects that are offered to other nodes. */
+  #accepted: readonly SelectedObject[] | undefined;
+  #fromPeer: readonly SelectedObject[] | undefined;
 
   constructor(context: NodeContext, apply: Apply) {
     const { flags, discoveryDeps, registry } = context;
@@ -77,9 +81,22 @@ export class OperatorResources {
     if (!this.#objects.isSynced()) {
       log.warn(
         {},
-        'Failed to list the Prometheus Operator objects in time; starting without them and retrying',
+        'Failed to list the Prometheus Operator objects in time; using those of another node and retrying',
       );
     }
+  }
+
+  /** Offers the objects to the other nodes, and takes theirs if the API server has not responded. */
+  share(lists: PeerLists): void {
+    const { operatorNamespaces, operatorSelector, operatorNamespaceSelector } = this.#context.flags;
+    const key = `operator/${digestOf([operatorNamespaces, operatorSelector, operatorNamespaceSelector])}`;
+    const isWanted = (): boolean => this.#fromPeer === undefined && !this.#objects.isSynced();
+    const take = (objects: SelectedObject[]): void => {
+      this.#fromPeer = objects;
+      this.#updateAfter(0, () => undefined);
+    };
+    lists.offer(key, () => this.#accepted, this.#stop.signal);
+    void lists.fetch(key, { isWanted, take }, this.#stop.signal);
   }
 
   /** Applies newly loaded files together with the objects. If this rejects, the previous files stay in force. */
@@ -130,9 +147,11 @@ export class OperatorResources {
 
   async #update(files: LoadedConfig): Promise<void> {
     const isSynced = this.#objects.isSynced();
+    const fromPeer = isSynced ? undefined : this.#fromPeer;
+    const objects = fromPeer ?? this.#objects.list();
     // Concurrently, so that a hanging API server costs one deadline in all.
     const translated = await Promise.all(
-      this.#objects.list().map(async (object) => ({ object, result: await this.#translate(object) })),
+      objects.map(async (object) => ({ object, result: await this.#translate(object) })),
     );
     const outcomes = new Map<string, Outcome>();
     for (const { object, result } of translated) {
@@ -141,13 +160,15 @@ export class OperatorResources {
     if (this.#stop.signal.aborted) return;
     const [before, after] = [configsOf(this.#outcomes), configsOf(outcomes)];
     const isSame = before.length === after.length && before.every((config, i) => config === after[i]);
-    const isPartial = !isSynced && !this.#isLoaded;
-    if (files !== this.#files || !isSame || (isSynced && !this.#isLoaded))
-      await this.#apply({ ...withObjects(files, after), isPartial });
+    // An object that a peer has accepted fails here if it needs a Secret.
+    const isLoaded = isSynced || after.length === fromPeer?.length;
+    if (files !== this.#files || !isSame || isLoaded !== this.#isLoaded)
+      await this.#apply({ ...withObjects(files, after), isPartial: !isLoaded });
     this.#report(outcomes);
     this.#files = files;
     this.#outcomes = outcomes;
-    this.#isLoaded ||= isSynced;
+    this.#isLoaded = isLoaded;
+    this.#accepted = isSynced ? objects.filter(({ id }) => outcomes.get(id)?.config !== undefined) : fromPeer;
   }
 
   #translate(object: SelectedObject): Promise<Translation | Outcome> {

@@ -1,10 +1,18 @@
 /** Wires the discovery of scrape targets and of external Alertmanagers. */
-import { DiscoveryManager, SharedDiscoveries, TargetAssigner } from '../../actors/index.ts';
+import {
+  DiscoveryManager,
+  PeerLists,
+  SharedDiscoveries,
+  TargetAssigner,
+  withLastTargets,
+} from '../../actors/index.ts';
+import { createDiscovery } from '../../discovery/index.ts';
 import { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface DiscoveryServices {
   readonly discovery: DiscoveryManager;
+  readonly peerLists: PeerLists;
   readonly targets: TargetAssigner;
   readonly endpoints: AlertmanagerEndpoints;
 }
@@ -15,13 +23,21 @@ export function wireDiscovery(context: ClusterContext): DiscoveryServices {
   cluster.subscribe({ onTable: (table) => shared.setTable(table) });
   const targets = new TargetAssigner({ ...context, nodeId: cluster.nodeId });
   const onGroups = targets.setGroups.bind(targets);
+  const peers = (): string[] =>
+    cluster
+      .members()
+      .flatMap(({ state, meta }) => (state === 'alive' && meta.id !== cluster.nodeId ? meta.id : []));
+  const peerLists = new PeerLists({ ...context, peers });
+  const create = withLastTargets(shared.create, peerLists, 'scrape');
   return {
+    peerLists,
     targets,
-    discovery: new DiscoveryManager(system, deps, { name: 'scrape', onGroups }, shared.create),
+    discovery: new DiscoveryManager(system, deps, { name: 'scrape', onGroups }, create),
     endpoints: new AlertmanagerEndpoints(() => ownAlertmanager(context), {
       system,
       registry,
       discovery: deps,
+      create: withLastTargets(createDiscovery, peerLists, 'notify'),
     }),
   };
 }

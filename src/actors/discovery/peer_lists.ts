@@ -1,0 +1,112 @@
+/**
+ * Lets a node that cannot reach a discovery source take the last result from a peer. A node offers lists of JSON items
+ * by key, and sends them in pages. A node on release 0.2.0 has no such actor, and counts as one without the list.
+ */
+import { type Clock, delay, type Random } from '../../base/index.ts';
+import type { ActorSystem, NodeLink, ReplyTo } from '../../runtime/index.ts';
+import { jsonMessages } from '../json_messages.ts';
+
+const kind = 'peer_lists';
+/** Encoding a page must not delay gossip or Raft. */
+const pageLength = 256 * 1024;
+const requestDeadlineMs = 5_000;
+/** A list that is being sent is kept this long after each page, so that changes do not restart the transfer. */
+const transferIdleMs = 2 * requestDeadlineMs;
+const pauseMsMax = 15_000;
+
+interface Message {
+  readonly type: 'page';
+  readonly key: string;
+  /** Both 0 for the first page. */
+  readonly transfer: number;
+  readonly offset: number;
+  /** Null if the node does not have the list. */
+  readonly replyTo: ReplyTo<Page | null>;
+}
+
+interface Page {
+  readonly transfer: number;
+  readonly items: readonly unknown[];
+  readonly total: number;
+}
+
+interface Deps {
+  readonly system: ActorSystem;
+  readonly link: NodeLink;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The other nodes that are up. */
+  readonly peers: () => readonly string[];
+}
+
+type Offer = () => readonly unknown[] | undefined;
+
+export class PeerLists {
+  readonly #deps: Deps;
+  readonly #offers = new Map<string, Offer>();
+  readonly #transfers = new Map<number, { readonly list: readonly unknown[]; readonly untilMs: number }>();
+  #lastTransfer = 0;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    deps.link.registerCodec(kind, jsonMessages<Message>(['page']));
+    const receive = (message: Message): void => message.replyTo.ok(this.#page(message));
+    deps.system.spawn<Message>({ kind, create: () => ({ receive }) }, kind);
+  }
+
+  /** Until `signal` is aborted. The key must not reveal secrets. */
+  offer(key: string, list: Offer, signal: AbortSignal): void {
+    this.#offers.set(key, list);
+    signal.addEventListener('abort', () => this.#offers.get(key) === list && this.#offers.delete(key));
+  }
+
+  /** Passes each peer's list to `take`, with growing pauses, while `isWanted`. Never rejects. */
+  async fetch<T>(
+    key: string,
+    { isWanted, take }: { isWanted(): boolean; take(list: T[]): void },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, random, peers } = this.#deps;
+    const goesOn = (): boolean => !signal.aborted && isWanted();
+    // The source itself usually responds during the first pause.
+    for (let pauseMs = 250; goesOn(); pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+      await delay(clock, pauseMs, signal).catch(() => undefined);
+      const nodes = goesOn() ? [...peers()] : [];
+      while (nodes.length > 0 && goesOn()) {
+        const [node = ''] = nodes.splice(random.below(nodes.length), 1);
+        const list = await this.#fetchFrom(node, key, goesOn).catch(() => undefined);
+        if (list !== undefined && goesOn()) take(list as T[]);
+      }
+    }
+  }
+
+  async #fetchFrom(nodeId: string, key: string, goesOn: () => boolean): Promise<unknown[] | undefined> {
+    const peer = this.#deps.link.remoteRef<Message>(nodeId, `/${kind}`, kind);
+    const list: unknown[] = [];
+    for (let transfer = 0; goesOn(); ) {
+      const page = await peer.ask<Page | null>(
+        (replyTo) => ({ type: 'page', key, transfer, offset: list.length, replyTo }),
+        requestDeadlineMs,
+      );
+      if (page === null) break;
+      for (const item of page.items) list.push(item);
+      if (list.length >= page.total) return list;
+      transfer = page.transfer;
+    }
+    return undefined;
+  }
+
+  #page({ key, transfer, offset }: Message): Page | null {
+    const nowMs = this.#deps.clock.monotonicMs();
+    for (const [id, { untilMs }] of this.#transfers) if (untilMs < nowMs) this.#transfers.delete(id);
+    const list = transfer === 0 ? this.#offers.get(key)?.() : this.#transfers.get(transfer)?.list;
+    if (list === undefined) return null;
+    let end = offset;
+    for (let length = 0; end < list.length && length < pageLength; end++)
+      length += JSON.stringify(list[end]).length;
+    const id = transfer || ++this.#lastTransfer;
+    if (end < list.length) this.#transfers.set(id, { list, untilMs: nowMs + transferIdleMs });
+    else this.#transfers.delete(id);
+    return { transfer: id, items: list.slice(offset, end), total: list.length };
+  }
+}
