@@ -106,15 +106,16 @@ export class Queries {
 
   async #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
     const replicas = this.#replicasFor(spec.limits.timeoutMs, spec);
-    const external = this.externalSources && (await this.externalSources(() => this.#plannedReads(spec)));
+    const external = this.externalSources && (await this.externalSources(() => this.plannedReads(spec)));
     const result = await this.#evaluate(spec, replicas, external, signal);
     const { unevenRetention = [] } = replicas;
     if (unevenRetention.length === 0) return result;
-    const reads = await this.#plannedReads(spec);
+    const reads = await this.plannedReads(spec);
     return { ...result, warnings: [...result.warnings, ...retentionWarnings(unevenRetention, reads)] };
   }
 
-  #plannedReads(spec: QuerySpec): ReturnType<typeof plannedReads> {
+  /** What the query selects, without reading anything. */
+  plannedReads(spec: QuerySpec): ReturnType<typeof plannedReads> {
     const options = { limits: spec.limits, subqueryStepMs: this.#subqueryStepMs };
     return plannedReads(this.#engine, this.#engine.parse(spec.expr), spec, options);
   }

@@ -22,6 +22,7 @@ import type { Rule } from './rule.ts';
 import { type GroupSchedule, groupSchedule, nextSlot } from './schedule.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import { type GroupSnapshot, readSnapshot, writeSnapshot } from './snapshot.ts';
+import type { StepInputs } from './step_inputs.ts';
 import type {
   AlertSink,
   Appender,
@@ -53,7 +54,9 @@ export interface RuleGroupDeps {
   readonly sendAlerts: AlertSink;
   /** Without it nothing is restored. */
   readonly readSeries?: SeriesReader;
-  /** Without it the group's state lives in memory only, and missed steps stay empty. */
+  /** Without it missed steps stay empty. */
+  readonly stepInputs?: StepInputs;
+  /** Without it the group's state lives in memory only. */
   readonly shared?: SharedGroupState;
   readonly clock: Clock;
   readonly log: Logger;
@@ -135,20 +138,30 @@ export class RuleGroup {
   }
 
   #trackMissedSteps(): MissedSteps | undefined {
-    const { shared, readSeries, clock } = this.#deps;
-    if (shared === undefined || readSeries === undefined) return undefined;
+    const { stepInputs: inputs, readSeries, clock, metrics } = this.#deps;
+    if (inputs === undefined || readSeries === undefined) return undefined;
     return new MissedSteps({
       rules: this.rules.filter((rule) => rule instanceof RecordingRule),
       intervalMs: this.schedule.intervalMs,
       queryOffsetMs: this.queryOffsetMs,
       clock,
       readSeries,
+      inputs,
       evaluate: (rule, slotMs, signal) => this.#evaluateMissed(rule, slotMs, signal),
+      write: async (rule, samples, slotMs, signal) => {
+        await this.#write(this.rules.indexOf(rule), samples, slotMs, signal);
+        metrics?.backfilled.inc({ rule_group: this.key });
+      },
+      onGap: (steps) => metrics?.leftEmpty.inc({ rule_group: this.key }, steps),
       adopt: (rule, series) => this.#adoptSeries(rule, series),
     });
   }
 
-  async #evaluateMissed(rule: RecordingRule, slotMs: number, signal: AbortSignal): Promise<void> {
+  async #evaluateMissed(
+    rule: RecordingRule,
+    slotMs: number,
+    signal: AbortSignal,
+  ): Promise<VectorSample[] | undefined> {
     const context = this.#context(slotMs, signal);
     let lacksPast = false;
     const samples = await rule.evaluate({
@@ -159,11 +172,7 @@ export class RuleGroup {
         return answer;
       },
     });
-    if (!lacksPast || context.partialData === 'evaluate') {
-      await this.#write(this.rules.indexOf(rule), samples, slotMs, signal);
-      this.#deps.metrics?.backfilled.inc({ rule_group: this.key });
-    }
-    this.#missedSteps?.written(rule, slotMs);
+    return lacksPast ? undefined : samples;
   }
 
   #adoptSeries(rule: Rule, series: readonly Labels[]): void {
@@ -297,6 +306,7 @@ export class RuleGroup {
     } catch (error) {
       signal.throwIfAborted();
       rule.status.fail(errorText(error));
+      if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, slotMs, error);
       if (error instanceof PartialDataError || error instanceof RuleSuspendedError) {
         metrics?.held.inc({ rule_group: this.key });
         // Held alerts go on being reported, or their receiver would take them for resolved.

@@ -19,6 +19,7 @@ export interface RuleMetrics {
   /** Rules that kept their state because their query's answer was incomplete. */
   readonly held: Counter<GroupLabel>;
   readonly backfilled: Counter<GroupLabel>;
+  readonly leftEmpty: Counter<GroupLabel>;
   readonly alertSendFailures: Counter<GroupLabel>;
   readonly expansions: Counter;
   readonly expansionFailures: Counter;
@@ -66,6 +67,10 @@ export function createRuleMetrics(registry: Registry): RuleMetrics {
     backfilled: counter(
       'torchring_rule_steps_backfilled_total',
       'Missed recording rule steps that were evaluated afterwards.',
+    ),
+    leftEmpty: counter(
+      'torchring_rule_steps_left_empty_total',
+      'Missed recording rule steps that were not evaluated afterwards.',
     ),
     alertSendFailures: counter(
       'torchring_rule_alert_send_failures_total',

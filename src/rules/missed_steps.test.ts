@@ -15,6 +15,8 @@ const shared: SharedGroupState = {
   prune: async () => undefined,
   clear: async () => undefined,
 };
+/** Of a rule that reads no series. */
+const stepInputs = { plannedReads: async () => [], hasOpenGaps: () => false, servingSinceMs: () => 0 };
 const complete = { vector: vector([{}, 1]), incomplete: false, warnings: [] };
 
 function recording(policy = 'hold', series: SeriesColumns[] = []) {
@@ -27,7 +29,7 @@ function recording(policy = 'hold', series: SeriesColumns[] = []) {
   const group = world.group(
     config as RuleGroupConfig,
     {},
-    { shared, readSeries: async () => ({ series, incomplete: false }) },
+    { stepInputs, readSeries: async () => ({ series, incomplete: false }) },
   );
   return async (timeMs: number, response: object = {}): Promise<string[]> => {
     world.answers.set('up', { ...complete, ...response });
@@ -72,7 +74,7 @@ test('a group that keeps overrunning its interval stops catching up', async () =
   const group = world.group(
     groupConfig([ruleConfig({ record: 'r' })], { intervalMs: 1000 }),
     {},
-    { shared, query, readSeries },
+    { stepInputs, query, readSeries },
   );
   const steps: number[] = [];
   for (const timeMs of [1000, 3000, 6000, 11_000]) steps.push((await world.at(group, timeMs)).length);

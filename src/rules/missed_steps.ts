@@ -1,6 +1,7 @@
 /**
- * Evaluates the steps that recording rules missed through a failover, a restart or a slow evaluation. Samples must be
- * written in order, so this runs before the current step. A rule's own output tells where another node stopped.
+ * Evaluates the steps that recording rules missed through a failover, a restart or a slow evaluation, as far as their
+ * inputs are complete. Samples must be written in order, so this runs before the current step. A rule's own output
+ * tells where another node stopped.
  */
 import { type Clock, CodedError } from '../base/index.ts';
 import {
@@ -12,7 +13,8 @@ import {
   type SeriesColumns,
 } from '../model/index.ts';
 import type { RecordingRule } from './recording_rule.ts';
-import type { SeriesReader } from './types.ts';
+import { completeTimes, type StepInputs } from './step_inputs.ts';
+import type { SeriesReader, VectorSample } from './types.ts';
 
 const stepsMax = 60;
 const ageMsMax = 3_600_000;
@@ -25,14 +27,30 @@ const firstLookSteps = 3;
 /** Failures that pass once a failover is complete. */
 const transientCodes: readonly string[] = ['partial_data', 'unavailable'];
 
+const isTransient = (error: unknown): boolean =>
+  error instanceof CodedError && transientCodes.includes(error.code);
+
 export interface MissedStepsOptions {
   readonly rules: readonly RecordingRule[];
   readonly intervalMs: number;
   readonly queryOffsetMs: number;
   readonly clock: Clock;
   readonly readSeries: SeriesReader;
-  /** Evaluates and writes one past step. */
-  readonly evaluate: (rule: RecordingRule, slotMs: number, signal: AbortSignal) => Promise<void>;
+  readonly inputs: StepInputs;
+  /** Evaluates one past step. Undefined if some of its data could not be read. */
+  readonly evaluate: (
+    rule: RecordingRule,
+    slotMs: number,
+    signal: AbortSignal,
+  ) => Promise<VectorSample[] | undefined>;
+  readonly write: (
+    rule: RecordingRule,
+    samples: VectorSample[],
+    slotMs: number,
+    signal: AbortSignal,
+  ) => Promise<void>;
+  /** Receives the number of missed steps that a later step has left empty for good. */
+  readonly onGap: (steps: number) => void;
   /** Receives the series of a rule's last step on another node, which need staleness markers when they vanish. */
   readonly adopt: (rule: RecordingRule, series: readonly Labels[]) => void;
 }
@@ -51,7 +69,15 @@ export class MissedSteps {
   }
 
   written(rule: RecordingRule, slotMs: number): void {
+    const { intervalMs, onGap } = this.#options;
+    const steps = Math.round((slotMs - (this.#lastSlotMs.get(rule) ?? slotMs)) / intervalMs) - 1;
+    if (steps > 0) onGap(steps);
     this.#lastSlotMs.set(rule, slotMs);
+  }
+
+  /** A step that failed by the rule's own fault is not tried again. */
+  failed(rule: RecordingRule, slotMs: number, error: unknown): void {
+    if (!isTransient(error)) this.written(rule, slotMs);
   }
 
   /** Notes how long the current step took. */
@@ -66,29 +92,51 @@ export class MissedSteps {
 
   /** Returns the rules that must skip `slotMs` to keep their gap fillable, with the reason. Rejects only when aborted. */
   async catchUp(slotMs: number, signal: AbortSignal): Promise<ReadonlyMap<RecordingRule, unknown>> {
-    const { rules, intervalMs, clock, evaluate } = this.#options;
-    const failed = new Map<RecordingRule, unknown>();
-    if (this.#overruns >= overrunsMax) return failed;
-    const attempt = (rule: RecordingRule, work: Promise<void>): Promise<void> =>
-      work.catch((error: unknown) => {
-        signal.throwIfAborted();
-        failed.set(rule, error);
-      });
-    for (const rule of rules) {
-      if (!this.#lastSlotMs.has(rule)) await attempt(rule, this.#findLastSlot(rule, slotMs, signal));
-    }
-    // The previous node's slots have another phase if its rule file has another path.
-    const lacks = (rule: RecordingRule, stepMs: number): boolean =>
-      !failed.has(rule) && stepMs > (this.#lastSlotMs.get(rule) ?? slotMs) + intervalMs / 2;
-    const behind = rules.filter((rule) => lacks(rule, slotMs - intervalMs));
+    const { rules, clock } = this.#options;
+    const deferred = new Map<RecordingRule, unknown>();
+    if (this.#overruns >= overrunsMax) return deferred;
     const endMs = clock.monotonicMs() + budgetMs;
-    for (let back = this.#steps; back > 0 && behind.length > 0 && clock.monotonicMs() < endMs; back--) {
-      const stepMs = slotMs - back * intervalMs;
-      for (const rule of behind) if (lacks(rule, stepMs)) await attempt(rule, evaluate(rule, stepMs, signal));
+    // Rule by rule, so that a rule finds the steps of the earlier ones filled in.
+    for (const rule of rules) {
+      try {
+        if (!this.#lastSlotMs.has(rule)) await this.#findLastSlot(rule, slotMs, signal);
+        const missed = this.#missedSlots(rule, slotMs);
+        if (missed.length > 0 && clock.monotonicMs() < endMs) await this.#fill(rule, missed, endMs, signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        if (isTransient(error)) deferred.set(rule, error);
+      }
     }
-    return new Map(
-      [...failed].filter(([, error]) => error instanceof CodedError && transientCodes.includes(error.code)),
-    );
+    return deferred;
+  }
+
+  /** Oldest first. */
+  #missedSlots(rule: RecordingRule, slotMs: number): number[] {
+    const { intervalMs } = this.#options;
+    // The previous node's slots have another phase if its rule file has another path.
+    const doneMs = (this.#lastSlotMs.get(rule) ?? slotMs) + intervalMs / 2;
+    const count = Math.max(0, Math.min(this.#steps, Math.ceil((slotMs - doneMs) / intervalMs) - 1));
+    return Array.from({ length: count }, (_, i) => slotMs - (count - i) * intervalMs);
+  }
+
+  async #fill(
+    rule: RecordingRule,
+    slots: readonly number[],
+    endMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { queryOffsetMs, clock, evaluate, write, inputs, readSeries } = this.#options;
+    // A rule that is still held fails here, which costs less than reading its inputs.
+    if (rule.status.health === 'err') await evaluate(rule, slots[0] as number, signal);
+    const times = slots.map((slotMs) => slotMs - queryOffsetMs);
+    const complete = await completeTimes(rule.config.expr, times, { ...inputs, readSeries }, signal);
+    for (const slotMs of slots) {
+      if (!complete.has(slotMs - queryOffsetMs) || clock.monotonicMs() >= endMs) continue;
+      const samples = await evaluate(rule, slotMs, signal);
+      if (samples === undefined) continue;
+      await write(rule, samples, slotMs, signal);
+      this.written(rule, slotMs);
+    }
   }
 
   async #findLastSlot(rule: RecordingRule, slotMs: number, signal: AbortSignal): Promise<void> {

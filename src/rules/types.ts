@@ -62,6 +62,8 @@ export type SeriesReader = (
   fromMs: number,
   toMs: number,
   signal: AbortSignal,
+  /** Rejects above this size. Default: no limit. */
+  bytesMax?: number,
 ) => Promise<{ readonly series: readonly SeriesColumns[]; readonly incomplete: boolean }>;
 
 export type RuleHealth = 'unknown' | 'ok' | 'err';

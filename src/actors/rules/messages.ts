@@ -14,6 +14,7 @@ export interface RuleOptions extends Omit<RuleGroupOptions, 'outgoing'> {
   readonly alertRelabeling: ConstructorParameters<typeof Relabeler>;
   readonly queryConcurrencyMax: number;
   readonly hasQueryLog: boolean;
+  readonly hasOutOfOrderWindow: boolean;
 }
 
 export interface PlacedGroup extends IdentifiedGroup {

@@ -107,7 +107,9 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
 
   #evaluate(slotMs: number, context: ActorContext<RuleGroupMessage>): void {
     if (this.#isEvaluating) return;
-    if (this.#followClock(context)) {
+    // After a stall the slot is a missed step, which is evaluated only if its inputs are complete.
+    const isOverdue = context.clock.nowMs() - slotMs >= this.#group.schedule.intervalMs;
+    if (this.#followClock(context) || isOverdue) {
       this.#schedule(context);
       return;
     }

@@ -9,6 +9,8 @@ import type { Clock, Logger, Registry } from '../../base/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
 import { type Labels, LabelsBuilder } from '../../model/index.ts';
 import {
+  alertsForStateMetric,
+  alertsMetric,
   createRuleMetrics,
   type PostedAlert,
   RuleGroup,
@@ -17,6 +19,7 @@ import {
   type RuleGroupView,
   type RuleMetrics,
   ruleGroupKey,
+  type StepInputs,
 } from '../../rules/index.ts';
 import { type ActorRef, type ActorSystem, settle } from '../../runtime/index.ts';
 import { Relabeler } from '../../scrape/settings.ts';
@@ -39,7 +42,7 @@ export interface RuleGroupsDeps {
   readonly nodeId: string;
   readonly system: ActorSystem;
   readonly support: ActorRef<RuleSupportMessage>;
-  readonly sources: Pick<RuleSources, 'forGroups' | 'configure' | 'activity'>;
+  readonly sources: Pick<RuleSources, 'forGroups' | 'configure' | 'activity' | 'plannedReads'>;
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -68,6 +71,9 @@ export class RuleGroups {
   #byName = new Map<string, PlacedGroup[]>();
   #shared: (Omit<Slot, 'group'> & { readonly text: string }) | undefined;
   #authority: RuleAuthority = { epochs: [], hasQuorum: false, mayActAlone: false, hasOtherMembers: false };
+  #hasOpenGaps: StepInputs['hasOpenGaps'] = () => true;
+  /** On the monotonic clock. A node is configured once it has joined its cluster. */
+  #configuredSinceMs = Number.POSITIVE_INFINITY;
   #resends = 0;
   #started = 0;
 
@@ -120,6 +126,10 @@ export class RuleGroups {
     this.#deps.sources.configure(options);
     this.#configured = new Map(groups.map((group) => [nameOf(group), group]));
     this.#byName = Map.groupBy(groups, ({ config }) => config.name);
+    const recorded = groups.flatMap(({ config }) => config.rules.map(({ record }) => record));
+    const ruleMetrics = new Set([alertsMetric, alertsForStateMetric, ...recorded]);
+    this.#hasOpenGaps = (name) => options.hasOutOfOrderWindow || ruleMetrics.has(name);
+    this.#configuredSinceMs = Math.min(this.#configuredSinceMs, this.#deps.clock.monotonicMs());
     const text = JSON.stringify([options, isUpgraded]);
     const isSame = text === this.#shared?.text;
     this.#shared = { text, isUpgraded, options: groupOptions(options) };
@@ -149,6 +159,11 @@ export class RuleGroups {
     const deps: RuleGroupDeps = {
       ...sources.forGroups,
       ...{ shared, clock, log, metrics: this.#metrics },
+      stepInputs: {
+        plannedReads: (expr, timeMs) => sources.plannedReads(expr, timeMs),
+        hasOpenGaps: (name) => this.#hasOpenGaps(name),
+        servingSinceMs: () => clock.nowMs() - clock.monotonicMs() + this.#configuredSinceMs,
+      },
       sendAlerts: (alerts) => this.#post(alerts, shared.fence),
     };
     return { makeGroup: () => new RuleGroup(slot.group.config, slot.options, deps) };

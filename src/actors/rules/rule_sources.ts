@@ -10,7 +10,7 @@ import {
   type QuerySpec,
   type VectorResult,
 } from '../../reads/index.ts';
-import type { BatchQueryFunc, QueryResponse, RuleGroupDeps } from '../../rules/index.ts';
+import type { BatchQueryFunc, PlannedRead, QueryResponse, RuleGroupDeps } from '../../rules/index.ts';
 import type { ActorRef } from '../../runtime/index.ts';
 import type { ClusterView } from '../../shards/index.ts';
 import type { Tracer } from '../../tracing/index.ts';
@@ -34,7 +34,7 @@ const gateOf = (max: number): Gate =>
   new Gate({ max, waitingMax: Number.POSITIVE_INFINITY, whenFull: () => new RangeError('unbounded') });
 
 export interface RuleSourcesDeps {
-  readonly queries: Pick<Queries, 'vector' | 'vectors' | 'select'>;
+  readonly queries: Pick<Queries, 'vector' | 'vectors' | 'select' | 'plannedReads'>;
   readonly router: Pick<Router, 'ingest'>;
   readonly view: ClusterView;
   /** Delays a query until the worker has reported any data that it lost. */
@@ -93,15 +93,19 @@ export class RuleSources {
       ),
     queryBatch: (...args) => this.#queryBatch(...args),
     append: (batch) => this.#append(batch),
-    readSeries: async (matchers, fromMs, toMs, signal) => {
+    readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0) => {
       const { series, isIncomplete } = await this.#deps.queries.select(
         { matchers, fromMs, toMs, stepMs: 0 },
-        { timeoutMs: readDeadlineMs },
+        { timeoutMs: readDeadlineMs, memoryMax },
         signal,
       );
       return { series, incomplete: isIncomplete };
     },
   };
+
+  plannedReads(expr: string, timeMs: number): Promise<readonly PlannedRead[]> {
+    return this.#deps.queries.plannedReads({ ...this.#specAt(timeMs), expr });
+  }
 
   readonly #queryBatch: BatchQueryFunc = async (queries, timeMs, signal, { file, name }) => {
     const results = await this.#accounting.batch(

@@ -198,7 +198,7 @@ export class ConfigApplier {
     this.#taken.set(worker, config);
   }
 
-  #ruleOptions({ global, alerting }: PrometheusConfig): RuleOptions {
+  #ruleOptions({ global, alerting, storage }: PrometheusConfig): RuleOptions {
     return {
       defaultIntervalMs: global.evaluationIntervalMs,
       defaultQueryOffsetMs: global.ruleQueryOffsetMs,
@@ -208,6 +208,7 @@ export class ConfigApplier {
       externalUrl: this.#parts.externalUrl,
       alertRelabeling: [alerting.alertRelabelConfigs, global.metricNameValidationScheme],
       queryConcurrencyMax: this.#flags.queryMaxConcurrency,
+      hasOutOfOrderWindow: storage.outOfOrderTimeWindowMs > 0,
       hasQueryLog: global.queryLogFile !== '',
       restore: {
         outageToleranceMs: this.#flags.rulesForOutageToleranceMs,

@@ -20,6 +20,7 @@ export const testRuleOptions: RuleOptions = {
   alertRelabeling: [[]],
   queryConcurrencyMax: 20,
   hasQueryLog: false,
+  hasOutOfOrderWindow: false,
   restore: { outageToleranceMs: 3_600_000, gracePeriodMs: 600_000 },
 };
 
@@ -66,7 +67,12 @@ export class RuleNode {
     );
     const groups = new RuleGroups({
       ...{ nodeId: id, system, support, clock, log: silentLogger, registry: this.registry },
-      sources: { forGroups: sources, configure: () => undefined, activity: new QueryActivity(clock) },
+      sources: {
+        forGroups: sources,
+        configure: () => undefined,
+        plannedReads: async () => [],
+        activity: new QueryActivity(clock),
+      },
     });
     const receive = (message: WorkerMessage): void => groups.receive(message as RuleMessage);
     const worker: ActorRef<WorkerMessage> = system.spawn(
