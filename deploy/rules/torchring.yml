@@ -37,7 +37,7 @@ groups:
       - alert: TorchringError
         # Codes that have an alert of their own are left out, here and in TorchringWarning.
         expr: |
-          max by (job, instance, code) (torchring_node_problem{severity="error"})
+          max by (job, instance, code) (torchring_node_problem{severity="error", code!="notifications_failing"})
           or max by (job, member, code) (torchring_cluster_problem{severity="error", code!~"node_down|no_leader|no_quorum"})
         for: 2m
         labels: { severity: critical }

@@ -1,5 +1,5 @@
 /** Notification history: what was sent to whom and with what outcome. The sender commits it; every node serves it. */
-import type { NotifyFailure, NotifyRequest } from '../alertmanager/index.ts';
+import { isShadowed, type NotifyFailure, type NotifyRequest } from '../alertmanager/index.ts';
 import type { Clock } from '../base/index.ts';
 import type { ClusterNode } from '../cluster/index.ts';
 import { AnchoredRegex } from '../model/index.ts';
@@ -23,7 +23,7 @@ export interface HistoryRecord {
   readonly groupLabels: LabelSet;
   readonly reason: string;
   readonly status: Status;
-  readonly outcome: 'delivered' | 'failed';
+  readonly outcome: 'delivered' | 'failed' | 'not_sent';
   readonly error?: string;
   readonly node: string;
   readonly firing: number;
@@ -64,7 +64,8 @@ export class NotificationHistory {
   }
 
   /** Without a quorum the record waits in memory. Never rejects: history must not hold up notifications. */
-  async record({ intent, alerts }: NotifyRequest, failure: NotifyFailure | undefined): Promise<void> {
+  async record(request: NotifyRequest, failure: NotifyFailure | undefined): Promise<void> {
+    const { intent, alerts } = request;
     const nowMs = Math.floor(this.#clock.nowMs());
     const { receiver, integration, groupKey, groupLabels, reason } = intent;
     const index = intent.position ?? intent.index;
@@ -79,7 +80,7 @@ export class NotificationHistory {
       groupLabels,
       reason,
       status: firing > 0 ? 'firing' : 'resolved',
-      outcome: failure === undefined ? 'delivered' : 'failed',
+      outcome: failure !== undefined ? 'failed' : isShadowed(request) ? 'not_sent' : 'delivered',
       ...(failure === undefined ? {} : { error: failure.message.slice(0, errorLengthMax) }),
       node: this.#cluster.nodeId,
       firing,

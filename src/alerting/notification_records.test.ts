@@ -4,6 +4,7 @@ import {
   entryRetentionMs,
   type Intent,
   type LogEntry,
+  markShadow,
   NotificationLog,
   type NotificationRecord,
 } from '../alertmanager/index.ts';
@@ -120,4 +121,13 @@ test('entries of a later version are refused by name', () => {
   const payload = new TextEncoder().encode(JSON.stringify({ version: 2 }));
   const later = { entries: () => [{ key: 'k', payload, expiresAtMs: 1 }] };
   assert.throws(() => restoreLog(later), { code: 'notification_format' });
+});
+
+test('a notification that shadow mode held back counts only for a leader in shadow mode', () => {
+  const world = new World();
+  const held = { ...entry(200), receiverData: {} };
+  markShadow(held);
+  world.commit({ kind: 'outcome', key: 'k1', atMs: 200, entry: held });
+  assert.equal(world.restored().entry(target), undefined);
+  assert.deepEqual(restoreLog({ entries: () => world.stored.values() }, true).entry(target), held);
 });

@@ -8,6 +8,7 @@ import {
   entryRetentionMs,
   type IntegrationKey,
   type Intent,
+  isShadowed,
   type LogEntry,
   NotificationLog,
   type NotificationRecord,
@@ -37,12 +38,14 @@ function readState({ key, payload }: KeyedEntry): StoredState {
   throw new CodedError('notification_format', `notification entry ${key} has version ${state.version}`);
 }
 
-/** The log as it is committed. Throws CodedError `notification_format` on entries of a later version. */
-export function restoreLog(entries: Pick<KeyedEntries, 'entries'>): NotificationLog {
+/** The log as it is committed. What shadow mode held back counts only with `isShadow`. Throws CodedError `notification_format` on entries of a later version. */
+export function restoreLog(entries: Pick<KeyedEntries, 'entries'>, isShadow = false): NotificationLog {
   const states = [...entries.entries()].map(readState);
   return NotificationLog.restore({
     version: notificationLogVersion,
-    entries: states.flatMap(({ entry }) => (entry === undefined ? [] : [entry])),
+    entries: states.flatMap(({ entry }) =>
+      entry === undefined || (isShadowed(entry) && !isShadow) ? [] : [entry],
+    ),
     intents: states
       .flatMap(({ intent }) => (intent === undefined ? [] : [intent]))
       .sort((a, b) => a.createdAtMs - b.createdAtMs),

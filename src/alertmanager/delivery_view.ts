@@ -7,6 +7,7 @@ import { type AlertFilter, alertsView, type GettableAlert } from './views.ts';
 interface Explanation {
   readonly state:
     | 'notified'
+    | 'not_sent'
     | 'waiting'
     | 'sending'
     | 'failing'
@@ -61,6 +62,7 @@ function progress(fingerprint: string, status: IntegrationStatus, group: Aggrega
     };
   }
   if (notified.has(fingerprint)) {
+    if (status.isShadowed) return { state: 'not_sent', message: 'Would have been notified without --shadow' };
     const repeatMs = Math.max(group.nextFlushMs, notifiedAtMs + group.route.options.repeatIntervalMs);
     return {
       state: 'notified',
@@ -94,7 +96,9 @@ function deliveriesOf(
     integration: status.integration,
     index: status.index,
     ...(suppressed ?? progress(alert.fingerprint, status, group)),
-    ...(status.notified.has(alert.fingerprint) ? { lastNotifiedAt: isoTime(status.notifiedAtMs) } : {}),
+    ...(status.notified.has(alert.fingerprint) && !status.isShadowed
+      ? { lastNotifiedAt: isoTime(status.notifiedAtMs) }
+      : {}),
   }));
 }
 

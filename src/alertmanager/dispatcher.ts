@@ -36,6 +36,7 @@ import {
 import { type Integration, type IntegrationStatus, integrationsByReceiver } from './receivers.ts';
 import { alertsOfIntent, deadlineMs, deliveredOutcome, notifiedAlert, requestFor } from './requests.ts';
 import { RouteNode } from './route.ts';
+import { isShadowed } from './shadow.ts';
 import type { Silence } from './silence.ts';
 
 export interface DispatcherOptions {
@@ -537,6 +538,7 @@ export class Dispatcher {
         ...integration,
         notified: new Set(entry?.firing),
         notifiedAtMs: entry?.timestampMs ?? 0,
+        isShadowed: isShadowed(entry),
         sending: new Set(this.#inFlight.get(this.#running.get(id) ?? '')?.request.intent.firing),
         error: group.errors?.get(id),
       };

@@ -54,6 +54,7 @@ export { type PostedAlertsOutcome, parsePostedAlerts } from './posted_alerts.ts'
 export { parsePostedSilence } from './posted_silence.ts';
 export { deliveredOutcome } from './requests.ts';
 export { RouteNode } from './route.ts';
+export { isShadowed, markShadow } from './shadow.ts';
 export {
   defaultSilenceLimits,
   expireSilence,

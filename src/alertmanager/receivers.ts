@@ -59,6 +59,8 @@ export function integrationsByReceiver(config: {
 export interface IntegrationStatus extends Integration {
   readonly notified: ReadonlySet<string>;
   readonly notifiedAtMs: number;
+  /** The last notification was not sent, because of `--shadow`. */
+  readonly isShadowed: boolean;
   readonly sending: ReadonlySet<string>;
   readonly error: string | undefined;
 }

@@ -176,6 +176,26 @@ export const problemKinds = {
     title: 'Nobody is notified',
     remedy: 'Give every node the same --alertmanager.config.file.',
   },
+  notifications_failing: {
+    title: 'Notifications failing',
+    remedy: 'Check the receiver and its credentials; "torchring alertmanager test-receiver" tries it.',
+  },
+  external_alertmanager_failing: {
+    title: 'External Alertmanager failing',
+    remedy: 'Check that Alertmanager, and its address and credentials in alerting.alertmanagers.',
+  },
+  duplicate_notifications: {
+    title: 'Two notification paths',
+    remedy: 'Remove either alerting.alertmanagers from prometheus.yml, or --alertmanager.config.file.',
+  },
+  shadow_mode: {
+    title: 'Shadow mode',
+    remedy: 'To take over from Prometheus, restart every node without --shadow.',
+  },
+  shadow_mismatch: {
+    title: 'Shadow mode on some nodes only',
+    remedy: 'Set --shadow on all nodes or on none.',
+  },
   alerting_suspended: {
     title: 'Alerting suspended',
     remedy: 'Restore the network between this node and the others.',

@@ -25,7 +25,7 @@ async function serve(context: TestContext) {
     app.get('/api/v1/x', async () => ({ data: 1 }));
   };
   const limits = { readTimeoutMs: 10_000, connectionsMax: 10 };
-  const listener = await listen('127.0.0.1:0', mount, { settings, limits });
+  const listener = await listen('127.0.0.1:0', mount, { flag: 'web.listen-address', settings, limits });
   context.after(async () => {
     await listener.close();
     await settings.passwords.close();

@@ -83,6 +83,7 @@ export class TorchringNode {
     const listenersMax = flags.webMaxNotificationsSubscribers;
     this.#notifications = new Notifications(listenersMax, () => clock.nowMs(), registry);
     this.#notifications.add(notificationTexts.starting);
+    if (flags.isShadow) this.#notifications.add(notificationTexts.shadow);
     const inSync = new InSyncProbe(clock);
     const backends = createBackends(this.#context, {
       services: () => this.#services,

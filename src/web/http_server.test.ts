@@ -20,6 +20,7 @@ test('a listen address is host:port, the host may be empty or in brackets', () =
 test('an address in use is named in the error', async () => {
   const log = createLogger({ level: 'error', format: 'logfmt' });
   const options = {
+    flag: 'web.listen-address',
     settings: new WebSettings('', log),
     limits: { readTimeoutMs: 1000, connectionsMax: 10 },
   };
@@ -27,7 +28,7 @@ test('an address in use is named in the error', async () => {
   try {
     await assert.rejects(
       listen(first.address, async () => undefined, options),
-      /cannot listen on 127\.0\.0\.1:\d+/,
+      /cannot listen on 127\.0\.0\.1:\d+ \(--web\.listen-address\)/,
     );
   } finally {
     await first.close();

@@ -26,6 +26,8 @@ export function routePrefix(given: string, externalUrl: string): string {
 }
 
 export interface ListenOptions {
+  /** The flag that gives the address, for errors. */
+  readonly flag: string;
   readonly settings: WebSettings;
   readonly limits: ServerLimits;
 }
@@ -34,7 +36,7 @@ export interface ListenOptions {
 export async function listen(
   address: string,
   mount: (app: FastifyInstance) => Promise<void>,
-  { settings, limits }: ListenOptions,
+  { flag, settings, limits }: ListenOptions,
 ): Promise<HttpListener> {
   const { host, port } = hostAndPort(address);
   const app = fastify(httpServerOptions((handle) => webServer(settings, limits, handle)));
@@ -43,7 +45,7 @@ export async function listen(
   try {
     await app.listen({ port, host: bindHost(host) });
   } catch (error) {
-    throw new CodedError('listen_address', `cannot listen on ${address}: ${errorText(error)}`, {
+    throw new CodedError('listen_address', `cannot listen on ${address} (--${flag}): ${errorText(error)}`, {
       cause: error,
     });
   }

@@ -40,6 +40,7 @@ async function serve(context: TestContext, config: string, limits: Partial<Serve
     app.get('/x', async () => 'fine');
   };
   const listener = await listen('127.0.0.1:0', mount as never, {
+    flag: 'web.listen-address',
     settings,
     limits: { ...defaults, ...limits },
   });

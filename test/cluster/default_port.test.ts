@@ -1,15 +1,16 @@
-/** A node without `--cluster.*` flags uses the default cluster port, so these tests run in their own network namespace. */
+/** A node without flags uses the default ports, so these tests run in their own network namespace. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
 import { enterOwnNetwork } from '../replication/network.ts';
-import { query } from '../scenario/api.ts';
-import { TestNodes } from './test_nodes.ts';
+import { query, until } from '../scenario/api.ts';
+import { Child } from '../scenario/child.ts';
+import { currentProgram, TestNodes } from './test_nodes.ts';
 
 const hasIp = spawnSync('ip', ['-V']).status === 0;
 const skip = hasIp && enterOwnNetwork() ? false : 'needs `ip` and network namespaces';
@@ -53,4 +54,41 @@ test('the cluster port of a single node respects web authentication and the admi
   single.start();
   await single.ready();
   assert.equal(await listensOnAllAddresses(), true, 'a node with known peers stays reachable');
+});
+
+test('a taken port names its flag, but a node that notifies nobody starts without port 9093', {
+  skip,
+}, async (context) => {
+  const nodes = new TestNodes(context);
+  const taken = createServer().listen(9093);
+  await once(taken, 'listening');
+  context.after(() => taken.close());
+  const words = [
+    currentProgram,
+    'node',
+    '--workers=1',
+    `--config.file=${nodes.directory}/prometheus.yml`,
+    `--storage.tsdb.path=${nodes.directory}/data`,
+  ];
+  const receivers = nodes.file('am.yml', 'route: {receiver: r}\nreceivers: [{name: r}]');
+  for (const [given, named] of [
+    [`--alertmanager.config.file=${receivers}`, '--alertmanager.listen-address'],
+    ['--alertmanager.listen-address=0.0.0.0:9093', '--alertmanager.listen-address'],
+    ['--cluster.listen-address=127.0.0.1:9093', '--cluster.listen-address'],
+  ] as const) {
+    const { status, stderr } = spawnSync(process.execPath, [...words, given], {
+      encoding: 'utf8',
+      timeout: 90_000,
+    });
+    assert.equal(status, 2, stderr);
+    assert.ok(stderr.includes(`:9093 (${named}): `), stderr);
+  }
+  const node = new Child('node', words, `${nodes.directory}/node.log`);
+  node.start();
+  try {
+    await until('ready', 90_000, async () => (await fetch('http://127.0.0.1:9090/-/ready')).ok || undefined);
+    assert.match(node.logTail(), /The Alertmanager port is taken; starting without it/);
+  } finally {
+    await node.kill();
+  }
 });

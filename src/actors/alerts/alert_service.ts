@@ -9,6 +9,7 @@ import {
   AlertRecords,
   type AlertsViewKind,
   type AlertsViewQuery,
+  DeliveryFailures,
   LeaderHandoff,
   NotificationHistory,
   NotifierTerm,
@@ -22,13 +23,22 @@ import {
   type AlertmanagerMetrics,
   Dispatcher,
   entryRetentionMs,
+  markShadow,
   Notifiers,
   type NotifyFailure,
   type NotifyRequest,
   type Retries,
   type Silence,
 } from '../../alertmanager/index.ts';
-import { type Clock, CodedError, delay, errorText, type Logger, type Random } from '../../base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  delay,
+  errorText,
+  type Logger,
+  type Problem,
+  type Random,
+} from '../../base/index.ts';
 import type { ClusterNode, ShardFence } from '../../cluster/index.ts';
 import {
   type ActorRef,
@@ -52,6 +62,8 @@ const viewDeadlineMs = 5_000;
 const stopRequestsMs = 15_000;
 const stopOutcomesMs = 3_000;
 const stopPollMs = 20;
+/** Longer than the default `group_interval`, after which a failed notification is tried again. */
+const failureListedMs = 15 * 60_000;
 const leaderName = 'alert-leader';
 
 export interface AlertServiceDeps {
@@ -75,6 +87,8 @@ export interface AlertServiceDeps {
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
   /** Replaces the configured integrations. */
   readonly notify?: Notifiers['notify'] | undefined;
+  /** `--shadow`: notifications are recorded instead of sent. */
+  readonly isShadow?: boolean;
   readonly perAlertnameLimit?: number;
   /** Retention of the notification log and history. */
   readonly retentionMs?: number;
@@ -108,11 +122,13 @@ export class AlertService {
   #isStopping = false;
   #isStopped = false;
   readonly #handoff: LeaderHandoff;
+  readonly #failures: DeliveryFailures;
   readonly history: NotificationHistory;
   readonly silentLeader: SilentLeader;
 
   constructor(deps: AlertServiceDeps) {
     this.#deps = deps;
+    this.#failures = new DeliveryFailures(deps.clock, failureListedMs);
     this.silentLeader = new SilentLeader(deps);
     this.history = new NotificationHistory(deps.cluster, deps.clock, deps.retentionMs ?? entryRetentionMs);
     this.#handoff = new LeaderHandoff({
@@ -240,15 +256,16 @@ export class AlertService {
       log,
       history: this.history,
       send: (request, signal, retries) =>
-        this.#deps.notify?.(request, signal) ?? this.#send(request, signal, retries),
+        this.#deps.notify?.(request, signal) ?? this.#deliver(request, signal, retries),
       holdIntents: (keys) => this.#holdIntents(keys),
-      handOff: (outcomes, alerts) => this.#handoff.add(outcomes, alerts),
+      // The next leader may run without --shadow, and must not take these outcomes for deliveries.
+      handOff: (outcomes, alerts) => this.#handoff.add(this.#deps.isShadow === true ? [] : outcomes, alerts),
     });
     this.#term = term;
     this.#terms.add(term);
     const props = alertLeaderProps({
       config: () => this.#configured().config,
-      restoreLog: () => restoreLog(cluster.keyed('notification')),
+      restoreLog: () => restoreLog(cluster.keyed('notification'), this.#deps.isShadow),
       silences: () => this.#deps.silences(),
       restoreAlerts: () => term.restoreAlerts(),
       saveAlerts: (alerts, removed) => term.saveAlerts(alerts, removed),
@@ -264,6 +281,36 @@ export class AlertService {
       metrics,
     });
     return system.spawn(props, leaderName);
+  }
+
+  async #deliver(
+    request: NotifyRequest,
+    signal: AbortSignal,
+    retries: Retries,
+  ): Promise<NotifyFailure | undefined> {
+    if (this.#deps.isShadow === true) {
+      markShadow(request);
+      return undefined;
+    }
+    const { receiver, integration, index } = request.intent;
+    const destination = `${receiver} (${integration}[${index}])`;
+    const onRetry = (message: string): void => {
+      this.#failures.failed(destination, message, true);
+      retries.onRetry(message);
+    };
+    const failure = await this.#send(request, signal, { ...retries, onRetry });
+    if (failure === undefined) this.#failures.succeeded(destination);
+    else if (failure.reason !== 'contextCanceled') this.#failures.failed(destination, failure.message);
+    return failure;
+  }
+
+  /** Only the node that sends notifications knows whether a failure has ended. */
+  problems(): Problem[] {
+    return (this.#actor === undefined ? [] : this.#failures.list()).map(({ destination, reason }) => ({
+      code: 'notifications_failing',
+      severity: 'error',
+      message: `Notifications to the receiver ${destination} fail: ${reason}`,
+    }));
   }
 
   /** Retries continue across a reload, unless it changed the integration; the group's next flush then decides anew. */
@@ -347,7 +394,7 @@ export class AlertService {
   #replicatedView(what: AlertsViewKind, query: AlertsViewQuery): unknown {
     const { cluster, clock, silences } = this.#deps;
     const { config } = this.#configured();
-    const log = restoreLog(cluster.keyed('notification'));
+    const log = restoreLog(cluster.keyed('notification'), this.#deps.isShadow);
     const dispatcher = new Dispatcher({
       config,
       log,

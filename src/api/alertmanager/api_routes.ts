@@ -46,8 +46,8 @@ function notificationsQuery(request: FastifyRequest): NotificationsQuery {
   const params = Params.of(request);
   const [receiver, outcome] = [params.text('receiver'), params.text('outcome')];
   if (receiver !== undefined) checkReceiver(receiver);
-  if (outcome !== undefined && outcome !== 'delivered' && outcome !== 'failed') {
-    throw badParam('outcome', 'must be "delivered" or "failed"');
+  if (outcome !== undefined && !['delivered', 'failed', 'not_sent'].includes(outcome)) {
+    throw badParam('outcome', 'must be "delivered", "failed" or "not_sent"');
   }
   const limit = (params.count('limit') ?? 100) || Number.POSITIVE_INFINITY;
   return {

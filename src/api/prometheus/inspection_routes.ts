@@ -14,6 +14,8 @@ export interface InspectionBackend {
   scrapePoolConfig(scrapePool: string): string;
   queryActivity(signal: AbortSignal): Promise<Reply>;
   nodeUsage(signal: AbortSignal): Promise<Reply>;
+  /** What each node holds back because of `--shadow`. */
+  shadow(signal: AbortSignal): Promise<Reply>;
 }
 
 function required(request: FastifyRequest, name: string): string {
@@ -35,6 +37,9 @@ export function registerInspectionRoutes(app: FastifyInstance, backend: Inspecti
   );
   app.get('/status/queries', async (request, reply) => {
     await sendResponse(reply, await backend.queryActivity(clientSignal(request, reply)));
+  });
+  app.get('/status/shadow', async (request, reply) => {
+    await sendResponse(reply, await backend.shadow(clientSignal(request, reply)));
   });
   app.get('/status/nodes', async (request, reply) => {
     await sendResponse(reply, await backend.nodeUsage(clientSignal(request, reply)));

@@ -2,26 +2,33 @@
  * Sends alerts to external Alertmanagers. Each gets every alert, independently of the others. Failed requests are not
  * retried, because the rules resend firing alerts.
  */
+import { DeliveryFailures } from '../../alerting/index.ts';
 import {
   type Clock,
   Counter,
   errorText,
   Gauge,
   type Logger,
+  type Problem,
   type Registry,
   Summary,
 } from '../../base/index.ts';
+import { shownUrl } from '../../http/index.ts';
 import { Labels, LabelsBuilder } from '../../model/index.ts';
 import type { PostedAlert } from '../../rules/index.ts';
+import type { UnsentAlerts } from '../shadow/unsent_alerts.ts';
 import type { AlertmanagerEndpoints, AlertReceiver } from './alertmanager_endpoints.ts';
 
 /** Maximum number of alerts in flight over all Alertmanagers; further ones are dropped. */
 const underWayMax = 10_000;
+const failureListedMs = 5 * 60_000;
 
 export interface AlertSenderOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
+  /** Set by `--shadow`: gets the alerts, and nothing is sent. */
+  readonly unsent?: UnsentAlerts | undefined;
 }
 
 type PerAlertmanager = 'alertmanager';
@@ -33,11 +40,13 @@ export class AlertSender {
   readonly #errors: Counter<PerAlertmanager>;
   readonly #latency: Summary<PerAlertmanager>;
   readonly #dropped: Counter;
+  readonly #failures: DeliveryFailures;
   #underWay = 0;
 
   constructor(endpoints: Pick<AlertmanagerEndpoints, 'receivers'>, options: AlertSenderOptions) {
     this.#endpoints = endpoints;
     this.#options = options;
+    this.#failures = new DeliveryFailures(options.clock, failureListedMs);
     const registers = [options.registry];
     const labelNames = ['alertmanager'] as const;
     this.#sent = new Counter({
@@ -87,9 +96,21 @@ export class AlertSender {
     await Promise.all(this.#endpoints.receivers().map((receiver) => this.#sendTo(receiver, alerts)));
   }
 
+  problems(): Problem[] {
+    return this.#failures
+      .list()
+      .filter(({ destination }) => this.#endpoints.receivers().some(({ url }) => url === destination))
+      .map(({ destination, reason }) => ({
+        code: 'external_alertmanager_failing',
+        severity: 'warning',
+        message: `Failed to send alerts to ${shownUrl(destination)}: ${reason}`,
+      }));
+  }
+
   async #sendTo(receiver: AlertReceiver, all: readonly PostedAlert[]): Promise<void> {
     const alerts = all.flatMap((alert) => relabeled(alert, receiver) ?? []);
     if (alerts.length === 0) return;
+    if (this.#options.unsent !== undefined) return this.#options.unsent.add(receiver.url, alerts);
     if (this.#underWay + alerts.length > underWayMax) {
       this.#dropped.inc(alerts.length);
       return;
@@ -106,7 +127,9 @@ export class AlertSender {
       const headers = { 'content-type': 'application/json' };
       const { status } = await client.post(url, JSON.stringify(alerts), headers, abort.signal);
       if (status < 200 || status > 299) throw new Error(`bad response status ${status}`);
+      this.#failures.succeeded(url);
     } catch (error) {
+      this.#failures.failed(url, errorText(error));
       this.#errors.inc({ alertmanager: url }, alerts.length);
       this.#dropped.inc(alerts.length);
       log.error({ alertmanager: url, count: alerts.length, err: errorText(error) }, 'Error sending alerts');

@@ -31,6 +31,7 @@ export function inspectionBackend(node: InspectedNode): InspectionBackend & Rout
     queryActivity: (signal) =>
       collect('queries', signal, (items) => mergeQueryActivity(items as QueryActivityReport[])),
     nodeUsage: (signal) => collect('usage', signal, (items) => items),
+    shadow: (signal) => collect('shadow', signal, (items) => items),
     routingTree(labels: Labels | undefined) {
       const config = node.config().alertmanager;
       if (config === undefined)

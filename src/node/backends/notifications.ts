@@ -5,6 +5,7 @@ import { Counter, Gauge, type Registry } from '../../base/index.ts';
 
 export const notificationTexts = {
   reloadFailed: 'Configuration reload has failed.',
+  shadow: 'Shadow mode: this node sends nothing out. The Notifications page shows what would have been sent.',
   starting: 'Torchring is starting and replaying the write-ahead log (WAL).',
   stopping: 'Torchring is shutting down and gracefully stopping all operations.',
 } as const;

@@ -78,6 +78,7 @@ class World {
     },
     {
       isAgent: false,
+      isShadow: false,
       agentMinTimeMs: 0,
       agentTruncateIntervalMs: 0,
       clusterShards: 4,

@@ -56,6 +56,7 @@ interface Parts {
 type Flags = Pick<
   ParsedNodeFlags,
   | 'isAgent'
+  | 'isShadow'
   | 'agentMinTimeMs'
   | 'agentTruncateIntervalMs'
   | 'clusterShards'
@@ -115,7 +116,7 @@ export class ConfigApplier {
       throw failure.reason;
     }
     await this.#parts.tracing
-      .configure(config.prometheus.tracing)
+      .configure(this.#outgoing(config.prometheus).tracing)
       .catch((error: unknown) =>
         this.#parts.log.error({ err: errorText(error) }, 'Failed to configure the trace exporter'),
       );
@@ -130,6 +131,11 @@ export class ConfigApplier {
     this.#setPlacement(config.prometheus);
     this.#parts.policy.configure(config.policy);
     this.#bringInLine();
+  }
+
+  /** With `--shadow`, the senders of samples and traces are not started at all. */
+  #outgoing(config: PrometheusConfig): PrometheusConfig {
+    return this.#flags.isShadow ? { ...config, remoteWrite: [], tracing: undefined } : config;
   }
 
   #setPlacement({ scrapeConfigs, storage }: PrometheusConfig): void {
@@ -180,7 +186,7 @@ export class ConfigApplier {
   }
 
   async #configure(worker: ActorRef<WorkerMessage>, config: LoadedConfig): Promise<void> {
-    const { prometheus } = config;
+    const prometheus = this.#outgoing(config.prometheus);
     const intervals = prometheus.scrapeConfigs.map(({ scrapeIntervalMs }) => scrapeIntervalMs);
     const slowestMs = Math.max(prometheus.global.evaluationIntervalMs, ...intervals);
     const { scrapeAdjustTimestamps, scrapeTimestampToleranceMs } = this.#flags;

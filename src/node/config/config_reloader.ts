@@ -9,6 +9,7 @@ import {
   errorText,
   type Logger,
   type Problem,
+  problemKinds,
   type Timer,
 } from '../../base/index.ts';
 import { ConfigError } from '../../config/index.ts';
@@ -20,6 +21,13 @@ import type { LoadedConfig } from './load_config.ts';
 /** The minimum interval between checks of the files. */
 const lookIntervalMsMin = 1_000;
 const failureLengthMax = 1_000;
+
+const twoPaths: Problem = {
+  code: 'duplicate_notifications',
+  severity: 'warning',
+  message:
+    'Both the built-in Alertmanager and alerting.alertmanagers are configured, so every alert can page twice',
+};
 
 interface Deps {
   readonly source: ConfigSource;
@@ -37,6 +45,7 @@ export class ConfigReloader {
   #lastConfigMs = 0;
   /** Why the last reload failed. */
   #failure: string | undefined;
+  #pagesTwice = false;
   #warnings: readonly string[] = [];
   /** Settled once the first configuration is in force, or never will be. */
   readonly #started = Promise.withResolvers<void>();
@@ -58,9 +67,9 @@ export class ConfigReloader {
   }
 
   problems(): Problem[] {
-    if (this.#failure === undefined) return [];
     const message = `The last reload failed, so the node runs its previous configuration: ${this.#failure}`;
-    return [{ code: 'reload_failed', severity: 'warning', message }];
+    const failed: Problem = { code: 'reload_failed', severity: 'warning', message };
+    return [...(this.#failure === undefined ? [] : [failed]), ...(this.#pagesTwice ? [twoPaths] : [])];
   }
 
   /** The first configuration. */
@@ -126,6 +135,10 @@ export class ConfigReloader {
     }
     this.#isLastReloadGood = true;
     this.#failure = undefined;
+    this.#pagesTwice =
+      config.alertmanager !== undefined && config.prometheus.alerting.alertmanagers.length > 0;
+    if (this.#pagesTwice)
+      log.warn({ code: twoPaths.code }, `${twoPaths.message}. ${problemKinds[twoPaths.code].remedy}`);
     this.#warnings = config.notYetEffective;
     this.#lastConfigMs = clock.nowMs();
   }

@@ -1,11 +1,12 @@
 import { parseGoDuration } from '../../config/index.ts';
 import { parseDuration } from '../../model/index.ts';
-import { wholeNumber } from './flag_parsers.ts';
+import { parseSwitch, wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
 const minuteMs = 60_000;
 
 export interface AlertingFlags {
+  readonly isShadow: boolean;
   readonly rulesForOutageToleranceMs: number;
   readonly rulesForGracePeriodMs: number;
   readonly rulesResendDelayMs: number;
@@ -24,6 +25,13 @@ function parseRetention(text: string): number {
 }
 
 export const alertingFlags: FlagsOf<AlertingFlags> = {
+  isShadow: {
+    name: 'shadow',
+    group: 'Rules and alerting',
+    help: 'Scrape, store and evaluate, but send no notifications, alerts, remote write or traces.',
+    initial: false,
+    parse: parseSwitch,
+  },
   rulesForOutageToleranceMs: {
     name: 'rules.alert.for-outage-tolerance',
     group: 'Rules and alerting',

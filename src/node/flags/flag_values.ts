@@ -64,7 +64,7 @@ export function resolveNodeFlags(
       `--agent has no effect, because ${effective.storagePath} holds a server's data; set --storage.agent.path to an empty directory`,
     );
   }
-  return { ...effective, flagTexts, hasClusterFlags, notYetEffective };
+  return { ...effective, givenNames, flagTexts, hasClusterFlags, notYetEffective };
 }
 
 /** A flag of the other mode would keep samples for another time than the operator believes. */

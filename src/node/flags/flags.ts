@@ -30,6 +30,8 @@ export interface NodeFlags
 export interface ParsedNodeFlags extends NodeFlags {
   /** Every flag's value as text by its name, for the API's status page. */
   readonly flagTexts: Readonly<Record<string, string>>;
+  /** The names of the flags that were set, on the command line or in the environment. */
+  readonly givenNames: ReadonlySet<string>;
   /** Whether any `--cluster.*` flag was set, on the command line or in the environment. */
   readonly hasClusterFlags: boolean;
   /** Flags in use that do nothing yet, each with a line that says so. */

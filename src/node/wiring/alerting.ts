@@ -8,12 +8,15 @@ import type { PostedAlert } from '../../rules/index.ts';
 import type { PresentTable } from '../../shards/index.ts';
 import { AlertSender } from '../alertmanagers/alert_sender.ts';
 import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
+import { UnsentAlerts } from '../shadow/unsent_alerts.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface AlertingServices {
   readonly rules: RuleManager;
   readonly alerts: AlertService;
   readonly silences: SilenceStore;
+  /** Undefined without `--shadow`. */
+  readonly unsent: UnsentAlerts | undefined;
 }
 
 export function wireAlerting(
@@ -27,7 +30,8 @@ export function wireAlerting(
     sizeBytesMax: flags.silenceSizeBytesMax,
     retentionMs: flags.dataRetentionMs,
   });
-  const sender = new AlertSender(endpoints, { clock, log, registry });
+  const unsent = flags.isShadow ? new UnsentAlerts(clock) : undefined;
+  const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
   const rules = wireRules(context, table, quorum, (posted, fence) => {
     // Rule evaluation does not wait for external Alertmanagers.
@@ -40,6 +44,7 @@ export function wireAlerting(
     cluster,
     quorum,
     notify: context.notify,
+    isShadow: flags.isShadow,
     perAlertnameLimit: flags.alertsPerNameMax,
     retentionMs: flags.dataRetentionMs,
     onQuorumLoss: flags.clusterOnQuorumLoss,
@@ -55,10 +60,12 @@ export function wireAlerting(
     ...quorum.problems(),
     ...capacityProblems(cluster),
     ...alerts.silentLeader.problems(),
+    ...alerts.problems(),
+    ...sender.problems(),
   ]);
   context.onStop(() => quorum.stop());
   context.onStop(() => alerts.stop());
-  return { rules, alerts, silences };
+  return { rules, alerts, silences, unsent };
 }
 
 function wireRules(

@@ -38,19 +38,41 @@ export class HttpServer {
   async start(): Promise<void> {
     const { flags, log } = this.#context;
     for (const address of flags.webListenAddresses) {
-      await this.#listen(address, (app) => this.#mountPrometheus(app));
+      await this.#listen('web.listen-address', address, (app) => this.#mountPrometheus(app));
       log.info({ address }, 'Listening for HTTP requests');
     }
-    await this.#listen(flags.alertmanagerListenAddress, (app) => this.#mountAlertmanager(app, ''));
+    await this.#listenForAlertmanager();
     if (flags.pushgatewayListenAddress !== '') {
-      await this.#listen(flags.pushgatewayListenAddress, (app) => this.#mountPushgateway(app, ''));
+      await this.#listen('pushgateway.listen-address', flags.pushgatewayListenAddress, (app) =>
+        this.#mountPushgateway(app, ''),
+      );
     }
   }
 
-  async #listen(address: string, mount: (app: FastifyInstance) => Promise<void>): Promise<void> {
+  /** Beside a running Alertmanager the default port is taken, and a node that notifies nobody does not need it. */
+  async #listenForAlertmanager(): Promise<void> {
+    const { flags, log } = this.#context;
+    const [flag, address] = ['alertmanager.listen-address', flags.alertmanagerListenAddress];
+    try {
+      await this.#listen(flag, address, (app) => this.#mountAlertmanager(app, ''));
+    } catch (error) {
+      const isTaken = ((error as Error).cause as NodeJS.ErrnoException | undefined)?.code === 'EADDRINUSE';
+      if (!isTaken || flags.alertmanagerConfigFile !== '' || flags.givenNames.has(flag)) throw error;
+      log.warn(
+        { address },
+        'The Alertmanager port is taken; starting without it, because --alertmanager.config.file is not set. --alertmanager.listen-address chooses another',
+      );
+    }
+  }
+
+  async #listen(
+    flag: string,
+    address: string,
+    mount: (app: FastifyInstance) => Promise<void>,
+  ): Promise<void> {
     const { flags } = this.#context;
     const limits = { readTimeoutMs: flags.webReadTimeoutMs, connectionsMax: flags.webMaxConnections };
-    this.#listeners.push(await listen(address, mount, { settings: this.#web, limits }));
+    this.#listeners.push(await listen(address, mount, { flag, settings: this.#web, limits }));
   }
 
   async #mountPrometheus(app: FastifyInstance): Promise<void> {

@@ -24,6 +24,7 @@ import { wireMonitors } from './monitors.ts';
 import { wirePolicy } from './policy.ts';
 import { wirePushgateway } from './pushgateway.ts';
 import { wireQueries } from './queries.ts';
+import { wireShadow } from './shadow.ts';
 import { wireStatus } from './status.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
 
@@ -72,6 +73,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   wireDisk(context);
   context.onStop(() => releaseOwnership(context));
   const pushgateway = wirePushgateway(context, () => applier.config?.prometheus);
+  wireShadow(context, reports, alerting.unsent, () => applier.config?.prometheus);
   const status = wireStatus(context, reports, alerting.alerts);
 
   const stop = async (): Promise<void> => {

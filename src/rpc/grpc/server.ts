@@ -72,7 +72,7 @@ export class RpcServer {
           reject(
             new TransportError(
               transportErrorCodes.listen,
-              `cannot listen on ${listenAddress}: ${error.message}`,
+              `cannot listen on ${listenAddress} (--cluster.listen-address): ${error.message}`,
               { cause: error },
             ),
           );

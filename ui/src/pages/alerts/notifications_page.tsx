@@ -19,6 +19,9 @@ import { useParam } from '../../lib/url_state.ts';
 import { AlertmanagerRequired } from './alertmanager_required.tsx';
 import { commonLabels } from './merge_alerts.ts';
 import { type Retry, retriesOf } from './retries.ts';
+import { ShadowCards } from './shadow_cards.tsx';
+
+const tones = { delivered: 'good', failed: 'bad', not_sent: 'info' } as const;
 
 interface Notification {
   id: string;
@@ -27,13 +30,15 @@ interface Notification {
   integration: string;
   groupLabels: Labels;
   reason: string;
-  outcome: 'delivered' | 'failed';
+  outcome: keyof typeof tones;
   error?: string;
   node: string;
   firing: number;
   resolved: number;
   alerts: { labels: Labels }[];
 }
+
+const outcomeText = ({ outcome }: Notification) => outcome.replace('_', ' ');
 
 const limit = 1_000;
 const noneYet = (
@@ -49,6 +54,7 @@ export function NotificationsPage() {
         title="Notifications"
         description={`Notifications that are being retried, and up to ${formatCount(limit)} delivered or failed ones, newest first.`}
       />
+      <ShadowCards />
       <AlertmanagerRequired>
         <History />
       </AlertmanagerRequired>
@@ -69,8 +75,9 @@ function History() {
   const matchingRetries = retries.filter(({ receiver, integration = '', alerts, error }) =>
     alerts.some((labels) => matches({ receiver, integration, ...labels }, error)),
   );
-  const shownRetries = state === 'delivered' ? [] : matchingRetries;
-  const shown = matching.filter(({ outcome }) => !state || outcome === state);
+  const shownRetries = !state || state === 'failed' ? matchingRetries : [];
+  const shown = matching.filter((entry) => !state || outcomeText(entry) === state);
+  const hasUnsent = query.data?.data.some(({ outcome }) => outcome === 'not_sent');
   return (
     <>
       <div className="toolbar">
@@ -81,8 +88,8 @@ function History() {
           onChange={setFilter}
         />
         <StateFilter
-          states={['delivered', 'failed']}
-          itemStates={[...matchingRetries.map(() => 'failed'), ...matching.map(({ outcome }) => outcome)]}
+          states={['delivered', 'failed', ...(hasUnsent ? ['not sent'] : [])]}
+          itemStates={[...matchingRetries.map(() => 'failed'), ...matching.map(outcomeText)]}
           value={state}
           onChange={setState}
         />
@@ -148,7 +155,7 @@ function Rows({ notifications }: { notifications: Notification[] }) {
       {(entry) => (
         <div key={entry.id} className="list-row">
           <div style={{ width: 84 }}>
-            <Status tone={entry.outcome === 'delivered' ? 'good' : 'bad'}>{entry.outcome}</Status>
+            <Status tone={tones[entry.outcome]}>{outcomeText(entry)}</Status>
           </div>
           <div className="list-main">
             <p className="toolbar">

@@ -1,0 +1,31 @@
+/** Wires the status of `--shadow`, and this node's part of /api/v1/status/shadow. */
+import { shownUrl } from '../../http/index.ts';
+import type { Reports } from '../backends/reports.ts';
+import type { PrometheusConfig } from '../config/config_types.ts';
+import { ShadowPeers } from '../shadow/shadow_peers.ts';
+import type { UnsentAlerts } from '../shadow/unsent_alerts.ts';
+import type { ClusterContext } from './context.ts';
+
+export function wireShadow(
+  { cluster, flags, clock, log, onStop }: ClusterContext,
+  reports: Reports,
+  unsent: UnsentAlerts | undefined,
+  config: () => PrometheusConfig | undefined,
+): void {
+  const { isShadow } = flags;
+  reports.provide('shadow', async () => ({
+    node: cluster.nodeId,
+    enabled: isShadow,
+    alerts: unsent?.list() ?? [],
+    remoteWrite: isShadow ? (config()?.remoteWrite ?? []).map(({ url }) => shownUrl(url)) : [],
+  }));
+  if (!isShadow) return;
+  log.warn({}, 'Shadow mode: notifications, alerts, remote write and traces are not sent (--shadow)');
+  const hasShadowFlag = async (nodeId: string): Promise<boolean> =>
+    ((await reports.ofNode(nodeId, 'shadow'))[0] as { enabled: boolean }).enabled;
+  const peers = new ShadowPeers({ cluster, hasShadowFlag, clock, log });
+  cluster.problems.watch(() => peers.problems());
+  const check = (): void => void peers.check();
+  onStop(cluster.subscribe({ onMembers: check, onLeading: check }));
+  onStop(() => peers.stop());
+}
