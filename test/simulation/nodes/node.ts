@@ -316,11 +316,11 @@ export class VirtualNode {
     return result.map(({ metric, value, values }) => ({ metric, values: value ? [value] : values }));
   }
 
-  /** A counter without labels, of its first worker. */
-  counted(name: string): Promise<number> {
+  /** A counter without labels, of one worker. */
+  counted(name: string, worker = 0): Promise<number> {
     return this.#serve(async ({ workers }) => {
       const metrics = await workers
-        .get(0)
+        .get(worker)
         .ask<readonly object[]>((replyTo) => ({ type: 'metrics', replyTo }), askMs);
       return (metrics as readonly Metric[]).find((one) => one.name === name)?.values[0]?.value ?? 0;
     });
