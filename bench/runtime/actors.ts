@@ -6,7 +6,6 @@ import { seededRandom, silentLogger, systemClock } from '../../src/base/index.ts
 import {
   type ActorRef,
   ActorSystem,
-  ask,
   connectThread,
   type ReplyTo,
   ThreadGroup,
@@ -55,9 +54,9 @@ async function tellRate(): Promise<number> {
       if (counter.tell({ type: 'add', amount: 1 }) !== 'queued') throw new Error('mailbox overflowed');
     }
     // One ask after the burst waits for all of it: the queue is in order.
-    await ask<CounterMessage, number>(counter, (replyTo) => ({ type: 'get', replyTo }), 10_000);
+    await counter.ask<number>((replyTo) => ({ type: 'get', replyTo }), 10_000);
   }
-  const sum = await ask<CounterMessage, number>(counter, (replyTo) => ({ type: 'get', replyTo }), 10_000);
+  const sum = await counter.ask<number>((replyTo) => ({ type: 'get', replyTo }), 10_000);
   const seconds = (performance.now() - beganMs) / 1000;
   if (sum !== bursts * burst) throw new Error(`${sum} messages of ${bursts * burst} arrived`);
   await system.shutdown(1000);
@@ -68,7 +67,7 @@ async function tellRate(): Promise<number> {
 async function askRate(ref: ActorRef<CounterMessage>, inFlight: number, asks: number): Promise<number> {
   const asker = async (): Promise<void> => {
     for (let i = 0; i < asks / inFlight; i++) {
-      await ask<CounterMessage, number>(ref, (replyTo) => ({ type: 'get', replyTo }), 10_000);
+      await ref.ask<number>((replyTo) => ({ type: 'get', replyTo }), 10_000);
     }
   };
   const beganMs = performance.now();
@@ -103,11 +102,7 @@ async function crossThreadAskRate(inFlight: number, asks: number): Promise<numbe
   if (target === undefined) throw new Error('the worker did not start');
   const asker = async (): Promise<void> => {
     for (let i = 0; i < asks / inFlight; i++) {
-      await ask<TestThreadMessage, number>(
-        target,
-        (replyTo) => ({ type: 'echo', value: i, replyTo }),
-        10_000,
-      );
+      await target.ask<number>((replyTo) => ({ type: 'echo', value: i, replyTo }), 10_000);
     }
   };
   await asker();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { CodedError, delay, seededRandom, silentLogger, systemClock } from '../base/index.ts';
-import { ask, type ReplyTo } from './actor_ref.ts';
+import type { ReplyTo } from './actor_ref.ts';
 import type { ActorProps, Behavior } from './behavior.ts';
 import { runtimeErrorCodes } from './errors.ts';
 import { ActorSystem } from './system.ts';
@@ -68,7 +68,7 @@ test('a full mailbox answers full, and who waits for room is served in order', a
   const waiting = [ref.tellWhenRoom(note('3')), ref.tellWhenRoom(note('4'))];
   await assert.rejects(ref.tellWhenRoom(note('too many')), coded(runtimeErrorCodes.full));
   await assert.rejects(
-    ask<Message, string>(ref, (replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000),
+    ref.ask<string>((replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000),
     coded(runtimeErrorCodes.full),
   );
   await scheduler.runUntilIdle();
@@ -81,8 +81,8 @@ test('every ask ends: reply, deadline, failure, stop', async () => {
   const { system, scheduler } = testWorld();
   const ref = system.spawn(recorder([]), 'a');
   const silent = (deadlineMs: number): Promise<string> =>
-    ask<Message, string>(ref, (replyTo) => ({ type: 'silent', replyTo }), deadlineMs);
-  const reply = ask<Message, string>(ref, (replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000);
+    ref.ask<string>((replyTo) => ({ type: 'silent', replyTo }), deadlineMs);
+  const reply = ref.ask<string>((replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000);
   assert.equal(await scheduler.runUntilSettled(reply), 'x');
   const startMs = scheduler.clock.monotonicMs();
   await assert.rejects(scheduler.runUntilSettled(silent(500)), coded(runtimeErrorCodes.deadline));
@@ -102,13 +102,9 @@ test('every ask ends: reply, deadline, failure, stop', async () => {
 test('an ask of a message that cannot be built rejects and leaves nothing behind', async () => {
   const { system } = testWorld();
   const ref = system.spawn(recorder([]), 'a');
-  const broken = ask<Message, string>(
-    ref,
-    () => {
-      throw new Error('no message');
-    },
-    1000,
-  );
+  const broken = ref.ask<string>(() => {
+    throw new Error('no message');
+  }, 1000);
   await assert.rejects(broken, /no message/);
   assert.equal(system.deadlines.size, 0);
 });
@@ -162,26 +158,15 @@ test('shutdown ends within its deadline whatever the actors do', async () => {
   assert.throws(() => system.spawn(recorder([]), 'b'), /shut down/);
 });
 
-test('a watcher is told once, also when the watched had stopped before', async () => {
+test('a stop is reported once, also to a listener that comes after it', async () => {
   const { system, scheduler } = testWorld();
   const log: string[] = [];
   const target = system.spawn(recorder([]), 'target');
-  const create = (): Behavior<Message> => ({
-    receive(message, context) {
-      if (message.type !== 'note') return;
-      if (message.text === 'watch') context.watch(target, note('gone'));
-      else log.push(message.text);
-    },
-  });
-  const watcher = system.spawn<Message>({ kind: 'watcher', create }, 'watcher');
-  watcher.tell(note('watch'));
-  await scheduler.runUntilIdle();
+  target.onStopped(() => log.push('early'));
   await scheduler.runUntilSettled(system.stop(target));
+  target.onStopped(() => log.push('late'));
   await scheduler.runUntilIdle();
-  assert.deepEqual(log, ['gone']);
-  watcher.tell(note('watch'));
-  await scheduler.runUntilIdle();
-  assert.deepEqual(log, ['gone', 'gone']);
+  assert.deepEqual(log, ['early', 'late']);
 });
 
 test('a cancelled timer is silent even when its message waits already, and timers end with the actor', async () => {
@@ -260,7 +245,7 @@ test('on the event loop: a chain of asks leaves I/O and timers their turn', asyn
   });
   const giveUpMs = systemClock.monotonicMs() + 2000;
   while (!timerRan && systemClock.monotonicMs() < giveUpMs) {
-    await ask<Message, string>(ref, (replyTo) => ({ type: 'echo', text: '', replyTo }), 1000);
+    await ref.ask<string>((replyTo) => ({ type: 'echo', text: '', replyTo }), 1000);
   }
   timer.cancel();
   assert.equal(timerRan, true);

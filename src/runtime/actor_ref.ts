@@ -32,22 +32,15 @@ export interface ActorRef<M> {
    * is also full, or when a remote end is unreachable.
    */
   tellWhenRoom(message: M, transfer?: readonly Transferable[]): Promise<'queued' | 'stopped'>;
-  /** See the function `ask`. */
+  /**
+   * Always ends: with the reply, or rejected with the actor's `fail`, `actor_failed` (it threw), `mailbox_full`,
+   * `actor_stopped`, `actor_link_lost` or `ask_deadline`. The deadline is at most a day, and up to one tick late.
+   */
   ask<R>(make: MakeAsk<M, R>, deadlineMs: number, transfer?: readonly Transferable[]): Promise<R>;
-  /** Calls `run` once when the actor has stopped (soon, if it has already). Returns how to forget it. */
-  onStopped(run: () => void): () => void;
 }
 
-/**
- * Asks and always ends: with the reply; or rejected with the `fail` of the actor, `actor_failed` (it threw),
- * `mailbox_full`, `actor_stopped`, `actor_link_lost`, or `ask_deadline` after `deadlineMs` (0 < deadlineMs ≤ 1 day;
- * up to one wheel tick late, never early).
- */
-export function ask<M, R>(
-  ref: ActorRef<M>,
-  make: MakeAsk<M, R>,
-  deadlineMs: number,
-  transfer?: readonly Transferable[],
-): Promise<R> {
-  return ref.ask(make, deadlineMs, transfer);
+/** An actor of this thread, as the code that spawned it sees it. */
+export interface LocalActorRef<M> extends ActorRef<M> {
+  /** Calls `run` once when the actor has stopped; soon, if it has already. */
+  onStopped(run: () => void): void;
 }

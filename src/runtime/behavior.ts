@@ -5,10 +5,10 @@
  * What senders see: the mailbox holds `mailboxMax` messages (default 1024); when it is full, `tell` answers `full` and
  * `ask` fails with `mailbox_full`. Fate of messages at a restart: those in the mailbox survive and are handled by the
  * new incarnation; the one that failed is lost and its ask is failed, as are asks that the failed incarnation had
- * received and not answered. Timers, watches and pipes end with the incarnation; children are stopped.
+ * received and not answered. Timers and pipes end with the incarnation; children are stopped.
  */
 import type { Clock, Logger, Random } from '../base/index.ts';
-import type { ActorRef } from './actor_ref.ts';
+import type { ActorRef, LocalActorRef } from './actor_ref.ts';
 import type { Supervision } from './supervision.ts';
 
 export interface Behavior<M> {
@@ -36,7 +36,7 @@ export interface ActorProps<M> {
 export const mailboxMaxDefault = 1024;
 export const stopDeadlineMsDefault = 10_000;
 
-/** Valid for one incarnation: after its end timers, watches and pipes do nothing and `spawn` throws. */
+/** Valid for one incarnation: after its end timers and pipes do nothing and `spawn` throws. */
 export interface ActorContext<M> {
   readonly self: ActorRef<M>;
   readonly clock: Clock;
@@ -45,14 +45,9 @@ export interface ActorContext<M> {
   /** Aborted when the incarnation ends; give it to I/O. */
   readonly signal: AbortSignal;
   /** Starts a child; it stops with this incarnation. Throws `actor_name_taken`. */
-  spawn<C>(props: ActorProps<C>, name: string): ActorRef<C>;
-  /** Stops a child of this actor: its mailbox is drained first. Resolves when it has stopped. */
-  stopChild<C>(child: ActorRef<C>): Promise<void>;
+  spawn<C>(props: ActorProps<C>, name: string): LocalActorRef<C>;
   /** Asks for the actor's own graceful stop after the current message. */
   stopSelf(): void;
-  /** Sends `message` to this actor once `ref` has stopped. One watch per ref, the last one counts. */
-  watch<T>(ref: ActorRef<T>, message: M): void;
-  unwatch<T>(ref: ActorRef<T>): void;
   /** Sends `message` after `delayMs`. The same key replaces a running timer, also one already in the queue. */
   startTimer(key: string, delayMs: number, message: M): void;
   /** Sends `message` every `intervalMs`; a tick that comes while the last is still unhandled is left out. */

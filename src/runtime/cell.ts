@@ -14,7 +14,7 @@
  * a stop that passes its deadline leave the rest of the mailbox to dead letters and fail its asks.
  */
 import { assert, type Clock, errorText, type Logger, type Random, type Timer } from '../base/index.ts';
-import type { ActorRef, MakeAsk, ReplyTo, TellOutcome } from './actor_ref.ts';
+import type { LocalActorRef, MakeAsk, ReplyTo, TellOutcome } from './actor_ref.ts';
 import { AskList, AskSlot, type OnFail, type OnOk } from './ask.ts';
 import { type ActorProps, type Behavior, mailboxMaxDefault, stopDeadlineMsDefault } from './behavior.ts';
 import { Children } from './children.ts';
@@ -47,7 +47,7 @@ type Phase = (typeof Phase)[keyof typeof Phase];
 /** Where messages go that a stopping actor doesn't handle. */
 export type Handoff<M> = (message: M, slot: AskSlot | undefined) => void;
 
-export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured {
+export class Cell<M> implements LocalActorRef<M>, ContextHost<M>, Runnable, Measured {
   readonly path: string;
   readonly kind: string;
   readonly #host: CellHost;
@@ -70,7 +70,7 @@ export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured 
   #childFailure: { error: unknown } | undefined = undefined;
   #children: Children<Cell<never>> | undefined = undefined;
   #afterStopped: (() => void) | undefined = undefined;
-  #listeners: Set<() => void> | undefined = undefined;
+  #listeners: (() => void)[] | undefined = undefined;
   #handOver: Handoff<M> | undefined = undefined;
   #backoffTimer: Timer | undefined = undefined;
   #stopTimer: Timer | undefined = undefined;
@@ -166,21 +166,12 @@ export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured 
     return outcome;
   }
 
-  onStopped(run: () => void): () => void {
-    if (this.#phase === Phase.Stopped) {
-      let wanted = true;
-      queueMicrotask(() => {
-        if (wanted) run();
-      });
-      return () => {
-        wanted = false;
-      };
+  onStopped(run: () => void): void {
+    if (this.#phase === Phase.Stopped) queueMicrotask(run);
+    else {
+      this.#listeners ??= [];
+      this.#listeners.push(run);
     }
-    // Wrapped, so that the same function may listen twice.
-    const listener = (): void => run();
-    this.#listeners ??= new Set();
-    this.#listeners.add(listener);
-    return () => this.#listeners?.delete(listener);
   }
 
   /** `tell` for a caller that keeps the message when there is no room: no dead letter for `full`. */
@@ -421,18 +412,13 @@ export class Cell<M> implements ActorRef<M>, ContextHost<M>, Runnable, Measured 
     }
   }
 
-  spawnChild<C>(props: ActorProps<C>, name: string): ActorRef<C> {
+  spawnChild<C>(props: ActorProps<C>, name: string): LocalActorRef<C> {
     const path = `${this.path}/${name}`;
     this.#children ??= new Children();
     this.#children.assertFree(path);
     const child = new Cell(this.#host, this as unknown as Cell<never>, props, path);
     this.#children.add(child as unknown as Cell<never>);
     return child;
-  }
-
-  stopChild<C>(child: ActorRef<C>): Promise<void> {
-    const cell = this.#children?.get(child.path);
-    return cell === undefined ? Promise.resolve() : cell.stop();
   }
 
   // ---- stop

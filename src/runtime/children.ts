@@ -12,10 +12,6 @@ export class Children<C extends Child> {
   readonly #byPath: Map<string, C> = new Map();
   #whenGone: (() => void) | undefined = undefined;
 
-  get(path: string): C | undefined {
-    return this.#byPath.get(path);
-  }
-
   /** Throws `actor_name_taken`. */
   assertFree(path: string): void {
     if (this.#byPath.has(path)) throw nameTakenError(path);

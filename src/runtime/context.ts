@@ -1,11 +1,10 @@
 /**
- * What one incarnation of an actor holds: its timers, watches, pipes and abort signal. Ending the incarnation is closing
- * the context, after which nothing of it can reach the next incarnation: messages from timers, watches and pipes travel
- * as signals that remember their context. Signals are bounded without a limit of their own: one per timer, per watch and
- * per pipe at a time.
+ * What one incarnation of an actor holds: its timers, pipes and abort signal. Ending the incarnation closes the context,
+ * after which nothing of it can reach the next one: messages from timers and pipes travel as signals that remember
+ * their context. Signals need no limit of their own, since there is one per timer and per pipe at a time.
  */
 import type { Clock, Logger, Random, Timer } from '../base/index.ts';
-import type { ActorRef } from './actor_ref.ts';
+import type { ActorRef, LocalActorRef } from './actor_ref.ts';
 import type { ActorContext, ActorProps } from './behavior.ts';
 import { stoppedError } from './errors.ts';
 
@@ -22,8 +21,7 @@ export interface ContextHost<M> extends ActorRef<M> {
   readonly random: Random;
   readonly log: Logger;
   signal(context: CellContext<M>, signal: Signal<M>): void;
-  spawnChild<C>(props: ActorProps<C>, name: string): ActorRef<C>;
-  stopChild<C>(child: ActorRef<C>): Promise<void>;
+  spawnChild<C>(props: ActorProps<C>, name: string): LocalActorRef<C>;
   stop(): Promise<void>;
 }
 
@@ -66,7 +64,6 @@ export class CellContext<M> implements ActorContext<M> {
    * values until a full garbage collection.
    */
   readonly #timers: Timers<M> = new Map();
-  readonly #watches: Map<unknown, () => void> = new Map();
   #abort: AbortController | undefined = undefined;
   #closed = false;
 
@@ -98,32 +95,13 @@ export class CellContext<M> implements ActorContext<M> {
     return this.#abort.signal;
   }
 
-  spawn<C>(props: ActorProps<C>, name: string): ActorRef<C> {
+  spawn<C>(props: ActorProps<C>, name: string): LocalActorRef<C> {
     if (this.#closed) throw stoppedError(this.#host.path);
     return this.#host.spawnChild(props, name);
   }
 
-  stopChild<C>(child: ActorRef<C>): Promise<void> {
-    return this.#host.stopChild(child);
-  }
-
   stopSelf(): void {
     if (!this.#closed) void this.#host.stop();
-  }
-
-  watch<T>(ref: ActorRef<T>, message: M): void {
-    if (this.#closed) return;
-    this.unwatch(ref);
-    const forget = ref.onStopped(() => {
-      this.#watches.delete(ref);
-      this.#signal({ message, live: alwaysLive });
-    });
-    this.#watches.set(ref, forget);
-  }
-
-  unwatch<T>(ref: ActorRef<T>): void {
-    this.#watches.get(ref)?.();
-    this.#watches.delete(ref);
   }
 
   startTimer(key: string, delayMs: number, message: M): void {
@@ -149,12 +127,10 @@ export class CellContext<M> implements ActorContext<M> {
     );
   }
 
-  /** Cancels the incarnation's timers, watches and pipes, and aborts its signal. */
+  /** Cancels the incarnation's timers and pipes, and aborts its signal. */
   close(): void {
     this.#closed = true;
     for (const key of [...this.#timers.keys()]) this.cancelTimer(key);
-    for (const forget of this.#watches.values()) forget();
-    this.#watches.clear();
     this.#abort?.abort(stoppedError(this.#host.path));
   }
 

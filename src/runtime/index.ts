@@ -1,5 +1,5 @@
-export { type ActorRef, ask, type MakeAsk, type ReplyTo, type TellOutcome } from './actor_ref.ts';
-export { type ActorContext, type ActorProps, type Behavior, mailboxMaxDefault } from './behavior.ts';
+export type { ActorRef, LocalActorRef, MakeAsk, ReplyTo, TellOutcome } from './actor_ref.ts';
+export type { ActorContext, ActorProps, Behavior } from './behavior.ts';
 export type { Runnable, Scheduler } from './dispatcher.ts';
 export { runtimeErrorCodes } from './errors.ts';
 export { NodeLink, type NodeTransport, type PayloadCodec } from './remote/node_link.ts';

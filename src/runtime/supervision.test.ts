@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, delay, seededRandom } from '../base/index.ts';
-import { type ActorRef, ask, type ReplyTo } from './actor_ref.ts';
+import type { ActorRef, ReplyTo } from './actor_ref.ts';
 import type { ActorContext, Behavior } from './behavior.ts';
 import { runtimeErrorCodes } from './errors.ts';
 import { backoffMs, RestartTracker, type Supervision } from './supervision.ts';
@@ -18,13 +18,13 @@ test('backoff doubles from its minimum to its maximum', () => {
   assert.deepEqual(delays, [100, 200, 400, 800, 1000, 1000]);
 });
 
-test('more restarts than the limit within the window end in the limit action, and the window forgets', () => {
+test('more restarts than the limit within the window escalate, and the window forgets', () => {
   const random = seededRandom(1);
-  const tracker = new RestartTracker({ restartsMax: 2, windowMs: 1000, afterLimit: 'stop' });
+  const tracker = new RestartTracker({ restartsMax: 2 });
   assert.equal(tracker.decide(new Error(), 0, random).action, 'restart');
   assert.equal(tracker.decide(new Error(), 10, random).action, 'restart');
-  assert.equal(tracker.decide(new Error(), 20, random).action, 'stop');
-  assert.equal(tracker.decide(new Error(), 1005, random).action, 'restart');
+  assert.equal(tracker.decide(new Error(), 20, random).action, 'escalate');
+  assert.equal(tracker.decide(new Error(), 60_005, random).action, 'restart');
 });
 
 /** Runs `receive` with the parent's supervision and its child's. */
@@ -53,11 +53,11 @@ function family(supervision: Supervision, childSupervision: Supervision, starts:
 }
 
 test('messages in the mailbox survive a restart; the one that failed is lost', async () => {
-  const supervision = { backoffMinMs: 100, backoffJitter: 0 };
+  const supervision = { backoffMinMs: 100 };
   const { system, scheduler, child } = family({}, supervision, []);
   await scheduler.runUntilIdle();
   child().tell({ type: 'boom', id: 1 });
-  const reply = ask<Job, number>(child(), (replyTo) => ({ type: 'ask', id: 7, ms: 0, replyTo }), 5000);
+  const reply = child().ask<number>((replyTo) => ({ type: 'ask', id: 7, ms: 0, replyTo }), 5000);
   await scheduler.runFor(99);
   assert.equal(system.stats.of('child').restarts, 1);
   assert.equal(system.stats.of('child').messages, 1, 'nothing runs during the backoff');
@@ -103,7 +103,7 @@ test('an actor whose start fails is restarted like any other', async () => {
     };
   };
   const ref = system.spawn<Job>({ kind: 'late', create }, 'late');
-  const reply = ask<Job, number>(ref, (replyTo) => ({ type: 'ask', id: 1, ms: 0, replyTo }), 5000);
+  const reply = ref.ask<number>((replyTo) => ({ type: 'ask', id: 1, ms: 0, replyTo }), 5000);
   assert.equal(await scheduler.runUntilSettled(reply), 3);
 });
 
@@ -174,7 +174,7 @@ async function chaos(seed: number): Promise<Ledger> {
   };
   const actors = ['a', 'b', 'c'].map((name) => {
     const create = (): Behavior<Job> => chaosBehavior(name, ledger);
-    const supervision = { backoffMinMs: 5, restartsMax: 3, afterLimit: 'stop' as const };
+    const supervision = { backoffMinMs: 5, restartsMax: 3 };
     const ref = system.spawn<Job>(
       { kind: 'chaos', create, supervision, mailboxMax: 4, stopDeadlineMs: 60 },
       name,
@@ -193,11 +193,7 @@ async function chaos(seed: number): Promise<Ledger> {
     if (dice < 9) ref.tell({ type: 'work', id, ms });
     else if (dice < 16) {
       ledger.asksOpen++;
-      const asked = ask<Job, number>(
-        ref,
-        (replyTo) => ({ type: 'ask', id, ms, replyTo }),
-        1 + random.below(100),
-      );
+      const asked = ref.ask<number>((replyTo) => ({ type: 'ask', id, ms, replyTo }), 1 + random.below(100));
       asked.then(
         (reply) => end(reply === id ? 'reply' : 'wrong reply'),
         (error: unknown) => end(error instanceof CodedError ? error.code : String(error)),

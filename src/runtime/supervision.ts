@@ -10,19 +10,13 @@ export type FailureDirective = 'restart' | 'stop' | 'escalate';
 export interface Supervision {
   /** Default `restart`. A function decides by the error. */
   readonly onFailure?: FailureDirective | ((error: unknown) => FailureDirective);
-  /** Delay before the first restart within a window, doubled with each further one; default 100 ms. */
+  /** Delay before the first restart within a window, doubled with each further one up to 10 s; default 100 ms. */
   readonly backoffMinMs?: number;
-  /** Default 10 s. */
-  readonly backoffMaxMs?: number;
-  /** Up to this fraction is added at random to every delay; default 0.2. */
-  readonly backoffJitter?: number;
-  /** More restarts than this within `windowMs` end in `afterLimit`; default 10. */
+  /** More restarts than this within a minute escalate; default 10. A top-level actor then stops, with an error in the log. */
   readonly restartsMax?: number;
-  /** Default 60 s. */
-  readonly windowMs?: number;
-  /** Default `escalate`; at the top of a system that is a stop and an error in the log. */
-  readonly afterLimit?: 'stop' | 'escalate';
 }
+
+const windowMs = 60_000;
 
 export type FailureDecision =
   | { readonly action: 'restart'; readonly delayMs: number }
@@ -48,14 +42,13 @@ export class RestartTracker {
   }
 
   decide(error: unknown, nowMs: number, random: Random): FailureDecision {
-    const { onFailure = 'restart', restartsMax = 10, windowMs = 60_000, afterLimit } = this.#supervision;
+    const { onFailure = 'restart', restartsMax = 10, backoffMinMs = 100 } = this.#supervision;
     const directive = typeof onFailure === 'function' ? onFailure(error) : onFailure;
     if (directive !== 'restart') return { action: directive };
     this.#restartsAtMs = this.#restartsAtMs.filter((atMs) => atMs > nowMs - windowMs);
-    if (this.#restartsAtMs.length >= restartsMax) return { action: afterLimit ?? 'escalate' };
+    if (this.#restartsAtMs.length >= restartsMax) return { action: 'escalate' };
     this.#restartsAtMs.push(nowMs);
-    const { backoffMinMs = 100, backoffMaxMs = 10_000, backoffJitter = 0.2 } = this.#supervision;
-    const shape = { minMs: backoffMinMs, maxMs: backoffMaxMs, jitter: backoffJitter };
+    const shape = { minMs: backoffMinMs, maxMs: 10_000, jitter: 0.2 };
     return { action: 'restart', delayMs: backoffMs(this.#restartsAtMs.length, shape, random) };
   }
 }

@@ -3,7 +3,7 @@
  * may run several systems in one process, each on virtual time.
  */
 import { type Clock, errorText, type Logger, type Random, type Registry } from '../base/index.ts';
-import type { ActorRef } from './actor_ref.ts';
+import type { ActorRef, LocalActorRef } from './actor_ref.ts';
 import type { ActorProps } from './behavior.ts';
 import { Cell, type CellHost } from './cell.ts';
 import { DeadlineWheel } from './deadlines.ts';
@@ -49,7 +49,7 @@ export class ActorSystem implements CellHost {
   }
 
   /** Starts a top-level actor at `/name`. Throws `actor_name_taken`, and an Error after shutdown. */
-  spawn<M>(props: ActorProps<M>, name: string): ActorRef<M> {
+  spawn<M>(props: ActorProps<M>, name: string): LocalActorRef<M> {
     return this.spawnCell(props, name);
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, delay, seededRandom } from '../base/index.ts';
-import { ask, type ReplyTo } from './actor_ref.ts';
+import type { ReplyTo } from './actor_ref.ts';
 import type { ActorContext, Behavior } from './behavior.ts';
 import { runtimeErrorCodes } from './errors.ts';
 import { NodeLink } from './remote/node_link.ts';
@@ -104,11 +104,7 @@ function view(version: number, place: Record<string, string>, previous: Record<s
 }
 
 function where(node: Node, key: string, id: number, deadlineMs = 10_000): Promise<string> {
-  return ask<Message, string>(
-    node.actors.ref(key),
-    (replyTo) => ({ type: 'where', id, replyTo }),
-    deadlineMs,
-  );
+  return node.actors.ref(key).ask<string>((replyTo) => ({ type: 'where', id, replyTo }), deadlineMs);
 }
 
 test('a key is answered by the node that the placement names, from every node', async () => {

@@ -424,9 +424,4 @@ class VirtualRef<M> implements ActorRef<M> {
       this.#actors.ask(this.#key, make, deadlineMs, resolve as OnOk, reject);
     });
   }
-
-  /** A virtual actor always exists, so this never runs and callers need not watch it. */
-  onStopped(_run: () => void): () => void {
-    return () => {};
-  }
 }

@@ -6,7 +6,7 @@
 import { type Clock, errorText, type Logger, type Random, type Registry } from '../../base/index.ts';
 import type { Router } from '../../ingest/index.ts';
 import { ColumnPool, formatDuration, type Labels, TextCache, xxHash64 } from '../../model/index.ts';
-import type { ActorRef, ActorSystem } from '../../runtime/index.ts';
+import type { ActorSystem, LocalActorRef } from '../../runtime/index.ts';
 import {
   BodyRoom,
   createHttpClient,
@@ -63,7 +63,7 @@ interface RunningTarget {
   readonly status: TargetStatus;
   readonly refusal: string;
   readonly pool: ScrapePool;
-  readonly actor: ActorRef<TargetMessage>;
+  readonly actor: LocalActorRef<TargetMessage>;
   readonly offsetMs: number;
   hasMoved: boolean;
 }

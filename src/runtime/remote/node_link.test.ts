@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../base/index.ts';
-import { ask, type ReplyTo } from '../actor_ref.ts';
+import type { ReplyTo } from '../actor_ref.ts';
 import { runtimeErrorCodes } from '../errors.ts';
 import { DeterministicScheduler } from '../testing/deterministic_scheduler.ts';
 import { testWorld } from '../testing/harness.ts';
@@ -45,7 +45,7 @@ function coded(code: string): (error: unknown) => boolean {
 test('tell, ask and tellWhenRoom reach an actor on another node', async () => {
   const { scheduler, notes, ref } = twoNodes();
   assert.equal(ref.tell({ type: 'note', text: 'told' }), 'queued');
-  const reply = ask<Message, string>(ref, (replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000);
+  const reply = ref.ask<string>((replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000);
   assert.equal(await scheduler.runUntilSettled(reply), 'x');
   assert.equal(
     await scheduler.runUntilSettled(ref.tellWhenRoom({ type: 'note', text: 'offered' })),
@@ -58,22 +58,17 @@ test('tell, ask and tellWhenRoom reach an actor on another node', async () => {
 test('an ask to another node ends: failure, nobody there, deadline, unreachable, node lost', async () => {
   const { scheduler, network, a, ref } = twoNodes();
   const silent = (deadlineMs: number): Promise<string> =>
-    ask<Message, string>(ref, (replyTo) => ({ type: 'silent', replyTo }), deadlineMs);
-  const boom = ask<Message, string>(ref, (replyTo) => ({ type: 'boom', replyTo }), 1000);
+    ref.ask<string>((replyTo) => ({ type: 'silent', replyTo }), deadlineMs);
+  const boom = ref.ask<string>((replyTo) => ({ type: 'boom', replyTo }), 1000);
   await assert.rejects(scheduler.runUntilSettled(boom), coded(runtimeErrorCodes.failed));
   const nobody = a.link.remoteRef<Message>('b', '/nobody', 'worker');
-  const lost = ask<Message, string>(nobody, (replyTo) => ({ type: 'silent', replyTo }), 1000);
+  const lost = nobody.ask<string>((replyTo) => ({ type: 'silent', replyTo }), 1000);
   await assert.rejects(scheduler.runUntilSettled(lost), coded(runtimeErrorCodes.notFound));
   await assert.rejects(scheduler.runUntilSettled(silent(50)), coded(runtimeErrorCodes.deadline));
   const open = silent(60_000);
-  let told = false;
-  ref.onStopped(() => {
-    told = true;
-  });
   await scheduler.runFor(100);
   a.link.nodeLost('b');
   await assert.rejects(open, coded(runtimeErrorCodes.linkLost));
-  assert.equal(told, true);
   network.cut('a', 'b');
   await assert.rejects(scheduler.runUntilSettled(silent(60_000)), coded(runtimeErrorCodes.linkLost));
 });
@@ -82,7 +77,7 @@ test('a kind without a codec, and an envelope that is none, are refused', async 
   const { scheduler, network, a, b } = twoNodes();
   const strange = a.link.remoteRef<Message>('b', '/worker', 'strange');
   assert.equal(strange.tell({ type: 'note', text: '' }), 'full');
-  const asked = ask<Message, string>(strange, (replyTo) => ({ type: 'silent', replyTo }), 1000);
+  const asked = strange.ask<string>((replyTo) => ({ type: 'silent', replyTo }), 1000);
   await assert.rejects(asked, coded(runtimeErrorCodes.notSent));
   void network.transport('a').send('b', Uint8Array.of(9, 9, 9));
   await scheduler.runFor(100);

@@ -3,7 +3,6 @@
  * are registered per actor kind. Delivery is at most once. `tell` answers `queued` when the envelope was given to the
  * transport; a mailbox that is full or gone over there makes it a dead letter there. `tellWhenRoom` waits for the other
  * node's word that the message is in the mailbox. An ask carries its deadline along and ends on the asker's own wheel.
- * A watch of an actor on another node tells of the loss of the node, as membership reports it to `nodeLost`.
  */
 import type { Transferable } from 'node:worker_threads';
 import { CodedError, errorText } from '../../base/index.ts';
@@ -69,7 +68,6 @@ export class NodeLink {
   readonly #codecs: Map<string, PayloadCodec<unknown>> = new Map();
   readonly #virtual: Map<string, VirtualReceiver> = new Map();
   readonly #sends: Map<string, number> = new Map();
-  readonly #lostListeners: Map<string, Set<() => void>> = new Map();
 
   constructor(system: ActorSystem, transport: NodeTransport, selfNodeId: string) {
     this.#system = system;
@@ -97,17 +95,6 @@ export class NodeLink {
   /** Membership says that a node is gone: open asks to it fail now rather than at their deadlines. */
   nodeLost(nodeId: string): void {
     this.#pending.failPeer(nodeId, linkLostError(nodeId));
-    const listeners = this.#lostListeners.get(nodeId);
-    this.#lostListeners.delete(nodeId);
-    for (const listener of listeners ?? []) listener();
-  }
-
-  onNodeLost(nodeId: string, run: () => void): () => void {
-    const listeners = this.#lostListeners.get(nodeId) ?? new Set();
-    const listener = (): void => run();
-    listeners.add(listener);
-    this.#lostListeners.set(nodeId, listeners);
-    return () => listeners.delete(listener);
   }
 
   // ---- outgoing
@@ -360,9 +347,5 @@ class NodeRef<M> implements ActorRef<M> {
     return new Promise<R>((resolve, reject) => {
       this.#link.ask(this.#address, make, deadlineMs, resolve as OnOk, reject);
     });
-  }
-
-  onStopped(run: () => void): () => void {
-    return this.#link.onNodeLost(this.#address.nodeId, run);
   }
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
 import { CodedError, seededRandom, silentLogger, systemClock } from '../../base/index.ts';
-import { ask, type ReplyTo } from '../actor_ref.ts';
+import type { ReplyTo } from '../actor_ref.ts';
 import type { Behavior } from '../behavior.ts';
 import { runtimeErrorCodes } from '../errors.ts';
 import { ActorSystem } from '../system.ts';
@@ -63,16 +63,13 @@ test('ask and tell reach the actor of the other thread in order, buffers move', 
   far.spawn<Message>({ kind: 'worker', create: () => worker(notes) }, 'worker');
   const ref = nearLink.remoteRef<Message>('/worker');
   for (let i = 0; i < 100; i++) assert.equal(ref.tell({ type: 'note', text: String(i) }), 'queued');
-  assert.equal(
-    await ask<Message, string>(ref, (replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000),
-    'x',
-  );
+  assert.equal(await ref.ask<string>((replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000), 'x');
   assert.deepEqual(
     notes,
     Array.from({ length: 100 }, (_, i) => String(i)),
   );
   const values = Float64Array.of(1, 2.5);
-  const doubled = ask<Message, Float64Array>(ref, (replyTo) => ({ type: 'double', values, replyTo }), 1000, [
+  const doubled = ref.ask<Float64Array>((replyTo) => ({ type: 'double', values, replyTo }), 1000, [
     values.buffer,
   ]);
   assert.deepEqual([...(await doubled)], [2, 5]);
@@ -87,17 +84,17 @@ test('errors come back with their code: failure, no such actor, deadline', async
   const nobody = nearLink.remoteRef<Message>('/nobody');
   const asks = [
     assert.rejects(
-      ask<Message, string>(ref, (replyTo) => ({ type: 'silent', replyTo }), 30),
+      ref.ask<string>((replyTo) => ({ type: 'silent', replyTo }), 30),
       coded(runtimeErrorCodes.deadline),
     ),
     assert.rejects(
-      ask<Message, string>(nobody, (replyTo) => ({ type: 'boom', replyTo }), 1000),
+      nobody.ask<string>((replyTo) => ({ type: 'boom', replyTo }), 1000),
       coded(runtimeErrorCodes.notFound),
     ),
   ];
   await Promise.all(asks);
   await assert.rejects(
-    ask<Message, string>(ref, (replyTo) => ({ type: 'boom', replyTo }), 1000),
+    ref.ask<string>((replyTo) => ({ type: 'boom', replyTo }), 1000),
     coded(runtimeErrorCodes.failed),
   );
   await close();
@@ -119,7 +116,7 @@ test('a full mailbox over there becomes full here, and nothing told is lost', as
   const offered = ref.tellWhenRoom({ type: 'note', text: String(told) });
   release();
   assert.equal(await offered, 'queued');
-  await ask<Message, string>(ref, (replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000);
+  await ref.ask<string>((replyTo) => ({ type: 'echo', text: 'x', replyTo }), 1000);
   assert.deepEqual(
     notes,
     Array.from({ length: windowMax + 1 }, (_, i) => String(i)),
@@ -135,35 +132,23 @@ test('a message that cannot be cloned harms only itself', async () => {
   const ref = nearLink.remoteRef<Message>('/worker');
   ref.tell({ type: 'note', text: 'before' });
   ref.tell({ type: 'note', text: 'bad', extra: () => {} });
-  const echo = ask<Message, string>(ref, (replyTo) => ({ type: 'echo', text: 'after', replyTo }), 1000);
+  const echo = ref.ask<string>((replyTo) => ({ type: 'echo', text: 'after', replyTo }), 1000);
   assert.equal(await echo, 'after');
   assert.deepEqual(notes, ['before']);
   assert.equal(near.stats.of('thread_link').deadLetters.get('not_sent'), 1);
-  const badReply = ask<Message, unknown>(ref, (replyTo) => ({ type: 'badReply', replyTo }), 1000);
+  const badReply = ref.ask<unknown>((replyTo) => ({ type: 'badReply', replyTo }), 1000);
   await assert.rejects(badReply, coded(runtimeErrorCodes.notSent));
-  const nested = ask<Message, string>(
-    ref,
-    (replyTo) => ({ type: 'note', text: '', extra: { replyTo } }),
-    1000,
-  );
+  const nested = ref.ask<string>((replyTo) => ({ type: 'note', text: '', extra: { replyTo } }), 1000);
   await assert.rejects(nested, /top-level/);
   await close();
 });
 
-test('a watch works across threads, also when the link goes', async () => {
+test('a lost link fails open asks and refuses further messages', async () => {
   const { far, nearLink, farLink, close } = twoSystems();
-  const actor = far.spawn<Message>({ kind: 'worker', create: () => worker([]) }, 'worker');
   far.spawn<Message>({ kind: 'worker', create: () => worker([]) }, 'other');
-  const ref = nearLink.remoteRef<Message>('/worker');
-  const gone = new Promise<void>((resolve) => ref.onStopped(resolve));
-  await ask<Message, string>(ref, (replyTo) => ({ type: 'echo', text: '', replyTo }), 1000);
-  await far.stop(actor);
-  await gone;
   const other = nearLink.remoteRef<Message>('/other');
-  const otherGone = new Promise<void>((resolve) => other.onStopped(resolve));
-  const open = ask<Message, string>(other, (replyTo) => ({ type: 'silent', replyTo }), 5000);
+  const open = other.ask<string>((replyTo) => ({ type: 'silent', replyTo }), 5000);
   farLink.close();
-  await otherGone;
   await assert.rejects(open, coded(runtimeErrorCodes.linkLost));
   assert.equal(other.tell({ type: 'note', text: '' }), 'stopped');
   await close();

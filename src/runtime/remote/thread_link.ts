@@ -37,10 +37,7 @@ type Frame =
   | readonly ['offer', id: number, path: string, message: unknown]
   | readonly ['ask', id: number, path: string, replyKey: string, message: unknown, deadlineMs: number]
   | readonly ['ok', id: number, value: unknown]
-  | readonly ['fail', id: number, code: string | undefined, text: string]
-  | readonly ['watch', id: number, path: string]
-  | readonly ['unwatch', id: number]
-  | readonly ['gone', id: number];
+  | readonly ['fail', id: number, code: string | undefined, text: string];
 
 /** Connects `system` with the system at the other end of `port`; both ends call this. `peer` names it in errors. */
 export function connectThread(system: ActorSystem, port: LinkPort, peer = 'thread'): ThreadLink {
@@ -56,8 +53,6 @@ export class ThreadLink {
   readonly #inbound: InboundQueues;
   /** Tells under way, by target. */
   readonly #windows: Map<string, number> = new Map();
-  readonly #watchers: Map<number, () => void> = new Map();
-  readonly #watched: Map<number, () => void> = new Map();
   readonly #accepted: Map<string, number> = new Map();
   #outbox: Frame[] = [];
   #transfers: Transferable[] = [];
@@ -65,7 +60,6 @@ export class ThreadLink {
   readonly #transfersOf: Map<Frame, readonly Transferable[]> = new Map();
   #flushArmed = false;
   #lost = false;
-  #nextWatchId = 1;
   readonly #flush = (): void => this.#flushNow();
 
   constructor(system: ActorSystem, port: LinkPort, peer: string) {
@@ -130,19 +124,6 @@ export class ThreadLink {
     const replyKey = replyKeyOf(message, mark);
     const id = this.#pending.open(path, deadlineMs, onOk, onFail);
     if (id !== undefined) this.#send(['ask', id, path, replyKey, message, deadlineMs], transfer);
-  }
-
-  watch(path: string, run: () => void): () => void {
-    if (this.#lost) {
-      queueMicrotask(run);
-      return () => {};
-    }
-    const id = this.#nextWatchId++;
-    this.#watchers.set(id, run);
-    this.#send(['watch', id, path], undefined);
-    return () => {
-      if (this.#watchers.delete(id)) this.#send(['unwatch', id], undefined);
-    };
   }
 
   #send(frame: Frame, transfer: readonly Transferable[] | undefined): void {
@@ -234,16 +215,6 @@ export class ThreadLink {
       case 'fail':
         this.#pending.fail(frame[1], remoteError(frame[2], frame[3]));
         break;
-      case 'watch':
-        this.#receiveWatch(frame[1], frame[2]);
-        break;
-      case 'unwatch':
-        this.#watched.get(frame[1])?.();
-        this.#watched.delete(frame[1]);
-        break;
-      case 'gone':
-        this.#receiveGone(frame[1]);
-        break;
     }
   }
 
@@ -287,22 +258,6 @@ export class ThreadLink {
     cell.askInto(make, deadlineMs, onOk, onFail);
   }
 
-  #receiveWatch(id: number, path: string): void {
-    const cell = this.#system.find(path);
-    const gone = (): void => {
-      this.#watched.delete(id);
-      this.#send(['gone', id], undefined);
-    };
-    if (cell === undefined) gone();
-    else this.#watched.set(id, cell.onStopped(gone));
-  }
-
-  #receiveGone(id: number): void {
-    const run = this.#watchers.get(id);
-    this.#watchers.delete(id);
-    run?.();
-  }
-
   #lose(): void {
     if (this.#lost) return;
     this.#lost = true;
@@ -310,9 +265,6 @@ export class ThreadLink {
     this.#transfers = [];
     this.#windows.clear();
     this.#pending.failAll(linkLostError(this.#peer));
-    for (const forget of this.#watched.values()) forget();
-    this.#watched.clear();
-    for (const id of [...this.#watchers.keys()]) this.#receiveGone(id);
   }
 }
 
@@ -337,9 +289,5 @@ class ThreadRef<M> implements ActorRef<M> {
     return new Promise<R>((resolve, reject) => {
       this.#link.ask(this.path, make, deadlineMs, transfer, resolve as OnOk, reject);
     });
-  }
-
-  onStopped(run: () => void): () => void {
-    return this.#link.watch(this.path, run);
   }
 }

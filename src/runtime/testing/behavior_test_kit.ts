@@ -4,7 +4,7 @@
  */
 import type { Clock, Logger, Random } from '../../base/index.ts';
 import { seededRandom, silentLogger } from '../../base/index.ts';
-import type { ActorRef } from '../actor_ref.ts';
+import type { ActorRef, LocalActorRef } from '../actor_ref.ts';
 import type { ActorContext, ActorProps, Behavior } from '../behavior.ts';
 import { nameTakenError } from '../errors.ts';
 import { TestInbox } from './inbox.ts';
@@ -13,11 +13,8 @@ import { VirtualClock } from './virtual_clock.ts';
 /** One thing that a behavior asked of its context. Messages to itself are effects too. */
 export type Effect<M> =
   | { readonly effect: 'spawned'; readonly name: string; readonly kind: string }
-  | { readonly effect: 'stoppedChild'; readonly path: string }
   | { readonly effect: 'stoppedSelf' }
   | { readonly effect: 'toldSelf'; readonly message: M }
-  | { readonly effect: 'watched'; readonly path: string; readonly message: M }
-  | { readonly effect: 'unwatched'; readonly path: string }
   | { readonly effect: 'timerStarted'; readonly key: string; readonly delayMs: number; readonly message: M }
   | {
       readonly effect: 'periodicStarted';
@@ -111,7 +108,7 @@ class EffectContext<M> implements ActorContext<M> {
     return child;
   }
 
-  spawn<C>(props: ActorProps<C>, name: string): ActorRef<C> {
+  spawn<C>(props: ActorProps<C>, name: string): LocalActorRef<C> {
     if (this.#children.has(name)) throw nameTakenError(`/test/${name}`);
     const inbox = new TestInbox<C>(`/test/${name}`);
     this.#children.set(name, inbox as unknown as TestInbox<unknown>);
@@ -119,24 +116,8 @@ class EffectContext<M> implements ActorContext<M> {
     return inbox;
   }
 
-  stopChild<C>(child: ActorRef<C>): Promise<void> {
-    this.#note({ effect: 'stoppedChild', path: child.path });
-    const name = child.path.slice('/test/'.length);
-    this.#children.get(name)?.stop();
-    this.#children.delete(name);
-    return Promise.resolve();
-  }
-
   stopSelf(): void {
     this.#note({ effect: 'stoppedSelf' });
-  }
-
-  watch<T>(ref: ActorRef<T>, message: M): void {
-    this.#note({ effect: 'watched', path: ref.path, message });
-  }
-
-  unwatch<T>(ref: ActorRef<T>): void {
-    this.#note({ effect: 'unwatched', path: ref.path });
   }
 
   startTimer(key: string, delayMs: number, message: M): void {

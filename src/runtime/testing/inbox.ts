@@ -1,8 +1,8 @@
 /** A ref that keeps what it is told, for tests that look at an actor from outside. */
-import type { ActorRef, MakeAsk, ReplyTo, TellOutcome } from '../actor_ref.ts';
+import type { LocalActorRef, MakeAsk, ReplyTo, TellOutcome } from '../actor_ref.ts';
 import { stoppedError } from '../errors.ts';
 
-export class TestInbox<M> implements ActorRef<M> {
+export class TestInbox<M> implements LocalActorRef<M> {
   readonly path: string;
   /** What `tell` answers from now on. */
   outcome: TellOutcome = 'queued';
@@ -32,10 +32,8 @@ export class TestInbox<M> implements ActorRef<M> {
     });
   }
 
-  onStopped(run: () => void): () => void {
-    const listener = (): void => run();
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+  onStopped(run: () => void): void {
+    this.#listeners.add(run);
   }
 
   /** Everything told so far, oldest first; they are taken out. */

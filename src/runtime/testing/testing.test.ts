@@ -19,7 +19,6 @@ function behavior(): Behavior<Message> {
     receive(message, context) {
       if (message.type === 'begin') {
         child = context.spawn<string>({ kind: 'child', create: () => ({ receive() {} }) }, 'child');
-        context.watch(child, { type: 'end' });
         context.self.tell({ type: 'tick' });
         child.tell('hello');
       } else if (message.type === 'end') context.stopSelf();
@@ -36,7 +35,6 @@ test('the behavior test kit returns effects as values', async () => {
   ]);
   assert.deepEqual(await kit.run({ type: 'begin' }), [
     { effect: 'spawned', name: 'child', kind: 'child' },
-    { effect: 'watched', path: '/test/child', message: { type: 'end' } },
     { effect: 'toldSelf', message: tick },
   ]);
   assert.deepEqual(kit.child<string>('child').takeAll(), ['hello']);

@@ -37,11 +37,6 @@ export class Probe {
     this.#timer = undefined;
   }
 
-  /** Pings in a row without an answer. */
-  get missed(): number {
-    return this.#missed;
-  }
-
   pong(id: number): void {
     if (id !== this.#id || !this.#waiting) return;
     const missed = this.#missed;

@@ -3,13 +3,7 @@
  * stopped gracefully. The group knows nothing of actors; each start hands its owner a fresh port for `connectThread`,
  * because the old one died with its thread.
  */
-import {
-  MessageChannel,
-  type MessagePort,
-  type ResourceLimits,
-  type Transferable,
-  Worker,
-} from 'node:worker_threads';
+import { MessageChannel, type MessagePort, type Transferable, Worker } from 'node:worker_threads';
 import {
   type Clock,
   errorText,
@@ -38,17 +32,10 @@ export interface ThreadGroupOptions<D> {
   readonly onStarted: (index: number, link: MessagePort, restarts: number) => void;
   /** A worker ended by itself; it will be started again after `delayMs`. Its link is closed. */
   readonly onCrashed?: (index: number, error: Error, delayMs: number) => void;
-  /** A restart is done: called after `onStarted`. */
-  readonly onRestart?: (index: number, restarts: number) => void;
-  /** A worker hasn't answered for `missed` probes in a row. */
-  readonly onProbeMissed?: (index: number, missed: number) => void;
   /** Default 1 s. */
   readonly probeIntervalMs?: number;
-  /** First delay before a restart, doubled up to `backoffMaxMs`, forgotten after a minute of life; default 200 ms. */
+  /** First delay before a restart, doubled up to 10 s, forgotten after a minute of life; default 200 ms. */
   readonly backoffMinMs?: number;
-  /** Default 10 s. */
-  readonly backoffMaxMs?: number;
-  readonly resourceLimits?: ResourceLimits;
 }
 
 const probeIntervalMsDefault = 1000;
@@ -77,11 +64,6 @@ export class ThreadGroup<D> {
     const ends = await Promise.all(this.#threads.map((thread) => thread.stop(deadlineMs)));
     return !ends.includes(false);
   }
-
-  /** Probes in a row that each worker hasn't answered. */
-  get probesMissed(): number[] {
-    return this.#threads.map((thread) => thread.probesMissed);
-  }
 }
 
 class Thread<D> {
@@ -109,10 +91,6 @@ class Thread<D> {
     this.#metrics = metrics;
   }
 
-  get probesMissed(): number {
-    return this.#probe?.missed ?? 0;
-  }
-
   firstStart(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#first = { resolve, reject };
@@ -138,7 +116,7 @@ class Thread<D> {
   }
 
   #start(): void {
-    const { entry, early, data, resourceLimits, clock } = this.#options;
+    const { entry, early, data, clock } = this.#options;
     const control = new MessageChannel();
     const link = new MessageChannel();
     const first: ThreadData<D> = {
@@ -146,10 +124,9 @@ class Thread<D> {
       data: data(this.#index),
     };
     const transferList: Transferable[] = [control.port2, link.port2];
-    const limits = resourceLimits === undefined ? {} : { resourceLimits };
     const worker =
       (this.#restarts === 0 ? early?.(this.#index) : undefined) ??
-      new Worker(entry, { name: `worker-${this.#index}`, ...limits });
+      new Worker(entry, { name: `worker-${this.#index}` });
     this.#worker = worker;
     this.#control = control.port1;
     this.#link = link.port1;
@@ -186,20 +163,18 @@ class Thread<D> {
     this.#metrics?.up.set({ thread: this.#index }, 1);
     this.#startProbe();
     this.#options.onStarted(this.#index, this.#link, this.#restarts);
-    if (this.#restarts > 0) this.#options.onRestart?.(this.#index, this.#restarts);
     this.#first?.resolve();
     this.#first = undefined;
   }
 
   #startProbe(): void {
     const thread = this.#index;
-    const { clock, log, probeIntervalMs = probeIntervalMsDefault, onProbeMissed } = this.#options;
+    const { clock, log, probeIntervalMs = probeIntervalMsDefault } = this.#options;
     this.#probe = new Probe(clock, probeIntervalMs, {
       send: (id) => this.#send({ type: 'ping', id }),
       onMissed: (missed) => {
         this.#metrics?.missed.inc({ thread });
         if (missed === 1) log.warn({ thread }, 'Worker thread is not responding');
-        onProbeMissed?.(thread, missed);
       },
       onAnswered: (elapsedMs, missed) => {
         this.#metrics?.delay.set({ thread }, elapsedMs / 1000);
@@ -235,10 +210,10 @@ class Thread<D> {
   }
 
   #nextDelayMs(): number {
-    const { clock, random, backoffMinMs = 200, backoffMaxMs = 10_000 } = this.#options;
+    const { clock, random, backoffMinMs = 200 } = this.#options;
     const settled = this.#ready && clock.monotonicMs() - this.#startedMs >= settledAfterMs;
     this.#crashes = settled ? 1 : this.#crashes + 1;
-    return backoffMs(this.#crashes, { minMs: backoffMinMs, maxMs: backoffMaxMs, jitter: 0.2 }, random);
+    return backoffMs(this.#crashes, { minMs: backoffMinMs, maxMs: 10_000, jitter: 0.2 }, random);
   }
 
   #restart(): void {

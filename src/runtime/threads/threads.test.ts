@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { CodedError, delay, seededRandom, silentLogger, systemClock } from '../../base/index.ts';
 import { reportFigure } from '../../base/testing/measure.ts';
-import { type ActorRef, ask } from '../actor_ref.ts';
+import type { ActorRef } from '../actor_ref.ts';
 import { runtimeErrorCodes } from '../errors.ts';
 import { connectThread } from '../remote/thread_link.ts';
 import { ActorSystem } from '../system.ts';
@@ -33,8 +33,7 @@ async function group(count: number, extra: Partial<Options> = {}) {
     },
   });
   const echo = (index: number, value: number): Promise<number> =>
-    ask<TestThreadMessage, number>(
-      refs[index] as ActorRef<TestThreadMessage>,
+    (refs[index] as ActorRef<TestThreadMessage>).ask<number>(
       (replyTo) => ({ type: 'echo', value, replyTo }),
       5000,
     );
@@ -58,11 +57,7 @@ test('workers start, answer and stop gracefully', async () => {
 /** Blocks the worker for 5 s and measures by how much a timer of this thread was late meanwhile, at most. */
 async function latenessWhileBlocked(ref: ActorRef<TestThreadMessage>): Promise<number> {
   let blocked = true;
-  const done = ask<TestThreadMessage, number>(
-    ref,
-    (replyTo) => ({ type: 'block', ms: 5000, replyTo }),
-    10_000,
-  );
+  const done = ref.ask<number>((replyTo) => ({ type: 'block', ms: 5000, replyTo }), 10_000);
   void done.then(() => {
     blocked = false;
   });
@@ -78,16 +73,10 @@ async function latenessWhileBlocked(ref: ActorRef<TestThreadMessage>): Promise<n
 
 test('the control thread keeps probing a worker that is blocked for 5 s', async () => {
   const registry = new Registry();
-  const missed: number[] = [];
-  const { threads, stop, refs } = await group(1, {
-    registry,
-    probeIntervalMs: 500,
-    onProbeMissed: (_, count) => missed.push(count),
-  });
+  const { threads, stop, refs } = await group(1, { registry, probeIntervalMs: 500 });
   await threads.start();
   const ref = refs[0] as ActorRef<TestThreadMessage>;
   reportFigure('timer delay beside a blocked worker', await latenessWhileBlocked(ref));
-  assert.ok(missed.length >= 5, `missed ${missed.length}`);
   assert.match(
     await registry.metrics(),
     /torchring_thread_probes_missed_total\{thread="0"\} ([5-9]|[1-9][0-9])/,
@@ -103,15 +92,15 @@ test('a crashed worker is restarted, its open asks fail, and its owner is told',
   });
   const { threads, stop, refs, echo } = await group(1, {
     onCrashed: (_, error) => events.push(error.message),
-    onRestart: (index, restarts) => {
+    onStarted: (index, _, restarts) => {
+      if (restarts === 0) return;
       events.push(`restart ${restarts} of ${index}`);
       restarted();
     },
   });
   await threads.start();
   refs[0]?.tell({ type: 'crash' });
-  const open = ask<TestThreadMessage, number>(
-    refs[0] as ActorRef<TestThreadMessage>,
+  const open = (refs[0] as ActorRef<TestThreadMessage>).ask<number>(
     (replyTo) => ({ type: 'block', ms: 100, replyTo }),
     10_000,
   );
