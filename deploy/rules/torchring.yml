@@ -47,7 +47,7 @@ groups:
           runbook: docs/runbooks.md#torchringerror
       - alert: TorchringWarning
         expr: |
-          max by (job, code) (torchring_node_problem{severity="warning", code!="reload_failed"})
+          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing"})
           or max by (job, code) (torchring_cluster_problem{severity="warning", code!="shards_under_replicated"})
         for: 15m
         labels: { severity: warning }

@@ -172,6 +172,10 @@ export const problemKinds = {
   },
 
   // Alerting.
+  rules_failing: {
+    title: 'Rules failing',
+    remedy: 'See the errors on the Rules page. A rule that lacks data resumes once its shards can be read.',
+  },
   alert_leader_silent: {
     title: 'Nobody is notified',
     remedy: 'Give every node the same --alertmanager.config.file.',

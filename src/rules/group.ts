@@ -302,10 +302,12 @@ export class RuleGroup {
       if (rule instanceof RecordingRule || rule.restored) await this.#write(index, samples, slotMs, signal);
       if (rule instanceof RecordingRule) this.#missedSteps?.written(rule, slotMs);
       written = samples.length;
+      rule.status.failures = 0;
       if (wasFailing) log.info({ group: this.config.name, rule: rule.name }, 'Rule evaluation recovered');
     } catch (error) {
       signal.throwIfAborted();
       rule.status.fail(errorText(error));
+      rule.status.failures++;
       if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, slotMs, error);
       if (error instanceof PartialDataError || error instanceof RuleSuspendedError) {
         metrics?.held.inc({ rule_group: this.key });

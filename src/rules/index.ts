@@ -19,6 +19,7 @@ export {
 export { groupsById, type IdentifiedGroup, placementKey } from './group_ids.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
 export type { OutgoingOptions } from './outgoing.ts';
+export { ruleProblems } from './problems.ts';
 export { RecordingRule } from './recording_rule.ts';
 export { defaultRestoreOptions, type RestoreOptions } from './restore.ts';
 export type { Rule } from './rule.ts';

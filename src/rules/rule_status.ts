@@ -7,6 +7,8 @@ export class RuleStatus {
   /** When it was last evaluated, wall time; undefined before the first time. */
   lastEvaluationMs: number | undefined;
   evaluationDurationMs = 0;
+  /** The evaluations in a row that have failed or were held. */
+  failures = 0;
 
   succeed(): void {
     this.health = 'ok';

@@ -5,7 +5,7 @@ import {
   type RuleStateDeps,
   RuleStateKeys,
 } from '../../alerting/index.ts';
-import type { Clock, Logger, Registry } from '../../base/index.ts';
+import { type Clock, type Logger, Problems, type Registry } from '../../base/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
 import { type Labels, LabelsBuilder } from '../../model/index.ts';
 import {
@@ -19,6 +19,7 @@ import {
   type RuleGroupView,
   type RuleMetrics,
   ruleGroupKey,
+  ruleProblems,
   type StepInputs,
 } from '../../rules/index.ts';
 import { type ActorRef, type ActorSystem, settle } from '../../runtime/index.ts';
@@ -53,6 +54,8 @@ interface Slot {
   group: PlacedGroup;
   options: RuleGroupOptions;
   isUpgraded: boolean;
+  /** The group that the actor has made last. */
+  current?: RuleGroup;
 }
 
 interface Running {
@@ -80,6 +83,9 @@ export class RuleGroups {
   constructor(deps: RuleGroupsDeps) {
     this.#deps = deps;
     this.#metrics = createRuleMetrics(deps.registry);
+    Problems.of(deps.registry).watch(() =>
+      ruleProblems([...this.#running.values()].flatMap(({ slot }) => slot.current ?? [])),
+    );
   }
 
   receive(message: RuleMessage): void {
@@ -166,7 +172,11 @@ export class RuleGroups {
       },
       sendAlerts: (alerts) => this.#post(alerts, shared.fence),
     };
-    return { makeGroup: () => new RuleGroup(slot.group.config, slot.options, deps) };
+    const makeGroup = (): RuleGroup => {
+      slot.current = new RuleGroup(slot.group.config, slot.options, deps);
+      return slot.current;
+    };
+    return { makeGroup };
   }
 
   #stateDeps(): RuleStateDeps {

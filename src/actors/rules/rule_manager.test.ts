@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { Problems } from '../../base/index.ts';
 import { type ShardTable, singleEntry } from '../../cluster/index.ts';
 import { isStaleNaN, Labels, type WriteBatch } from '../../model/index.ts';
 import type { PostedAlert, QueryResponse, RuleGroupConfig } from '../../rules/index.ts';
@@ -168,4 +169,24 @@ test('a group that moves away takes its metrics off the node', async () => {
     await world.run(intervalMs);
     assert.equal((await registry.metrics()).includes('rule_group="'), owner === 'a');
   }
+});
+
+test('a rule that has failed for a minute is a problem of the node until it recovers', async () => {
+  const world = new World();
+  const { manager, registry } = world.node('a');
+  const messages = (): string[] =>
+    Problems.of(registry)
+      .list()
+      .map(({ message }) => message);
+  manager.configure([recording('r')], options);
+  manager.setTable(tableOf(1, 'a'));
+  world.gate = Promise.reject(new Error('too many samples'));
+  world.gate.catch(() => undefined);
+  await world.run(intervalMs * 3);
+  assert.deepEqual(messages(), []);
+  await world.run(intervalMs * 4);
+  assert.deepEqual(messages(), ['Rule "r" of group "group" in rules.yml fails: too many samples']);
+  world.gate = Promise.resolve();
+  await world.run(intervalMs);
+  assert.deepEqual(messages(), []);
 });
