@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import type { AlertView } from '../../src/rules/index.ts';
 import { checkForeignNodeStaysOut } from '../cluster/foreign_node.ts';
 import { currentProgram, memberFlags, type TestNode, TestNodes } from '../cluster/test_nodes.ts';
 import { freePorts } from '../scenario/child.ts';
@@ -27,13 +28,29 @@ async function rotateLeader(members: readonly TestNode[], traffic: Traffic): Pro
   }
 }
 
+async function activeAtOfHeld(node: TestNode): Promise<string | undefined> {
+  let activeAt: string | undefined;
+  await node.waitFor('the held alert', async () => {
+    const { data } = (await (await node.get('/api/v1/alerts')).json()) as { data: { alerts: AlertView[] } };
+    activeAt = data.alerts.find(({ labels }) => labels['alertname'] === 'Held')?.activeAt;
+    return activeAt !== undefined;
+  });
+  return activeAt;
+}
+
 test(`three nodes upgrade from ${release.version} one at a time under writes and queries`, async (context) => {
   const traffic = new Traffic();
   context.after(() => traffic.stop());
   const nodes = new TestNodes(context);
   const { flag, received } = await startReceiver(context, nodes);
   nodes.file('rules.yml', 'groups: [{name: g, rules: [{alert: Always, expr: vector(1)}]}]\n');
-  nodes.file('prometheus.yml', 'global: {evaluation_interval: 1s} # A comment.\nrule_files: [rules.yml]\n');
+  nodes.file(
+    'prometheus.yml',
+    'global: {evaluation_interval: 1s} # A comment.\nrule_files: [rules.yml, more.yml]\n',
+  );
+  // A second group of that name gets another key at the upgrade. Its alert fires once, and then only its state holds it.
+  const held = { alert: 'Held', expr: 'absent(ALERTS{alertname="Held"})', keep_firing_for: '1h' };
+  nodes.file('more.yml', JSON.stringify({ groups: [{ name: 'g', rules: [held] }] }));
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const members = await Promise.all(
     ['a', 'b', 'c'].map((name, index) =>
@@ -42,7 +59,8 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
   );
   for (const node of members) await node.replicated(3);
   await createSilence(members[0] as TestNode);
-  await members[0]?.waitFor('the first notification', () => received.length > 0);
+  await members[0]?.waitFor('the first notifications', () => received.length > 1);
+  const heldSince = await activeAtOfHeld(members[0] as TestNode);
   for (const node of members) traffic.add(node);
   await rotateLeader(members, traffic);
 
@@ -71,6 +89,7 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
     }
   }
 
+  assert.equal(await activeAtOfHeld(members[0] as TestNode), heldSince);
   await traffic.stop();
   for (const node of members) await traffic.check(node);
   context.diagnostic(
@@ -80,8 +99,8 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
   const history = members
     .flatMap((node) => node.logLines())
     .filter((line) => /leader|quorum|notif/i.test(line));
-  const expected = ['firing Always', 'firing After_a', 'firing After_b', 'firing After_c'];
-  assert.deepEqual(received, expected, [received.join(', '), ...history.sort()].join('\n'));
+  const expected = ['firing Always', 'firing Held', 'firing After_a', 'firing After_b', 'firing After_c'];
+  assert.deepEqual(received.toSorted(), expected.sort(), [received.join(', '), ...history.sort()].join('\n'));
   assert.deepEqual(
     members.flatMap((node) => node.logLines()).filter((line) => /level\W+error/i.test(line)),
     [],
