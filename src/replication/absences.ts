@@ -32,8 +32,6 @@ interface Shard {
   /** The in-sync replicas, each with the disk it had when it joined. */
   inSync: ReadonlyMap<string, number>;
   readonly absent: Map<string, Absence>;
-  /** Replicas whose position must not be trusted. */
-  readonly distrusted: Set<string>;
 }
 
 export class Absences {
@@ -80,12 +78,6 @@ export class Absences {
     this.#shards.get(shard)?.absent.delete(node);
   }
 
-  /** The node's samples differ: once it leaves the in-sync set, it needs a full copy. */
-  distrust(shard: number, node: string): void {
-    this.forget(shard, node);
-    this.#shards.get(shard)?.distrusted.add(node);
-  }
-
   stop(): void {
     this.#timer?.cancel();
     this.#shards.clear();
@@ -122,7 +114,7 @@ export class Absences {
 
   #begin(shard: number): Shard {
     const now = { atMs: this.#clock.monotonicMs(), sequence: this.#hosted.store(shard)?.lastSequence ?? 0 };
-    const known: Shard = { moments: [now], inSync: new Map(), absent: new Map(), distrusted: new Set() };
+    const known: Shard = { moments: [now], inSync: new Map(), absent: new Map() };
     this.#shards.set(shard, known);
     return known;
   }
@@ -132,7 +124,6 @@ export class Absences {
     const before = known.absent.get(node);
     if (before !== undefined && nowMs - (before.backSinceMs ?? nowMs) < marginMs) return;
     known.absent.delete(node);
-    if (known.distrusted.delete(node)) return;
     const [oldest] = known.moments;
     // Before the first record nothing can have been missed.
     if (oldest === undefined || (oldest.sequence > 0 && nowMs - oldest.atMs < marginMs)) return;

@@ -254,7 +254,7 @@ export class Handoff {
       const store = this.#hosted.store(shard);
       const notes = store === undefined ? [] : (this.#deps.notesOf?.(store) ?? []);
       for await (const part of store?.copy(samplesPerBatch) ?? []) {
-        if ('head' in part) await this.#handOffBlock(shard, owner, epoch, part);
+        if ('head' in part) await this.handOffBlock(shard, part);
         else await this.#giveBatch(shard, owner, part);
         // A new owner needs all of it; the table change has started another round.
         if (this.#epochOf(shard) !== epoch) return;
@@ -283,8 +283,9 @@ export class Handoff {
     this.#samples.inc(samples);
   }
 
-  /** The owner usually has identical blocks for the time before a partition. */
-  async #handOffBlock(shard: number, owner: string, epoch: number, copy: BlockCopy): Promise<void> {
+  /** Resolves when the owner and its in-sync replicas have the block. Usually they have an identical one already. */
+  async handOffBlock(shard: number, copy: BlockCopy): Promise<void> {
+    const { owner = '', epoch = 0 } = this.#view.table.shards[shard] ?? {};
     const { clock, moves } = this.#deps;
     const frame = { shard, epoch, stream: this.#deps.random.below(2 ** 47), dataEpoch: 0 };
     const { placedSince } = this.#view;

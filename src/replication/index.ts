@@ -1,11 +1,11 @@
-export { AntiEntropy } from './anti_entropy.ts';
 export { type Deletion, Deletions } from './deletions.ts';
-export { compareKind } from './digest.ts';
 export { FollowedShards } from './followed_shards.ts';
 export { hasStored } from './frames.ts';
 export { Handoff } from './handoff.ts';
 export { MoveBudget } from './move_budget.ts';
 export { type MoveReport, Moves } from './moves.ts';
+export { AntiEntropy } from './reconciliation/anti_entropy.ts';
+export { compareKind } from './reconciliation/protocol.ts';
 export type { DiskMessage } from './repair/messages.ts';
 export type { ScrubStatus } from './repair/scrubber.ts';
 export { type Repair, startRepair } from './repair/start_repair.ts';

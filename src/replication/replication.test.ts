@@ -23,8 +23,6 @@ class World {
   /** What b answers; undefined: nothing. */
   peer: FrameStatus | undefined = 'ok';
   readonly changes: Change[] = [];
-  /** Whose data the table was told of. */
-  readonly found: string[] = [];
   readonly settled: string[] = [];
   readonly registry = new Registry();
   exports = 0;
@@ -92,7 +90,6 @@ class World {
 
   #take(message: ControlMessage | PeerCall): void {
     if (message.type === 'changeInSync') this.changes.push(message);
-    if (message.type === 'foundData') this.found.push(message.nodeId ?? '');
     if (message.type !== 'replicate') return;
     const { peer } = this;
     if (peer === undefined) message.replyTo.fail(new CodedError('unavailable', 'nobody is there'));
@@ -302,21 +299,6 @@ test('metrics tell what was sent, what waits, and who is late', async () => {
   await world.pass(100);
   world.table({});
   assert.deepEqual(await read(), [1, 1, 0, 0]);
-});
-
-test('a replica with other samples hands over what it has and gets everything, although it was never away', async () => {
-  const world = newOwner();
-  world.table({});
-  await world.pass(60_000);
-  world.replication.mend(0, 'b');
-  await world.pass(500);
-  assert.deepEqual([world.found, world.asked()], [['b'], ['-b']]);
-  world.table({ inSync: ['a'], holders: ['b'], lastLeave: 3 });
-  await world.pass(1_000);
-  assert.deepEqual([world.exports, world.asked()], [0, []], 'what it has comes first');
-  world.table({ inSync: ['a'], lastLeave: 3 });
-  await world.pass(1_000);
-  assert.deepEqual([world.exports, world.asked()], [1, ['+b']]);
 });
 
 test('who is late again and again is waited for longer, and after a while as anybody', async () => {

@@ -170,26 +170,6 @@ export class Replication {
     return true;
   }
 
-  /** A node has other samples of an owned shard: it hands over what it has, and gets everything anew. */
-  mend(shard: number, node: string): void {
-    const stream = this.#owned.get(shard)?.followers.get(node);
-    if (stream === undefined) return;
-    this.#absences.distrust(shard, node);
-    stream.distrust();
-    this.#watch();
-    this.#deps.control
-      .ask<void>(
-        (replyTo) => ({ type: 'foundData', shards: [shard], nodeId: node, replyTo }),
-        changeDeadlineMs,
-      )
-      .catch((error: unknown) =>
-        this.#deps.log.warn(
-          { shard, node, err: errorText(error) },
-          'the replica cannot be compared at the moment',
-        ),
-      );
-  }
-
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

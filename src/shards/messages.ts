@@ -67,8 +67,6 @@ export type ControlMessage =
   | {
       readonly type: 'foundData';
       readonly shards: readonly number[];
-      /** Whose; absent: this node's. */
-      readonly nodeId?: string;
       readonly replyTo: ReplyTo<void>;
     }
   /** A replica of these shards has caught up with their owner in these epochs, or has timed out. */

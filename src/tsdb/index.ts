@@ -9,6 +9,18 @@ export {
   PortableBlock,
 } from './block/portable_block.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
+export {
+  addDigests,
+  addSamples,
+  type Digest,
+  type Digests,
+  digestSliceMs,
+  emptyDigest,
+  isSameDigest,
+  readDigests,
+  sliceAt,
+  writeDigests,
+} from './digest.ts';
 export type {
   EngineCapabilities,
   KeyOperation,
@@ -33,6 +45,7 @@ export { notePrefix, type ShardObserver } from './shard/observer.ts';
 export { ReplicaBatches } from './shard/replica_batches.ts';
 export { SentRecords } from './shard/sent_records.ts';
 export { findLabels } from './shard/shard_labels.ts';
+export { rangeOfSlices, type StoredSeries } from './shard/shard_scan.ts';
 export type {
   AppendOptions,
   ExemplarSeries,

@@ -21,7 +21,7 @@ export interface Peers {
   /** Persists that this node stores data for an owner without a quorum. */
   noteUnlisted(): Promise<void>;
   /** Reports to the Raft group that a node has shard data that the table does not list. Rejects unless committed. */
-  foundData(shards: readonly number[], nodeId?: string): Promise<void>;
+  foundData(shards: readonly number[]): Promise<void>;
   /** Asks the Raft group to add a replica to the in-sync set, or to remove it. Rejects unless committed. */
   changeInSync(change: SyncChange): Promise<void>;
   /** Announces the port on which the worker with these stores accepts worker streams. */
@@ -57,7 +57,7 @@ class ControlBehavior implements Behavior<ControlMessage> {
         settle(this.#peers.noteUnlisted(), message.replyTo);
         break;
       case 'foundData':
-        settle(this.#peers.foundData(message.shards, message.nodeId), message.replyTo);
+        settle(this.#peers.foundData(message.shards), message.replyTo);
         break;
       case 'changeInSync':
         settle(this.#peers.changeInSync(message), message.replyTo);

@@ -32,7 +32,8 @@ export class ClusterPeers implements Peers {
     return this.#cluster.noteShared();
   }
 
-  foundData(shards: readonly number[], nodeId: string = this.self): Promise<void> {
+  foundData(shards: readonly number[]): Promise<void> {
+    const nodeId = this.self;
     return this.#cluster.holderFound(shards, nodeId);
   }
 

@@ -55,6 +55,7 @@ import {
 } from '../../shards/index.ts';
 import { Tracing } from '../../tracing/index.ts';
 import {
+  type BlockCopy,
   DiskStoreFiles,
   type EngineName,
   engineNamed,
@@ -149,10 +150,10 @@ export async function startWorker(
   const notesOf = (store: ShardStore) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
   const replication = new Replication(view, hosted, { ...shared, moves, peers });
-  const mend = replication.mend.bind(replication);
-  const antiEntropy = new AntiEntropy(view, hosted, { ...shared, peers, mend });
-  antiEntropy.start();
-  const repairParts = { view, hosted, antiEntropy, router, peers, disk };
+  const shareBlock = (shard: number, copy: BlockCopy): Promise<void> =>
+    view.owns(shard) ? replication.passOn(shard, copy, false) : handOver.handOffBlock(shard, copy);
+  const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock });
+  const repairParts = { view, hosted, antiEntropy, disk };
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const parts = {

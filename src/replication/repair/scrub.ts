@@ -1,13 +1,12 @@
 /**
- * One pass over everything that a worker stores: it verifies the checksums on the disk, then compares each owned shard
+ * One pass over everything that a worker stores: it verifies the checksums on the disk, then reconciles each owned shard
  * with its other replicas over the whole retention.
  */
 import { type Clock, delay, errorText, type Logger, type Random, shuffle } from '../../base/index.ts';
 import type { ClusterView, GuardedStore, HostedShards } from '../../shards/index.ts';
 import { type CheckScope, formatRange } from '../../tsdb/index.ts';
-import type { AntiEntropy } from '../anti_entropy.ts';
-import type { DigestRequest } from '../digest.ts';
-import { spansOf } from './spans.ts';
+import type { AntiEntropy } from '../reconciliation/anti_entropy.ts';
+import type { Reconciliation } from '../reconciliation/reconciliation.ts';
 
 /** A background pass rests 49 times as long as it has worked, so it takes 2 % of the worker's time. */
 const restFactor = 49;
@@ -15,25 +14,19 @@ const workSliceMs = 10;
 const restMsMax = 60_000;
 /** Newer samples may still be on their way to a replica. */
 const settleMs = { background: 5 * 60_000, requested: 10_000 } as const;
-/** A difference counts when it is seen unchanged in this many comparisons in a row. */
-const looksMax = 3;
-const lookAgainMs = 2_000;
+/** Two attempts confirm a difference, and it can take two repairs: blocks, then samples. */
+const attemptsMax = 6;
+const retryMs = 2_000;
 const findingsMax = 20;
 
 export interface ScrubDeps {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
-  readonly antiEntropy: Pick<AntiEntropy, 'differences' | 'repair'>;
+  readonly antiEntropy: Pick<AntiEntropy, 'reconciliation'>;
   readonly checkStore: (store: GuardedStore, scope: CheckScope) => Promise<void>;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-}
-
-interface Difference {
-  readonly request: DigestRequest;
-  readonly node: string;
-  readonly fingerprint: string;
 }
 
 export class Scrub {
@@ -67,73 +60,45 @@ export class Scrub {
       stores.flatMap(({ shards }) => shards).filter((shard) => view.owns(shard)),
       random,
     );
-    const differences: Difference[] = [];
-    for (const [i, shard] of owned.entries())
-      differences.push(...(await this.#compare(shard, 0.5 + i / owned.length / 2)));
-    await this.#repair(differences);
+    let open = owned.flatMap((shard) => this.#reconciliationOf(shard) ?? []);
+    for (let attempt = 1; attempt <= attemptsMax && open.length > 0; attempt++) {
+      if (attempt > 1) await delay(this.#deps.clock, retryMs, this.#signal);
+      const left: Reconciliation[] = [];
+      for (const [i, one] of open.entries()) {
+        const result = await this.#attempt(one, Math.max(this.progress, 0.5 + i / open.length / 2));
+        if (result === 'different') left.push(one);
+        if (result === 'blocked') this.skippedShards.add(one.shard);
+        else if (attempt === 1) this.comparedShards++;
+      }
+      open = left;
+    }
+    for (const { shard } of open) this.skippedShards.add(shard);
     this.progress = 1;
   }
 
-  /** Resolves with the first difference of each replica: a repair covers the whole shard. */
-  async #compare(shard: number, progress: number): Promise<Difference[]> {
-    const { hosted, view, clock } = this.#deps;
-    const { epoch = 0, replicas = [], inSync = [], holders = [] } = view.table.shards[shard] ?? {};
+  #reconciliationOf(shard: number): Reconciliation | undefined {
+    const { view, clock, antiEntropy } = this.#deps;
+    const { replicas = [], inSync = [], holders = [] } = view.table.shards[shard] ?? {};
     const isSettled = holders.length === 0 && !view.isUnlisted && view.hasQuorum;
-    const nodes = isSettled ? inSync.filter((node) => node !== view.self) : [];
     if (!isSettled || replicas.some((node) => !inSync.includes(node))) this.skippedShards.add(shard);
-    if (nodes.length === 0) return [];
+    if (!isSettled || inSync.length < 2) return undefined;
     const toMs = Math.floor(clock.nowMs()) - settleMs[this.isRequested ? 'requested' : 'background'];
-    const found: Difference[] = [];
-    const stats = hosted.store(shard)?.stats();
-    // Another replica may have much older samples, too many for one span.
-    const minTimeMs = Math.min(
-      stats?.minTimeMs ?? toMs,
-      ...hosted.unevenRetention.map(({ fromMs }) => fromMs),
-    );
-    for (const span of spansOf({ fromMs: 0, toMs }, stats && { ...stats, minTimeMs })) {
-      const equal = nodes.filter((node) => !found.some((difference) => difference.node === node));
-      const more = await this.#differences({ shard, epoch, ...span }, equal);
-      if (more === undefined) return found;
-      found.push(...more);
-      await this.#pause(progress);
-    }
-    this.comparedShards++;
-    return found;
+    return antiEntropy.reconciliation(shard, { fromMs: 0, toMs });
   }
 
-  /** Undefined when the replicas cannot be compared now. */
-  async #differences(request: DigestRequest, nodes: readonly string[]): Promise<Difference[] | undefined> {
-    const { antiEntropy, view, log } = this.#deps;
+  async #attempt(reconciliation: Reconciliation, progress: number): ReturnType<Reconciliation['attempt']> {
+    const { shard, confirmed } = reconciliation;
+    const known = confirmed.size;
     try {
-      const found = await antiEntropy.differences(request, nodes);
-      const { epoch, inSync = [] } = view.table.shards[request.shard] ?? {};
-      if (epoch === request.epoch && nodes.every((node) => inSync.includes(node)))
-        return Array.from(found, ([node, fingerprint]) => ({ request, node, fingerprint }));
+      return await reconciliation.attempt(() => this.#pause(progress));
     } catch (error) {
-      log.debug({ shard: request.shard, err: errorText(error) }, 'Failed to compare the replicas of a shard');
-    }
-    this.skippedShards.add(request.shard);
-    return undefined;
-  }
-
-  async #repair(suspected: readonly Difference[]): Promise<void> {
-    const { clock, antiEntropy } = this.#deps;
-    let remaining = suspected;
-    for (let look = 1; look < looksMax && remaining.length > 0; look++) {
-      await delay(clock, lookAgainMs, this.#signal);
-      const confirmed: Difference[] = [];
-      for (const { request, node, fingerprint } of remaining) {
-        const [again] = (await this.#differences(request, [node])) ?? [];
-        if (again?.fingerprint === fingerprint) confirmed.push(again);
-        else if (again !== undefined) this.skippedShards.add(request.shard);
-      }
-      remaining = confirmed;
-    }
-    for (const { request, node } of remaining) {
-      await antiEntropy.repair(request, node);
-      if (this.findings.length < findingsMax)
+      this.#signal.throwIfAborted();
+      this.#deps.log.debug({ shard, err: errorText(error) }, 'Failed to reconcile the replicas of a shard');
+      return 'blocked';
+    } finally {
+      for (const [node, range] of [...confirmed].slice(known, known + findingsMax - this.findings.length))
         this.findings.push(
-          `shard ${request.shard} differs on ${node} (${formatRange([request])}); merging the replicas`,
+          `shard ${shard} differs on ${node} (${formatRange([range])}); merging the replicas`,
         );
     }
   }

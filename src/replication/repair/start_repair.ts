@@ -1,15 +1,16 @@
-/** Starts a worker's handling of damaged data, full disks and replicas that differ after a crash. */
+/** Starts a worker's handling of damaged data, full disks and replicas that differ. */
 import { CodedError, errorText, type Timer } from '../../base/index.ts';
 import type { ActorRef } from '../../runtime/index.ts';
+import type { AntiEntropy } from '../reconciliation/anti_entropy.ts';
 import { DiskWatch } from './disk_watch.ts';
 import { LossTracker } from './loss_tracker.ts';
 import type { DiskMessage } from './messages.ts';
 import { Scrubber, type ScrubberDeps } from './scrubber.ts';
-import { TailMerge, type TailMergeDeps } from './tail_merge.ts';
 
 const tickMs = 1_000;
 
-interface Deps extends Omit<ScrubberDeps, 'signal'>, Pick<TailMergeDeps, 'router' | 'peers'> {
+interface Deps extends Omit<ScrubberDeps, 'signal'> {
+  readonly antiEntropy: AntiEntropy;
   readonly disk: ActorRef<DiskMessage>;
 }
 
@@ -43,8 +44,7 @@ export function startRepair(
   const losses = new LossTracker(hosted, { ...deps, signal });
   const scrubber = new Scrubber({ ...deps, signal });
   const watch = new DiskWatch(hosted.damage.stores, { ...deps, workerIndex, minFreeBytes });
-  const tails = new TailMerge({ ...deps, signal });
-  repeat('tails', () => tails.tick());
+  repeat('anti-entropy', () => deps.antiEntropy.tick());
   repeat('scrub', () => scrubber.tick());
   // The control thread listens once it has named the members.
   repeat('space', () => watch.measure().finally(() => (view.live.length > 0 ? watch.tell() : undefined)));

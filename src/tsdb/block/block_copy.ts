@@ -6,7 +6,13 @@ import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { entriesOf, type KeyOperation, type StoreEngine } from '../engine.ts';
 import type { Block } from './block.ts';
-import { type BlockHeader, type ChunkSection, decodeHeader, encodeHeader } from './block_header.ts';
+import {
+  type BlockHeader,
+  type ChunkSection,
+  decodeHeader,
+  encodeHeader,
+  headerPut,
+} from './block_header.ts';
 import { frameChunk, openChunk, Section } from './chunk_frame.ts';
 import { damaged } from './errors.ts';
 import { blockKey, blockKeyRange, KeyKind, parseBlockKey, timesPagesFrom } from './keys.ts';
@@ -186,8 +192,7 @@ export class BlockIntake {
     const { header } = this;
     const isWhole = this.#pageBytes === header.pageBytes && this.#indexBytes === header.indexBytes;
     if (!isWhole) throw damaged(`a copied block at ${header.startMs} ms`, 'some of it is missing');
-    const key = blockKey(this.#shard, KeyKind.Index, header, 0);
-    await this.#add({ type: 'put', key, value: frameChunk(key, Section.Header, encodeHeader(header)) });
+    await this.#add(headerPut(this.#shard, header));
   }
 
   /** Deletes the pieces received so far. */

@@ -3,8 +3,11 @@
  * a block exists exactly as long as its header does.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
-import { Section } from './chunk_frame.ts';
+import { type Digests, readDigests, writeDigests } from '../digest.ts';
+import type { KeyOperation } from '../engine.ts';
+import { frameChunk, Section } from './chunk_frame.ts';
 import { damaged } from './errors.ts';
+import { blockKey, KeyKind } from './keys.ts';
 
 /** The sections whose chunks follow the header, in the order of their numbers. */
 export type ChunkSection = Exclude<Section, typeof Section.Header | typeof Section.Tombstone>;
@@ -56,7 +59,17 @@ export function compareBlocks(a: BlockHeader, b: BlockHeader): number {
   return a.startMs - b.startMs || a.sequence - b.sequence;
 }
 
-export function encodeHeader(header: BlockHeader): Uint8Array<ArrayBuffer> {
+/** The write that makes a block exist. */
+export function headerPut(shard: number, header: BlockHeader, digests?: Digests): KeyOperation {
+  const key = blockKey(shard, KeyKind.Index, header, 0);
+  return { type: 'put', key, value: frameChunk(key, Section.Header, encodeHeader(header, digests)) };
+}
+
+export function headerRemoval(shard: number, header: BlockHeader): KeyOperation {
+  return { type: 'del', key: blockKey(shard, KeyKind.Index, header, 0) };
+}
+
+export function encodeHeader(header: BlockHeader, digests?: Digests): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter();
   writer.varint(header.lengthMs / 1000);
   writer.varint(header.sequence);
@@ -74,6 +87,7 @@ export function encodeHeader(header: BlockHeader): Uint8Array<ArrayBuffer> {
     }
   }
   writer.u32(header.checksum);
+  if (digests !== undefined) writeDigests(writer, digests);
   return writer.finish();
 }
 
@@ -83,6 +97,17 @@ export function decodeHeader(startMs: number, generation: number, payload: Uint8
     return readHeader(startMs, generation, new ByteReader(payload));
   } catch (cause) {
     throw damaged(`header of the block at ${startMs} ms`, 'it can not be read', cause);
+  }
+}
+
+/** The digests behind a stored header, if it has any. Throws BlockError (`window_damaged`). */
+export function decodeHeaderDigests({ startMs }: BlockHeader, payload: Uint8Array): Digests | undefined {
+  try {
+    const reader = new ByteReader(payload);
+    readHeader(startMs, 0, reader);
+    return reader.remaining > 0 ? readDigests(reader) : undefined;
+  } catch (cause) {
+    throw damaged(`header of the block at ${startMs} ms`, 'its digests cannot be read', cause);
   }
 }
 

@@ -12,16 +12,16 @@ import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import { Block } from './block.ts';
 import { type Catalog, type Generations, openCatalog } from './block_catalog.ts';
 import { type BlockCopy, BlockIntake, copyOfBlock, isHeadOf, readHead } from './block_copy.ts';
-import { type BlockHeader, compareBlocks, nameOfBlock } from './block_header.ts';
+import { BlockDigests } from './block_digests.ts';
+import { type BlockHeader, compareBlocks, headerRemoval, nameOfBlock } from './block_header.ts';
 import type { BlockSetDeps } from './block_set_deps.ts';
 import { type BlockStats, statsOf } from './block_stats.ts';
 import type { ExportedSeries, FlushRequest, IsWanted, ReceiveHooks, SpanPlan } from './block_types.ts';
 import { BlockWriter, type FlushPlan, type SeriesSource } from './block_writer.ts';
 import { countCardinality } from './cardinality.ts';
-import { frameChunk, Section } from './chunk_frame.ts';
 import { epochOf, mergedStream, planCompaction } from './compaction.ts';
 import { BlockError, blockErrorCodes, isDamage } from './errors.ts';
-import { blockKey, isSameBlock, KeyKind, kindRange, tombstoneKey } from './keys.ts';
+import { isSameBlock, KeyKind, kindRange, tombstoneKey } from './keys.ts';
 import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
 import { blockRangeMs, compactedBlockRangeMs, importedEpoch, tombstonesMax } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
@@ -29,13 +29,14 @@ import { Pace } from './pace.ts';
 import { mayMatch, type Overlay, selectBlocks } from './select_blocks.ts';
 import { type ReadOptions, selectTotals } from './select_totals.ts';
 import { SharedFindings } from './shared_findings.ts';
-import { covers, createTombstone, encodeTombstone, type Tombstone } from './tombstone.ts';
+import { covers, createTombstone, type Tombstone, tombstonePut } from './tombstone.ts';
 
 /** How long compaction leaves blocks alone that it could not read. */
 const blockedMs = 3_600_000;
 
 export class BlockSet {
   readonly shard: number;
+  readonly digests: BlockDigests;
   readonly #deps: BlockSetDeps;
   #blocks: readonly Block[] = [];
   #tombstones: readonly Tombstone[] = [];
@@ -68,6 +69,11 @@ export class BlockSet {
     this.#generations = generations;
     this.#metrics = deps.metrics;
     this.#gauges = new SetGauges(deps.metrics);
+    this.digests = new BlockDigests(deps.engine, (block, put) =>
+      this.#exclusively(async () => {
+        if (this.#shown.includes(block)) await this.#writing(() => deps.engine.write([put], false));
+      }),
+    );
   }
 
   /** Throws BlockError (`window_damaged`) when a deletion can't be read; blocks that can't be are left out. */
@@ -82,10 +88,7 @@ export class BlockSet {
   /** Flushes one block; undefined when there was no sample. Rejects with what the engine or `series` threw. */
   flush(request: FlushRequest): Promise<BlockHeader | undefined> {
     const { startMs, epoch, series, alongside = [] } = request;
-    assert(
-      startMs % blockRangeMs === 0,
-      `a window starts at ${startMs} ms, not at a multiple of ${blockRangeMs}`,
-    );
+    assert(startMs % blockRangeMs === 0, `a block starts at a multiple of two hours, not at ${startMs} ms`);
     const span = { startMs, lengthMs: blockRangeMs, epoch, alongside, sequence: ++this.#sequence };
     return this.#exclusively(() =>
       timed(this.#deps, 'flushSeconds', () => this.#write(span, [], () => series)),
@@ -110,7 +113,7 @@ export class BlockSet {
     { memory, charge, takesTotals = false }: ReadOptions = {},
   ): Promise<SeriesColumns[]> {
     const select = takesTotals ? selectTotals : selectBlocks;
-    return this.#reading(fromMs, toMs, (all, tombstones, pace) =>
+    return this.reading(fromMs, toMs, (all, tombstones, pace) =>
       select(all, tombstones, { matchers, fromMs, toMs, overlays, memory, charge }, pace),
     );
   }
@@ -123,7 +126,7 @@ export class BlockSet {
   async *exportSeries(isWanted?: IsWanted): AsyncGenerator<ExportedSeries> {
     const tombstones = this.#tombstones;
     const pace = this.#pace();
-    for await (const block of this.#countingDamage(this.#held(isWanted))) {
+    for await (const block of this.#held(isWanted)) {
       const { epoch } = block.header;
       const merged = this.#countingDamage(mergedStream([block], tombstones, pace));
       for await (const series of merged) yield { ...series, epoch };
@@ -145,12 +148,24 @@ export class BlockSet {
     }
   }
 
-  /** Gives the blocks in the order of time, asking for each when its turn comes; their keys stay until it is done. */
-  async *#held(isWanted: IsWanted = () => true): AsyncGenerator<Block> {
-    const blocks = this.#shown.toSorted((a, b) => compareBlocks(a.header, b.header));
+  /** Yields the blocks in time order, and asks about each when its turn comes. */
+  #held(isWanted: IsWanted = () => true): AsyncGenerator<Block> {
+    return this.streaming(-Infinity, Infinity, async function* (blocks) {
+      const inOrder = blocks.toSorted((a, b) => compareBlocks(a.header, b.header));
+      for (const block of inOrder) if (await isWanted(block)) yield block;
+    });
+  }
+
+  /** As `reading`, for a read that yields its results. */
+  async *streaming<T>(
+    fromMs: number,
+    toMs: number,
+    read: (blocks: readonly Block[], tombstones: readonly Tombstone[], pace: Pace) => AsyncIterable<T>,
+  ): AsyncGenerator<T> {
+    const blocks = this.#shown.filter((block) => block.overlaps(fromMs, toMs));
     for (const { source } of blocks) source.enter();
     try {
-      for (const block of blocks) if (await isWanted(block)) yield block;
+      yield* this.#countingDamage(read(blocks, this.#tombstones, this.#pace()));
     } finally {
       for (const { source } of blocks) source.leave();
     }
@@ -182,12 +197,7 @@ export class BlockSet {
         if (this.#arriving !== intake)
           throw new BlockError(blockErrorCodes.unreadable, 'a copied block must be sent again');
         this.#arriving = undefined;
-        try {
-          await this.#deps.engine.write([put], true);
-        } catch (error) {
-          this.#isUncertain = true;
-          throw error;
-        }
+        await this.#writing(() => this.#deps.engine.write([put], true));
         this.#blocks = [...this.#blocks, block];
         after?.(header);
       });
@@ -272,13 +282,8 @@ export class BlockSet {
   ): Promise<void> {
     // A block that is being written counts: it holds what was there before the deletion.
     const throughSequence = this.#sequence;
-    const tombstone = createTombstone({
-      number: ++this.#tombstoneNumber,
-      matchers,
-      fromMs,
-      toMs,
-      throughSequence,
-    });
+    const number = ++this.#tombstoneNumber;
+    const tombstone = createTombstone({ number, matchers, fromMs, toMs, throughSequence });
     if (this.#changes === 0 && !this.#isOfUse(tombstone)) return write([]);
     if (this.#tombstones.length >= tombstonesMax) {
       const reason = `${tombstonesMax} deletions wait for compaction`;
@@ -287,13 +292,8 @@ export class BlockSet {
     this.#tombstones = [...this.#tombstones, tombstone];
     this.#unwritten = [...this.#unwritten, tombstone];
     this.#tell();
-    await write([this.#tombstonePut(tombstone)]);
+    await write([tombstonePut(this.shard, tombstone)]);
     this.#unwritten = this.#unwritten.filter((one) => one !== tombstone);
-  }
-
-  #tombstonePut(tombstone: Tombstone): KeyOperation {
-    const key = tombstoneKey(this.shard, tombstone.number);
-    return { type: 'put', key, value: frameChunk(key, Section.Tombstone, encodeTombstone(tombstone)) };
   }
 
   /** Compacts the oldest group that is due; false if none is. An unreadable group throws, then waits an hour. */
@@ -370,11 +370,8 @@ export class BlockSet {
   }
 
   stats(): BlockStats {
-    return statsOf(this.blocks(), {
-      bytes: this.bytes,
-      tombstones: this.#tombstones.length,
-      damaged: this.#damaged,
-    });
+    const { length: tombstones } = this.#tombstones;
+    return statsOf(this.blocks(), { bytes: this.bytes, tombstones, damaged: this.#damaged });
   }
 
   /** Takes the set's part out of the metrics; it is not used any more. */
@@ -447,14 +444,10 @@ export class BlockSet {
     assert(lengthMs <= compactedBlockRangeMs, `a window of ${lengthMs} ms is too long`);
     const epoch = epochOf(group);
     const tombstones = this.#tombstones;
-    for (const { source } of group) source.enter();
-    try {
-      await this.#write({ startMs, lengthMs, epoch, sequence, alongside: [] }, group, (pace) =>
-        mergedStream(group, tombstones, pace),
-      );
-    } finally {
-      for (const { source } of group) source.leave();
-    }
+    // Changes are serialized, so nothing retires the group while it is read.
+    await this.#write({ startMs, lengthMs, epoch, sequence, alongside: [] }, group, (pace) =>
+      mergedStream(group, tombstones, pace),
+    );
   }
 
   async #write(
@@ -466,14 +459,8 @@ export class BlockSet {
     const generation = this.#generations.take(span.startMs);
     const plan: FlushPlan = { ...span, shard: this.shard, generation };
     const pace = this.#pace();
-    let header: BlockHeader | undefined;
-    try {
-      const removals = replaced.map((block) => this.#headerRemoval(block));
-      header = await new BlockWriter(plan, engine, pace).write(series(pace), [...removals, ...alongside]);
-    } catch (error) {
-      this.#isUncertain = true;
-      throw error;
-    }
+    const others = [...replaced.map(({ header }) => headerRemoval(this.shard, header)), ...alongside];
+    const header = await this.#writing(() => new BlockWriter(plan, engine, pace).write(series(pace), others));
     if (header !== undefined) this.#metrics?.compactions.inc();
     const added = header === undefined ? [] : [new Block(this.shard, header, this.#deps)];
     this.#blocks = [...this.#blocks.filter((block) => !replaced.includes(block)), ...added];
@@ -498,19 +485,19 @@ export class BlockSet {
     gone: readonly Block[],
     write: (removals: readonly KeyOperation[]) => Promise<void>,
   ): Promise<void> {
-    try {
-      await write(gone.map((block) => this.#headerRemoval(block)));
-    } catch (error) {
-      this.#isUncertain = true;
-      throw error;
-    }
+    await this.#writing(() => write(gone.map(({ header }) => headerRemoval(this.shard, header))));
     this.#blocks = this.#blocks.filter((block) => !gone.includes(block));
     this.#retire(gone);
     await this.#forgetTombstones();
   }
 
-  #headerRemoval({ header }: Block): KeyOperation {
-    return { type: 'del', key: blockKey(this.shard, KeyKind.Index, header, 0) };
+  async #writing<T>(write: () => Promise<T>): Promise<T> {
+    try {
+      return await write();
+    } catch (error) {
+      this.#isUncertain = true;
+      throw error;
+    }
   }
 
   /** Their keys go when their readers have left; what can't be deleted now is swept before the next change. */
@@ -561,7 +548,8 @@ export class BlockSet {
     return all;
   }
 
-  #reading<T>(
+  /** Passes the blocks that overlap the range to `read`, and keeps their keys until it is done. */
+  reading<T>(
     fromMs: number,
     toMs: number,
     read: (all: SharedFindings, tombstones: readonly Tombstone[], pace: Pace) => Promise<T>,
@@ -577,7 +565,7 @@ export class BlockSet {
     toMs: number,
     list: (listing: Listing, all: SharedFindings) => Promise<T>,
   ): Promise<T> {
-    return this.#reading(fromMs, toMs, (all, tombstones, pace) =>
+    return this.reading(fromMs, toMs, (all, tombstones, pace) =>
       list({ blocks: all.blocks, tombstones, matchers, fromMs, toMs, pace }, all),
     );
   }

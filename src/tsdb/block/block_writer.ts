@@ -5,10 +5,11 @@
 import { crc32 } from 'node:zlib';
 import { AssertionError, assert } from '../../base/index.ts';
 import type { FloatHistogram, Labels } from '../../model/index.ts';
+import { addBySlice, type Digests } from '../digest.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import { PageBuilder } from '../page/page_builder.ts';
 import { SharedTimes } from '../page/shared_times.ts';
-import { type BlockHeader, type ChunkSection, chunkSections, encodeHeader } from './block_header.ts';
+import { type BlockHeader, type ChunkSection, chunkSections, headerPut } from './block_header.ts';
 import { frameChunk, Section } from './chunk_frame.ts';
 import { IndexBuilder } from './index_builder.ts';
 import { blockKey, KeyKind, timesPagesFrom } from './keys.ts';
@@ -39,6 +40,8 @@ export interface FlushPlan {
   readonly generation: number;
   readonly sequence: number;
   readonly epoch: number;
+  /** The block will only be copied, which leaves its digests behind. */
+  readonly skipsDigests?: boolean;
 }
 
 /** Values handed to the engine at once. */
@@ -51,6 +54,7 @@ export class BlockWriter {
   readonly #index: IndexBuilder;
   readonly #sharedTimes = new SharedTimes();
   readonly #page = new PageBuilder(this.#sharedTimes);
+  readonly #digests: Digests | undefined;
   #pending: KeyOperation[] = [];
   #pendingBytes = 0;
   #previous: Labels | undefined;
@@ -69,6 +73,7 @@ export class BlockWriter {
     this.#engine = engine;
     this.#pace = pace;
     this.#index = new IndexBuilder(plan.startMs);
+    this.#digests = plan.skipsDigests === true ? undefined : new Map();
   }
 
   /**
@@ -91,9 +96,7 @@ export class BlockWriter {
     }
     const header = await this.#writeIndex();
     await this.#flush();
-    const key = blockKey(this.#plan.shard, KeyKind.Index, this.#plan, 0);
-    const value = frameChunk(key, Section.Header, encodeHeader(header));
-    await this.#engine.write([...alongside, { type: 'put', key, value }], true);
+    await this.#engine.write([...alongside, headerPut(this.#plan.shard, header, this.#digests)], true);
     return header;
   }
 
@@ -109,6 +112,7 @@ export class BlockWriter {
     this.#previous = labels;
     const ordinal = this.#index.seriesCount;
     this.#index.addSeries(labels, firstMs, lastMs);
+    if (this.#digests !== undefined) addBySlice(this.#digests, series);
     this.#samples += count;
     this.#minTimeMs = Math.min(this.#minTimeMs, firstMs);
     this.#maxTimeMs = Math.max(this.#maxTimeMs, lastMs);

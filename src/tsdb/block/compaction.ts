@@ -4,7 +4,6 @@
  * handoffs resolve as before.
  */
 
-import type { Block } from './block.ts';
 import type { BlockHeader } from './block_header.ts';
 import type { FlushSeries } from './block_writer.ts';
 import { ColumnArena } from './column_arena.ts';
@@ -16,6 +15,13 @@ import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
 
 interface Compactable {
   readonly header: BlockHeader;
+}
+
+/** A block, or the head in the place of one. */
+export interface SeriesLayer {
+  readonly header: Pick<BlockHeader, 'epoch' | 'sequence' | 'minTimeMs' | 'maxTimeMs'>;
+  /** In the order of `compareMetricFirst`. */
+  stream(pace: Pace): AsyncGenerator<SeriesPart>;
 }
 
 /**
@@ -63,7 +69,7 @@ function overlapping<T extends Compactable>(byStart: readonly T[]): T[][] {
 }
 
 /** The highest under which samples of the blocks were written. */
-export function epochOf(blocks: readonly Compactable[]): number {
+export function epochOf(blocks: readonly Pick<SeriesLayer, 'header'>[]): number {
   return Math.max(...blocks.map(({ header }) => header.epoch));
 }
 
@@ -72,7 +78,7 @@ export function epochOf(blocks: readonly Compactable[]): number {
  * `epochOf` these.
  */
 export async function* mergedStream(
-  blocks: readonly Pick<Block, 'header' | 'stream'>[],
+  blocks: readonly SeriesLayer[],
   tombstones: readonly Tombstone[],
   pace: Pace,
 ): AsyncGenerator<FlushSeries> {
@@ -87,7 +93,7 @@ export async function* mergedStream(
       const parts: SeriesPart[] = [];
       for (const [i, head] of heads.entries()) {
         if (head === undefined || !head.labels.equals(labels)) continue;
-        const { header } = byPrecedence[i] as Compactable;
+        const { header } = byPrecedence[i] as SeriesLayer;
         const left = withoutDeleted(
           head,
           tombstones.filter((tombstone) => covers(tombstone, header)),

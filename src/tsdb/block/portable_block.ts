@@ -46,7 +46,15 @@ export async function encodeBlock(
   { clock, breathe }: Pausing,
 ): Promise<Uint8Array<ArrayBuffer> | undefined> {
   const engine = new HeapEngine();
-  const plan = { startMs, lengthMs, shard: 0, generation: 0, sequence: 0, epoch: importedEpoch };
+  const plan = {
+    startMs,
+    lengthMs,
+    shard: 0,
+    generation: 0,
+    sequence: 0,
+    epoch: importedEpoch,
+    skipsDigests: true,
+  };
   const header = await new BlockWriter(plan, engine, new Pace(clock, breathe)).write(toFlush(series));
   if (header === undefined) return undefined;
   const { head, pieces } = await copyOfBlock(blockIn(engine, header), engine);

@@ -4,9 +4,12 @@
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { type Labels, Matcher, MatchType, matchesAll } from '../../model/index.ts';
+import type { KeyOperation } from '../engine.ts';
 import type { BlockHeader } from './block_header.ts';
+import { frameChunk, Section } from './chunk_frame.ts';
 import type { ColumnArena } from './column_arena.ts';
 import { BlockError, blockErrorCodes, damaged } from './errors.ts';
+import { tombstoneKey } from './keys.ts';
 import { tombstoneMatchersMax } from './limits.ts';
 import { cutOut, type SeriesPart } from './series_part.ts';
 
@@ -40,7 +43,12 @@ export function assertDeletion(matchers: readonly Matcher[], fromMs: number, toM
   throw new BlockError(blockErrorCodes.badDeletion, `a deletion ${reason}`);
 }
 
-export function encodeTombstone(tombstone: Tombstone): Uint8Array<ArrayBuffer> {
+export function tombstonePut(shard: number, tombstone: Tombstone): KeyOperation {
+  const key = tombstoneKey(shard, tombstone.number);
+  return { type: 'put', key, value: frameChunk(key, Section.Tombstone, encodeTombstone(tombstone)) };
+}
+
+function encodeTombstone(tombstone: Tombstone): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter();
   writer.varint(tombstone.throughSequence);
   writer.varsint(tombstone.fromMs);
@@ -74,7 +82,10 @@ export function decodeTombstone(number: number, payload: Uint8Array): Tombstone 
 }
 
 /** Whether the block may hold samples that the tombstone deletes. */
-export function covers(tombstone: Tombstone, block: BlockHeader): boolean {
+export function covers(
+  tombstone: Tombstone,
+  block: Pick<BlockHeader, 'sequence' | 'minTimeMs' | 'maxTimeMs'>,
+): boolean {
   const isOlder = block.sequence <= tombstone.throughSequence;
   return isOlder && block.minTimeMs <= tombstone.toMs && block.maxTimeMs >= tombstone.fromMs;
 }

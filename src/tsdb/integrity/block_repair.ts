@@ -3,13 +3,13 @@ import { errorText } from '../../base/index.ts';
 import { Block } from '../block/block.ts';
 import { type Catalog, openCatalog } from '../block/block_catalog.ts';
 import { verifyBlock } from '../block/block_copy.ts';
-import type { BlockHeader } from '../block/block_header.ts';
+import { type BlockHeader, headerRemoval } from '../block/block_header.ts';
 import { BlockSet } from '../block/block_set.ts';
 import type { BlockSetDeps } from '../block/block_set_deps.ts';
 import { BlockWriter } from '../block/block_writer.ts';
 import { mergedStream } from '../block/compaction.ts';
 import { isMismatch } from '../block/errors.ts';
-import { type BlockId, blockKey, blockKeyRange, KeyKind, kindRange } from '../block/keys.ts';
+import { type BlockId, blockKeyRange, KeyKind, kindRange } from '../block/keys.ts';
 import { Pace } from '../block/pace.ts';
 import type { KeyRange } from '../engine.ts';
 import { blockRange, hex } from './lost_ranges.ts';
@@ -115,7 +115,7 @@ class BlockRepair {
     const readable = { header, stream: (pace: Pace) => block.salvage(pace) };
     const plan = { shard, startMs, lengthMs, epoch, sequence, generation: generations.take(startMs) };
     await new BlockWriter(plan, engine, this.#pace).write(mergedStream([readable], [], this.#pace), [
-      { type: 'del', key: blockKey(shard, KeyKind.Index, header, 0) },
+      headerRemoval(shard, header),
     ]);
   }
 

@@ -1,11 +1,13 @@
 /** Everything that the head holds of a shard, for a new replica or for a snapshot. */
 
 import type { FlushSeries } from '../block/block_writer.ts';
+import type { TimeRange } from '../integrity/incident.ts';
 import type { NewSeries } from '../wal/definitions.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
 import { SampleColumn } from './sample_column.ts';
-import { pageMask } from './series_page.ts';
+import { sortMetricFirst } from './series_order.ts';
+import { pageMask, SeriesExtra } from './series_page.ts';
 import type { ShardState } from './shard_table.ts';
 
 /** One series' samples of one block that were written under one epoch. Columns are lent until the next step. */
@@ -36,6 +38,31 @@ export function* exportSeries(
       const startTimes = samples.startTimes(slot, column);
       yield { epoch, labels: index.labels(slot), times, values, count, histograms, startTimes };
     }
+  }
+}
+
+/**
+ * Each series once, with the winning sample of each timestamp in the range and its epoch; `sorted` is by
+ * `compareMetricFirst`. Columns are lent until the next step. Undefined is a chance to pause.
+ */
+export function* scanSeries(
+  index: HeadIndex,
+  samples: HeadSamples,
+  shard: number,
+  { fromMs, toMs }: TimeRange,
+  order: 'sorted' | 'unsorted',
+): Generator<FlushSeries | undefined> {
+  const column = new SampleColumn();
+  const refs = index.refs(shard);
+  for (const ref of order === 'sorted' ? yield* sortMetricFirst(index, shard, refs) : refs) {
+    const slot = index.series.slotOf(ref);
+    if (slot < 0) continue;
+    samples.readAll(slot, fromMs, toMs, OutOfOrder.both, column);
+    const extras = index.series.page(slot).extras[slot & pageMask] as number;
+    if ((extras & SeriesExtra.outOfOrder) !== 0) column.keepHighest();
+    const { times, values, epochs, count } = column;
+    const optional = { histograms: column.takeHistograms(), startTimes: samples.startTimes(slot, column) };
+    yield count === 0 ? undefined : { labels: index.labels(slot), times, values, epochs, count, ...optional };
   }
 }
 

@@ -22,11 +22,12 @@ import type {
 } from '../../model/index.ts';
 import type { FlushSeries } from '../block/block_writer.ts';
 import type { Cardinality } from '../cardinality.ts';
+import type { TimeRange } from '../integrity/incident.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import type { NewSeries } from '../wal/definitions.ts';
 import { headCardinality } from './head_cardinality.ts';
 import type { HeadCut } from './head_cut.ts';
-import { exportSeries, type HeadExport, seriesSince } from './head_export.ts';
+import { exportSeries, type HeadExport, scanSeries, seriesSince } from './head_export.ts';
 import { HeadFlush } from './head_flush.ts';
 import { HeadIndex } from './head_index.ts';
 import { headLabels } from './head_labels.ts';
@@ -443,6 +444,14 @@ export class HeadStore {
   /** All of a shard's samples, block by block, epoch by epoch. Columns are lent until the next step. */
   exportSeries(shard: number): Generator<HeadExport> {
     return exportSeries(this.#index, this.#samples, shard, this.#options.blockRangeMs ?? defaultBlockRangeMs);
+  }
+
+  /** See `scanSeries`. Looks at no series if the range lies outside the head. */
+  scan(shard: number, range: TimeRange, order: 'sorted' | 'unsorted'): Iterable<FlushSeries | undefined> {
+    const below = this.timesBelowFloor(shard);
+    const isInOrder = this.minTimeMs(shard) <= range.toMs && this.maxTimeMs(shard) >= range.fromMs;
+    const isBelow = below.minTimeMs <= range.toMs && below.maxTimeMs >= range.fromMs;
+    return isInOrder || isBelow ? scanSeries(this.#index, this.#samples, shard, range, order) : [];
   }
 
   /** The shard's series whose WAL number is above `id`. */

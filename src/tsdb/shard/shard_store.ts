@@ -19,6 +19,7 @@ import type { ExportedBatch } from './export.ts';
 import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
 import type { LabelSource } from './shard_labels.ts';
+import type { ShardScan } from './shard_scan.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
 export interface AppendOptions {
@@ -79,6 +80,8 @@ export interface ShardStats {
 
 export interface ShardStore {
   readonly shard: number;
+  /** Digests and series of a time range, for comparing replicas. */
+  readonly scan: Pick<ShardScan, 'digests' | 'series'>;
   /** Set on the owner while remote write is configured. */
   observer: ShardObserver | undefined;
   /**
@@ -147,6 +150,8 @@ export interface ShardStore {
    * next is asked for; the rest in batches of at most `samplesMax` samples, each of one epoch.
    */
   copy(samplesMax: number): AsyncIterable<ExportedBatch | BlockCopy>;
+  /** As `copy`, but only the blocks that lie within the range and have no pending deletion. */
+  copyBlocks(fromMs: number, toMs: number): AsyncIterable<BlockCopy>;
   /**
    * Starts receiving a block from another replica's `copy`, given its header; undefined if the same block is here.
    * `passOn` gets it before it becomes readable, and may reject it. Rejects with BlockError (`window_damaged`) if

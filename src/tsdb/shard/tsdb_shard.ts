@@ -46,6 +46,7 @@ import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
 import { ShardCounts } from './shard_counts.ts';
 import type { LabelSource } from './shard_labels.ts';
+import { ShardScan } from './shard_scan.ts';
 import type {
   AppendOptions,
   ExemplarSeries,
@@ -84,6 +85,7 @@ const compactionsMax = 4;
 
 export class TsdbShard implements ShardStore {
   readonly shard: number;
+  readonly scan: ShardScan;
   observer: ShardObserver | undefined;
   readonly #deps: ShardDeps;
   readonly #metadata = new Map<string, BatchMetadata>();
@@ -109,6 +111,7 @@ export class TsdbShard implements ShardStore {
   constructor(shard: number, deps: ShardDeps) {
     this.shard = shard;
     this.#deps = deps;
+    this.scan = new ShardScan(shard, deps);
     this.#counts = new ShardCounts(deps.metrics);
     this.#time = new ShardTime(shard, deps, deps.clock.nowMs());
   }
@@ -334,6 +337,13 @@ export class TsdbShard implements ShardStore {
     } finally {
       leave();
     }
+  }
+
+  copyBlocks(fromMs: number, toMs: number): AsyncIterable<BlockCopy> {
+    const { blocks } = this.#deps;
+    return blocks.copies(
+      new Set(blocks.blocks().filter((one) => one.minTimeMs < fromMs || one.maxTimeMs > toMs)),
+    );
   }
 
   async receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {

@@ -37,10 +37,7 @@ export const dataMutations: readonly Mutation[] = [
   }),
   broken('drops a resubmission', handOver('else await this.#giveBatch(shard, owner, part);', '')),
   broken('resubmits within the out-of-order window only', handOver('{ handOverEpoch: batch.epoch }', '{}')),
-  broken(
-    'resubmits no sealed windows',
-    handOver('await this.#handOffBlock(shard, owner, epoch, part);', 'continue;'),
-  ),
+  broken('resubmits no sealed windows', handOver('await this.handOffBlock(shard, part);', 'continue;')),
   broken('copies a shard without its sealed windows', stream('await this.#copyBlock(part, copied)', "'ok'")),
   broken(
     'resumes a log too late',

@@ -1,0 +1,51 @@
+/**
+ * The digests of a block's samples. They are stored behind its header and read when needed. A block of an earlier release,
+ * or one copied from another node, is decoded once to get them.
+ */
+import { addBySlice, type Digests } from '../digest.ts';
+import type { KeyOperation, StoreEngine } from '../engine.ts';
+import type { Block } from './block.ts';
+import { decodeHeaderDigests, headerPut } from './block_header.ts';
+import { openChunk, Section } from './chunk_frame.ts';
+import { blockKey, KeyKind } from './keys.ts';
+import type { Pace } from './pace.ts';
+
+export class BlockDigests {
+  readonly #engine: StoreEngine;
+  readonly #rewriteHeader: (block: Block, put: KeyOperation) => Promise<void>;
+  /** Digests that are being computed, or that the disk has not taken. */
+  readonly #unstored = new WeakMap<Block, Promise<Digests>>();
+
+  constructor(engine: StoreEngine, rewriteHeader: (block: Block, put: KeyOperation) => Promise<void>) {
+    this.#engine = engine;
+    this.#rewriteHeader = rewriteHeader;
+  }
+
+  /** By slice, including samples that a tombstone hides. The caller holds the block. Throws BlockError. */
+  async of(block: Block, pace: Pace): Promise<Digests> {
+    const stored = this.#unstored.has(block) ? undefined : await this.#read(block);
+    if (stored !== undefined) return stored;
+    const computed = this.#unstored.get(block) ?? this.#compute(block, pace);
+    this.#unstored.set(block, computed);
+    computed.catch(() => this.#unstored.delete(block));
+    return computed;
+  }
+
+  /** A block that has just been compacted away has no header any more, but its pages are still there. */
+  async #read({ source, header }: Block): Promise<Digests | undefined> {
+    const key = blockKey(source.shard, KeyKind.Index, header, 0);
+    const value = await this.#engine.get(key);
+    return value && decodeHeaderDigests(header, openChunk(key, Section.Header, value));
+  }
+
+  async #compute(block: Block, pace: Pace): Promise<Digests> {
+    const digests: Digests = new Map();
+    for await (const part of block.stream(pace)) addBySlice(digests, { ...part, count: part.times.length });
+    // Not awaited: the write may have to wait for a compaction.
+    this.#rewriteHeader(block, headerPut(block.source.shard, block.header, digests)).then(
+      () => this.#unstored.delete(block),
+      () => undefined,
+    );
+    return digests;
+  }
+}
