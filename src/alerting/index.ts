@@ -1,6 +1,7 @@
 export { AlertRecords } from './alert_records.ts';
 export { type AlertsViewKind, type AlertsViewQuery, viewOf } from './alert_views.ts';
 export { DeliveryFailures } from './delivery_failures.ts';
+export { EntryQueue } from './entry_queue.ts';
 export { NotificationHistory } from './history.ts';
 export { LeaderHandoff } from './leader_handoff.ts';
 export { entryFor, restoreLog } from './notification_records.ts';

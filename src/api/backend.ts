@@ -3,6 +3,8 @@
  * threads, shards or other nodes. Times are milliseconds since the epoch, and label matchers are selector strings.
  */
 import type { Problem } from '../base/index.ts';
+import type { SeriesScope } from '../model/index.ts';
+import type { Permit } from './access.ts';
 import type { RemoteBackend } from './remote_backend.ts';
 
 /** The JSON text of a result, made by a worker. `warnings` name the data that it lacks. */
@@ -13,7 +15,12 @@ export interface Reply {
   readonly infos: readonly string[];
 }
 
-export interface QueryOptions {
+export interface Scoped {
+  /** Only what has labels in this scope. Absent: everything. */
+  readonly scope?: SeriesScope | undefined;
+}
+
+export interface QueryOptions extends Permit {
   readonly timeoutMs?: number;
   /** Maximum number of result series; 0 or absent means all. */
   readonly limit?: number;
@@ -32,7 +39,7 @@ export interface QueryOptions {
   readonly request?: { readonly clientIP: string; readonly method: string; readonly path: string };
 }
 
-export interface SelectorsRequest extends Pick<QueryOptions, 'partialResponse'> {
+export interface SelectorsRequest extends Permit, Pick<QueryOptions, 'partialResponse'> {
   /** Series selectors, e.g. `up{job="x"}`; none means every series (where the API allows it). */
   readonly selectors: readonly string[];
   readonly fromMs: number;
@@ -40,12 +47,12 @@ export interface SelectorsRequest extends Pick<QueryOptions, 'partialResponse'> 
   readonly limit?: number;
 }
 
-export interface TargetsFilter {
+export interface TargetsFilter extends Scoped {
   readonly state: 'active' | 'dropped' | 'any';
   readonly scrapePool?: string;
 }
 
-export interface RulesFilter {
+export interface RulesFilter extends Scoped {
   readonly type?: 'alert' | 'record';
   readonly ruleNames: readonly string[];
   readonly ruleGroups: readonly string[];
@@ -58,14 +65,14 @@ export interface RulesFilter {
   readonly groupNextToken?: string;
 }
 
-export interface MetadataFilter {
+export interface MetadataFilter extends Scoped {
   readonly metric?: string;
   /** Maximum number of metrics; 0 means none. */
   readonly limit?: number;
   readonly limitPerMetric?: number;
 }
 
-export interface TargetMetadataFilter {
+export interface TargetMetadataFilter extends Scoped {
   readonly metric?: string;
   /** Maximum number of entries. */
   readonly limit?: number;
@@ -241,19 +248,21 @@ export interface PrometheusBackend {
   /** The `data` of /api/v1/targets over all nodes. */
   targets(filter: TargetsFilter, signal: AbortSignal): Promise<Reply>;
   scrapePools(): readonly string[];
+  /** The pools that have an active target in the scope. */
+  scrapePoolsIn(scope: SeriesScope, signal: AbortSignal): Promise<readonly string[]>;
   /** The `data` of /api/v1/metadata: metric → [{type, help, unit}]. */
   metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Reply>;
   /** The `data` of /api/v1/targets/metadata. */
   targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Reply>;
   /** The `data` of /api/v1/status/tsdb, with at most `limit` entries per list. */
-  tsdbStatus(limit: number, signal: AbortSignal): Promise<Reply>;
+  tsdbStatus(limit: number, signal: AbortSignal, permit: Permit): Promise<Reply>;
   /** How many shard workers have replayed their WAL. */
   walReplay(): { readonly min: number; readonly max: number; readonly current: number };
   features(): Readonly<Record<string, Readonly<Record<string, boolean>>>>;
   readonly notifications: LiveNotifications;
   readonly admin: AdminBackend;
   rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply>;
-  alerts(signal: AbortSignal): Promise<Reply>;
+  alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply>;
   /** The text of the running configuration. */
   configText(): string;
   flags(): Readonly<Record<string, string>>;

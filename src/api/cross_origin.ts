@@ -12,7 +12,7 @@ export function assertSameOrigin(request: FastifyRequest): void {
   throw new ApiError('bad_data', message, { status: 403 });
 }
 
-function isSameOrigin({ headers, host }: FastifyRequest): boolean {
+export function isSameOrigin({ headers, host }: FastifyRequest): boolean {
   const site = headers['sec-fetch-site'];
   if (site !== undefined) return site === 'same-origin' || site === 'none';
   // Browsers omit Sec-Fetch-Site over plain HTTP.

@@ -1,3 +1,4 @@
+export { auditNotes, grantPermit, needs, type Permit, type Role, type RouteAccess, roles } from './access.ts';
 export { type AlertmanagerApiOptions, alertmanagerApi } from './alertmanager/plugin.ts';
 export type { RoutingBackend } from './alertmanager/routing_route.ts';
 export type {
@@ -27,11 +28,14 @@ export type {
   TargetsFilter,
   Verdict,
 } from './backend.ts';
+export { isSameOrigin } from './cross_origin.ts';
 export { ApiError } from './errors.ts';
+export { parseForm } from './form.ts';
+export { Params } from './params.ts';
 export type { InspectionBackend } from './prometheus/inspection_routes.ts';
 export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts';
 export { type PushgatewayApiOptions, pushgatewayApi } from './pushgateway/plugin.ts';
-export { plainError } from './refusals.ts';
+export { plainError, plainErrorHandler } from './refusals.ts';
 export type {
   FederateResponse,
   OtlpBody,
@@ -40,4 +44,5 @@ export type {
   WriteProtocol,
   WriteResponse,
 } from './remote_backend.ts';
+export { sendData } from './respond.ts';
 export { httpServerOptions } from './server_options.ts';

@@ -2,8 +2,10 @@
  * Answers for what is not served: 404 for unknown paths; 405 with Allow for other methods of known ones, where fastify
  * would say 404 and leave a client that sent PUT for POST without a clue.
  */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 'fastify';
 import { errorText } from '../base/index.ts';
+import { needs } from './access.ts';
 
 const refusable: readonly HTTPMethods[] = [
   'DELETE',
@@ -41,6 +43,7 @@ export function refuseOtherMethods(app: FastifyInstance, refuse: Refusal): () =>
       const refused = refusable.filter((method) => !allowed.includes(method));
       if (refused.length === 0) continue;
       app.route({
+        ...needs.nothing,
         method: refused,
         url: url.slice(app.prefix.length),
         // Refused before the body is read.

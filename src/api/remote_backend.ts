@@ -1,4 +1,5 @@
 /** What remote write, OTLP, remote read and federation need from a node. */
+import type { Permit } from './access.ts';
 
 export interface WriteResponse {
   /** 204: all stored. 400: some samples refused permanently. 503: retry later. */
@@ -31,10 +32,15 @@ export type FederateResponse =
 
 export interface RemoteBackend {
   /** The snappy-compressed body as received. */
-  write(body: Uint8Array, protocol: WriteProtocol, signal: AbortSignal): Promise<WriteResponse>;
-  otlp(body: OtlpBody, signal: AbortSignal): Promise<WriteResponse>;
+  write(
+    body: Uint8Array,
+    protocol: WriteProtocol,
+    signal: AbortSignal,
+    permit: Permit,
+  ): Promise<WriteResponse>;
+  otlp(body: OtlpBody, signal: AbortSignal, permit: Permit): Promise<WriteResponse>;
   /** The snappy-compressed body as received. */
-  read(body: Uint8Array, signal: AbortSignal): Promise<ReadResponse>;
+  read(body: Uint8Array, signal: AbortSignal, permit: Permit): Promise<ReadResponse>;
   /** `accept`: the header. */
-  federate(selectors: readonly string[], accept: string): Promise<FederateResponse>;
+  federate(selectors: readonly string[], accept: string, permit: Permit): Promise<FederateResponse>;
 }

@@ -1,17 +1,23 @@
-/** A semaphore with a bounded FIFO queue. */
+/** A semaphore with a bounded queue that is fair between callers, and first in, first out for each. */
 
 export interface GateOptions {
   /** Maximum number of holders; 0 means no limit. */
   readonly max: number;
+  /** Per caller. All callers together may have `fullQueuesMax` times as many. */
   readonly waitingMax: number;
   /** Creates the error for a caller that finds the queue full. */
   readonly whenFull: () => Error;
 }
 
+const fullQueuesMax = 10;
+
 export class Gate {
   readonly #options: GateOptions;
-  readonly #waiting = new Set<() => void>();
+  /** By caller; the one that was admitted longest ago comes first. */
+  readonly #queues = new Map<string, Set<() => void>>();
+  readonly #holders = new Map<string, number>();
   #inside = 0;
+  #waiting = 0;
 
   constructor(options: GateOptions) {
     this.#options = options;
@@ -23,45 +29,63 @@ export class Gate {
 
   /** The number of holders and waiters. */
   get size(): number {
-    return this.#inside + this.#waiting.size;
+    return this.#inside + this.#waiting;
   }
 
   /** Enters if no waiting is needed, and returns whether it did. */
-  tryEnter(): boolean {
+  tryEnter(caller = ''): boolean {
     const { max } = this.#options;
     if (max !== 0 && this.#inside >= max) return false;
-    this.#inside++;
+    this.#count(caller, 1);
     return true;
   }
 
   /** Call `leave` once after it resolves. Rejects with `whenFull`'s error, or with the signal's reason. */
-  async enter(signal: AbortSignal): Promise<void> {
+  async enter(signal: AbortSignal, caller = ''): Promise<void> {
     signal.throwIfAborted();
-    if (this.tryEnter()) return;
+    if (this.tryEnter(caller)) return;
     const { waitingMax, whenFull } = this.#options;
-    if (this.#waiting.size >= waitingMax) throw whenFull();
+    const queue = this.#queues.get(caller) ?? new Set();
+    if (queue.size >= waitingMax || this.#waiting >= waitingMax * fullQueuesMax) throw whenFull();
     await new Promise<void>((resolve, reject) => {
-      const wake = (): void => {
+      const dequeue = (): void => {
         signal.removeEventListener('abort', onAbort);
+        queue.delete(wake);
+        this.#waiting--;
+        if (queue.size === 0) this.#queues.delete(caller);
+      };
+      const wake = (): void => {
+        dequeue();
         resolve();
       };
       const onAbort = (): void => {
-        this.#waiting.delete(wake);
+        dequeue();
         reject(signal.reason);
       };
-      this.#waiting.add(wake);
+      this.#queues.set(caller, queue.add(wake));
+      this.#waiting++;
       signal.addEventListener('abort', onAbort, { once: true });
     });
   }
 
-  /** Admits the longest waiter. */
-  leave(): void {
-    const next = this.#waiting.values().next().value;
-    if (next === undefined) {
-      this.#inside--;
-      return;
-    }
-    this.#waiting.delete(next);
-    next();
+  /** Admits the waiting caller with the fewest holders, counting the one that leaves. */
+  leave(caller = ''): void {
+    const holders = (one: string): number => this.#holders.get(one) ?? 0;
+    let next: string | undefined;
+    for (const one of this.#queues.keys()) if (next === undefined || holders(one) < holders(next)) next = one;
+    this.#count(caller, -1);
+    const queue = next === undefined ? undefined : this.#queues.get(next);
+    if (next === undefined || queue === undefined) return;
+    this.#queues.delete(next);
+    this.#queues.set(next, queue);
+    this.#count(next, 1);
+    queue.values().next().value?.();
+  }
+
+  #count(caller: string, change: 1 | -1): void {
+    const holders = (this.#holders.get(caller) ?? 0) + change;
+    if (holders > 0) this.#holders.set(caller, holders);
+    else this.#holders.delete(caller);
+    this.#inside += change;
   }
 }

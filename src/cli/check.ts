@@ -1,4 +1,5 @@
 // `torchring check`: validates configuration files as promtool does, naming the file, line and field of every error.
+import { loadAccess } from '../access/index.ts';
 import {
   type LoadedAlertmanagerConfig,
   loadAlertmanagerConfig,
@@ -24,7 +25,7 @@ import { type FileProblem, missingFiles } from './check_files.ts';
 import { checkTargets } from './check_targets.ts';
 import type { CliOutput } from './command.ts';
 
-export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config' | 'policy';
+export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config' | 'policy' | 'access';
 
 export interface CheckOptions {
   readonly syntaxOnly: boolean;
@@ -81,6 +82,10 @@ const checks: Readonly<Record<CheckKind, Check>> = {
     return { lines: [`SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`] };
   },
   alertmanager: checkAlertmanager,
+  access: async (file) => {
+    const { users } = await loadAccess(file, diskFiles.readText);
+    return { lines: [`SUCCESS: ${users.length} users found`] };
+  },
   policy: async (file) => {
     parsePolicy(await diskFiles.readText(file), file);
     return { lines: [`SUCCESS: ${file} is a valid policy file`] };

@@ -17,6 +17,7 @@ const allCommands: Commands = {
   alertmanager: () => import('./commands/alertmanager.ts'),
   query: () => import('./commands/query.ts'),
   cluster: () => import('./commands/cluster.ts'),
+  access: () => import('./commands/access.ts'),
   compare: () => import('./commands/compare.ts'),
   import: () => import('./commands/import.ts'),
   export: () => import('./commands/export.ts'),

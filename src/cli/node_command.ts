@@ -84,7 +84,7 @@ function reloadOnHangUp(): { start(node: TorchringNode): void } {
   return {
     start(node) {
       // The reason of a failure is in the log; the old configuration goes on.
-      reload = () => void node.reload().catch(() => undefined);
+      reload = () => void node.reloadOnSignal();
       if (isAsked) reload();
     },
   };

@@ -5,6 +5,7 @@
 import { errorText, systemRandom } from '../base/index.ts';
 import type { WriteBatch } from '../model/index.ts';
 import {
+  admission,
   type DecodedRemoteWrite,
   RemoteWrite2Decoder,
   RemoteWriteDecoder,
@@ -21,13 +22,16 @@ const requestBytesMax = 64 * 1024 * 1024;
 /** After this many samples are refused by a limit, the decoders clear their series caches. */
 const limitedMax = 20_000;
 
+/** Senders with other tenants or selectors need their own series cache. */
+const decodersMax = 128;
+
 type Decoder = Pick<RemoteWriteDecoder, 'decode' | 'settled'>;
 
 export class RemoteWrites {
   readonly #router: Pick<Router, 'ingest'>;
   readonly #metrics: RemoteWriteMetrics;
   readonly #hashSeed = systemRandom().below(2 ** 32);
-  /** By protocol, made when the first sender comes. */
+  /** By protocol, tenant and scope, least recently used first. */
   readonly #decoders = new Map<string, Decoder>();
   #limited = 0;
 
@@ -37,8 +41,9 @@ export class RemoteWrites {
   }
 
   /** Never rejects because of the request's content. */
-  async write({ body, protocol, zeroSamples }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
-    const decoder = this.#decoder(protocol, zeroSamples);
+  async write({ body, ...sender }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
+    const { protocol } = sender;
+    const decoder = this.#decoder(sender);
     let decoded: DecodedRemoteWrite;
     try {
       decoded = decoder.decode(body);
@@ -69,17 +74,21 @@ export class RemoteWrites {
     return response;
   }
 
-  #decoder(protocol: RemoteWriteRequest['protocol'], zeroSamples: boolean): Decoder {
-    const key = `${protocol} ${zeroSamples}`;
+  #decoder(sender: Omit<RemoteWriteRequest, 'body'>): Decoder {
+    const { protocol, zeroSamples } = sender;
+    const key = JSON.stringify(sender);
     let decoder = this.#decoders.get(key);
+    this.#decoders.delete(key);
     if (decoder === undefined) {
-      const options = { sizeMax: requestBytesMax, hashSeed: this.#hashSeed };
+      const options = { sizeMax: requestBytesMax, hashSeed: this.#hashSeed, admit: admission(sender) };
       decoder =
         protocol === 1
           ? new RemoteWriteDecoder(options)
           : new RemoteWrite2Decoder({ ...options, zeroSamples });
-      this.#decoders.set(key, decoder);
     }
+    this.#decoders.set(key, decoder);
+    const [oldest = ''] = this.#decoders.keys();
+    if (this.#decoders.size > decodersMax) this.#decoders.delete(oldest);
     return decoder;
   }
 }

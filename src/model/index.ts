@@ -49,7 +49,14 @@ export { PieceTable } from './piece_table.ts';
 export { quoteGo } from './quote.ts';
 export { AnchoredRegex } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';
-export { compileScope, type MatcherSpec, type SeriesScope, scopeTest, scopeText } from './series_scope.ts';
+export {
+  compileScope,
+  isWithinScope,
+  type MatcherSpec,
+  type SeriesScope,
+  scopeTest,
+  scopeText,
+} from './series_scope.ts';
 export {
   isStaleNaN,
   normalNaNBits,

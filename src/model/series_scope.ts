@@ -22,3 +22,18 @@ export function scopeText(scope: SeriesScope): string {
     .map((matchers) => `{${matchers.join(', ')}}`)
     .join(' or ');
 }
+
+/**
+ * Whether every series that passes all `matchers` is in the scope. It errs on the side of false: one selector must
+ * follow from them, each of its matchers from an equal one or from one with a finite set of values.
+ */
+export function isWithinScope(matchers: readonly Matcher[], scope: SeriesScope): boolean {
+  const follows = (wanted: Matcher): boolean =>
+    matchers.some(
+      ({ name, type, value, setMatches }) =>
+        name === wanted.name &&
+        ((type === wanted.type && value === wanted.value) ||
+          setMatches?.every((one) => wanted.matches(one)) === true),
+    );
+  return compileScope(scope).some((selector) => selector.every(follows));
+}

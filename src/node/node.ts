@@ -26,6 +26,7 @@ import { StallWatch } from './status/stall_watch.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
 import { PowerMark } from './storage/power_mark.ts';
 import { version } from './version.ts';
+import { type NodeAccess, wireAccess } from './wiring/access.ts';
 import { createBackends } from './wiring/backends.ts';
 import { clusterOptions } from './wiring/cluster_options.ts';
 import { createContext, type NodeContext } from './wiring/context.ts';
@@ -51,6 +52,7 @@ export class TorchringNode {
   readonly #reloader: ConfigReloader;
   readonly #notifications: Notifications;
   readonly #web: WebSettings;
+  readonly #access: NodeAccess;
   readonly #http: HttpServer;
   #threads: ThreadGroup<WorkerData> | undefined;
   #cluster: ClusterNode | undefined;
@@ -84,10 +86,11 @@ export class TorchringNode {
     this.#notifications = new Notifications(listenersMax, () => clock.nowMs(), registry);
     this.#notifications.add(notificationTexts.starting);
     if (flags.isShadow) this.#notifications.add(notificationTexts.shadow);
+    const config = (): LoadedConfig => this.#services?.applier.config ?? initial;
     const inSync = new InSyncProbe(clock);
     const backends = createBackends(this.#context, {
       services: () => this.#services,
-      config: () => this.#services?.applier.config ?? initial,
+      config,
       configStatus,
       notifications: this.#notifications,
       isReady: () => this.isReady,
@@ -99,7 +102,8 @@ export class TorchringNode {
       reloadCluster: async () => (await this.#agreement?.reloadAll()) ?? [],
       quit: () => this.#onQuit(),
     });
-    this.#http = new HttpServer(this.#context, this.#web, backends);
+    this.#access = wireAccess(this.#context, this.#web, { cluster: () => this.#cluster, config });
+    this.#http = new HttpServer(this.#context, this.#web, backends, this.#access);
   }
 
   /** Rejects with ConfigError or CodedError when the node can't start; nothing is left running then. */
@@ -108,6 +112,7 @@ export class TorchringNode {
       prometheus: flags.configFile,
       alertmanager: flags.alertmanagerConfigFile,
       policy: flags.policyFile,
+      access: flags.webAccessFile,
       isAgent: flags.isAgent,
     };
     const source = new ConfigSource(paths, diskFiles, flags.enableFeatures, process.env);
@@ -157,7 +162,7 @@ export class TorchringNode {
     const options = clusterOptions(this.#context, {
       zone: await nodeZone(flags, this.#context.discoveryDeps),
       httpAddress: this.#http.address,
-      hasWebAuthentication: this.#web.hasAuthentication,
+      hasWebAuthentication: this.#web.hasAuthentication || config.access !== undefined,
       configHash: config.hash,
       hasLostPower: this.#power.hasLostPower(),
     });
@@ -214,6 +219,23 @@ export class TorchringNode {
     return this.#reloader.reload();
   }
 
+  /** The same for SIGHUP, whose sender is unknown. A failure is logged. */
+  async reloadOnSignal(): Promise<void> {
+    const outcome = await this.reload().then(
+      () => 'done' as const,
+      () => 'failed' as const,
+    );
+    if (this.#access.access() !== undefined)
+      this.#access.audit.record({
+        user: 'SIGHUP',
+        action: 'reload',
+        subject: '',
+        outcome,
+        status: 0,
+        clientIP: '',
+      });
+  }
+
   /** Leaves the cluster cleanly and closes everything. Further calls have no effect. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stopInOrder();
@@ -228,6 +250,7 @@ export class TorchringNode {
     await this.#http.close();
     await this.#operator?.stop();
     await this.#services?.stop();
+    this.#access.stop();
     await this.#cluster?.leave();
     await this.#web.passwords.close();
     if (await this.#threads?.stop(stopDeadlineMs)) this.#power.clear();

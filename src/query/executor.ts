@@ -15,6 +15,7 @@ import { type ExemplarSeries, encodeExemplars } from './exemplars.ts';
 import { decodePayload, encodePastChanges, encodeStrings, matchersOf, selectRequestOf } from './payload.ts';
 import { presenceIn } from './presence.ts';
 import type { LabelLists } from './replicas.ts';
+import { scopedShards } from './scoped_shards.ts';
 
 /** What an executor needs of the shards it answers for. */
 export interface LocalShards extends Storage, LabelLists {
@@ -37,7 +38,7 @@ export interface ExecutionContext {
   /** Throws StaleTableError when the shards have moved since `tableVersion`. */
   readonly checkTable: (tableVersion: number) => void;
   /** The shards, recording what is read from each, for `explain`. Absent if that is not supported. */
-  readonly watchedShards?: () => Storage;
+  readonly watchedShards?: (shards: Storage) => Storage;
 }
 
 type Payload = ReturnType<typeof decodePayload>;
@@ -57,13 +58,15 @@ async function lookup<T>(
 /** The payload of the answer. Rejects with QueryError, StaleTableError, or on a payload that is malformed. */
 export async function execute(
   payload: Uint8Array,
-  { engine, shards, startDeadline, checkTable, watchedShards }: ExecutionContext,
+  { engine, shards: all, startDeadline, checkTable, watchedShards }: ExecutionContext,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
-  const { tableVersion, deadlineMs, part, tellsShards } = decodePayload(payload);
+  const { tableVersion, deadlineMs, part, tellsShards, scope } = decodePayload(payload);
   startDeadline(deadlineMs);
   checkTable(Number(tableVersion));
-  const storage = (tellsShards ? watchedShards?.() : undefined) ?? shards;
+  const selectors = scope.map(({ matchers }) => matchersOf(matchers));
+  const shards = selectors.length === 0 ? all : scopedShards(all, selectors);
+  const storage = (tellsShards ? watchedShards?.(shards) : undefined) ?? shards;
   switch (part.case) {
     case 'select': {
       const memoryMax = Number(part.value.memoryMax);

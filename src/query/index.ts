@@ -11,7 +11,7 @@ export { findDistinct, findSeries, findStrings, type LookupResult, selectSeries 
 export { joinRepeated } from './merge.ts';
 export { formatShards, lostSamplesReason } from './missing.ts';
 export type { LookupRequest } from './payload.ts';
-export { ExecuteKind, encodeSelect } from './payload.ts';
+export { ExecuteKind, encodeSelect, withScope } from './payload.ts';
 export { pinnedShards } from './pinned.ts';
 export { type BatchedQuery, runBatch } from './query_batch.ts';
 export type {
@@ -26,6 +26,7 @@ export type {
 } from './replicas.ts';
 export { decodeBatch, encodeBatch, isBatch } from './request_batches.ts';
 export { errorResponse, okResponse, openResponse, type Unreadable } from './response.ts';
+export { type Selectors, scopedShards, scopedSources, withinScope } from './scoped_shards.ts';
 export { type ShardRead, ShardReads } from './shard_reads.ts';
 export { retentionWarnings, type UnevenRetention } from './uneven_retention.ts';
 export { plannedReads } from './whole_selections.ts';

@@ -194,3 +194,15 @@ export function encodeStrings(values: readonly string[]): Uint8Array {
 export function decodeStrings(bytes: Uint8Array): string[] {
   return fromBinary(StringListSchema, bytes).values;
 }
+
+/** Restricts an encoded ExecutePayload. Protobuf merges concatenated messages. */
+export function withScope(payload: Uint8Array, scope: readonly (readonly Matcher[])[]): Uint8Array {
+  const message = create(ExecutePayloadSchema, {
+    scope: scope.map((one) => ({ matchers: matcherInits(one) })),
+  });
+  const suffix = toBinary(ExecutePayloadSchema, message);
+  const joined = new Uint8Array(payload.length + suffix.length);
+  joined.set(payload);
+  joined.set(suffix, payload.length);
+  return joined;
+}

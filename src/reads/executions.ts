@@ -87,9 +87,9 @@ export class Executions {
         if (view.table.version === 0) throw noTableError();
         view.checkFresh(version, shards);
       },
-      watchedShards: (): Storage => {
+      watchedShards: (storage: Storage): Storage => {
         reads = new ShardReads(clock);
-        return reads.watch(own);
+        return reads.watch(storage);
       },
     };
     const { placedSince, table } = view;

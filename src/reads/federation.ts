@@ -5,6 +5,7 @@ import { parseSelector } from '../promql/index.ts';
 import { type Replicas, selectSeries } from '../query/index.ts';
 import { federateFamilies, federateProtobuf, federateText } from '../remote/index.ts';
 import type { FederateOutcome, FederateSpec } from '../shards/index.ts';
+import type { AskingQuery } from './remote_replicas.ts';
 
 const deadlineMs = 60_000;
 const encoder = new TextEncoder();
@@ -14,8 +15,8 @@ const encoder = new TextEncoder();
  * `memoryMax` bytes.
  */
 export async function federate(
-  { selectors, format, externalLabels, nowMs, lookbackMs }: FederateSpec,
-  replicasFor: (deadlineMs: number) => Replicas,
+  { selectors, format, externalLabels, nowMs, lookbackMs, scope }: FederateSpec,
+  replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas,
   memoryMax: number,
 ): Promise<FederateOutcome> {
   let anyOf: ReturnType<typeof parseSelector>[];
@@ -34,7 +35,7 @@ export async function federate(
         const newestAt = { firstMs: nowMs, stepMs: 1, steps: 1 };
         const request = { matchers, fromMs: nowMs - lookbackMs, toMs: nowMs, stepMs: 0, newestAt };
         const { series, isIncomplete } = await selectSeries(
-          replicasFor(deadlineMs),
+          replicasFor(deadlineMs, { scope }),
           request,
           { timeoutMs: deadlineMs, memoryMax },
           signal,

@@ -16,3 +16,4 @@ export { QueryMetrics } from './query_metrics.ts';
 export { type StatsJson, statsJson } from './query_stats.ts';
 export { RemoteReads } from './remote_reads.ts';
 export { type AskingQuery, RemoteReplicas } from './remote_replicas.ts';
+export type { SeriesCounts } from './series_counts.ts';

@@ -14,10 +14,12 @@ import {
   IncompleteResultError,
   type Replicas,
   retentionWarnings,
+  scopedSources,
   withExternalLabels,
 } from '../query/index.ts';
 import type { LookupSpec, ResponseMessage } from './messages.ts';
 import type { AskingQuery } from './remote_replicas.ts';
+import { countSeries } from './series_counts.ts';
 
 const deadlineMs = 30_000;
 /** Texts are joined to pieces of about so many characters. */
@@ -56,6 +58,11 @@ export class Lookups {
         return responseOf(JSON.stringify(exprToJson(this.#engine.parse(text))));
       case 'valueCounts':
         return this.#valueCounts(spec, signal);
+      case 'cardinality': {
+        const request = { anyOf: [], fromMs: spec.fromMs, toMs: spec.toMs };
+        const { values, warnings } = await findSeries(this.#replicasFor(deadlineMs, spec), request, signal);
+        return { ...responseOf(JSON.stringify(countSeries(values))), warnings };
+      }
       case 'exemplars':
         return this.#exemplars(spec, signal);
       default:
@@ -102,7 +109,12 @@ export class Lookups {
     const uneven = retentionWarnings(replicas.unevenRetention ?? [], [request]);
     if (spec.what === 'series') {
       const own = await findSeries(replicas, request, signal);
-      const found = await withExternalLabels(own, this.externalSources, request, signal);
+      const found = await withExternalLabels(
+        own,
+        scopedSources(this.externalSources, spec.scope),
+        request,
+        signal,
+      );
       const data = await this.#listOf(found.values, labelsJson, signal);
       const warnings = [...warningsOf(found, spec), ...uneven, ...(found.externalWarnings ?? [])];
       return { data, warnings, infos: [] };

@@ -1,5 +1,5 @@
 /** Queries and their results as they travel between threads. */
-import type { FloatHistogram, Labels } from '../model/index.ts';
+import type { FloatHistogram, Labels, SeriesScope } from '../model/index.ts';
 import type { QueryStats } from '../promql/index.ts';
 import type { BatchedQuery } from '../query/index.ts';
 
@@ -20,6 +20,8 @@ export interface QuerySpec {
   readonly stepMs: number;
   readonly instant: boolean;
   readonly limits: QueryLimits;
+  /** The series that the caller may read. Absent: all. */
+  readonly scope?: SeriesScope | undefined;
   readonly partialResponse: boolean;
   /** Result series at most; 0 = all. */
   readonly seriesMax: number;
@@ -71,9 +73,17 @@ export interface BatchSpec extends Omit<QuerySpec, 'expr'> {
 /** For each query of a batch; see BatchOutcome. Queries beyond its end were not run. */
 export type BatchResults = readonly (VectorResult | 'empty' | 'failed')[];
 
-export interface LookupSpec extends Partial<Pick<QuerySpec, 'partialResponse' | 'isTableOld'>> {
+export interface LookupSpec extends Partial<Pick<QuerySpec, 'scope' | 'partialResponse' | 'isTableOld'>> {
   /** `format` and `tree` read no data: they lay an expression out, or give its syntax tree. */
-  readonly what: 'series' | 'labelNames' | 'labelValues' | 'valueCounts' | 'exemplars' | 'format' | 'tree';
+  readonly what:
+    | 'series'
+    | 'labelNames'
+    | 'labelValues'
+    | 'valueCounts'
+    | 'cardinality'
+    | 'exemplars'
+    | 'format'
+    | 'tree';
   /** For label values. */
   readonly label: string;
   /** Of exemplars, `format` and `tree`: one whole expression. Of value counts: the names of labels. */

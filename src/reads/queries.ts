@@ -21,6 +21,7 @@ import {
   requestPastChanges,
   retentionWarnings,
   runBatch,
+  scopedSources,
   selectSeries,
 } from '../query/index.ts';
 import type { BatchResults, BatchSpec, QuerySpec, ResponseMessage, VectorResult } from './messages.ts';
@@ -106,7 +107,8 @@ export class Queries {
 
   async #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
     const replicas = this.#replicasFor(spec.limits.timeoutMs, spec);
-    const external = this.externalSources && (await this.externalSources(() => this.plannedReads(spec)));
+    const sources = scopedSources(this.externalSources, spec.scope);
+    const external = sources && (await sources(() => this.plannedReads(spec)));
     const result = await this.#evaluate(spec, replicas, external, signal);
     const { unevenRetention = [] } = replicas;
     if (unevenRetention.length === 0) return result;
@@ -152,7 +154,12 @@ export class Queries {
     // Replicas learn of a change at different times, so the cache must ask the same replicas that were read.
     const { isNear = false } = replicas.assignment(undefined, selections);
     return this.#cache.run(
-      { key: `${isNear} ${lookbackMs} ${subqueryStepMs} ${expr}`, startMs, endMs, stepMs },
+      {
+        key: `${isNear} ${lookbackMs} ${subqueryStepMs} ${JSON.stringify(spec.scope ?? [])} ${expr}`,
+        startMs,
+        endMs,
+        stepMs,
+      },
       () => requestPastChanges(replicas, selections, timeoutMs, signal),
       evaluate,
     );

@@ -15,6 +15,7 @@ import {
   SampledResponse,
 } from '../remote/index.ts';
 import type { RemoteReadPart, RemoteReadSpec, RemoteReadStart } from '../shards/index.ts';
+import type { AskingQuery } from './remote_replicas.ts';
 
 /** Of the selection of one query. */
 const selectDeadlineMs = 60_000;
@@ -30,7 +31,7 @@ interface Session {
 }
 
 interface Deps {
-  readonly replicasFor: (deadlineMs: number) => Replicas;
+  readonly replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas;
   readonly clock: Clock;
   /** Bytes that the samples of a query may take; 0: any number. */
   readonly memoryMax: number;
@@ -100,7 +101,7 @@ export class RemoteReads {
 
   async #samples(request: ReadRequest, spec: RemoteReadSpec, signal: AbortSignal): Promise<RemoteReadStart> {
     const response = new SampledResponse(spec);
-    for (const query of request.queries) response.add(await this.#select(query, signal));
+    for (const query of request.queries) response.add(await this.#select(query, spec, signal));
     return { type: 'samples', body: response.finish() };
   }
 
@@ -110,13 +111,14 @@ export class RemoteReads {
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
     for (const [index, query] of request.queries.entries()) {
-      yield* frames(await this.#select(query, signal), index, spec);
+      yield* frames(await this.#select(query, spec, signal), index, spec);
     }
   }
 
   /** Rejects with `incomplete`: the protocol has no way to say that something is missing. */
   async #select(
     { matchers, fromMs, toMs }: ReadQuery,
+    { scope }: RemoteReadSpec,
     signal: AbortSignal,
   ): Promise<readonly SeriesColumns[]> {
     if (fromMs > toMs) return [];
@@ -124,7 +126,7 @@ export class RemoteReads {
     const request = { matchers, fromMs, toMs, stepMs: 0 };
     const { replicasFor, memoryMax } = this.#deps;
     const limits = { timeoutMs: selectDeadlineMs, memoryMax };
-    const replicas = replicasFor(selectDeadlineMs);
+    const replicas = replicasFor(selectDeadlineMs, { scope });
     const { series, isIncomplete } = await selectSeries(replicas, request, limits, late);
     if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
     return series.filter(({ timestamps }) => timestamps.length > 0);

@@ -1,8 +1,8 @@
 /** A query's access to the shards of the whole cluster: directly for this worker's own, over the peer channel for the rest. */
 
-import type { Clock } from '../base/index.ts';
+import { assert, type Clock } from '../base/index.ts';
 import { placementShard } from '../cluster/index.ts';
-import { Labels, type Matcher } from '../model/index.ts';
+import { compileScope, Labels, type Matcher } from '../model/index.ts';
 import type { UnevenRetention } from '../query/index.ts';
 import {
   type Assignment,
@@ -12,8 +12,12 @@ import {
   type OpenShards,
   pinnedShards,
   type Replicas,
+  type Selectors,
   type SeriesPlacement,
   type ShardsAt,
+  scopedShards,
+  withinScope,
+  withScope,
 } from '../query/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
 import { noTableError } from '../shards/index.ts';
@@ -29,7 +33,10 @@ class OwnShards implements NearReplicas {
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
 
-  constructor(view: ClusterView, hosted: HostedShards) {
+  readonly #scope: Selectors | undefined;
+
+  constructor(view: ClusterView, hosted: HostedShards, scope: Selectors | undefined) {
+    this.#scope = scope;
     this.#view = view;
     this.#hosted = hosted;
   }
@@ -48,13 +55,14 @@ class OwnShards implements NearReplicas {
 
   open(shards: readonly number[], tableVersion: number): OpenShards {
     this.#view.checkFresh(tableVersion, shards);
-    return this.#hosted.view(shards);
+    const all = this.#hosted.view(shards);
+    return this.#scope === undefined ? all : scopedShards(all, this.#scope);
   }
 }
 
 /** Details of the requesting query; absent for other reads. */
 export type AskingQuery = Partial<
-  Pick<QuerySpec, 'traceparent' | 'isTableOld' | 'startMs' | 'endMs' | 'stepMs' | 'limits'>
+  Pick<QuerySpec, 'scope' | 'traceparent' | 'isTableOld' | 'startMs' | 'endMs' | 'stepMs' | 'limits'>
 > & {
   /** It is known to be small, so its series need not be counted. */
   readonly isSmall?: boolean;
@@ -88,11 +96,14 @@ export class RemoteReplicas implements Replicas {
   /** By the last assignment that was given. */
   #isNear = false;
   readonly #query: AskingQuery;
+  readonly #scope: Selectors | undefined;
 
   constructor(deps: Deps, deadlineMs: number, query: AskingQuery = {}) {
     this.#query = query;
+    this.#scope = query.scope && compileScope(query.scope);
+    assert(this.#scope?.length !== 0, 'a scope has a selector');
     this.unevenRetention = deps.hosted.unevenRetention;
-    this.near = new OwnShards(deps.view, deps.hosted);
+    this.near = new OwnShards(deps.view, deps.hosted, this.#scope);
     this.#view = deps.view;
     this.#deps = deps;
     this.#deadlineMs = deadlineMs;
@@ -135,7 +146,9 @@ export class RemoteReplicas implements Replicas {
       Math.min(smallSeriesMs / (endMs - startMs + limits.lookbackMs), smallSeriesSteps / steps) *
       (own.length / this.#view.table.shards.length);
     let series = 0;
-    for (const matchers of selections) series += hosted.seriesCount(own, matchers);
+    const scope = this.#scope;
+    const sets = scope === undefined ? selections : selections.flatMap((one) => withinScope(one, scope));
+    for (const matchers of sets) series += hosted.seriesCount(own, matchers);
     return selections.length > 0 && own.length > 0 && series <= seriesMax;
   }
 
@@ -168,7 +181,7 @@ export class RemoteReplicas implements Replicas {
       nodeId,
       shards,
       kind,
-      payload,
+      payload: this.#scope === undefined ? payload : withScope(payload, this.#scope),
       deadlineMs: this.#deadlineMs,
       isReplaceable: this.#view.hasReplicas(nodeId, shards, noNodes),
       traceparent: this.#query.traceparent,

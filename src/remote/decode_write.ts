@@ -15,11 +15,15 @@ import { type DecodedRemoteWrite, nameFault, sortedLabels, WriteAssembly } from 
 /** Uncompressed bodies up to this size share one buffer. */
 const scratchBytesMax = 4 * 1024 * 1024;
 
+import type { Admit } from './write_rules.ts';
+
 export interface RemoteWriteOptions {
   /** Bytes of the uncompressed request. */
   readonly sizeMax: number;
   /** A number that senders cannot guess. */
   readonly hashSeed: number;
+  /** Applied once to each new series; the cache holds its result. */
+  readonly admit?: Admit | undefined;
 }
 
 // Tags of the fields that are read: number * 8 + wire type.
@@ -130,9 +134,9 @@ export class RemoteWriteDecoder {
     const { known } = this.#assembly;
     if (labelsEnd < 0) this.#readLabelsAnew(start, end);
     const sorted = sortedLabels(this.#pairs, this.#fault);
-    const labels = Labels.fromSortedFlat(sorted.flat);
-    const fault = sorted.fault ?? nameFault(labels);
-    if (fault !== undefined) this.#assembly.refuseSeries(labels, firstSample, fault);
+    const sent = Labels.fromSortedFlat(sorted.flat);
+    const labels = sorted.fault ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
+    if (typeof labels === 'string') this.#assembly.refuseSeries(sent, firstSample, labels);
     else if (labelsEnd < 0) this.#assembly.keepSeries(known.intern(labels), firstSample);
     else this.#assembly.keepSeries(known.add(this.#reader.bytes, start, labelsEnd, labels), firstSample);
   }

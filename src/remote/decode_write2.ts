@@ -211,10 +211,10 @@ export class RemoteWrite2Decoder {
   /** The number of a series that comes for the first time, or -1 for one that is refused. */
   #newSeries(firstSample: number): number {
     const { flat, fault } = this.#labelsOf(this.#refs.subarray(0, this.#refCount), this.#refFault);
-    const labels = Labels.fromSortedFlat(flat.slice());
-    const problem = fault ?? nameFault(labels);
-    if (problem !== undefined) {
-      this.#assembly.refuseSeries(labels, firstSample, problem);
+    const sent = Labels.fromSortedFlat(flat.slice());
+    const labels = fault ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
+    if (typeof labels === 'string') {
+      this.#assembly.refuseSeries(sent, firstSample, labels);
       return -1;
     }
     return this.#assembly.known.add(this.#refBytes, 0, this.#refCount * 4, labels);

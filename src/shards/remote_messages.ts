@@ -1,9 +1,10 @@
 /** What the control thread asks of a worker for other programs: remote write, OTLP, remote read, federation. */
 
-import type { FederateFormat, OtlpBody, OtlpRules } from '../remote/index.ts';
+import type { SeriesScope } from '../model/index.ts';
+import type { FederateFormat, OtlpBody, OtlpRules, WriteRules } from '../remote/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
 
-export interface RemoteWriteRequest {
+export interface RemoteWriteRequest extends WriteRules {
   /** As it came: a snappy block. */
   readonly body: Uint8Array;
   /** 1: `prometheus.WriteRequest`, 2: `io.prometheus.write.v2.Request`. */
@@ -23,7 +24,7 @@ export interface RemoteWriteOutcome {
   readonly refused: number;
 }
 
-export interface OtlpRequest {
+export interface OtlpRequest extends WriteRules {
   readonly body: OtlpBody;
   readonly rules: OtlpRules;
 }
@@ -31,6 +32,7 @@ export interface OtlpRequest {
 export type ExternalLabels = Readonly<Record<string, string>>;
 
 export interface RemoteReadSpec {
+  readonly scope?: SeriesScope | undefined;
   /** As it came: a snappy block. */
   readonly body: Uint8Array;
   readonly externalLabels: ExternalLabels;
@@ -52,6 +54,7 @@ export interface RemoteReadPart {
 }
 
 export interface FederateSpec {
+  readonly scope?: SeriesScope | undefined;
   readonly selectors: readonly string[];
   readonly format: FederateFormat;
   readonly externalLabels: ExternalLabels;

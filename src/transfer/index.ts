@@ -9,6 +9,7 @@ export {
   type StoredRange,
   shardOfRequest,
   transferKind,
+  transferRequestType,
 } from './protocol.ts';
 export { type SeriesWriter, sliceOf, type WriteCounts } from './series_writer.ts';
 export { WorkerTransfers } from './worker_transfers.ts';

@@ -162,3 +162,7 @@ function hasValidFields(request: ShardRequest): boolean {
       return false;
   }
 }
+
+/** Throws as `decodeMessage` does. */
+export const transferRequestType = (bytes: Uint8Array): Request['type'] =>
+  decodeMessage<Request>(bytes).header.type;

@@ -30,17 +30,19 @@ export interface ListenOptions {
   readonly flag: string;
   readonly settings: WebSettings;
   readonly limits: ServerLimits;
+  /** Access control authenticates requests, so the web configuration's passwords are only one way in. */
+  readonly hasAccessControl?: boolean;
 }
 
 /** Rejects with CodedError `listen_address` when the address can't be bound. */
 export async function listen(
   address: string,
   mount: (app: FastifyInstance) => Promise<void>,
-  { flag, settings, limits }: ListenOptions,
+  { flag, settings, limits, hasAccessControl = false }: ListenOptions,
 ): Promise<HttpListener> {
   const { host, port } = hostAndPort(address);
   const app = fastify(httpServerOptions((handle) => webServer(settings, limits, handle)));
-  guard(app, settings);
+  guard(app, settings, !hasAccessControl);
   await mount(app);
   try {
     await app.listen({ port, host: bindHost(host) });

@@ -1,4 +1,4 @@
 export { type HttpListener, hostAndPort, listen, routePrefix } from './http_server.ts';
 export { registerUi } from './ui_routes.ts';
 export { loadWebConfig } from './web_config.ts';
-export { checkAccess, WebSettings, webServer } from './web_server.ts';
+export { alternativeNames, checkAccess, credentialsOf, WebSettings, webServer } from './web_server.ts';

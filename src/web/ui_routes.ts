@@ -1,12 +1,13 @@
 /** Serves the web UI. Its URLs are all relative, so it needs no knowledge of route prefixes or proxies. */
+
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import { plainError } from '../api/index.ts';
+import { needs, plainError } from '../api/index.ts';
 import { builtUiDirectory, readAsset, readIndexPage } from './ui_assets.ts';
 
 /** The API that is served beside the pages. */
 type Api = 'prometheus' | 'alertmanager';
 
-const alertingPages = ['alerts', 'silences', 'notifications', 'routing', 'alertmanager-discovery'];
+const alertingPages = ['alerts', 'silences', 'notifications', 'routing', 'audit', 'alertmanager-discovery'];
 /** As in ui/src/app/routes.ts. */
 const pagesOf: Readonly<Record<Api, readonly string[]>> = {
   alertmanager: alertingPages,
@@ -66,7 +67,7 @@ function sendPage(reply: FastifyReply, html: string, api: Api): FastifyReply {
 
 export function registerUi(app: FastifyInstance, api: Api, directory: string = builtUiDirectory): void {
   for (const page of ['', ...pagesOf[api]]) {
-    app.get(`/${page}`, async (request, reply) => {
+    app.get(`/${page}`, needs.nothing, async (request, reply) => {
       const html = await readIndexPage(directory);
       if (html === undefined) return reply.type('text/plain; charset=utf-8').send(notBuiltText(api));
       // Only browsers are redirected: health checks expect a 200 with or without the slash.
@@ -76,7 +77,7 @@ export function registerUi(app: FastifyInstance, api: Api, directory: string = b
       return location === undefined ? sendPage(reply, html, api) : reply.redirect(location);
     });
   }
-  app.get<{ Params: { name: string } }>('/assets/:name', async (request, reply) => {
+  app.get<{ Params: { name: string } }>('/assets/:name', needs.nothing, async (request, reply) => {
     const asset = await readAsset(directory, request.params.name, String(request.headers['accept-encoding']));
     if (asset === undefined) return plainError(reply, 404, '404 page not found');
     if (asset.encoding !== undefined) reply.header('content-encoding', asset.encoding);

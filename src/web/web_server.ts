@@ -6,7 +6,7 @@
 import { statSync } from 'node:fs';
 import type { RequestListener, Server } from 'node:http';
 import type { Http2SecureServer, ServerHttp2Session } from 'node:http2';
-import type { TLSSocket } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
 import type { FastifyInstance } from 'fastify';
 import { plainError } from '../api/index.ts';
 import { CodedError, errorText, type Logger } from '../base/index.ts';
@@ -179,17 +179,22 @@ function clientProblem(socket: TLSSocket, { clientAuth, allowedSans }: WebTls): 
   const mustBeGood = clientAuth.includes('Verify');
   if (mustBeGood && isGiven && !socket.authorized) return 'its certificate is not trusted';
   if (allowedSans.length === 0 || !isGiven) return undefined;
-  const names = (certificate.subjectaltname ?? '')
-    .split(', ')
-    .map((name) => name.replace(/^(DNS|IP Address|email|URI):/, ''));
+  const names = alternativeNames(certificate);
   return names.some((name) => allowedSans.includes(name)) ? undefined : 'its names are not allowed';
 }
 
+export function alternativeNames({ subjectaltname = '' }: PeerCertificate): string[] {
+  return subjectaltname.split(', ').map((name) => name.replace(/^(DNS|IP Address|email|URI):/, ''));
+}
+
 /** Adds the response headers and authentication to every route. Call before any route is added. */
-export function guard(app: FastifyInstance, settings: WebSettings): void {
+export function guard(app: FastifyInstance, settings: WebSettings, requiresPassword: boolean): void {
   app.addHook('onRequest', async (request, reply) => {
-    const refusal = await checkAccess(settings, request.headers.authorization, (name, value) =>
-      reply.header(name, value),
+    const refusal = await checkAccess(
+      settings,
+      request.headers.authorization,
+      (name, value) => reply.header(name, value),
+      requiresPassword,
     );
     return refusal && plainError(reply, refusal.status, refusal.text);
   });
@@ -200,6 +205,7 @@ export async function checkAccess(
   settings: WebSettings,
   authorization: string | undefined,
   setHeader: (name: string, value: string) => void,
+  requiresPassword = true,
 ): Promise<{ status: number; text: string } | undefined> {
   let config: LoadedWebConfig;
   try {
@@ -209,7 +215,7 @@ export async function checkAccess(
   }
   const { http, users } = config;
   for (const [name, value] of Object.entries(http.headers)) setHeader(name, value);
-  if (Object.keys(users).length === 0) return undefined;
+  if (!requiresPassword || Object.keys(users).length === 0) return undefined;
   const given = credentialsOf(authorization);
   if (given !== undefined) {
     const { user, password } = given;
@@ -225,7 +231,7 @@ export async function checkAccess(
   return { status: 401, text: 'Unauthorized' };
 }
 
-function credentialsOf(header: string | undefined): { user: string; password: string } | undefined {
+export function credentialsOf(header: string | undefined): { user: string; password: string } | undefined {
   const [, base64] = /^basic ([A-Za-z0-9+/]+={0,2})$/i.exec(header ?? '') ?? [];
   if (base64 === undefined) return undefined;
   const text = Buffer.from(base64, 'base64').toString('utf8');

@@ -11,6 +11,7 @@ const quick = [
   'src/**',
   'ui/**',
   'test/{docs,runner,tidy}/*',
+  'test/access/routes.test.ts',
   'test/scenario/processes.test.ts',
   'test/simulation/nodes/{power,rules}.test.ts',
   'test/upgrade/released_data.test.ts',
@@ -33,7 +34,7 @@ const slow = [
 
 /** These start real processes and mostly wait for scrapes, elections and timeouts. */
 const mostlyWaiting = [
-  'test/{alerting,cluster,http,import,limits,peers,remote_storage,repair,replication,scenario,transfer}/**',
+  'test/{access,alerting,cluster,http,import,limits,peers,remote_storage,repair,replication,scenario,transfer}/**',
 ];
 
 /** These check every scrape of a short interval, so a busy neighbour would fail them. */

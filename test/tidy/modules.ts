@@ -58,10 +58,11 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/api': ['src/model'],
   'src/web': ['src/api', 'src/config'],
+  'src/access': ['src/policy', 'src/web'],
   'src/exporters': ['src/http', 'src/web'],
   'src/drill': ['src/api', 'src/http', 'src/remote'],
   'src/compare': ['src/http', 'src/promql', 'src/rules'],
-  'src/node': ['src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
+  'src/node': ['src/access', 'src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
   'src/cli': [
     'src/migrate',
     'src/compare',

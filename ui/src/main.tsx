@@ -7,6 +7,7 @@ import { createRoot } from 'react-dom/client';
 import { Router } from 'wouter';
 import { basePath, isAlertmanagerOnly } from './api/client.ts';
 import { legacyRedirect } from './app/legacy_links.ts';
+import { LoginGate } from './app/login.tsx';
 import { Shell } from './app/shell.tsx';
 import { cssVariables, theme } from './app/theme.ts';
 
@@ -42,7 +43,9 @@ createRoot(document.getElementById('root') as HTMLElement).render(
   <MantineProvider theme={theme} cssVariablesResolver={cssVariables} defaultColorScheme="auto">
     <QueryClientProvider client={client}>
       <Router base={basePath}>
-        <Shell />
+        <LoginGate>
+          <Shell />
+        </LoginGate>
       </Router>
     </QueryClientProvider>
   </MantineProvider>,

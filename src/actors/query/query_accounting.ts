@@ -33,6 +33,8 @@ export interface QueryAccountingDeps {
 
 /** Receives the time that a query waited in the queue. */
 export interface Turn {
+  /** The user or tenant, between whom the queue is fair. */
+  readonly caller?: string | undefined;
   queueSeconds: number;
 }
 
@@ -62,7 +64,7 @@ export class QueryAccounting {
     const span = this.#tracer.beginRequest('promql query', asked, { query: expr, ...times });
     const spec = span === undefined ? plain : { ...plain, traceparent: span.traceparent };
     const startedMs = this.#clock.monotonicMs();
-    const turn = { queueSeconds: 0 };
+    const turn = { queueSeconds: 0, caller: origin['httpRequest']?.['caller'] };
     const finish = this.activity.begin({
       query: expr,
       rangeSeconds: (Math.floor((endMs - startMs) / stepMs) * stepMs) / 1000,
@@ -134,5 +136,7 @@ export class QueryAccounting {
 }
 
 function sourceOf({ httpRequest, ruleGroup }: QueryOrigin): string {
-  return ruleGroup === undefined ? (httpRequest?.['clientIP'] ?? '') : `rule group ${ruleGroup['name']}`;
+  if (ruleGroup !== undefined) return `rule group ${ruleGroup['name']}`;
+  const { clientIP = '', caller } = httpRequest ?? {};
+  return caller === undefined ? clientIP : `${caller} from ${clientIP}`;
 }

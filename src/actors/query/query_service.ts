@@ -77,8 +77,8 @@ export class QueryService {
     });
   }
 
-  lookup(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
-    const turn = { queueSeconds: 0 };
+  lookup(spec: LookupSpec, signal: AbortSignal, caller?: string): Promise<ResponseMessage> {
+    const turn = { queueSeconds: 0, caller };
     return this.#run(lookupTimeoutMs, signal, turn, (id, { isTableOld }) => (replyTo) => ({
       type: 'lookup',
       id,
@@ -93,15 +93,15 @@ export class QueryService {
   }
 
   /** Rejects with `too_many_queries`, QueryCanceledError, or QueryTimeoutError after `waitMs`. */
-  async #enter(signal: AbortSignal, waitMs: number): Promise<void> {
+  async #enter(signal: AbortSignal, waitMs: number, { caller }: Turn): Promise<void> {
     signal.throwIfAborted();
-    if (this.#gate.tryEnter()) return;
+    if (this.#gate.tryEnter(caller)) return;
     const waiting = new AbortController();
     const onAbort = (): void => waiting.abort(new QueryCanceledError('query queue'));
     const timer = this.#clock.after(waitMs, () => waiting.abort(new QueryTimeoutError('query queue')));
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      await this.#gate.enter(waiting.signal);
+      await this.#gate.enter(waiting.signal, caller);
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', onAbort);
@@ -118,7 +118,7 @@ export class QueryService {
   ): Promise<R> {
     const startedMs = this.#clock.monotonicMs();
     try {
-      await this.#enter(signal, timeoutMs);
+      await this.#enter(signal, timeoutMs, turn);
     } finally {
       turn.queueSeconds = (this.#clock.monotonicMs() - startedMs) / 1000;
     }
@@ -144,7 +144,7 @@ export class QueryService {
         signal.removeEventListener('abort', cancel);
       }
     } finally {
-      this.#gate.leave();
+      this.#gate.leave(turn.caller);
     }
   }
 }

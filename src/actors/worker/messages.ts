@@ -5,7 +5,7 @@
 
 import type { MessagePort } from 'node:worker_threads';
 import type { IngestOutcome } from '../../ingest/index.ts';
-import type { LabelsFlat } from '../../model/index.ts';
+import type { LabelsFlat, SeriesScope } from '../../model/index.ts';
 import type { UnevenRetention } from '../../query/index.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from '../../reads/index.ts';
 import type { RemoteStorageSettings } from '../../remote_storage/index.ts';
@@ -78,6 +78,7 @@ export type ReportKind =
 
 /** Filters a report. Each kind of report uses the fields that apply to it. */
 export interface ReportFilter {
+  readonly scope?: SeriesScope | undefined;
   /** Of metadata: this metric family only. */
   readonly metric?: string;
   /**

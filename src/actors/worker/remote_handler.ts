@@ -4,8 +4,10 @@ import { type Clock, errorText, type Logger, type Registry } from '../../base/in
 import type { Router } from '../../ingest/index.ts';
 import { nothingWritten, RemoteWrites, remoteWriteOutcome } from '../../ingest/index.ts';
 import type { Replicas } from '../../query/index.ts';
-import { federate, RemoteReads } from '../../reads/index.ts';
+import { type AskingQuery, federate, RemoteReads } from '../../reads/index.ts';
 import {
+  admission,
+  admitBatch,
   createRemoteWriteMetrics,
   loadOtlp,
   type RemoteWriteMetrics,
@@ -17,7 +19,7 @@ import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../shard
 
 interface Deps {
   readonly router: Pick<Router, 'ingest'>;
-  readonly replicasFor: (deadlineMs: number) => Replicas;
+  readonly replicasFor: (deadlineMs: number, query: AskingQuery) => Replicas;
   /** The maximum size of a response's samples in bytes; 0 means no limit. */
   readonly memoryMax: number;
   readonly registry: Registry;
@@ -69,7 +71,7 @@ export class RemoteHandler {
    * Data that cannot be translated is logged and the rest is stored, as in Prometheus. Senders would otherwise retry
    * for ever.
    */
-  async #otlp({ body, rules }: OtlpRequest): Promise<RemoteWriteOutcome> {
+  async #otlp({ body, rules, ...sender }: OtlpRequest): Promise<RemoteWriteOutcome> {
     let translated: TranslatedOtlp;
     try {
       const { receiveOtlp } = await loadOtlp();
@@ -77,12 +79,13 @@ export class RemoteHandler {
     } catch (error) {
       return { status: 400, message: errorText(error), ...nothingWritten };
     }
-    const { batch, refused, firstError } = translated;
+    const { refused, firstError } = translated;
+    const admitted = admitBatch(translated.batch, admission(sender));
     if (firstError !== undefined)
       this.#deps.log.warn({ refused, err: firstError }, 'Dropped OTLP metrics that cannot be translated');
     const outcome = remoteWriteOutcome(
-      { batch, rejected: 0 },
-      await this.#deps.router.ingest(batch, { isPromised: true }),
+      admitted,
+      await this.#deps.router.ingest(admitted.batch, { isPromised: true }),
     );
     const labels = { protocol: 'otlp' };
     this.#metrics.samples.inc(labels, outcome.samplesWritten + outcome.histogramsWritten);

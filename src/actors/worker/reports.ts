@@ -1,8 +1,17 @@
 /** A worker's reports on its targets and data, as JSON lists, for the pages that show the whole cluster. */
 import { Problems, type Registry } from '../../base/index.ts';
-import { type Matcher, matchesAll } from '../../model/index.ts';
+import {
+  type Labels,
+  LabelsBuilder,
+  type Matcher,
+  matchesAll,
+  metricNameLabel,
+  type SeriesScope,
+  scopeTest,
+} from '../../model/index.ts';
 import { parseSelector } from '../../promql/index.ts';
 import type { Moves, Repair } from '../../replication/index.ts';
+import type { MetricMetadata } from '../../scrape/index.ts';
 import { type ClusterView, type HostedShards, retentionReport } from '../../shards/index.ts';
 import { notePrefix } from '../../tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
@@ -55,6 +64,21 @@ interface Entry {
   readonly unit: string;
 }
 
+/** A family is in the scope if its name with the labels of its target is. */
+function metadataIn(
+  scope: SeriesScope | undefined,
+  scrapes: ScrapeManager,
+): Iterable<{ readonly target: Labels; readonly families: readonly MetricMetadata[] }> {
+  if (scope === undefined) return scrapes.metadata();
+  const isInScope = scopeTest(scope);
+  return [...scrapes.metadata()].map(({ target, families }) => ({
+    target,
+    families: [...families].filter(({ family }) =>
+      isInScope(new LabelsBuilder(target).set(metricNameLabel, family).labels()),
+    ),
+  }));
+}
+
 /** Metadata from targets and from writes: each distinct entry once, for the first metrics by name. */
 function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
   const byMetric = new Map<string, Map<string, Entry>>();
@@ -66,10 +90,11 @@ function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
     if (perMetricMax > 0 && known.size >= perMetricMax) return;
     known.set(`${entry.type}\n${entry.unit}\n${entry.help}`, entry);
   };
-  for (const { families } of scrapes.metadata()) {
+  for (const { families } of metadataIn(filter.scope, scrapes)) {
     for (const { family: metric, type, help, unit } of families) add({ metric, type, help, unit });
   }
-  for (const shard of hosted.hosted) {
+  // Written metadata has no labels to filter by.
+  for (const shard of filter.scope === undefined ? hosted.hosted : []) {
     for (const { metric, type, help, unit } of hosted.store(shard)?.metadata().values() ?? []) {
       if (!metric.startsWith(notePrefix)) add({ metric, type: type === '' ? 'unknown' : type, help, unit });
     }
@@ -79,11 +104,11 @@ function metadata({ scrapes, hosted }: Sources, filter: ReportFilter): Entry[] {
 }
 
 /** A request for one metric does not get its name repeated. */
-function targetMetadata({ scrapes }: Sources, { metric, limit, matchTarget }: ReportFilter): object[] {
+function targetMetadata({ scrapes }: Sources, { metric, limit, matchTarget, scope }: ReportFilter): object[] {
   const matchers: readonly Matcher[] =
     matchTarget === undefined ? [] : parseSelector(matchTarget, { emptyAllowed: true });
   const entries: object[] = [];
-  for (const { target, families } of scrapes.metadata()) {
+  for (const { target, families } of metadataIn(scope, scrapes)) {
     // As in Prometheus, a target's families are listed completely or not at all.
     if (entries.length >= Math.min(limit ?? targetEntriesMax, targetEntriesMax)) break;
     if (!matchesAll(matchers, target)) continue;

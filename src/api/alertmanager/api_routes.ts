@@ -1,10 +1,13 @@
 /** The routes of /api/v2. */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError, errorText } from '../../base/index.ts';
 import { AnchoredRegex, quoteGo } from '../../model/index.ts';
+import { auditNotes, needs, permitOf } from '../access.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../backend.ts';
 import { badParam, Params } from '../params.ts';
 import { alertsBody, silenceBody } from './body.ts';
+import { type PermittedAlertmanager, withPermit } from './permitted.ts';
 import { SchemaError, sendValue } from './respond.ts';
 
 const trueWords: ReadonlySet<string> = new Set([
@@ -90,43 +93,50 @@ async function unlessNotFound(reply: FastifyReply, act: () => Promise<FastifyRep
  * Alertmanager's API v2, which has no Prometheus envelope: 400 with the reason as a JSON string for an invalid body
  * or filter, and 404 without a body for an unknown silence.
  */
-export function registerApiRoutes(app: FastifyInstance, backend: AlertmanagerBackend): void {
-  app.get('/status', async (_request, reply) => sendValue(reply, await backend.status()));
-  app.get('/receivers', async (request, reply) =>
-    sendValue(reply, await backend.receivers(Params.of(request).all('receiver_matchers'))),
+export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend): void {
+  const backend = (request: FastifyRequest): PermittedAlertmanager => withPermit(all, permitOf(request));
+  app.get('/status', needs.fullViewer, async (_request, reply) => sendValue(reply, await all.status()));
+  app.get('/receivers', needs.fullViewer, async (request, reply) =>
+    sendValue(reply, await all.receivers(Params.of(request).all('receiver_matchers'))),
   );
-  app.get('/alerts', async (request, reply) => sendValue(reply, await backend.alerts(alertsQuery(request))));
-  app.get('/alerts/groups', async (request, reply) =>
-    sendValue(reply, await backend.alertGroups(alertsQuery(request))),
+  app.get('/alerts', needs.viewer, async (request, reply) =>
+    sendValue(reply, await backend(request).alerts(alertsQuery(request))),
   );
-  app.get('/alerts/delivery', async (request, reply) => {
+  app.get('/alerts/groups', needs.viewer, async (request, reply) =>
+    sendValue(reply, await backend(request).alertGroups(alertsQuery(request))),
+  );
+  app.get('/alerts/delivery', needs.viewer, async (request, reply) => {
     const fingerprint = Params.of(request).text('fingerprint');
     const query = { ...alertsQuery(request), ...(fingerprint === undefined ? {} : { fingerprint }) };
-    return sendValue(reply, await backend.alertDelivery(query));
+    return sendValue(reply, await backend(request).alertDelivery(query));
   });
-  app.get('/notifications', async (request, reply) =>
-    sendValue(reply, await backend.notifications(notificationsQuery(request))),
+  app.get('/notifications', needs.viewer, async (request, reply) =>
+    sendValue(reply, await backend(request).notifications(notificationsQuery(request))),
   );
-  app.post('/alerts', async (request, reply) => {
-    await backend.postAlerts(alertsBody(request));
+  app.post('/alerts', needs.writer, async (request, reply) => {
+    await backend(request).postAlerts(alertsBody(request));
     return reply.send();
   });
-  app.post('/alerts/canary', async (request, reply) => {
-    await backend.postCanaryAlerts(alertsBody(request));
+  app.post('/alerts/canary', needs.writer, async (request, reply) => {
+    await backend(request).postCanaryAlerts(alertsBody(request));
     return reply.send();
   });
-  app.get('/silences', async (request, reply) =>
-    sendValue(reply, await backend.silences(Params.of(request).all('filter'))),
+  app.get('/silences', needs.viewer, async (request, reply) =>
+    sendValue(reply, await backend(request).silences(Params.of(request).all('filter'))),
   );
-  app.post('/silences', async (request, reply) =>
-    sendValue(reply, await backend.postSilence(silenceBody(request))),
+  app.post('/silences', needs.responder('set_silence'), async (request, reply) => {
+    const posted = await backend(request).postSilence(silenceBody(request));
+    auditNotes.set(request, { subject: posted.silenceID });
+    return sendValue(reply, posted);
+  });
+  app.get('/silence/:id', needs.viewer, (request, reply) =>
+    unlessNotFound(reply, async () => sendValue(reply, await backend(request).silence(silenceId(request)))),
   );
-  app.get('/silence/:id', (request, reply) =>
-    unlessNotFound(reply, async () => sendValue(reply, await backend.silence(silenceId(request)))),
-  );
-  app.delete('/silence/:id', (request, reply) =>
+  app.delete('/silence/:id', needs.responder('expire_silence'), (request, reply) =>
     unlessNotFound(reply, async () => {
-      await backend.expireSilence(silenceId(request));
+      const id = silenceId(request);
+      auditNotes.set(request, { subject: id });
+      await backend(request).expireSilence(id);
       return reply.send();
     }),
   );

@@ -2,8 +2,10 @@
  * The Alertmanager API v2 as one fastify plugin, mounted on a port of its own and under a prefix of the main one. Clients
  * are Prometheus, Grafana and amtool, so that statuses and bodies are the real Alertmanager's.
  */
+
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
 import { errorText } from '../../base/index.ts';
+import { needs } from '../access.ts';
 import type { AlertmanagerBackend } from '../backend.ts';
 import {
   plainError,
@@ -73,9 +75,14 @@ function refusal(app: FastifyInstance): Refusal {
 
 function registerManagement(app: FastifyInstance, { backend, metrics }: AlertmanagerApiOptions): void {
   for (const url of ['/-/healthy', '/-/ready']) {
-    app.route({ method: ['GET', 'HEAD'], url, handler: (_request, reply) => reply.type(text).send('OK') });
+    app.route({
+      ...needs.nothing,
+      method: ['GET', 'HEAD'],
+      url,
+      handler: (_request, reply) => reply.type(text).send('OK'),
+    });
   }
-  app.post('/-/reload', async (_request, reply) => {
+  app.post('/-/reload', needs.admin('reload'), async (_request, reply) => {
     try {
       await backend.reload();
       return reply.send();
@@ -84,7 +91,7 @@ function registerManagement(app: FastifyInstance, { backend, metrics }: Alertman
     }
   });
   if (metrics !== undefined) {
-    app.get('/metrics', async (_request, reply) => {
+    app.get('/metrics', needs.fullViewer, async (_request, reply) => {
       const { contentType, body } = await metrics();
       return reply.header('content-type', contentType).send(body);
     });
@@ -120,7 +127,7 @@ export const alertmanagerApi: FastifyPluginAsync<AlertmanagerApiOptions> = async
   registerManagement(app, options);
   options.registerPages?.(app);
   for (const path of version1Paths) {
-    app.all(`/api/v1/${path}`, (_request, reply) =>
+    app.all(`/api/v1/${path}`, needs.nothing, (_request, reply) =>
       sendJson(reply.code(410), `${JSON.stringify(version1IsGone)}\n`),
     );
   }

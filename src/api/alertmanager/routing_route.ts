@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import type { Labels } from '../../model/index.ts';
+import { needs } from '../access.ts';
 import { parseLabelsParam } from '../labels_param.ts';
 import { Params } from '../params.ts';
 import { sendValue } from './respond.ts';
@@ -10,7 +11,7 @@ export interface RoutingBackend {
 }
 
 export function registerRoutingRoute(app: FastifyInstance, backend: RoutingBackend): void {
-  app.get('/routes', async (request, reply) => {
+  app.get('/routes', needs.fullViewer, async (request, reply) => {
     const labels = Params.of(request).text('labels');
     return sendValue(reply, backend.routingTree(labels === undefined ? undefined : parseLabelsParam(labels)));
   });

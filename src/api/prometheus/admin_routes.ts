@@ -1,6 +1,8 @@
 /** /api/v1/admin/tsdb/...: deletes series, cleans tombstones and takes snapshots, on all nodes. */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { errorText } from '../../base/index.ts';
+import { needs } from '../access.ts';
 import type { PrometheusBackend } from '../backend.ts';
 import { ApiError, errorTypeOf } from '../errors.ts';
 import { badParam, Params } from '../params.ts';
@@ -22,6 +24,7 @@ export function registerAdminRoutes(
 ): void {
   const route = (name: string, act: Act): void => {
     app.route({
+      ...needs.admin(name),
       method: ['POST', 'PUT'],
       url: `/admin/tsdb/${name}`,
       handler: async (request: FastifyRequest, reply: FastifyReply) => {

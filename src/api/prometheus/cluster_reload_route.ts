@@ -1,5 +1,7 @@
 /** `POST /api/v1/cluster/reload`: reloads every node. The status is 200 even if some fail; the body reports on each. */
+
 import type { FastifyInstance } from 'fastify';
+import { needs } from '../access.ts';
 import type { PrometheusBackend } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 import { sendData } from '../respond.ts';
@@ -9,7 +11,7 @@ export function registerClusterReloadRoute(
   backend: PrometheusBackend,
   isLifecycleEnabled: boolean,
 ): void {
-  app.post('/cluster/reload', async (_request, reply) => {
+  app.post('/cluster/reload', needs.admin('reload_cluster'), async (_request, reply) => {
     if (!isLifecycleEnabled) {
       throw new ApiError(
         'unavailable',

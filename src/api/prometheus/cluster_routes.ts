@@ -1,5 +1,7 @@
 /** /api/v1/cluster: one node's view of the cluster, and operator actions, which any node accepts. */
+
 import type { FastifyInstance } from 'fastify';
+import { needs } from '../access.ts';
 import { clusterActions, type PrometheusBackend } from '../backend.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
@@ -11,15 +13,16 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
   app.addHook('onRequest', async (request) => {
     if (request.routeOptions.url?.startsWith(`${app.prefix}/cluster/`) === true) assertSameOrigin(request);
   });
-  app.get('/cluster', async (_request, reply) => sendData(reply, await backend.cluster()));
-  app.route({
-    method: ['GET', 'POST'],
-    url: '/cluster/verify',
-    handler: async ({ method }, reply) =>
-      sendData(reply, { nodes: await backend.verifyCluster(method === 'POST') }),
-  });
+  app.get('/cluster', needs.fullViewer, async (_request, reply) => sendData(reply, await backend.cluster()));
+  app.get('/cluster/verify', needs.fullViewer, async (_request, reply) =>
+    sendData(reply, { nodes: await backend.verifyCluster(false) }),
+  );
+  app.post('/cluster/verify', needs.admin('verify'), async (_request, reply) =>
+    sendData(reply, { nodes: await backend.verifyCluster(true) }),
+  );
   for (const action of clusterActions) {
     app.route({
+      ...needs.admin(action),
       method: ['POST', 'PUT'],
       url: `/cluster/${action}`,
       handler: async (request, reply) => {

@@ -1,5 +1,7 @@
 /** Federation: another Prometheus scrapes the newest samples of the series that it selects. */
+
 import type { FastifyInstance } from 'fastify';
+import { needs, permitOf } from '../access.ts';
 import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
 import { plainError } from '../refusals.ts';
@@ -7,7 +9,7 @@ import type { RemoteBackend } from '../remote_backend.ts';
 
 /** GET /federate?match[]=SELECTOR: 400 for a selector that can't be read, else the samples as the client accepts them. */
 export function registerFederateRoute(app: FastifyInstance, backend: RemoteBackend): void {
-  app.get('/federate', async (request, reply) => {
+  app.get('/federate', needs.viewer, async (request, reply) => {
     const params = Params.of(request);
     try {
       params.checkForm();
@@ -15,7 +17,11 @@ export function registerFederateRoute(app: FastifyInstance, backend: RemoteBacke
       if (error instanceof ApiError) return plainError(reply, 400, error.message);
       throw error;
     }
-    const response = await backend.federate(params.all('match[]'), request.headers.accept ?? '');
+    const response = await backend.federate(
+      params.all('match[]'),
+      request.headers.accept ?? '',
+      permitOf(request),
+    );
     if (response.status !== 200) return plainError(reply, response.status, response.message);
     return reply.header('content-type', response.contentType).send(response.body);
   });

@@ -1,6 +1,8 @@
 /** Endpoints for troubleshooting: relabeling, scrape pool configuration, query activity and node usage. */
+
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Labels } from '../../model/index.ts';
+import { needs } from '../access.ts';
 import type { Reply } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 import { parseLabelsParam } from '../labels_param.ts';
@@ -25,23 +27,23 @@ function required(request: FastifyRequest, name: string): string {
 }
 
 export function registerInspectionRoutes(app: FastifyInstance, backend: InspectionBackend): void {
-  app.get('/targets/relabel_steps', (request, reply) => {
+  app.get('/targets/relabel_steps', needs.fullViewer, (request, reply) => {
     const steps = backend.relabelSteps(
       required(request, 'scrapePool'),
       parseLabelsParam(required(request, 'labels')),
     );
     return sendData(reply, { steps });
   });
-  app.get('/scrape_pools/config', (request, reply) =>
+  app.get('/scrape_pools/config', needs.fullViewer, (request, reply) =>
     sendData(reply, { yaml: backend.scrapePoolConfig(required(request, 'scrapePool')) }),
   );
-  app.get('/status/queries', async (request, reply) => {
+  app.get('/status/queries', needs.fullViewer, async (request, reply) => {
     await sendResponse(reply, await backend.queryActivity(clientSignal(request, reply)));
   });
-  app.get('/status/shadow', async (request, reply) => {
+  app.get('/status/shadow', needs.fullViewer, async (request, reply) => {
     await sendResponse(reply, await backend.shadow(clientSignal(request, reply)));
   });
-  app.get('/status/nodes', async (request, reply) => {
+  app.get('/status/nodes', needs.fullViewer, async (request, reply) => {
     await sendResponse(reply, await backend.nodeUsage(clientSignal(request, reply)));
   });
 }

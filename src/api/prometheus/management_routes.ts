@@ -2,8 +2,10 @@
  * `/version`, `/-/...` and `/metrics`: for operators, load balancers and scrapers. Texts are Prometheus' own where
  * scripts may look for them.
  */
+
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { errorText } from '../../base/index.ts';
+import { needs } from '../access.ts';
 import type { PrometheusBackend } from '../backend.ts';
 import { sendParts } from '../compression.ts';
 import { goJson } from '../go_json.ts';
@@ -22,6 +24,7 @@ function sendText(reply: FastifyReply, text: string): FastifyReply {
 
 function registerHealth(app: FastifyInstance, url: string, isWell: () => boolean, text: string): void {
   app.route({
+    ...needs.nothing,
     method: ['GET', 'HEAD'],
     url,
     handler: (_request, reply) =>
@@ -40,7 +43,7 @@ export function registerManagementRoutes(
 ): void {
   registerHealth(app, '/-/healthy', () => backend.healthy(), 'Prometheus Server is Healthy.\n');
   registerHealth(app, '/-/ready', () => backend.ready(), 'Prometheus Server is Ready.\n');
-  app.get('/-/in-sync', async (_request, reply) => {
+  app.get('/-/in-sync', needs.nothing, async (_request, reply) => {
     if (!backend.ready()) return sendText(reply.code(503), 'Service Unavailable');
     const pending = await pendingSync?.();
     if (pending === undefined) return sendText(reply, 'Torchring is in sync.\n');
@@ -48,12 +51,15 @@ export function registerManagementRoutes(
   });
   const lifecycle = (url: string, act: (reply: FastifyReply) => Promise<FastifyReply>): void => {
     app.route({
+      ...needs.admin(url.slice('/-/'.length)),
       method: ['POST', 'PUT'],
       url,
       handler: async (_request, reply) =>
         isLifecycleEnabled ? act(reply) : sendText(reply.code(403), 'Lifecycle API is not enabled.'),
     });
-    app.get(url, (_request, reply) => sendText(reply.code(405), 'Only POST or PUT requests allowed'));
+    app.get(url, needs.nothing, (_request, reply) =>
+      sendText(reply.code(405), 'Only POST or PUT requests allowed'),
+    );
   };
   lifecycle('/-/reload', async (reply) => {
     try {
@@ -68,9 +74,9 @@ export function registerManagementRoutes(
     reply.raw.once('finish', () => backend.quit());
     return sendText(reply, 'Requesting termination... Goodbye!');
   });
-  app.get('/metrics', async (_request, reply) => {
+  app.get('/metrics', needs.fullViewer, async (_request, reply) => {
     const { contentType, body } = await backend.metrics();
     return sendParts(reply.header('content-type', contentType), [Buffer.from(body)]);
   });
-  app.get('/version', (_request, reply) => sendText(reply, `${goJson(backend.buildInfo())}\n`));
+  app.get('/version', needs.viewer, (_request, reply) => sendText(reply, `${goJson(backend.buildInfo())}\n`));
 }

@@ -1,5 +1,7 @@
 /** /api/v1/notifications, and the same live as server-sent events. */
+
 import type { FastifyInstance } from 'fastify';
+import { needs } from '../access.ts';
 import type { Notification, PrometheusBackend } from '../backend.ts';
 import { goJson } from '../go_json.ts';
 import { sendData } from '../respond.ts';
@@ -9,8 +11,8 @@ const unreadBytesMax = 64 * 1024;
 
 /** The live ones end with the connection, or with 204 at once when there are too many listeners. */
 export function registerNotificationRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
-  app.get('/notifications', (_request, reply) => sendData(reply, backend.notifications.list()));
-  app.get('/notifications/live', (_request, reply) => {
+  app.get('/notifications', needs.viewer, (_request, reply) => sendData(reply, backend.notifications.list()));
+  app.get('/notifications/live', needs.viewer, (_request, reply) => {
     const { raw } = reply;
     const waiting: Notification[] = [];
     let isOpen = false;

@@ -1,6 +1,8 @@
 /** The OTLP metrics receiver. The body goes to a worker unchanged; only the headers are checked here. */
-import type { FastifyInstance } from 'fastify';
+
+import type { FastifyInstance, RouteHandlerMethod } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
+import { needs, permitOf } from '../access.ts';
 import { limitBodies } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend } from '../remote_backend.ts';
@@ -27,8 +29,8 @@ export async function registerOtlpRoute(
 ): Promise<void> {
   await app.register(async (route) => {
     limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
-    const options = { bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
-    route.post('/otlp/v1/metrics', options, async (request, reply) => {
+    const options = { ...needs.writer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
+    const receive: RouteHandlerMethod = async (request, reply) => {
       if (!isEnabled) {
         const hint = 'otlp write receiver needs to be enabled with --web.enable-otlp-receiver';
         return plainError(reply, 404, hint);
@@ -45,7 +47,13 @@ export async function registerOtlpRoute(
       }
       const bytes = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
       const body = { bytes, isGzip: encoding === 'gzip', isJson: contentType === jsonType };
-      return sendWriteResponse(reply, await backend.otlp(body, clientSignal(request, reply)), 200);
-    });
+      return sendWriteResponse(
+        reply,
+        await backend.otlp(body, clientSignal(request, reply), permitOf(request)),
+        200,
+      );
+    };
+    // The second is Mimir's path.
+    for (const url of ['/api/v1/otlp/v1/metrics', '/otlp/v1/metrics']) route.post(url, options, receive);
   });
 }

@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyPluginAsync, FastifyRequest } from 'fastify';
 import { type Clock, errorText, type Registry } from '../../base/index.ts';
+import { needs } from '../access.ts';
 import type { PrometheusBackend } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 import { parseForm } from '../form.ts';
@@ -66,7 +67,7 @@ function registerCors(app: FastifyInstance, origin: PrometheusApiOptions['corsOr
     reply.headers(corsHeaders);
     if (origin.test(from)) reply.header('access-control-allow-origin', from);
   });
-  app.options('/*', (_request, reply) => reply.code(204).send());
+  app.options('/*', needs.nothing, (_request, reply) => reply.code(204).send());
 }
 
 /**
@@ -88,7 +89,6 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
     async (api) => {
       api.setErrorHandler((error, _request, reply) => sendError(reply, asApiError(error)));
       await registerRemoteWriteRoute(api, backend.remote, remoteWrite);
-      await registerOtlpRoute(api, backend.remote, otlp);
       await registerRemoteReadRoute(api, backend.remote);
       await registerTransferRoute(api, options);
       await api.register(async (readable) => {
@@ -103,6 +103,18 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
       });
     },
     { prefix: '/api/v1' },
+  );
+  await registerOtlpRoute(app, backend.remote, otlp);
+  // Clients of Mimir and Cortex read under this prefix.
+  await app.register(
+    async (api) => {
+      api.setErrorHandler((error, _request, reply) => sendError(reply, asApiError(error)));
+      await registerRemoteReadRoute(api, backend.remote);
+      registerCors(api, corsOrigin);
+      registerQueryRoutes(api, backend, clock);
+      registerStatusRoutes(api, backend);
+    },
+    { prefix: '/prometheus/api/v1' },
   );
   refuseTheRest();
 };

@@ -1,7 +1,9 @@
 /** /api/v1/query and /api/v1/query_range, and the lookups beside them: GET, and POST with a form. */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { type Clock, errorText } from '../../base/index.ts';
 import { isValidLabelName, parseSecondsOrDuration, quoteGo, unescapeName } from '../../model/index.ts';
+import { needs, permitOf } from '../access.ts';
 import type { PrometheusBackend, QueryOptions, Reply, SelectorsRequest } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 import { badParam, blaming, Params } from '../params.ts';
@@ -20,6 +22,7 @@ function queryOptions(params: Params, limit: number | undefined, request: Fastif
   const stats = params.text('stats') ?? '';
   const traceparent = request.headers['traceparent'];
   return {
+    ...permitOf(request),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
     ...(limit === undefined ? {} : { limit }),
     ...(lookbackMs === undefined ? {} : { lookbackMs }),
@@ -79,11 +82,12 @@ function rangeOf(params: Params): { startMs: number; endMs: number; stepMs: numb
 }
 
 /** A range whose end lies before its start holds nothing, which is no mistake here. */
-function selectorsOf(params: Params): SelectorsRequest {
+function selectorsOf(params: Params, request: FastifyRequest): SelectorsRequest {
   const limit = params.count('limit');
   const fromMs = params.timeMs('start', minTimeMs);
   const toMs = params.timeMs('end', maxTimeMs);
   return {
+    ...permitOf(request),
     selectors: params.all('match[]'),
     fromMs,
     toMs,
@@ -105,7 +109,7 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
     async (request: FastifyRequest, reply: FastifyReply): Promise<void> =>
       sendResponse(reply, await ask(Params.of(request), clientSignal(request, reply), request));
   const route = (url: string, ask: Ask, methods: ('GET' | 'POST')[] = ['GET', 'POST']): void => {
-    app.route({ method: methods, url, handler: answering(ask) });
+    app.route({ ...needs.viewer, method: methods, url, handler: answering(ask) });
   };
 
   route('/query', (params, signal, request) => {
@@ -120,7 +124,7 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
     const options = queryOptions(params, limit, request);
     return blaming('query', backend.queryRange(params.text('query') ?? '', range, options, signal));
   });
-  route('/query_exemplars', (params, signal) => {
+  route('/query_exemplars', (params, signal, request) => {
     const fromMs = params.timeMs('start', minTimeMs);
     const toMs = params.timeMs('end', maxTimeMs);
     if (toMs < fromMs) {
@@ -128,7 +132,7 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
     }
     return backend.exemplars(
       params.text('query') ?? '',
-      { fromMs, toMs, ...partialResponseOf(params) },
+      { ...permitOf(request), fromMs, toMs, ...partialResponseOf(params) },
       signal,
     );
   });
@@ -138,17 +142,17 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
   route('/parse_query', (params, signal) =>
     blaming('query', backend.parseQuery(params.text('query') ?? '', signal)),
   );
-  route('/series', (params, signal) => {
+  route('/series', (params, signal, request) => {
     params.checkForm();
     if (params.all('match[]').length === 0) throw new ApiError('bad_data', 'no match[] parameter provided');
-    return blaming('match[]', backend.series(selectorsOf(params), signal));
+    return blaming('match[]', backend.series(selectorsOf(params, request), signal));
   });
-  route('/labels', (params, signal) => backend.labelNames(selectorsOf(params), signal));
+  route('/labels', (params, signal, request) => backend.labelNames(selectorsOf(params, request), signal));
   route(
     '/label/:name/values',
     (params, signal, request) => {
       const { name } = request.params as { name: string };
-      return backend.labelValues(labelName(name), selectorsOf(params), signal);
+      return backend.labelValues(labelName(name), selectorsOf(params, request), signal);
     },
     ['GET'],
   );

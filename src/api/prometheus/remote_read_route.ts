@@ -1,7 +1,9 @@
 /** Remote read. The request goes to a worker unchanged; a streamed response is sent with backpressure. */
+
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
+import { needs, permitOf } from '../access.ts';
 import { limitBodies } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend } from '../remote_backend.ts';
@@ -17,10 +19,10 @@ const chunksType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedRea
 export async function registerRemoteReadRoute(app: FastifyInstance, backend: RemoteBackend): Promise<void> {
   await app.register(async (route) => {
     limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
-    const options = { bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
+    const options = { ...needs.viewer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
     route.post('/read', options, async (request, reply) => {
       const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
-      const response = await backend.read(body, clientSignal(request, reply));
+      const response = await backend.read(body, clientSignal(request, reply), permitOf(request));
       switch (response.type) {
         case 'samples':
           reply.headers({ 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' });

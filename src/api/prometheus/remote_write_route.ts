@@ -1,6 +1,8 @@
 /** The remote write receiver. The body goes to a worker unchanged; only the headers are checked here. */
-import type { FastifyInstance, FastifyReply } from 'fastify';
+
+import type { FastifyInstance, FastifyReply, RouteHandlerMethod } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
+import { needs, permitOf } from '../access.ts';
 import { limitBodies, retryAfterSeconds } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend, WriteProtocol, WriteResponse } from '../remote_backend.ts';
@@ -73,28 +75,32 @@ export async function registerRemoteWriteRoute(
 ): Promise<void> {
   await app.register(async (route) => {
     limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
-    route.post(
-      '/write',
-      { bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler },
-      async (request, reply) => {
-        noteWritten(reply, { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0 });
-        if (!isEnabled) {
-          return plainError(
-            reply,
-            404,
-            'remote write receiver needs to be enabled with --web.enable-remote-write-receiver',
-          );
-        }
-        const { headers } = request;
-        const contentType = headers['content-type'] ?? '';
-        const judged = judge(contentType, headers['content-encoding'] ?? '', acceptedMessages);
-        if ('refusal' in judged) return plainError(reply, 415, judged.refusal);
-        const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
-        const response = await backend.write(body, judged.protocol, clientSignal(request, reply));
-        noteWritten(reply, response);
-        return sendWriteResponse(reply, response, 204);
-      },
-    );
+    const options = { ...needs.writer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
+    const receive: RouteHandlerMethod = async (request, reply) => {
+      noteWritten(reply, { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0 });
+      if (!isEnabled) {
+        return plainError(
+          reply,
+          404,
+          'remote write receiver needs to be enabled with --web.enable-remote-write-receiver',
+        );
+      }
+      const { headers } = request;
+      const contentType = headers['content-type'] ?? '';
+      const judged = judge(contentType, headers['content-encoding'] ?? '', acceptedMessages);
+      if ('refusal' in judged) return plainError(reply, 415, judged.refusal);
+      const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
+      const response = await backend.write(
+        body,
+        judged.protocol,
+        clientSignal(request, reply),
+        permitOf(request),
+      );
+      noteWritten(reply, response);
+      return sendWriteResponse(reply, response, 204);
+    };
+    // The paths of Prometheus, Mimir and Thanos.
+    for (const url of ['/write', '/push', '/receive']) route.post(url, options, receive);
   });
 }
 

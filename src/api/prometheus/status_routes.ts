@@ -1,11 +1,14 @@
 /** Targets, metadata, rules, alerts and status, for the whole cluster where that makes sense. */
-import type { FastifyInstance } from 'fastify';
+
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { errorText } from '../../base/index.ts';
 import { compareBytes, quoteGo } from '../../model/index.ts';
+import { needs, permitOf } from '../access.ts';
 import type {
   MetadataFilter,
   PrometheusBackend,
   RulesFilter,
+  Scoped,
   TargetMetadataFilter,
   TargetsFilter,
 } from '../backend.ts';
@@ -112,43 +115,63 @@ function rulesFilter(params: Params): RulesFilter {
   };
 }
 
+function scoped<Filter>(filter: Filter, request: FastifyRequest): Filter & Scoped {
+  const { scope } = permitOf(request);
+  return { ...filter, ...(scope && { scope }) };
+}
+
 /** GET routes for targets, rules, alerts, metadata and the configuration. */
 export function registerStatusRoutes(app: FastifyInstance, backend: PrometheusBackend): void {
-  app.get('/targets', async (request, reply) => {
+  app.get('/targets', needs.viewer, async (request, reply) => {
     const filter = targetsFilter(Params.of(request));
     if (filter === undefined) return sendData(reply, noTargets);
-    return sendResponse(reply, await backend.targets(filter, clientSignal(request, reply)));
+    return sendResponse(reply, await backend.targets(scoped(filter, request), clientSignal(request, reply)));
   });
-  app.get('/scrape_pools', (_request, reply) => sendData(reply, { scrapePools: backend.scrapePools() }));
-  app.get('/metadata', async (request, reply) => {
+  app.get('/scrape_pools', needs.viewer, async (request, reply) => {
+    const { scope } = permitOf(request);
+    const signal = clientSignal(request, reply);
+    return sendData(reply, {
+      scrapePools: await (scope ? backend.scrapePoolsIn(scope, signal) : backend.scrapePools()),
+    });
+  });
+  app.get('/metadata', needs.viewer, async (request, reply) => {
     const filter = metadataFilter(Params.of(request));
-    await sendResponse(reply, await backend.metadata(filter, clientSignal(request, reply)));
+    await sendResponse(reply, await backend.metadata(scoped(filter, request), clientSignal(request, reply)));
   });
-  app.get('/targets/metadata', async (request, reply) => {
+  app.get('/targets/metadata', needs.viewer, async (request, reply) => {
     const filter = targetMetadataFilter(Params.of(request));
-    const response = backend.targetMetadata(filter, clientSignal(request, reply));
+    const response = backend.targetMetadata(scoped(filter, request), clientSignal(request, reply));
     await sendResponse(reply, await blaming('match_target', response));
   });
-  app.get('/rules', async (request, reply) => {
+  app.get('/rules', needs.viewer, async (request, reply) => {
     await sendResponse(
       reply,
-      await backend.rules(rulesFilter(Params.of(request)), clientSignal(request, reply)),
+      await backend.rules(scoped(rulesFilter(Params.of(request)), request), clientSignal(request, reply)),
     );
   });
-  app.get('/alerts', async (request, reply) => {
-    await sendResponse(reply, await backend.alerts(clientSignal(request, reply)));
+  app.get('/alerts', needs.viewer, async (request, reply) => {
+    await sendResponse(reply, await backend.alerts(clientSignal(request, reply), permitOf(request).scope));
   });
-  app.get('/alertmanagers', (_request, reply) => sendData(reply, backend.alertmanagers()));
-  app.get('/status/config', (_request, reply) => sendData(reply, { yaml: backend.configText() }));
-  app.get('/status/flags', (_request, reply) => sendData(reply, sortedByName(backend.flags())));
-  app.get('/status/buildinfo', (_request, reply) => sendData(reply, backend.buildInfo()));
-  app.get('/status/runtimeinfo', async (_request, reply) => sendData(reply, await backend.runtimeInfo()));
-  app.get('/status/tsdb', async (request, reply) => {
+  app.get('/alertmanagers', needs.fullViewer, (_request, reply) => sendData(reply, backend.alertmanagers()));
+  app.get('/status/config', needs.fullViewer, (_request, reply) =>
+    sendData(reply, { yaml: backend.configText() }),
+  );
+  app.get('/status/flags', needs.fullViewer, (_request, reply) =>
+    sendData(reply, sortedByName(backend.flags())),
+  );
+  app.get('/status/buildinfo', needs.viewer, (_request, reply) => sendData(reply, backend.buildInfo()));
+  app.get('/status/runtimeinfo', needs.viewer, async (_request, reply) =>
+    sendData(reply, await backend.runtimeInfo()),
+  );
+  app.get('/status/tsdb', needs.viewer, async (request, reply) => {
     const limit = tsdbLimit(Params.of(request));
-    await sendResponse(reply, await backend.tsdbStatus(limit, clientSignal(request, reply)));
+    await sendResponse(
+      reply,
+      await backend.tsdbStatus(limit, clientSignal(request, reply), permitOf(request)),
+    );
   });
-  app.get('/status/walreplay', (_request, reply) => sendData(reply, backend.walReplay()));
-  app.get('/features', (_request, reply) => sendData(reply, backend.features()));
+  app.get('/status/walreplay', needs.viewer, (_request, reply) => sendData(reply, backend.walReplay()));
+  app.get('/features', needs.viewer, (_request, reply) => sendData(reply, backend.features()));
 }
 
 /** Go prints maps in the order of their keys. */

@@ -1,6 +1,8 @@
 /** /api/v1/admin/transfer: the binary protocol that the import, export, backup and restore commands use. */
+
 import type { FastifyInstance } from 'fastify';
 import { ByteBudget } from '../../base/index.ts';
+import { auditNotes, needs } from '../access.ts';
 import { limitBodies } from '../body_budget.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
@@ -11,7 +13,8 @@ const bodyBytesMax = 50 << 20;
 const bodiesBytesMax = 128 << 20;
 
 export interface TransferOptions {
-  readonly transfer?: (request: Uint8Array) => Promise<Uint8Array>;
+  /** Calls `audit` with the name of the job that the request is part of. */
+  readonly transfer?: (request: Uint8Array, audit: (action: string) => void) => Promise<Uint8Array>;
 }
 
 export async function registerTransferRoute(
@@ -26,8 +29,11 @@ export async function registerTransferRoute(
       if (!isAdminEnabled) throw new ApiError('unavailable', message, { status: 500 });
     });
     limitBodies(route, new ByteBudget(bodiesBytesMax), bodyBytesMax);
-    route.post('/admin/transfer', { bodyLimit: bodyBytesMax }, async ({ body }, reply) => {
-      const response = await transfer(body instanceof Uint8Array ? body : new Uint8Array());
+    route.post('/admin/transfer', { ...needs.admin(), bodyLimit: bodyBytesMax }, async (request, reply) => {
+      const body = request.body instanceof Uint8Array ? request.body : new Uint8Array();
+      const response = await transfer(body, (action) =>
+        auditNotes.set(request, { action, isRepeated: true }),
+      );
       return reply.type('application/octet-stream').send(response);
     });
   });

@@ -1,6 +1,8 @@
 /** The HTTP API of Pushgateway 1.11, mounted under a prefix of the main port or on a port of its own. */
+
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
 import { ByteBudget, errorText } from '../../base/index.ts';
+import { needs, type Permit, permitOf } from '../access.ts';
 import { limitBodies, retryAfterSeconds } from '../body_budget.ts';
 import { sendParts } from '../compression.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
@@ -26,6 +28,8 @@ interface PushgatewayBackend {
 export interface PushgatewayApiOptions {
   /** Rejects with ApiError while the node starts. */
   readonly backend: () => Promise<PushgatewayBackend>;
+  /** The path of the group that the caller writes. Rejects with ApiError if it is outside their scope. */
+  readonly permittedPath: (path: string, permit: Permit) => Promise<string>;
   readonly isReady: () => boolean;
   readonly status: object;
   readonly bodyBytesMax: number;
@@ -47,22 +51,26 @@ function sendError(error: unknown, reply: FastifyReply, bodyBytesMax: number): F
   return plainError(reply, status, errorText(error));
 }
 
-function registerChanges(app: FastifyInstance, { backend, isAdminEnabled }: PushgatewayApiOptions): void {
+function registerChanges(
+  app: FastifyInstance,
+  { backend, permittedPath, isAdminEnabled }: PushgatewayApiOptions,
+): void {
   const contentTypes = new WeakMap<FastifyRequest, string>();
   // Fastify refuses a malformed Content-Type, while Pushgateway reads such a body as text.
   const onRequest = async (request: FastifyRequest): Promise<void> => {
     contentTypes.set(request, request.headers['content-type'] ?? '');
     delete request.raw.headers['content-type'];
   };
-  app.all('/metrics/*', { onRequest }, async (request, reply) => {
+  app.all('/metrics/*', { ...needs.writer, onRequest }, async (request, reply) => {
     const { method, headers } = request;
     const [rawPath = '', query] = request.url.split('?');
     // The router drops empty segments, which here are empty label values.
-    const path = decodeURIComponent(/\/metrics\/+(.*)/.exec(rawPath.slice(app.prefix.length))?.[1] ?? '');
-    if (!/^job(@base64)?\/./s.test(path)) return notFound(reply);
+    const given = decodeURIComponent(/\/metrics\/+(.*)/.exec(rawPath.slice(app.prefix.length))?.[1] ?? '');
+    if (!/^job(@base64)?\/./s.test(given)) return notFound(reply);
     const allowed = ['DELETE', 'POST', 'PUT'];
     if (!allowed.includes(method)) return plainRefusal(request, reply, allowed);
     const gateway = await backend();
+    const path = await permittedPath(given, permitOf(request));
     if (method === 'DELETE') {
       await gateway.delete(path);
       return reply.code(202).send();
@@ -77,7 +85,7 @@ function registerChanges(app: FastifyInstance, { backend, isAdminEnabled }: Push
     });
     return reply.send();
   });
-  app.put('/api/v1/admin/wipe', async (_request, reply) => {
+  app.put('/api/v1/admin/wipe', needs.admin('wipe_pushed_groups'), async (_request, reply) => {
     if (!isAdminEnabled) return plainError(reply, 405, 'wiping all groups requires --web.enable-admin-api');
     await (await backend()).wipe();
     return reply.code(202).send();
@@ -88,26 +96,26 @@ function registerReads(
   app: FastifyInstance,
   { backend, status, isReady, pageUrl }: PushgatewayApiOptions,
 ): void {
-  app.get('/metrics', async ({ headers }, reply) => {
+  app.get('/metrics', needs.fullViewer, async ({ headers }, reply) => {
     const { contentType, parts } = await (await backend()).exposition(
       headers.accept ?? '',
       headers['user-agent'] ?? '',
     );
     return sendParts(reply.header('content-type', contentType), parts);
   });
-  app.get('/api/v1/metrics', async (_request, reply) => {
+  app.get('/api/v1/metrics', needs.fullViewer, async (_request, reply) => {
     const parts = await (await backend()).groupsJson();
     return sendParts(
       reply.headers({ 'content-type': 'application/json', 'cache-control': 'no-store' }),
       parts,
     );
   });
-  app.get('/api/v1/status', async () => ({ status: 'success', data: status }));
-  app.get('/-/healthy', async () => 'OK');
-  app.get('/-/ready', (_request, reply) =>
+  app.get('/api/v1/status', needs.fullViewer, async () => ({ status: 'success', data: status }));
+  app.get('/-/healthy', needs.nothing, async () => 'OK');
+  app.get('/-/ready', needs.nothing, (_request, reply) =>
     isReady() ? reply.send('OK') : plainError(reply, 503, 'Service Unavailable'),
   );
-  app.get('/', (_request, reply) => reply.redirect(pageUrl()));
+  app.get('/', needs.nothing, (_request, reply) => reply.redirect(pageUrl()));
 }
 
 export const pushgatewayApi: FastifyPluginAsync<PushgatewayApiOptions> = async (app, options) => {

@@ -106,6 +106,7 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
       snapshot: async () => 'snap',
     },
     targets: (filter, signal) => ask('targets', [filter], signal),
+    scrapePoolsIn: async () => [],
     scrapePools: () => [],
     metadata: (filter, signal) => ask('metadata', [filter], signal),
     rules: (filter, signal) => ask('rules', [filter], signal),

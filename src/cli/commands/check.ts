@@ -11,6 +11,7 @@ const checkDescriptions: Readonly<Record<CheckKind, string>> = {
   rules: 'Check rule files',
   alertmanager: 'Check alertmanager.yml files',
   'web-config': 'Check web configuration files, with the certificates that they name',
+  access: 'Check access files',
   policy: 'Check policy files',
 };
 

@@ -9,6 +9,7 @@ import type {
   LiveNotifications,
   MetadataFilter,
   NodeVerification,
+  Permit,
   PrometheusBackend,
   QueryOptions,
   ReloadResult,
@@ -21,6 +22,7 @@ import type {
 } from '../../api/index.ts';
 import { type Clock, CodedError } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
+import type { SeriesScope } from '../../model/index.ts';
 import { parseSelector } from '../../promql/language.ts';
 import type { LookupSpec, QueryLimits, QuerySpec } from '../../reads/index.ts';
 import type { RuleGroupView } from '../../rules/index.ts';
@@ -35,10 +37,19 @@ import type { KnownCluster } from './cluster_view.ts';
 import { globalUrl } from './global_url.ts';
 import type { Reports } from './reports.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
-import { askedEntries, tsdbStatus, ValueCounter, type WorkerCardinality } from './tsdb_status.ts';
+import { groupsIn, withLabelsIn } from './scoped_views.ts';
+import {
+  askedEntries,
+  scopedTsdbStatus,
+  tsdbStatus,
+  ValueCounter,
+  type WorkerCardinality,
+} from './tsdb_status.ts';
 import { verifyCluster } from './verification.ts';
 
 const encoder = new TextEncoder();
+/** A restricted caller's cardinality counts the series with a sample in this time, in place of those in the head. */
+const scopedCardinalityMs = 2 * 3_600_000;
 
 /** Available once the node has joined its cluster. */
 export interface ClusterParts {
@@ -99,8 +110,10 @@ interface MetadataItem {
   readonly unit: string;
 }
 
-function originOf({ request }: QueryOptions): QueryOrigin {
-  return request === undefined ? {} : { httpRequest: { ...request } };
+function originOf({ request, caller }: QueryOptions): QueryOrigin {
+  return request === undefined
+    ? {}
+    : { httpRequest: { ...request, ...(caller === undefined ? {} : { caller }) } };
 }
 
 export class NodeBackend implements PrometheusBackend {
@@ -156,6 +169,7 @@ export class NodeBackend implements PrometheusBackend {
     return {
       expr,
       ...range,
+      ...(options.scope && { scope: options.scope }),
       limits: {
         samplesMax,
         ...(memoryMax === undefined ? {} : { memoryMax }),
@@ -186,11 +200,12 @@ export class NodeBackend implements PrometheusBackend {
   #lookup(
     what: LookupSpec['what'],
     label: string,
-    { selectors, fromMs, toMs, limit = 0, partialResponse = this.#deps.partialResponse }: SelectorsRequest,
+    { selectors, fromMs, toMs, limit = 0, scope, caller, ...options }: SelectorsRequest,
     signal: AbortSignal,
   ): Promise<Reply> {
-    const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse };
-    return this.#withInfos(this.#parts.queries.lookup(spec, signal));
+    const { partialResponse = this.#deps.partialResponse } = options;
+    const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse, scope };
+    return this.#withInfos(this.#parts.queries.lookup(spec, signal, caller));
   }
 
   exemplars(expr: string, request: Omit<SelectorsRequest, 'selectors'>, signal: AbortSignal): Promise<Reply> {
@@ -205,15 +220,16 @@ export class NodeBackend implements PrometheusBackend {
     return this.#lookup('tree', '', { selectors: [expr], fromMs: 0, toMs: 0 }, signal);
   }
 
-  async targets({ state, scrapePool }: TargetsFilter, signal: AbortSignal): Promise<Reply> {
+  async targets({ state, scrapePool, scope }: TargetsFilter, signal: AbortSignal): Promise<Reply> {
     const { reports } = this.#parts;
     const inPool = (item: unknown): boolean =>
       scrapePool === undefined || (item as ActiveTarget).scrapePool === scrapePool;
     const active =
       state === 'dropped' ? { items: [], warnings: [] } : await reports.everywhere('targets', signal);
-    const found = (active.items.filter(inPool) as ActiveTarget[]).sort(byPoolAndInstance);
+    const found = withLabelsIn(scope, active.items.filter(inPool) as ActiveTarget[]).sort(byPoolAndInstance);
     const activeTargets = found.map((target) => ({ ...target, globalUrl: this.#globalUrl(target) }));
-    if (state === 'active') {
+    // Dropped targets have no final labels to filter by.
+    if (state === 'active' || scope !== undefined) {
       return responseOf({ activeTargets, droppedTargets: [], droppedTargetCounts: null }, active.warnings);
     }
     const dropped = (await reports.here('droppedTargets')).flat() as {
@@ -239,6 +255,13 @@ export class NodeBackend implements PrometheusBackend {
     return [...this.#parts.scrapePools()].sort();
   }
 
+  async scrapePoolsIn(scope: SeriesScope, signal: AbortSignal): Promise<readonly string[]> {
+    const { items } = await this.#parts.reports.everywhere('targets', signal);
+    return [
+      ...new Set(withLabelsIn(scope, items as ActiveTarget[]).map(({ scrapePool }) => scrapePool)),
+    ].sort();
+  }
+
   async metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Reply> {
     const { items, warnings } = await this.#parts.reports.everywhere('metadata', signal, filter);
     return responseOf(joinedMetadata(items as MetadataItem[], filter), warnings);
@@ -251,7 +274,12 @@ export class NodeBackend implements PrometheusBackend {
     return responseOf(items, warnings);
   }
 
-  async tsdbStatus(limit: number, signal: AbortSignal): Promise<Reply> {
+  async tsdbStatus(limit: number, signal: AbortSignal, permit: Permit = {}): Promise<Reply> {
+    if (permit.scope !== undefined) {
+      const range = { fromMs: this.#deps.clock.nowMs() - scopedCardinalityMs, toMs: Number.MAX_SAFE_INTEGER };
+      const counted = await this.#lookup('cardinality', '', { ...permit, ...range, selectors: [] }, signal);
+      return { ...counted, data: encoder.encode(scopedTsdbStatus(counted.data, limit)) };
+    }
     const { reports, queries } = this.#parts;
     const filter = { limit: askedEntries(limit) };
     const { items, warnings } = await reports.everywhere('cardinality', signal, filter);
@@ -286,6 +314,8 @@ export class NodeBackend implements PrometheusBackend {
   async rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply> {
     const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
     const groups = this.#parts.rules.withLocalPaths(items as RuleGroupView[]);
+    if (filter.scope !== undefined)
+      return responseOf(rulesPage(groupsIn(filter.scope, groups), filter), warnings);
     return responseOf(rulesPage(groups, filter), [...warnings, ...this.#missing(groups)]);
   }
 
@@ -297,11 +327,12 @@ export class NodeBackend implements PrometheusBackend {
     return missingGroups(this.#parts.ruleGroups(), groups);
   }
 
-  async alerts(signal: AbortSignal): Promise<Reply> {
+  async alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply> {
     const { items, warnings } = await this.#parts.reports.everywhere('rules', signal);
     const alerts = distinctGroups(this.#parts.rules.withLocalPaths(items as RuleGroupView[]))
       .flatMap((group) => group.rules)
       .flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : []));
+    if (scope !== undefined) return responseOf({ alerts: withLabelsIn(scope, alerts) }, warnings);
     return responseOf({ alerts }, [
       ...warnings,
       ...this.#missing(this.#parts.rules.withLocalPaths(items as RuleGroupView[])),

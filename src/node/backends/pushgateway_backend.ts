@@ -1,6 +1,7 @@
 /** What the Pushgateway's HTTP API needs from the node. */
-import { ApiError, type PushgatewayApiOptions } from '../../api/index.ts';
+import { ApiError, type Permit, type PushgatewayApiOptions } from '../../api/index.ts';
 import { type Clock, Counter, Gauge, type Registry } from '../../base/index.ts';
+import { isWithinScope, Matcher, MatchType, scopeText } from '../../model/index.ts';
 import type { Gateway } from '../../pushgateway/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { isPushgatewayEnabled } from '../flags/pushgateway_flags.ts';
@@ -38,6 +39,7 @@ export function pushgatewayBackend(
     backend: () =>
       node.services()?.pushgateway() ??
       Promise.reject(new ApiError('unavailable', 'the node is starting', { status: 503 })),
+    permittedPath,
     isReady: node.isReady,
     status: {
       build_information: { ...buildInfo, version: pushgatewayVersion },
@@ -49,4 +51,20 @@ export function pushgatewayBackend(
     pageUrl: () => `${node.services()?.externalUrl ?? ''}/push-groups`,
     countResponse: (method, code) => requests.inc({ method: method.toLowerCase(), code }),
   };
+}
+
+/** Grouping labels override those of the pushed series, so they alone decide whether a group is in the scope. */
+async function permittedPath(given: string, { scope, tenant }: Permit): Promise<string> {
+  if (scope === undefined && tenant === undefined) return given;
+  const { parseGroupingKey } = await import('../../pushgateway/index.ts');
+  const path =
+    tenant === undefined
+      ? given
+      : `${given.replace(/^([^/]*\/[^/]*)\/$/, '$1')}/${tenant.label}/${tenant.value}`;
+  const matchers = parseGroupingKey(path).map(([name, value]) =>
+    Matcher.create(MatchType.Equal, name, value),
+  );
+  if (scope === undefined || isWithinScope(matchers, scope)) return path;
+  const message = `the grouping key must have the labels of one of your selectors: ${scopeText(scope)}`;
+  throw new ApiError('bad_data', message, { status: 403 });
 }

@@ -4,6 +4,7 @@ import type { LocalWorkers, WorkerMessage } from '../../actors/index.ts';
 import type {
   FederateResponse,
   OtlpBody,
+  Permit,
   ReadResponse,
   RemoteBackend,
   WriteProtocol,
@@ -79,8 +80,13 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  async write(body: Uint8Array, protocol: WriteProtocol): Promise<WriteResponse> {
-    const request = { body, protocol, zeroSamples: this.#zeroSamples };
+  async write(
+    body: Uint8Array,
+    protocol: WriteProtocol,
+    _signal?: AbortSignal,
+    { scope, tenant }: Permit = {},
+  ): Promise<WriteResponse> {
+    const request = { body, protocol, zeroSamples: this.#zeroSamples, scope, tenant };
     return unlessUnavailable(() =>
       this.#deps.workers
         .next()
@@ -92,10 +98,10 @@ export class NodeRemoteBackend implements RemoteBackend {
     );
   }
 
-  async otlp(body: OtlpBody): Promise<WriteResponse> {
+  async otlp(body: OtlpBody, _signal?: AbortSignal, { scope, tenant }: Permit = {}): Promise<WriteResponse> {
     return unlessUnavailable(() => {
       const rules = otlpRules(this.#config().otlp, this.#deps.features);
-      const request = { body, rules };
+      const request = { body, rules, scope, tenant };
       return this.#deps.workers
         .next()
         .ask<WriteResponse>(
@@ -106,8 +112,8 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  async read(body: Uint8Array, signal: AbortSignal): Promise<ReadResponse> {
-    await this.#gate.enter(signal);
+  async read(body: Uint8Array, signal: AbortSignal, { scope, caller }: Permit = {}): Promise<ReadResponse> {
+    await this.#gate.enter(signal, caller);
     const id = ++this.#lastId;
     let worker: ActorRef<WorkerMessage> | undefined;
     let isOver = false;
@@ -116,13 +122,13 @@ export class NodeRemoteBackend implements RemoteBackend {
       if (isOver) return;
       isOver = true;
       worker?.tell({ type: 'remoteReadEnd', id });
-      this.#gate.leave();
+      this.#gate.leave(caller);
     };
     signal.addEventListener('abort', end, { once: true });
     try {
       const { readSamplesMax, frameBytesMax } = this.#deps.limits;
       const { externalLabels } = this.#config().global;
-      const spec = { body, externalLabels, samplesMax: readSamplesMax, frameBytesMax };
+      const spec = { body, externalLabels, samplesMax: readSamplesMax, frameBytesMax, scope };
       if (!(await this.#deps.isTablePresent())) throw incomplete();
       signal.throwIfAborted();
       const reader = this.#deps.workers.next();
@@ -141,13 +147,24 @@ export class NodeRemoteBackend implements RemoteBackend {
     }
   }
 
-  async federate(selectors: readonly string[], accept: string): Promise<FederateResponse> {
+  async federate(
+    selectors: readonly string[],
+    accept: string,
+    { scope }: Permit = {},
+  ): Promise<FederateResponse> {
     const format = negotiateFederateFormat(accept);
     try {
       const { externalLabels } = this.#config().global;
       const isTablePresent = await this.#deps.isTablePresent();
       const nowMs = this.#deps.clock.nowMs();
-      const spec = { selectors, format, externalLabels, nowMs, lookbackMs: this.#deps.limits.lookbackMs };
+      const spec = {
+        selectors,
+        format,
+        externalLabels,
+        nowMs,
+        lookbackMs: this.#deps.limits.lookbackMs,
+        scope,
+      };
       const outcome = await this.#deps.workers
         .next()
         .ask<FederateOutcome>((replyTo) => ({ type: 'federate', spec, replyTo }), federateDeadlineMs);

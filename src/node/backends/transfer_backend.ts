@@ -1,13 +1,24 @@
 /** What the bulk transfer endpoint needs from the node. */
 import { type Clock, CodedError } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { coordinateTransfer, requestDeadlineMs, transferKind } from '../../transfer/index.ts';
+import {
+  coordinateTransfer,
+  requestDeadlineMs,
+  transferKind,
+  transferRequestType,
+} from '../../transfer/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import type { Admin } from './admin.ts';
 import { type StateServices, stateKeeper } from './transfer_state.ts';
+
+const auditedActions: Readonly<Record<string, string>> = {
+  write: 'restore_or_import',
+  restoreState: 'restore_or_import',
+  read: 'backup_or_export',
+};
 
 interface Node {
   /** Undefined while the node starts. */
@@ -18,10 +29,12 @@ interface Node {
 export function transferBackend(
   { flags, clock }: { readonly flags: ParsedNodeFlags; readonly clock: Clock },
   node: Node,
-): (request: Uint8Array) => Promise<Uint8Array> {
+): (request: Uint8Array, audit: (action: string) => void) => Promise<Uint8Array> {
   const retention = (): ReturnType<typeof storageSettings> =>
     storageSettings(node.config().prometheus.storage, flags);
-  return async (request) => {
+  return async (request, audit) => {
+    const action = auditedActions[transferRequestType(request)];
+    if (action !== undefined) audit(action);
     const services = node.services();
     if (services === undefined) throw new CodedError('unavailable', 'the node is starting');
     const { cluster, admin } = services;

@@ -2,7 +2,7 @@
 
 import type { Reply } from '../../api/index.ts';
 import type { Clock } from '../../base/index.ts';
-import type { LookupSpec } from '../../reads/index.ts';
+import type { LookupSpec, SeriesCounts } from '../../reads/index.ts';
 
 interface Count {
   readonly name: string;
@@ -131,4 +131,11 @@ export function tsdbStatus(
   // Integers beyond those that JavaScript can print.
   const data = hasData ? json : json.replace(/"minTime":null,"maxTime":null/, noTimes.slice(1, -1));
   return { data, warnings };
+}
+
+/** The status from the result of a `cardinality` lookup. */
+export function scopedTsdbStatus(json: Uint8Array, limit: number): string {
+  const { values, ...counts } = JSON.parse(new TextDecoder().decode(json)) as SeriesCounts;
+  const part = { ...counts, valuesByLabel: [], minTimeMs: null, headMinTimeMs: null, maxTimeMs: null };
+  return tsdbStatus([part], limit, { values, warnings: [] }).data;
 }

@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
+import type { Access } from '../../access/index.ts';
 import type { AlertmanagerConfig } from '../../alertmanager/index.ts';
 import { groupsById, type RuleGroupConfig } from '../../rules/index.ts';
 import type { PrometheusConfig } from './config.ts';
@@ -31,12 +32,16 @@ function valuesOf(yaml: string, file: string): Record<string, unknown> {
   }
 }
 
+const accessDigest = ({ anonymous, users, oidc }: Access): string =>
+  digestOf([anonymous, users, oidc && { ...oidc, clientSecretFile: '' }]);
+
 /** Works on the YAML that the API shows, so that no digest depends on a secret. */
 export function summarize(
   paths: { readonly prometheus: string; readonly alertmanager: string },
   prometheus: Pick<PrometheusConfig, 'shownYaml' | 'scrapeConfigs'>,
   ruleGroups: readonly RuleGroupConfig[],
   alertmanager: (Pick<AlertmanagerConfig, 'templateFiles'> & { readonly shownYaml: string }) | undefined,
+  access?: Access,
 ): ConfigSummary {
   const sections = new Map(Object.entries(valuesOf(prometheus.shownYaml, paths.prometheus)));
   // Jobs from scrape_config_files follow those of the main file, and are compared by name.
@@ -53,6 +58,7 @@ export function summarize(
     ),
     ...[...sections].map(([name, text]) => ['sections', name, digestOf(text)] as const),
     ...files.map((text) => ['files', 'alertmanager.yml', digestOf(text)] as const),
+    ...(access === undefined ? [] : [['files', 'access file', accessDigest(access)] as const]),
     ...(templates.length > 0 ? [['files', 'notification templates', digestOf(templates)] as const] : []),
   ].sort();
 }

@@ -1,5 +1,6 @@
 /** Everything that a node reads at start and at reload, read whole before any of it is applied. */
 
+import { type Access, loadAccess } from '../../access/index.ts';
 import { type AlertmanagerConfig, loadAlertmanagerConfig } from '../../alertmanager/index.ts';
 import { secretReferenceWarnings } from '../../http/index.ts';
 import { emptyPolicy, type Policy, parsePolicy } from '../../policy/index.ts';
@@ -23,6 +24,8 @@ export interface ConfigPaths {
   readonly alertmanager: string;
   /** Empty or absent: none. */
   readonly policy?: string;
+  /** Empty or absent: none. */
+  readonly access?: string;
   /** The files are read for agent mode, which allows fewer sections. */
   readonly isAgent?: boolean;
 }
@@ -35,6 +38,7 @@ export interface LoadedConfig {
   readonly policy: Policy;
   /** Jobs and rules may be missing, because the Prometheus Operator objects have not been read yet. */
   readonly isPartial?: boolean;
+  readonly access: Access | undefined;
   /** Equal on nodes that were given the same files. */
   readonly hash: string;
   readonly summary: ConfigSummary;
@@ -60,7 +64,8 @@ export async function loadConfig(
     paths.alertmanager === '' ? undefined : await loadAlertmanagerConfig({ file: paths.alertmanager }, files);
   const alertmanager = setup?.config;
   const policy = paths.policy ? parsePolicy(await files.readText(paths.policy), paths.policy) : emptyPolicy;
-  const summary = summarize(paths, prometheus, ruleGroups, alertmanager);
+  const access = paths.access ? await loadAccess(paths.access, (path) => files.readText(path)) : undefined;
+  const summary = summarize(paths, prometheus, ruleGroups, alertmanager, access);
   const isUnheard =
     alertmanager === undefined &&
     prometheus.alerting.alertmanagers.length === 0 &&
@@ -70,6 +75,7 @@ export async function loadConfig(
     ruleGroups,
     alertmanager,
     policy,
+    access,
     hash: digestOf(summary),
     summary,
     notYetEffective: [

@@ -18,6 +18,8 @@ export interface WebFlags {
   readonly webListenAddresses: readonly string[];
   /** Empty: neither TLS nor authentication. */
   readonly webConfigFile: string;
+  /** Empty: no access control. */
+  readonly webAccessFile: string;
   readonly webReadTimeoutMs: number;
   readonly webMaxConnections: number;
   readonly webMaxNotificationsSubscribers: number;
@@ -50,6 +52,15 @@ export const webFlags: FlagsOf<WebFlags> = {
     name: 'web.config.file',
     group: 'Web',
     help: 'Web configuration file for TLS and basic authentication.',
+    value: 'path',
+    initial: '',
+    parse: identity,
+    isFile: true,
+  },
+  webAccessFile: {
+    name: 'web.access.file',
+    group: 'Web',
+    help: 'Access file with users, roles and the series that each may see.',
     value: 'path',
     initial: '',
     parse: identity,

@@ -1,6 +1,7 @@
 /** The node's HTTP listeners and the routes mounted on them. */
 import type { FastifyInstance } from 'fastify';
-import { alertmanagerApi, prometheusApi, pushgatewayApi } from '../../api/index.ts';
+import { type AccessControl, accessRoutes, controlAccess } from '../../access/index.ts';
+import { alertmanagerApi, needs, prometheusApi, pushgatewayApi } from '../../api/index.ts';
 import { delay } from '../../base/index.ts';
 import { AnchoredRegex } from '../../model/index.ts';
 import { type HttpListener, listen, registerUi, routePrefix, type WebSettings } from '../../web/index.ts';
@@ -15,9 +16,11 @@ export class HttpServer {
   readonly #context: NodeContext;
   readonly #web: WebSettings;
   readonly #backends: Backends;
+  readonly #control: AccessControl;
   readonly #listeners: HttpListener[] = [];
 
-  constructor(context: NodeContext, web: WebSettings, backends: Backends) {
+  constructor(context: NodeContext, web: WebSettings, backends: Backends, control: AccessControl) {
+    this.#control = control;
     this.#context = context;
     this.#web = web;
     this.#backends = backends;
@@ -72,7 +75,12 @@ export class HttpServer {
   ): Promise<void> {
     const { flags } = this.#context;
     const limits = { readTimeoutMs: flags.webReadTimeoutMs, connectionsMax: flags.webMaxConnections };
-    this.#listeners.push(await listen(address, mount, { flag, settings: this.#web, limits }));
+    const options = { flag, settings: this.#web, limits, hasAccessControl: flags.webAccessFile !== '' };
+    const mountGuarded = (app: FastifyInstance): Promise<void> => {
+      controlAccess(app, this.#control);
+      return mount(app);
+    };
+    this.#listeners.push(await listen(address, mountGuarded, options));
   }
 
   async #mountPrometheus(app: FastifyInstance): Promise<void> {
@@ -97,9 +105,16 @@ export class HttpServer {
       corsOrigin: AnchoredRegex.compile(flags.webCorsOrigin),
       ...(prefix === '' ? {} : { prefix }),
     });
-    if (prefix !== '') app.get('/', (_request, reply) => reply.redirect(`.${prefix}/`));
+    if (prefix !== '') app.get('/', needs.nothing, (_request, reply) => reply.redirect(`.${prefix}/`));
+    await this.#mountAccess(app, prefix);
     await this.#mountAlertmanager(app, `${prefix}/alertmanager`);
     if (flags.webEnablePushgateway) await this.#mountPushgateway(app, `${prefix}/pushgateway`);
+  }
+
+  async #mountAccess(app: FastifyInstance, uiPrefix: string): Promise<void> {
+    const externalUrl = this.#context.flags.webExternalUrl.replace(/\/+$/, '');
+    const options = { control: this.#control, externalUrl, uiPrefix };
+    await app.register(accessRoutes, { ...options, prefix: `${uiPrefix}/api/v1/access` });
   }
 
   async #mountPushgateway(app: FastifyInstance, prefix: string): Promise<void> {
@@ -115,6 +130,7 @@ export class HttpServer {
       metrics: () => this.#backends.prometheus.metrics(),
     };
     await app.register(alertmanagerApi, { ...options, ...(prefix === '' ? {} : { prefix }) });
+    await this.#mountAccess(app, prefix);
   }
 
   /** No new requests; those under way may finish, but not keep the node from leaving the cluster. */

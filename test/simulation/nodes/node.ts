@@ -291,7 +291,7 @@ export class VirtualNode {
   }
 
   transfer(request: Uint8Array): Promise<Uint8Array> {
-    return this.#serve(({ transfer }) => transfer(request));
+    return this.#serve(({ transfer }) => transfer(request, () => undefined));
   }
 
   /** Rejects with the query's error, too. */

@@ -24,16 +24,23 @@ export function encodeParams(params: Params): URLSearchParams {
 /** Absolute, because fetch refuses relative URLs on a page whose own URL contains credentials. */
 export const baseUrl = location.origin + basePath;
 
+/** Dispatched on the window when the login has ended. */
+export const unauthorizedEvent = 'torchring-unauthorized';
+
 /** Resolves with the JSON body, or null without one. Rejects with the server's error message. */
 export async function request<T>(path: string, init: RequestInit = {}, timeoutMs = 30_000): Promise<T> {
   const timeout = AbortSignal.timeout(timeoutMs);
   const signal = init.signal ? AbortSignal.any([init.signal, timeout]) : timeout;
-  const response = await fetch(`${baseUrl}/${path}`, { ...init, signal }).catch((cause: unknown) => {
+  // Keeps the server from asking the browser for a password.
+  const headers = { ...init.headers, 'x-requested-with': 'torchring' };
+  const response = await fetch(`${baseUrl}/${path}`, { ...init, headers, signal }).catch((cause: unknown) => {
     const reason = timeout.aborted ? `did not respond within ${timeoutMs / 1000} s` : 'is unreachable';
     throw new Error(`${location.host} ${reason}. Every node serves this UI, so you can try another one.`, {
       cause,
     });
   });
+  if (response.status === 401 && !path.startsWith('api/v1/access/'))
+    dispatchEvent(new Event(unauthorizedEvent));
   const text = await response.text();
   if (response.headers.get('content-type')?.includes('html')) {
     throw new Error(

@@ -8,6 +8,7 @@ import {
   type Params,
   request,
 } from './client.ts';
+import { useMay } from './session.ts';
 import type { Cluster } from './types.ts';
 
 interface Options {
@@ -48,12 +49,15 @@ export function useAlertmanager<T>(
   });
 }
 
-export const useFlags = () => useApi<Record<string, string>>('status/flags');
-export const useCluster = (refreshMs = 10_000) => useApi<Cluster>('cluster', {}, { refreshMs });
+export const useFlags = () =>
+  useApi<Record<string, string>>('status/flags', {}, { enabled: useMay('unrestricted') });
+export const useCluster = (refreshMs = 10_000) =>
+  useApi<Cluster>('cluster', {}, { refreshMs, enabled: useMay('unrestricted') });
 
 /** Whether the built-in Alertmanager is configured; undefined until the flags have loaded. */
 export function useHasAlertmanager(): boolean | undefined {
   const { data, isFetched } = useFlags();
+  const mayReadFlags = useMay('unrestricted');
   if (data) return data.data['alertmanager.config.file'] !== '';
-  return isAlertmanagerOnly || isFetched ? true : undefined;
+  return isAlertmanagerOnly || isFetched || !mayReadFlags ? true : undefined;
 }

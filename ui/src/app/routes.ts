@@ -14,17 +14,20 @@ import {
   type LucideIcon,
   Megaphone,
   Radar,
+  ScrollText,
   Send,
   Server,
 } from 'lucide-react';
 import { type ComponentType, lazy } from 'react';
 import { isAlertmanagerOnly } from '../api/client.ts';
+import type { Need } from '../api/session.ts';
 import { AlertsPage } from '../pages/alerts/alerts_page.tsx';
 import { NotificationsPage } from '../pages/alerts/notifications_page.tsx';
 import { RoutingPage } from '../pages/alerts/routing_page.tsx';
 import { RulesPage } from '../pages/alerts/rules_page.tsx';
 import { SilencesPage } from '../pages/alerts/silences_page.tsx';
 import { ClusterPage } from '../pages/cluster/cluster_page.tsx';
+import { AuditPage } from '../pages/status/audit_page.tsx';
 import { CardinalityPage } from '../pages/status/cardinality_page.tsx';
 import { QueryActivityPage } from '../pages/status/query_activity_page.tsx';
 import { AlertmanagersPage, ConfigPage, FlagsPage, StatusPage } from '../pages/status/status_pages.tsx';
@@ -42,6 +45,8 @@ export interface PageRoute {
   alertmanager?: boolean;
   /** The navigation lists the page only when this flag is true. */
   flag?: string;
+  /** What the user needs beyond the role viewer. */
+  needs?: Need;
 }
 
 // The editor and the graph are half of the code.
@@ -51,7 +56,13 @@ const routes: Record<string, PageRoute[]> = {
   Explore: [
     { path: '/query', title: 'Query', icon: ChartLine, page: QueryPage },
     { path: '/tsdb-status', title: 'Cardinality', icon: ChartBar, page: CardinalityPage },
-    { path: '/query-activity', title: 'Query activity', icon: Activity, page: QueryActivityPage },
+    {
+      path: '/query-activity',
+      title: 'Query activity',
+      icon: Activity,
+      page: QueryActivityPage,
+      needs: 'unrestricted',
+    },
   ],
   Alerting: [
     { path: '/alerts', title: 'Alerts', icon: Bell, page: AlertsPage, alertmanager: true },
@@ -63,30 +74,53 @@ const routes: Record<string, PageRoute[]> = {
       page: NotificationsPage,
       alertmanager: true,
     },
-    { path: '/routing', title: 'Routing', icon: GitFork, page: RoutingPage, alertmanager: true },
+    {
+      path: '/routing',
+      title: 'Routing',
+      icon: GitFork,
+      page: RoutingPage,
+      needs: 'unrestricted',
+      alertmanager: true,
+    },
     { path: '/rules', title: 'Rules', icon: ListChecks, page: RulesPage },
   ],
   Ingestion: [
     { path: '/targets', title: 'Targets', icon: Crosshair, page: TargetsPage },
-    { path: '/service-discovery', title: 'Discovery', icon: Radar, page: DiscoveryPage },
+    {
+      path: '/service-discovery',
+      title: 'Discovery',
+      icon: Radar,
+      page: DiscoveryPage,
+      needs: 'unrestricted',
+    },
     {
       path: '/push-groups',
       title: 'Pushgateway',
       icon: Inbox,
       page: PushGroupsPage,
+      needs: 'unrestricted',
       flag: 'web.enable-pushgateway',
     },
   ],
   System: [
-    { path: '/cluster', title: 'Cluster', icon: Server, page: ClusterPage },
-    { path: '/status', title: 'Status', icon: Info, page: StatusPage },
-    { path: '/config', title: 'Configuration', icon: FileCode, page: ConfigPage },
-    { path: '/flags', title: 'Flags', icon: Flag, page: FlagsPage },
+    { path: '/cluster', title: 'Cluster', icon: Server, page: ClusterPage, needs: 'unrestricted' },
+    { path: '/status', title: 'Status', icon: Info, page: StatusPage, needs: 'unrestricted' },
+    { path: '/config', title: 'Configuration', icon: FileCode, page: ConfigPage, needs: 'unrestricted' },
+    { path: '/flags', title: 'Flags', icon: Flag, page: FlagsPage, needs: 'unrestricted' },
+    {
+      path: '/audit',
+      title: 'Audit log',
+      icon: ScrollText,
+      page: AuditPage,
+      needs: 'admin',
+      alertmanager: true,
+    },
     {
       path: '/alertmanager-discovery',
       title: 'Alertmanagers',
       icon: Megaphone,
       page: AlertmanagersPage,
+      needs: 'unrestricted',
       alertmanager: true,
     },
   ],

@@ -6,10 +6,12 @@ import { Suspense, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import { isAlertmanagerOnly } from '../api/client.ts';
 import { useApi, useCluster, useFlags } from '../api/hooks.ts';
+import { allows, useSession } from '../api/session.ts';
 import { IconButton } from '../components/controls.tsx';
 import { Empty, ErrorBoundary, Loading, Notice, Status } from '../components/feedback.tsx';
 import { formatDuration } from '../lib/time.ts';
 import { toneOf } from '../pages/cluster/health.ts';
+import { CurrentUser } from './login.tsx';
 import logo from './logo.svg';
 import { sections } from './routes.ts';
 
@@ -17,6 +19,7 @@ export function Shell() {
   const [path] = useLocation();
   const route = sections.flatMap(({ pages }) => pages).find((page) => page.path === path);
   useDocumentTitle(`${route?.title ?? 'Not found'} · Torchring`);
+  const isAllowed = allows(useSession(), route?.needs);
   useHotkeys([
     ['/', () => document.querySelector<HTMLElement>('main :is(.cm-content, [type=search])')?.focus()],
   ]);
@@ -31,7 +34,11 @@ export function Shell() {
         <ClockNotice />
         <ErrorBoundary key={path}>
           <Suspense fallback={<Loading />}>
-            {route ? (
+            {!isAllowed ? (
+              <Empty title="No access to this page">
+                It needs {route?.needs === 'admin' ? 'the role admin' : 'access to all series'}.
+              </Empty>
+            ) : route ? (
               <route.page />
             ) : (
               <Empty title="Page not found">Choose a page from the navigation.</Empty>
@@ -76,6 +83,7 @@ function Sidebar({ path }: { path: string }) {
   const { toggleColorScheme } = useMantineColorScheme();
   const isDark = useComputedColorScheme() === 'dark';
   const flags = useFlags().data?.data;
+  const session = useSession();
   const { data, isError } = useCluster();
   const verdict = data?.data.verdict;
   const onNavigate = () => {
@@ -107,6 +115,7 @@ function Sidebar({ path }: { path: string }) {
             <div className="nav-section">{name}</div>
             {pages
               .filter(({ flag }) => !flag || flags?.[flag] === 'true')
+              .filter(({ needs, path }) => allows(session, needs) && (session.enabled || path !== '/audit'))
               .map((page) => (
                 <Link
                   key={page.path}
@@ -125,6 +134,7 @@ function Sidebar({ path }: { path: string }) {
           </div>
         ))}
       </nav>
+      <CurrentUser />
       {data && (
         <div className="connected-node">
           {isError ? 'Lost connection to' : 'Connected to'} <b>{data.data.self}</b>

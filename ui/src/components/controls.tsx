@@ -12,6 +12,7 @@ import {
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type LucideIcon, Search } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
+import { type Role, useMay } from '../api/session.ts';
 import { formatCount } from '../lib/format.ts';
 import { anchoredRegex, parseFilter } from '../lib/matchers.ts';
 import { Notice } from './feedback.tsx';
@@ -135,12 +136,15 @@ interface ConfirmProps {
   label: string;
   title: string;
   action: () => Promise<unknown>;
+  /** The button is hidden from users without this role. */
+  needs?: Role;
   /** What the action will do. */
   children: ReactNode;
 }
 
 /** Asks before it acts, shows a refusal in the dialog, and refreshes the page's data afterwards. */
-export function ConfirmButton({ label, title, action, children }: ConfirmProps) {
+export function ConfirmButton({ label, title, action, needs = 'admin', children }: ConfirmProps) {
+  const isAllowed = useMay(needs);
   const [isOpen, setOpen] = useState(false);
   const client = useQueryClient();
   const mutation = useMutation({
@@ -154,6 +158,7 @@ export function ConfirmButton({ label, title, action, children }: ConfirmProps) 
     mutation.reset();
     setOpen(true);
   };
+  if (!isAllowed) return null;
   return (
     <>
       <Button size="compact-sm" onClick={open}>

@@ -1,5 +1,6 @@
 import { Button } from '@mantine/core';
 import { useHasAlertmanager } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
 import type { Delivery, Labels } from '../../api/types.ts';
 import { Status } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
@@ -90,8 +91,10 @@ function DeliverySummary({ deliveries }: { deliveries: Delivery[] }) {
 
 function SilenceButton({ label, labels }: { label: string; labels: Labels }) {
   const [, openForm] = useParam('new');
+  const maySilence = useMay('responder');
   return (
-    useHasAlertmanager() && (
+    useHasAlertmanager() &&
+    maySilence && (
       <Button size="compact-sm" onClick={() => openForm(`{${formatMatchers(matchersOf(labels))}}`)}>
         {label}
       </Button>

@@ -5,6 +5,7 @@ import { useMemo } from 'react';
 import { Link } from 'wouter';
 import { get, isAlertmanagerOnly } from '../../api/client.ts';
 import { useAlertmanager, useApi, useHasAlertmanager } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
 import type { AlertDeliveries, Delivery, RoutedAlert, RuleGroup } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import { Empty, Loading, NoMatches, Notice, RequestNotices } from '../../components/feedback.tsx';
@@ -20,9 +21,11 @@ import { SilenceDrawer } from './silence_form.tsx';
 const isAwaited = (query: UseQueryResult) => query.isEnabled && !query.isFetched;
 
 function useOutgoingLabels() {
+  const mayReadConfig = useMay('unrestricted');
   return useQuery({
     queryKey: ['outgoing labels'],
     queryFn: async ({ signal }) => {
+      if (!mayReadConfig) return { data: { external: {}, unknownNames: [], isRelabeled: true } };
       // Imported here to keep the YAML parser out of the other pages' download.
       const [{ data }, { readOutgoingLabels }] = await Promise.all([
         get<{ yaml: string }>('status/config', {}, signal),

@@ -4,6 +4,7 @@ import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type SyntheticEvent, useState } from 'react';
 import { alertmanagerPath, request } from '../../api/client.ts';
 import { useAlertmanager } from '../../api/hooks.ts';
+import { useSession } from '../../api/session.ts';
 import type { RoutedAlert, Silence } from '../../api/types.ts';
 import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
@@ -62,9 +63,12 @@ function SilenceForm({ original }: { original?: Silence }) {
     matchers: params.get('new')?.replace(/^\{(.*)\}$/s, '$1') ?? '',
     comment: params.get('comment') ?? '',
   };
-  const [draft, setDraft] = useState(
-    original ? draftOf(original, zone) : { ...emptyDraft, ...linked, createdBy },
-  );
+  // With access control, the server records the user as the author.
+  const { enabled: isAuthorFixed, user } = useSession();
+  const [draft, setDraft] = useState({
+    ...(original ? draftOf(original, zone) : { ...emptyDraft, ...linked, createdBy }),
+    ...(isAuthorFixed && { createdBy: user ?? 'anonymous' }),
+  });
   const [errors, setErrors] = useState<Partial<Draft>>({});
   const edited = original?.status.state === 'expired' ? undefined : original;
   const save = useMutation({
@@ -120,7 +124,7 @@ function SilenceForm({ original }: { original?: Silence }) {
           </Group>
         </div>
       </SimpleGrid>
-      <TextInput label="Created by" {...field('createdBy')} />
+      <TextInput label="Created by" readOnly={isAuthorFixed} {...field('createdBy')} />
       <Textarea label="Comment" resize="vertical" {...field('comment')} />
       <Preview text={draft.matchers} />
       {save.error && (

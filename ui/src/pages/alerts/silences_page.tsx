@@ -1,8 +1,10 @@
 import { Button } from '@mantine/core';
 import { BellOff, Plus } from 'lucide-react';
+import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { alertmanagerPath, request } from '../../api/client.ts';
 import { useAlertmanager } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
 import type { RoutedAlert, Silence } from '../../api/types.ts';
 import { ConfirmButton, FilterInput, StateFilter } from '../../components/controls.tsx';
 import { Empty, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
@@ -59,9 +61,11 @@ function SilenceList() {
           value={state}
           onChange={setState}
         />
-        <Button variant="filled" leftSection={<Plus />} onClick={() => openForm('{}')}>
-          New silence
-        </Button>
+        <ForResponders>
+          <Button variant="filled" leftSection={<Plus />} onClick={() => openForm('{}')}>
+            New silence
+          </Button>
+        </ForResponders>
       </div>
       <Loaded query={query} what="silences">
         {(all) => (
@@ -111,12 +115,15 @@ function SilenceRow({ silence, alerts }: { silence: Silence; alerts?: RoutedAler
         </p>
       </div>
       <div className="toolbar">
-        <Button size="compact-sm" onClick={() => edit(id)}>
-          {state === 'expired' ? 'Recreate' : 'Edit'}
-        </Button>
+        <ForResponders>
+          <Button size="compact-sm" onClick={() => edit(id)}>
+            {state === 'expired' ? 'Recreate' : 'Edit'}
+          </Button>
+        </ForResponders>
         {state !== 'expired' && (
           <ConfirmButton
             label="Expire"
+            needs="responder"
             title="Expire this silence?"
             action={() => request(`${alertmanagerPath}/silence/${id}`, { method: 'DELETE' })}
           >
@@ -126,4 +133,8 @@ function SilenceRow({ silence, alerts }: { silence: Silence; alerts?: RoutedAler
       </div>
     </div>
   );
+}
+
+function ForResponders({ children }: { children: ReactNode }) {
+  return useMay('responder') && children;
 }

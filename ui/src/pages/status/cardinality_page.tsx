@@ -76,8 +76,10 @@ function Overview() {
             values={{
               'Series in the head': formatCount(head.numSeries),
               'Label pairs': formatCount(head.numLabelPairs),
-              'Oldest head sample': <RelativeTime time={head.minTime} />,
-              'Newest sample': <RelativeTime time={head.maxTime} />,
+              ...(head.minTime <= head.maxTime && {
+                'Oldest head sample': <RelativeTime time={head.minTime} />,
+                'Newest sample': <RelativeTime time={head.maxTime} />,
+              }),
             }}
           />
           <div className="columns">

@@ -101,6 +101,7 @@ function GroupRow({
           Metrics
         </Button>
         <ConfirmButton
+          needs="writer"
           label="Delete"
           title="Delete this group?"
           action={() => request(`pushgateway/${path}`, { method: 'DELETE' })}

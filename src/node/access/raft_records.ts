@@ -1,0 +1,72 @@
+/** Records in a space of the Raft log. Changes that are not committed yet, as without a quorum, apply on this node. */
+import type { SharedRecords } from '../../access/index.ts';
+import { EntryQueue, putJson, readJson } from '../../alerting/index.ts';
+import { type Clock, delay } from '../../base/index.ts';
+import { type ClusterNode, type EntrySpace, spaceLimits } from '../../cluster/index.ts';
+
+const waitMs = 2_000;
+
+type Cluster = Pick<ClusterNode, 'keyed' | 'propose' | 'hasVersion' | 'catchUp' | 'isFrozen'>;
+
+export class RaftRecords<T> implements SharedRecords<T> {
+  readonly #space: EntrySpace;
+  readonly #cluster: () => Cluster | undefined;
+  readonly #clock: Clock;
+  readonly #queue: EntryQueue;
+  readonly #uncommitted = new Map<string, { readonly value: T | undefined }>();
+  #catchingUp: Promise<unknown> | undefined;
+
+  /** `cluster` is undefined while the node starts. */
+  constructor(space: EntrySpace, cluster: () => Cluster | undefined, clock: Clock) {
+    this.#space = space;
+    this.#cluster = cluster;
+    this.#clock = clock;
+    this.#queue = new EntryQueue(async (updates) => {
+      const node = cluster();
+      if (node?.hasVersion('0.3') !== true) throw new Error('not every member can read these entries yet');
+      await node.propose({ kind: 'updateEntries', updates });
+    }, clock);
+  }
+
+  get(key: string): T | undefined {
+    const own = this.#uncommitted.get(key);
+    if (own !== undefined) return own.value;
+    const entry = this.#cluster()?.keyed(this.#space).get(key);
+    return entry && readJson<T>(entry);
+  }
+
+  list(): T[] {
+    const committed = [...(this.#cluster()?.keyed(this.#space).entries() ?? [])].map(({ key }) => key);
+    return [...new Set([...committed, ...this.#uncommitted.keys()])].flatMap((key) => this.get(key) ?? []);
+  }
+
+  async set(key: string, value: T | undefined, expiresAtMs: number): Promise<void> {
+    const space = this.#space;
+    const change = { value };
+    this.#uncommitted.set(key, change);
+    const [oldest = ''] = this.#uncommitted.keys();
+    if (this.#uncommitted.size > spaceLimits[space].entries) this.#uncommitted.delete(oldest);
+    const update = value === undefined ? { space, remove: key } : putJson(space, key, value, expiresAtMs);
+    const ended = new AbortController();
+    const committed = this.#queue.write([update]).then(() => {
+      if (this.#uncommitted.get(key) === change) this.#uncommitted.delete(key);
+    });
+    // A change that can never be committed, because the node stops, stays local.
+    await Promise.race([committed, delay(this.#clock, waitMs, ended.signal)]).catch(() => undefined);
+    ended.abort();
+  }
+
+  /** Concurrent callers share one request to the leader. */
+  async catchUp(): Promise<void> {
+    const cluster = this.#cluster();
+    if (cluster === undefined || cluster.isFrozen) return;
+    this.#catchingUp ??= cluster.catchUp(waitMs).finally(() => {
+      this.#catchingUp = undefined;
+    });
+    await this.#catchingUp;
+  }
+
+  stop(): void {
+    this.#queue.close();
+  }
+}

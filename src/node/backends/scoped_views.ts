@@ -1,0 +1,25 @@
+/** Targets, rules and alerts as a restricted caller sees them. */
+import { Labels, type SeriesScope, scopeTest } from '../../model/index.ts';
+import type { RuleGroupView } from '../../rules/index.ts';
+
+type Labelled = { readonly labels?: Readonly<Record<string, string>> | undefined };
+type RuleView = RuleGroupView['rules'][number];
+
+export function withLabelsIn<T extends Labelled>(scope: SeriesScope | undefined, items: readonly T[]): T[] {
+  const isInScope = scope === undefined ? () => true : scopeTest(scope);
+  return items.filter(({ labels = {} }) => isInScope(Labels.fromRecord(labels)));
+}
+
+/** The rules whose own labels are in the scope or that have an alert in it, with those alerts only. */
+export function groupsIn(scope: SeriesScope, groups: readonly RuleGroupView[]): RuleGroupView[] {
+  const isInScope = scopeTest(scope);
+  const isVisible = ({ labels = {} }: Labelled): boolean => isInScope(Labels.fromRecord(labels));
+  // An error may quote the labels of any series that the rule read.
+  const visibleRule = ({ lastError: _, ...rule }: RuleView): RuleView[] => {
+    if (rule.type !== 'alerting') return isVisible(rule) ? [rule] : [];
+    const alerts = (rule.alerts ?? []).filter(isVisible);
+    const state = ['firing', 'pending'].find((one) => alerts.some((alert) => alert.state === one));
+    return alerts.length > 0 || isVisible(rule) ? [{ ...rule, alerts, state: state ?? 'inactive' }] : [];
+  };
+  return groups.map((group) => ({ ...group, rules: group.rules.flatMap(visibleRule) }));
+}

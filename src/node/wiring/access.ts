@@ -1,0 +1,48 @@
+/** Wires access control and tenants to the node's configuration and its Raft group. */
+import { type AccessControl, AuditLog, Authenticator, Denial, Sessions } from '../../access/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import type { WebSettings } from '../../web/index.ts';
+import { RaftRecords } from '../access/raft_records.ts';
+import type { LoadedConfig } from '../config/load_config.ts';
+import { policyInForce } from '../policy/policy_agreement.ts';
+import type { NodeContext } from './context.ts';
+
+interface Node {
+  /** Undefined while the node starts. */
+  readonly cluster: () => ClusterNode | undefined;
+  readonly config: () => LoadedConfig;
+}
+
+export interface NodeAccess extends AccessControl {
+  readonly stop: () => void;
+}
+
+export function wireAccess({ clock, log, settings }: NodeContext, web: WebSettings, node: Node): NodeAccess {
+  const stops: (() => void)[] = [];
+  const records = <T>(space: 'session' | 'audit'): RaftRecords<T> => {
+    const made = new RaftRecords<T>(space, node.cluster, clock);
+    stops.push(() => made.stop());
+    return made;
+  };
+  const sessions = new Sessions(records('session'), clock);
+  return {
+    access: () => node.config().access,
+    tenantLabel() {
+      const cluster = node.cluster();
+      const inForce = cluster && policyInForce(cluster);
+      if (inForce === undefined && node.config().policy.tenants !== undefined)
+        throw new Denial(
+          503,
+          "this node's policy file has tenants, but the cluster has not agreed on a policy yet",
+        );
+      return inForce?.policy.tenants?.label;
+    },
+    canRestrict: () => node.cluster()?.hasVersion('0.3') === true,
+    sessions,
+    authenticator: new Authenticator(web, sessions),
+    audit: new AuditLog({ records: records('audit'), nodeId: settings.nodeId, clock, log }),
+    stop() {
+      for (const stop of stops) stop();
+    },
+  };
+}
