@@ -64,7 +64,10 @@ export async function compareServers(options: CompareOptions): Promise<Compariso
   const statesReadMs = clock.monotonicMs();
   const { scrapeMs: scrapeIntervalMs, evaluationMs } = usualIntervals(states[0]);
   const lagMs = scrapeIntervalMs + Math.max(scrapeIntervalMs, evaluationMs);
-  const period = await choosePeriod(servers, { ...options, scrapeIntervalMs, lagMs });
+  const scrapedJobs = new Set(
+    states.flatMap(({ targets }) => targets.map(({ labels }) => labels['job'] ?? '')),
+  );
+  const period = await choosePeriod(servers, { ...options, scrapeIntervalMs, lagMs, scrapedJobs });
   const setting = {
     ...period,
     servers,

@@ -1,7 +1,7 @@
 /** Chooses the time range of a comparison. */
 import { formatDuration } from '../model/index.ts';
-import type { Result } from './results.ts';
-import { both, type Pair, type Server, timeParameter } from './server.ts';
+import { firstScrapeMs, lastSharedMs } from './own_scrapes.ts';
+import { both, type Pair, type Server } from './server.ts';
 import { type Period, timeText } from './setting.ts';
 
 export interface PeriodWish {
@@ -10,6 +10,8 @@ export interface PeriodWish {
   readonly isExact: boolean;
   readonly scrapeIntervalMs: number;
   readonly lagMs: number;
+  /** The jobs of the servers' targets. */
+  readonly scrapedJobs: ReadonlySet<string>;
 }
 
 const rangeMsDefault = 30 * 60_000;
@@ -19,18 +21,6 @@ const judgedStepsMin = 5;
 
 async function nowOf(server: Server): Promise<number> {
   return (await server.get<{ result: [number, string] }>('query', { query: 'time()' })).result[0] * 1000;
-}
-
-/** When the server has its first scrape in the range. */
-async function firstScrapeMs(server: Server, startMs: number, endMs: number): Promise<number | undefined> {
-  const range = {
-    start: timeParameter(startMs),
-    end: timeParameter(endMs),
-    step: timeParameter(stepOf(endMs - startMs, 1_000) / 2),
-  };
-  const { result } = await server.get<Result>('query_range', { query: 'count(up)', ...range });
-  const time = result[0]?.values?.[0]?.[0];
-  return time === undefined ? undefined : time * 1000;
 }
 
 const stepOf = (rangeMs: number, minMs: number): number =>
@@ -48,8 +38,17 @@ export async function choosePeriod(
   if (startMs >= endMs)
     throw new Error(`--start ${timeText(startMs)} is not before the end, ${timeText(endMs)}`);
   const notes: string[] = [];
-  if (start === undefined && !isExact) {
-    const firsts = await both(servers, (server) => firstScrapeMs(server, startMs, endMs));
+  const searched = { startMs, endMs, stepMs: stepOf(endMs - startMs, 1_000) / 2 };
+  const sharedMs = isExact ? undefined : await lastSharedMs(servers, searched, wish.scrapedJobs);
+  const shared = `the samples up to ${timeText(Math.ceil((sharedMs ?? 0) / 1000) * 1000)} are the same on both servers, as after an import`;
+  if (sharedMs !== undefined) {
+    // The import ended before the next step, and its last samples stay visible until a new scrape replaces them.
+    const afterMs = sharedMs + searched.stepMs;
+    const [a, b] = await both(servers, (server) => firstScrapeMs(server, searched, afterMs));
+    startMs = Math.ceil(Math.max(a ?? endMs, b ?? endMs) / 1000) * 1000 + 2 * lagMs;
+    notes.push(`The range is shortened to what each server scraped itself, because ${shared}`);
+  } else if (start === undefined && !isExact) {
+    const firsts = await both(servers, (server) => firstScrapeMs(server, searched));
     const [a = startMs, b = startMs] = firsts;
     if (Math.max(a, b) > startMs) {
       // Targets and rules begin one after another, and a rate needs some samples.
@@ -64,6 +63,12 @@ export async function choosePeriod(
   const neededMs = (2 * Math.ceil(lagMs / stepMs) + judgedStepsMin) * stepMs;
   if (!isExact && endMs - startMs < neededMs) {
     const more = formatDuration(Math.ceil((neededMs - (endMs - startMs)) / 1000) * 1000);
+    if (sharedMs !== undefined) {
+      const advice = wish.endMs === undefined ? `try again in ${more}` : 'choose a later --end';
+      throw new Error(
+        `${shared}, and too few were scraped since; ${advice}, or compare the import with --exact`,
+      );
+    }
     throw new Error(
       start === undefined
         ? `the servers have not been scraping side by side for long enough; try again in ${more}`
