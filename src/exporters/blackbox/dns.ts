@@ -7,7 +7,16 @@ import type { Answer, Question } from 'dns-packet';
 import { decode, type ObjectDecoder } from '../../config/index.ts';
 import { splitHostPort } from '../address.ts';
 import type { Probe, Prober } from './probe.ts';
-import { choice, ipFields, matches, regex, sourceField, tlsField } from './settings.ts';
+import {
+  choice,
+  choiceAmong,
+  ipFields,
+  matches,
+  regex,
+  sourceField,
+  tlsField,
+  unsupportedProber,
+} from './settings.ts';
 import { SocketReader } from './socket_reader.ts';
 import { startTls } from './tls.ts';
 
@@ -15,6 +24,12 @@ const { field, string, bool, list, object } = decode;
 const responseCodes =
   'NOERROR FORMERR SERVFAIL NXDOMAIN NOTIMP REFUSED YXDOMAIN YXRRSET NXRRSET NOTAUTH NOTZONE'.split(' ');
 const queryTypes = 'A AAAA ANY CAA CNAME DNAME MX NS PTR SOA SRV TXT'.split(' ');
+/** The other record types that blackbox_exporter accepts. */
+const unsupportedTypes =
+  `AFSDB AMTRELAY APL ATMA AVC AXFR CDNSKEY CDS CERT CSYNC DHCID DLV DNSKEY DS EID EUI48 EUI64 GID GPOS
+  HINFO HIP HTTPS IPSECKEY ISDN IXFR KEY KX L32 L64 LOC LP MAILA MAILB MB MD MF MG MINFO MR NAPTR NID NIMLOC NINFO NSAP-PTR NSEC
+  NSEC3 NSEC3PARAM NULL NXT OPENPGPKEY OPT PX RESINFO RKEY RP RRSIG RT SIG SMIMEA SPF SSHFP SVCB TA TALINK TKEY TLSA TSIG UID
+  UINFO UNSPEC URI X25 ZONEMD`.split(/\s+/);
 
 const validator = object({
   anyMatches: field('fail_if_matches_regexp', list(regex)),
@@ -30,7 +45,7 @@ const settings = object({
   usesTls: field('dns_over_tls', bool),
   tls: tlsField,
   name: field('query_name', string),
-  type: field('query_type', choice(...queryTypes), 'ANY'),
+  type: field('query_type', choiceAmong(queryTypes, unsupportedTypes), 'ANY'),
   class: field('query_class', choice('IN', 'CS', 'CH', 'HS', 'ANY'), 'IN'),
   isRecursive: field('recursion_desired', bool, true),
   codes: field('valid_rcodes', list(choice(...responseCodes))),
@@ -165,6 +180,9 @@ export const dnsProber: ObjectDecoder<Prober> = decode.section(
   ({ config }, report) => {
     if (config.name === '') report('query_name must be set for a DNS module');
     if (config.usesTls && config.transport !== 'tcp') report('dns_over_tls requires transport_protocol: tcp');
-    return (probe) => run(probe, config);
+    const unsupported = unsupportedProber({
+      [`query_type ${config.type}`]: unsupportedTypes.includes(config.type),
+    });
+    return unsupported ?? ((probe) => run(probe, config));
   },
 );

@@ -44,6 +44,10 @@ export const blackboxExporter: Exporter = {
       if ([...loaded.modules.values()].some((module) => module?.kind === 'icmp') && !hasPing()) {
         log.warn('ICMP probes will fail because ping is not on the PATH; install iputils-ping');
       }
+      for (const [name, module] of loaded.modules) {
+        const err = module?.prober.unsupported;
+        if (err !== undefined) log.warn({ module: name, err }, 'Probes of this module will fail');
+      }
       return loaded;
     };
     let config = load();

@@ -3,7 +3,7 @@ import { decode, type ObjectDecoder } from '../../config/index.ts';
 import { splitHostPort } from '../address.ts';
 import { requestHttp2 } from './http_request.ts';
 import type { Probe, Prober } from './probe.ts';
-import { ipFields, tlsField } from './settings.ts';
+import { ipFields, tlsField, unsupportedProber } from './settings.ts';
 import { inspectTls, startTls } from './tls.ts';
 
 const { field, string } = decode;
@@ -18,6 +18,7 @@ const settings = decode.object({
   ip: ipFields,
   service: field('service', string),
   metadata: field('metadata', decode.map(decode.list(decode.secret))),
+  checksRevoked: field('check_revoked', decode.bool),
   usesTls: field('tls', decode.bool),
   tls: tlsField,
 });
@@ -107,6 +108,5 @@ async function run(probe: Probe, config: Settings): Promise<void> {
 export const grpcProber: ObjectDecoder<Prober> = decode.section(
   { config: decode.inline(settings) },
   ({ config }) =>
-    (probe) =>
-      run(probe, config),
+    unsupportedProber({ check_revoked: config.checksRevoked }) ?? ((probe) => run(probe, config)),
 );

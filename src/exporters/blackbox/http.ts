@@ -19,7 +19,7 @@ import {
 import { splitHostPort } from '../address.ts';
 import { type ProbeRequest, type ProbeResponse, requestHttp1, requestHttp2 } from './http_request.ts';
 import type { Probe, Prober } from './probe.ts';
-import { choice, ipFields, matches, regex } from './settings.ts';
+import { choice, ipFields, matches, regex, unsupportedProber } from './settings.ts';
 import { inspectTls, startTls } from './tls.ts';
 
 const { field, string, bool, list, optional } = decode;
@@ -63,6 +63,10 @@ const settings = decode.object({
   requiredBody: field('fail_if_body_not_matches_regexp', list(regex)),
   forbiddenHeaders: field('fail_if_header_matches', list(headerMatch)),
   requiredHeaders: field('fail_if_header_not_matches', list(headerMatch)),
+  usesHttp3: field('enable_http3', bool),
+  forbiddenCel: field('fail_if_body_json_matches_cel', string),
+  requiredCel: field('fail_if_body_json_not_matches_cel', string),
+  checksRevoked: field('check_revoked', bool),
 });
 type Settings = typeof settings.zero;
 
@@ -260,6 +264,12 @@ export const httpProber: ObjectDecoder<Prober> = decode.section(
   ({ config }, report) => {
     if (config.body !== '' && config.bodyFile !== '')
       report('at most one of body and body_file must be configured');
-    return (probe) => run(probe, config);
+    const unsupported = unsupportedProber({
+      enable_http3: config.usesHttp3,
+      fail_if_body_json_matches_cel: config.forbiddenCel !== '',
+      fail_if_body_json_not_matches_cel: config.requiredCel !== '',
+      check_revoked: config.checksRevoked,
+    });
+    return unsupported ?? ((probe) => run(probe, config));
   },
 );

@@ -7,7 +7,10 @@ import { stopwatch } from '../timing.ts';
 import type { IpSettings } from './settings.ts';
 
 /** Resolves if the probe succeeded, and rejects with the reason otherwise. */
-export type Prober = (probe: Probe) => Promise<void>;
+export type Prober = ((probe: Probe) => Promise<void>) & {
+  /** Set if the module needs what only blackbox_exporter has. Every probe fails with this reason. */
+  readonly unsupported?: string;
+};
 
 function addressBytes(address: string): number[] {
   if (address.includes('.') && !address.includes('%'))

@@ -10,6 +10,7 @@ import {
   tlsConfig,
 } from '../../config/index.ts';
 import { re2 } from '../../model/index.ts';
+import type { Prober } from './probe.ts';
 
 const { field, string, bool, checked } = decode;
 
@@ -18,9 +19,14 @@ export interface IpSettings {
   readonly fallback: boolean;
 }
 
-export const choice = (...choices: string[]): Decoder<string> =>
+export const choice = (...choices: string[]): Decoder<string> => choiceAmong(choices, []);
+
+/** `unsupported` values are valid in the file, but fail the module's probes. */
+export const choiceAmong = (choices: readonly string[], unsupported: readonly string[]): Decoder<string> =>
   checked(string, (text) =>
-    choices.includes(text) ? undefined : `"${text}" is not supported; use one of ${choices.join(', ')}`,
+    choices.includes(text) || unsupported.includes(text)
+      ? undefined
+      : `"${text}" is not supported; use one of ${choices.join(', ')}`,
   );
 
 export const ipFields: InlineSpec<IpSettings> = decode.inline(
@@ -40,3 +46,11 @@ export const tlsField: FieldSpec<TlsConfig> = field('tls_config', tlsConfig, tls
 export const regex: Decoder<RE2JS> = decode.mapped(string, (text) => re2().compile(text));
 
 export const matches = (pattern: RE2JS, text: string): boolean => pattern.matcher(text).find();
+
+/** A prober that always fails, if one of the named features is used. */
+export function unsupportedProber(features: Readonly<Record<string, boolean>>): Prober | undefined {
+  const used = Object.keys(features).find((name) => features[name]);
+  if (used === undefined) return undefined;
+  const unsupported = `${used} is not supported; run blackbox_exporter for this module`;
+  return Object.assign(() => Promise.reject(new Error(unsupported)), { unsupported });
+}

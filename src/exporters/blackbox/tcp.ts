@@ -4,7 +4,7 @@ import type { RE2JS } from 're2js';
 import { type Decoder, decode, type ObjectDecoder } from '../../config/index.ts';
 import { splitHostPort } from '../address.ts';
 import type { Probe, Prober } from './probe.ts';
-import { ipFields, regex, sourceField, tlsField } from './settings.ts';
+import { ipFields, regex, sourceField, tlsField, unsupportedProber } from './settings.ts';
 import { SocketReader } from './socket_reader.ts';
 import { inspectTls, startTls } from './tls.ts';
 
@@ -28,6 +28,7 @@ const step = object({
   expectBytes: field('expect_bytes', payload),
   labels: field('labels', list(label)),
   send: field('send', payload),
+  skipsNewline: field('skip_newline_on_send', bool),
   startsTls: field('starttls', bool),
 });
 
@@ -35,6 +36,7 @@ const settings = object({
   ip: ipFields,
   source: sourceField,
   steps: field('query_response', list(step)),
+  checksRevoked: field('check_revoked', decode.bool),
   usesTls: field('tls', bool),
   tls: tlsField,
 });
@@ -72,7 +74,7 @@ async function run(probe: Probe, config: typeof settings.zero): Promise<void> {
     'probe_failed_due_to_bytes',
     'Whether unexpected bytes failed the probe.',
   );
-  for (const { expect, expectBytes, labels, send, startsTls } of config.steps) {
+  for (const { expect, expectBytes, labels, send, skipsNewline, startsTls } of config.steps) {
     const expand = expect === undefined ? String : await expectLine(reader, expect);
     setRegexFailed(expand === undefined);
     if (expand === undefined) throw new Error(`no line matches ${expect?.pattern()}`);
@@ -90,7 +92,7 @@ async function run(probe: Probe, config: typeof settings.zero): Promise<void> {
       throw new Error('the response differs from expect_bytes');
     }
     if (send.length > 0) {
-      const data = typeof send === 'string' ? `${expand(send)}\n` : send;
+      const data = typeof send === 'string' ? expand(send) + (skipsNewline ? '' : '\n') : send;
       await new Promise<void>((resolve, reject) =>
         reader.socket.write(data, (error) => (error ? reject(error) : resolve())),
       );
@@ -102,6 +104,5 @@ async function run(probe: Probe, config: typeof settings.zero): Promise<void> {
 export const tcpProber: ObjectDecoder<Prober> = decode.section(
   { config: decode.inline(settings) },
   ({ config }) =>
-    (probe) =>
-      run(probe, config),
+    unsupportedProber({ check_revoked: config.checksRevoked }) ?? ((probe) => run(probe, config)),
 );

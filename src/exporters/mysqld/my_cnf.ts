@@ -7,8 +7,11 @@ import type { Flags } from '../flags.ts';
 
 export type Section = Readonly<Record<string, string>>;
 
+/** As in mysqld_exporter, the only escape is `\"` between double quotes. */
 function parseOptionValue(text: string): string {
-  const value = /^("""|["'`])(.*)\1\s*(?:[#;].*)?$/.exec(text)?.[2] ?? text.replace(/\s+[#;].*/, '');
+  const [, quote, content = text.replace(/\s+[#;].*/, '')] =
+    /^("""|["'`])(.*)\1\s*(?:[#;].*)?$/.exec(text) ?? [];
+  const value = quote === '"' ? content.replaceAll('\\"', '"') : content;
   return value.replace(/\$\{(\w+)\}|\$(\w+)/g, (whole, braced, bare) => process.env[braced ?? bare] ?? whole);
 }
 

@@ -1,9 +1,20 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { firstIdentity } from '../../../src/http/testing/identities.ts';
+import { currentProgram } from '../../cluster/test_nodes.ts';
 import { skipWithoutPeers as skip } from '../programs.ts';
-import { assertNoNewLint, differences, scrape, startExporter, startPair, writeFiles } from './harness.ts';
+import {
+  assertNoNewLint,
+  differences,
+  listenOnLoopback,
+  scrape,
+  startExporter,
+  startPair,
+  writeFiles,
+} from './harness.ts';
 import { startTargets } from './targets.ts';
 
 type Case = readonly [prober: string, target: string, success: 0 | 1, settings?: object];
@@ -118,7 +129,7 @@ test('debug output explains a failure, and a bad reload keeps the configuration'
     writeFileSync(file, config(settings));
     return fetch(`${url}/-/reload`, { method: 'POST' });
   };
-  assert.match(await (await reload('enable_http3: true')).text(), /blackbox.yml.*4.*enable_http3/s);
+  assert.match(await (await reload('enable_http9: true')).text(), /blackbox.yml.*4.*enable_http9/s);
   assert.equal(
     (await scrape(`${url}/metrics`)).values.get('blackbox_exporter_config_last_reload_successful'),
     0,
@@ -133,4 +144,46 @@ test('debug output explains a failure, and a bad reload keeps the configuration'
   assert.equal(values.get('probe_success'), 1);
   assert.ok(Number(values.get('probe_http_duration_seconds{phase="processing"}')) > 0);
   for (const bad of [`${url}/probe`, `${probe}&module=other`]) assert.equal((await fetch(bad)).status, 400);
+});
+
+test('an unsupported module fails only its own probes, and is named at the start', async (context) => {
+  const { http } = await startTargets(context);
+  const echo = await listenOnLoopback(
+    context,
+    createServer((socket) => socket.on('data', (data) => socket.write(`${data.length}\n`))),
+  );
+  const unsupported = {
+    enable_http3: { prober: 'http', http: { enable_http3: true, valid_http_versions: ['HTTP/3.0'] } },
+    matches_cel: { prober: 'http', http: { fail_if_body_json_matches_cel: 'true' } },
+    check_revoked: { prober: 'tcp', tcp: { tls: true, check_revoked: true } },
+    HTTPS: { prober: 'dns', dns: { query_name: 'target.test', query_type: 'HTTPS' } },
+    websocket: { prober: 'websocket', websocket: { http_config: { bearer_token: 'hunter2' } } },
+    unix: { prober: 'unix' },
+  };
+  const modules = {
+    ...unsupported,
+    http_2xx: { prober: 'http', http: { enable_http3: false } },
+    bare: {
+      prober: 'tcp',
+      tcp: { query_response: [{ send: 'abc', skip_newline_on_send: true }, { expect_bytes: '3' }] },
+    },
+  };
+  const flag = `--config.file=${writeFiles(context, { 'b.yml': JSON.stringify({ modules }) })}/b.yml`;
+  const { url } = await startExporter(context, 'ours', 'blackbox', [flag]);
+  const { stderr } = spawnSync(
+    process.execPath,
+    [currentProgram, 'exporter', 'blackbox', flag, '--config.check'],
+    { encoding: 'utf8' },
+  );
+  assert.deepEqual(
+    Array.from(stderr.matchAll(/WARN.*will fail" module=(\w+)/g), ([, name]) => name),
+    Object.keys(unsupported),
+  );
+  for (const name of Object.keys(unsupported)) {
+    const { text } = await scrape(`${url}/probe?module=${name}&target=${http}&debug=true`);
+    assert.match(text, new RegExp(`${name}.* is not supported.*probe_success 0`, 's'));
+    assert.doesNotMatch(text, /hunter2/);
+  }
+  for (const query of [`target=${http}`, `module=bare&target=${echo}`])
+    assert.equal((await scrape(`${url}/probe?${query}`)).values.get('probe_success'), 1, query);
 });

@@ -35,8 +35,13 @@ test('MariaDB looks the same as through mysqld_exporter', { skip }, async (conte
   await root.query(`CREATE DATABASE shop; CREATE TABLE shop.items (id INT PRIMARY KEY) ROW_FORMAT=COMPRESSED;
     SET GLOBAL gtid_slave_pos = '7-8-9';
     CHANGE MASTER 'east' TO MASTER_HOST = '127.0.0.1', MASTER_PORT = ${port}, MASTER_LOG_FILE = 'binlog.000003'`);
+  await root.query(String.raw`CREATE USER quoted IDENTIFIED BY 'a"b#c\\\\d'`);
   await root.end();
   appendFileSync(`${directory}/my.cnf`, '[client.wrong]\npassword = "not it"\n');
+  appendFileSync(
+    `${directory}/my.cnf`,
+    `[client.quoted]\nuser = quoted\n${String.raw`password="a\"b#c\\d"`}\n`,
+  );
   const [ours, real] = await startPair(context, 'mysqld', [
     `--config.my-cnf=${directory}/my.cnf`,
     `--mysqld.address=127.0.0.1:${port}`,
@@ -51,6 +56,10 @@ test('MariaDB looks the same as through mysqld_exporter', { skip }, async (conte
   await compare('/metrics', 1);
   await compare(`/probe?target=127.0.0.1:${port}&collect[]=slave_status`, 1);
   await compare(`/probe?target=127.0.0.1:${port}&auth_module=client.wrong`, 0);
+  for (const { url } of [real, ours]) {
+    const { values } = await scrape(`${url}/probe?target=127.0.0.1:${port}&auth_module=client.quoted`);
+    assert.equal(values.get('mysql_up'), 1, url);
+  }
   await stop();
   await compare('/metrics', 0);
 });
