@@ -40,8 +40,15 @@ export async function programEntry() {
   }
 }
 
-function warn(text, error) {
-  process.stderr.write(`torchring: ${text}: ${error.message}\n`);
+/** The native binaries of esbuild and Vite are optional dependencies, which `npm ci --omit=optional` leaves out. */
+export const lacksBuildTools = ({ message }) =>
+  /is needed by esbuild|Cannot find native binding|Cannot find module '[^']*lightningcss\./.test(message);
+
+export function warn(text, error) {
+  const reason = lacksBuildTools(error)
+    ? 'the build tools need optional dependencies; run "npm ci" without --omit=optional'
+    : error.message;
+  process.stderr.write(`torchring: ${text}: ${reason}\n`);
 }
 
 /** Resolves with the directory of an up-to-date bundle. */

@@ -1,7 +1,7 @@
 /** npm's `prepare` script: builds what the package ships, dist/server and dist/ui. */
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
-import { buildUi, ensureBundle } from './checkout.mjs';
+import { buildUi, ensureBundle, lacksBuildTools, warn } from './checkout.mjs';
 
 const isInstalled = (name) => existsSync(new URL(`../node_modules/${name}`, import.meta.url));
 
@@ -13,12 +13,24 @@ if (process.env.npm_config_global === 'true' && !isInstalled('esbuild')) {
   process.exit(1);
 }
 
-const shipped = new URL('../dist/server', import.meta.url);
-const bundle = await ensureBundle();
-rmSync(shipped, { recursive: true, force: true });
-cpSync(bundle, shipped, { recursive: true, filter: (path) => basename(path) !== 'compile-cache' });
-
-// `npm ci --omit=dev` yields a node without the UI. A package must have it.
 const isPacking = ['pack', 'publish'].includes(process.env.npm_command);
-if (isPacking || isInstalled('vite')) await buildUi();
+
+/** A checkout runs without the bundle and without the UI. A package must have both. */
+async function attempt(what, build) {
+  try {
+    await build();
+  } catch (error) {
+    warn(`${what} was not built`, error);
+    if (isPacking || !lacksBuildTools(error)) process.exit(1);
+  }
+}
+
+await attempt('the server bundle', async () => {
+  const shipped = new URL('../dist/server', import.meta.url);
+  const bundle = await ensureBundle();
+  rmSync(shipped, { recursive: true, force: true });
+  cpSync(bundle, shipped, { recursive: true, filter: (path) => basename(path) !== 'compile-cache' });
+});
+
+if (isPacking || isInstalled('vite')) await attempt('the UI', buildUi);
 else process.stderr.write('torchring: the UI was not built, because dev dependencies are not installed\n');

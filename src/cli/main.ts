@@ -3,6 +3,7 @@
  * loaded, even before the command line is parsed.
  */
 import { EarlyWorkers } from '../node/index.ts';
+import { guardStandardStreams } from './standard_streams.ts';
 
 const programOptions = /^--?(h|help|version)$/;
 
@@ -13,6 +14,7 @@ export async function main(given: readonly string[]): Promise<number> {
   const words = first.startsWith('-') && !programOptions.test(first) ? ['node', ...given] : given;
   const workers = new EarlyWorkers();
   if (words[0] === 'node') workers.start(1);
+  guardStandardStreams();
   const { runCli } = await import('./cli.ts');
   return runCli(words, {
     workers,

@@ -1,6 +1,6 @@
 /** The program runs from its bundle, which is made anew when a source has changed, and from its sources where there is none. */
 import assert from 'node:assert/strict';
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import {
   cpSync,
   mkdirSync,
@@ -91,6 +91,34 @@ test('modification times that an image has truncated to seconds are not a change
 test('without a place for it the sources run as they are', () => {
   writeFileSync(join(root, 'dist'), 'no folder');
   assert.match(run(), /^one source/);
+});
+
+test('without optional dependencies, installing says what is missing, and the sources run', () => {
+  for (const name of ['esbuild', '@esbuild']) rmSync(join(root, 'node_modules', name));
+  // Copies, because a link would find the binaries beside its target.
+  for (const name of ['esbuild/lib', 'esbuild/package.json', 'rolldown', '@rolldown/pluginutils'])
+    cpSync(join(installation, 'node_modules', name), join(root, 'node_modules', name), {
+      recursive: true,
+      dereference: true,
+    });
+  write('node_modules/vite/cli.mjs', "import 'rolldown';\n");
+  write(
+    'package.json',
+    JSON.stringify({ type: 'module', scripts: { 'build:ui': 'node node_modules/vite/cli.mjs' } }),
+  );
+  const prepare = (command: string) =>
+    spawnSync(process.execPath, [join(root, 'build/prepare.mjs')], {
+      encoding: 'utf8',
+      env: { ...process.env, npm_command: command },
+    });
+  const { status, stderr } = prepare('ci');
+  assert.equal(status, 0, stderr);
+  assert.match(
+    stderr,
+    /^torchring: the server bundle was not built: .*--omit=optional\n.*\ntorchring: the UI was not built: .*--omit=optional\n$/,
+  );
+  assert.match(run(), /^one source/);
+  assert.equal(prepare('pack').status, 1);
 });
 
 test('a source that is no program is said so, and runs into its own error', () => {
