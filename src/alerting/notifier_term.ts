@@ -4,6 +4,7 @@
  */
 import {
   deliveredOutcome,
+  isPartlyDelivered,
   type NotificationLog,
   type NotificationRecord,
   type NotifyFailure,
@@ -128,8 +129,9 @@ export class NotifierTerm {
     onRetry: (message: string) => void,
   ): Promise<NotifyFailure | undefined> {
     const failure = this.#state === 'open' ? await this.#send(request, onRetry) : cancelled;
+    const isUnsent = failure?.reason === 'contextCanceled' && !isPartlyDelivered(request);
     // The intent stays open, and the next leader sends it.
-    if (failure?.reason === 'contextCanceled' && this.#state !== 'open') return new Promise(() => undefined);
+    if (isUnsent && this.#state !== 'open') return new Promise(() => undefined);
     return failure;
   }
 
@@ -139,7 +141,7 @@ export class NotifierTerm {
     try {
       const failure = await send(request, this.#requests.signal, { onRetry, stop: this.#retries.signal });
       if (failure?.reason !== 'contextCanceled') void history.record(request, failure);
-      if (failure === undefined) this.#noteDelivered(request);
+      if (failure === undefined || isPartlyDelivered(request)) this.#noteDelivered(request);
       return failure;
     } finally {
       this.#sending.delete(request.intent.key);

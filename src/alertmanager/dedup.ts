@@ -3,6 +3,7 @@
  * alerts, and the time. The reason appears in logs and metrics.
  */
 import type { LogEntry } from './notification_log.ts';
+import { isPartlyDelivered } from './partial_delivery.ts';
 
 export type NotifyReason =
   | 'first notification'
@@ -12,7 +13,7 @@ export type NotifyReason =
   | 'repeat interval elapsed';
 export type SkipReason = 'nothing was ever sent' | 'already sent';
 export type Decision =
-  | { readonly notify: true; readonly reason: NotifyReason }
+  | { readonly notify: true; readonly reason: NotifyReason; readonly isRetry?: true }
   | { readonly notify: false; readonly reason: SkipReason };
 
 export interface DedupInput {
@@ -32,6 +33,16 @@ function subset(part: ReadonlySet<string>, whole: readonly string[]): boolean {
 }
 
 export function decideNotification(input: DedupInput): Decision {
+  const decision = decideForAll(input);
+  if (decision.notify || !isPartlyDelivered(input.entry)) return decision;
+  return {
+    notify: true,
+    reason: input.firing.size > 0 ? 'first notification' : 'all alerts resolved',
+    isRetry: true,
+  };
+}
+
+function decideForAll(input: DedupInput): Decision {
   const { entry, firing, resolved } = input;
   if (entry === undefined) {
     if (firing.size > 0) return { notify: true, reason: 'first notification' };

@@ -33,8 +33,16 @@ import {
   type NotificationRecord,
   type Outcome,
 } from './notification_log.ts';
+import { isPartlyDelivered } from './partial_delivery.ts';
 import { type Integration, type IntegrationStatus, integrationsByReceiver } from './receivers.ts';
-import { alertsOfIntent, deadlineMs, deliveredOutcome, notifiedAlert, requestFor } from './requests.ts';
+import {
+  alertsOfIntent,
+  deadlineMs,
+  deliveredOutcome,
+  isComplete,
+  notifiedAlert,
+  requestFor,
+} from './requests.ts';
 import { RouteNode } from './route.ts';
 import { isShadowed } from './shadow.ts';
 import type { Silence } from './silence.ts';
@@ -385,6 +393,7 @@ export class Dispatcher {
       key: idempotencyKey(target, firing, resolved, entry),
       groupLabels: group.labels.toRecord(),
       reason: decision.reason,
+      ...(decision.isRetry && { isRetry: true }),
       firing,
       resolved,
       alerts: sent.slice(0, intentAlertsMax),
@@ -427,7 +436,7 @@ export class Dispatcher {
       for (const [id, outcome] of this.#uncommitted) {
         if (outcome.record.key === record.key) this.#uncommitted.delete(id);
       }
-      this.#conclude(record.key, record.entry !== undefined);
+      this.#conclude(record.key, isComplete(record));
       return [];
     }
     const flight = this.#inFlight.get(record.intent.key);
@@ -465,7 +474,7 @@ export class Dispatcher {
       const begun = this.#inFlight.get(record.key)?.request.intent;
       const intent = begun ?? record.entry;
       if (intent !== undefined) this.#keepUncommitted(integrationId(intent), record);
-      this.#conclude(record.key, record.entry !== undefined);
+      this.#conclude(record.key, isComplete(record));
       if (begun === undefined) return [];
       // Logged once, however often the record is proposed.
       const fields = { receiver: begun.receiver, groupKey: begun.groupKey };
@@ -512,7 +521,7 @@ export class Dispatcher {
     const isFailure = failure !== undefined && failure.reason !== 'contextCanceled';
     this.#noteError(key, isFailure ? failure.message : undefined);
     const record: Outcome =
-      failure === undefined
+      failure === undefined || isPartlyDelivered(flight.request)
         ? deliveredOutcome(flight.request, nowMs, this.#options.retentionMs)
         : { kind: 'outcome', key, atMs: nowMs, entry: undefined };
     if (!isFailure) return [{ kind: 'persistOutcome', record }];

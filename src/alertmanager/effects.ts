@@ -2,7 +2,7 @@
 import type { StoredAlert } from './alert.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import type { FailureReason } from './errors.ts';
-import type { Intent, NotificationRecord, NotifiedAlert, Outcome } from './notification_log.ts';
+import type { Intent, LogEntry, NotificationRecord, NotifiedAlert, Outcome } from './notification_log.ts';
 import type { Silence } from './silence.ts';
 
 export type DispatcherEvent =
@@ -42,6 +42,8 @@ export interface NotifyRequest {
   readonly deadlineMs: number;
   /** The integration may change it; it is stored with the outcome. */
   readonly receiverData?: Record<string, string>;
+  /** The entry of the notification whose remaining recipients this one is for. */
+  readonly retryOf?: LogEntry;
 }
 
 /** Executed in order. Each `persist…` results in committed or commitFailed, each `notify` in notified. */

@@ -34,11 +34,19 @@ export class NotifyError extends CodedError {
   override readonly name = 'NotifyError';
   readonly reason: FailureReason;
   readonly retry: boolean;
+  /** The wait that the service asks for before the next attempt. */
+  readonly retryAfterMs: number | undefined;
 
-  constructor(reason: FailureReason, retry: boolean, message: string, options?: { cause?: unknown }) {
+  constructor(
+    reason: FailureReason,
+    retry: boolean,
+    message: string,
+    options?: { cause?: unknown; retryAfterMs?: number },
+  ) {
     super('notify_failed', message, options);
     this.reason = reason;
     this.retry = retry;
+    this.retryAfterMs = options?.retryAfterMs;
   }
 }
 

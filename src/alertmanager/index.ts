@@ -50,6 +50,7 @@ export { Notifiers, type NotifiersDeps, type Retries } from './notifiers/notifie
 export { createPostClient, type PostClient } from './notifiers/post_client.ts';
 export { sendTestNotification } from './notifiers/test_notification.ts';
 export { idempotencyHeader } from './notifiers/webhook.ts';
+export { isPartlyDelivered } from './partial_delivery.ts';
 export { type PostedAlertsOutcome, parsePostedAlerts } from './posted_alerts.ts';
 export { parsePostedSilence } from './posted_silence.ts';
 export { deliveredOutcome } from './requests.ts';

@@ -58,6 +58,8 @@ export interface Intent extends IntegrationKey {
   readonly position?: number;
   readonly groupLabels: Readonly<Record<string, string>>;
   readonly reason: NotifyReason;
+  /** Only for the recipients that the last notification did not reach. */
+  readonly isRetry?: boolean;
   readonly firing: readonly string[];
   readonly resolved: readonly string[];
   readonly alerts: readonly NotifiedAlert[];

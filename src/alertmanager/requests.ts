@@ -9,6 +9,7 @@ import {
   type NotifiedAlert,
   type Outcome,
 } from './notification_log.ts';
+import { isPartlyDelivered, setPendingRecipients } from './partial_delivery.ts';
 
 /** A notification is retried for at least this long, however short the group interval. */
 const notifyTimeMinMs = 10_000;
@@ -48,25 +49,29 @@ export function requestFor(
   last: LogEntry | undefined,
   nowMs: number,
 ): NotifyRequest {
+  const retryOf = intent.isRetry === true ? last : undefined;
+  const receiverData = intent.reason === 'first notification' && !retryOf ? {} : { ...last?.receiverData };
+  if (retryOf === undefined || alerts.length === 0) setPendingRecipients(receiverData, []);
   return {
     intent,
     alerts,
     omitted: intent.alerts.length + intent.alertsOmitted - alerts.length,
     deadlineMs: deadlineMs(intent, nowMs),
-    receiverData: intent.reason === 'first notification' ? {} : { ...last?.receiverData },
+    receiverData,
+    ...(retryOf && { retryOf }),
   };
 }
 
 export function deliveredOutcome(
-  { intent, receiverData = {} }: NotifyRequest,
+  { intent, receiverData = {}, retryOf }: NotifyRequest,
   atMs: number,
   retentionMs?: number,
 ): Outcome {
+  // A retry tells the other recipients nothing, so their entry and its repeat_interval stay.
+  const { receiverData: _, ...entry } = retryOf ?? entryAfter(intent, atMs, retentionMs);
   const kept = Object.keys(receiverData).length > 0 ? { receiverData } : {};
-  return {
-    kind: 'outcome',
-    key: intent.key,
-    atMs,
-    entry: { ...entryAfter(intent, atMs, retentionMs), ...kept },
-  };
+  return { kind: 'outcome', key: intent.key, atMs, entry: { ...entry, ...kept } };
 }
+
+/** Whether every recipient has the notification. Until then its resolved alerts stay in their group. */
+export const isComplete = ({ entry }: Outcome): boolean => entry !== undefined && !isPartlyDelivered(entry);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseMatchers } from './config.ts';
 import type { LogEntry, Outcome } from './notification_log.ts';
+import { pendingRecipients, setPendingRecipients } from './partial_delivery.ts';
 import { alertmanagerConfig, receiverConfig, routeConfig, webhookConfig } from './testing/config.ts';
 import { type CrashPoint, Timeline } from './testing/timeline.ts';
 
@@ -117,6 +118,31 @@ test('one integration failing does not make the other repeat; the resolution wai
   line.answer = () => undefined;
   assert.equal(line.pass(5 * minute).length, 1, 'only the failed one');
   assert.deepEqual(line.pass(hour), []);
+  assert.equal(line.leader.groups.length, 0);
+});
+
+test('recipients that a mail did not reach are retried alone, also by the next leader', () => {
+  const line = new Timeline(alertmanagerConfig());
+  const sentTo: string[] = [];
+  let isDeferred = true;
+  line.answer = (request) => {
+    sentTo.push(pendingRecipients(request)?.join() ?? 'all');
+    setPendingRecipients(request.receiverData ?? {}, isDeferred ? ['b'] : []);
+    return isDeferred ? { reason: 'other', message: '451' } : undefined;
+  };
+  const fire = (): void => line.push({ id: 'a' });
+  line.pass(6 * minute, fire);
+  line.elect();
+  isDeferred = false;
+  line.pass(3 * hour, fire);
+  assert.deepEqual(sentTo.splice(0), ['all', 'b', 'b']);
+  assert.deepEqual(line.pass(hour, fire), ['team repeat interval elapsed: +a']);
+  isDeferred = true;
+  line.push({ id: 'a', resolvedMs: 1 });
+  line.pass(5 * minute);
+  isDeferred = false;
+  assert.deepEqual(line.pass(hour), ['team all alerts resolved: -a']);
+  assert.deepEqual(sentTo, ['all', 'all', 'b']);
   assert.equal(line.leader.groups.length, 0);
 });
 

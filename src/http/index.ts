@@ -5,6 +5,7 @@ export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';
 export { HeadRepair } from './head_repair.ts';
 export { hasSecretHeaders, secretHeaders } from './headers.ts';
 export { proxyRules } from './proxy.ts';
+export { RedirectError } from './redirects.ts';
 export { requestErrorText } from './request_error.ts';
 export { basicAuthOf, urlOf } from './request_url.ts';
 export { candidateNames, parseResolvConf, type ResolverConfig } from './resolv_conf.ts';

@@ -18,11 +18,24 @@ export interface OutgoingRequest {
   readonly url: string;
   readonly headers: Headers;
   readonly body?: string | Uint8Array;
-  /** A redirect that would continue without the body fails the request. */
+  /** A redirect that would continue without the body rejects with RedirectError. */
   readonly needsBody?: boolean;
   readonly signal: AbortSignal;
   /** Called when the final response, after redirects, has begun. */
   readonly receive: ExchangeOptions['receive'];
+}
+
+/** A redirect would have continued without the request's body. */
+export class RedirectError extends Error {
+  constructor(status: number, from: URL, to: URL) {
+    // The path of a webhook's URL is often its secret, and a redirect may repeat it.
+    const repeatsPath = from.pathname
+      .split('/')
+      .some((part) => part.length >= 8 && to.pathname.includes(part));
+    super(
+      `HTTP status ${status} redirects to ${to.origin}${repeatsPath ? '/…' : to.pathname} without the data; check the URL and credentials`,
+    );
+  }
 }
 
 /** Credentials serve the host that they were configured for, with any scheme and port, and its subdomains. */
@@ -66,10 +79,7 @@ export async function sendAndFollow(
       own = without(own, credentialHeader);
     }
     if (!repeatStatuses.includes(response.status)) {
-      if (request.needsBody === true)
-        throw new Error(
-          `HTTP status ${response.status} redirects to ${place.origin}${place.url.pathname} without the data; check the URL and credentials`,
-        );
+      if (request.needsBody === true) throw new RedirectError(response.status, first.url, place.url);
       method = 'GET';
       body = undefined;
       own = without(own, bodyHeader);

@@ -18,6 +18,14 @@ export async function send(
   config: HttpClientConfig,
   connections: HttpConnections,
 ): Promise<Reply> {
-  const secrets = hasSecretHeaders(config) ? await secretHeaders(config, request.signal) : undefined;
+  const secrets = hasSecretHeaders(config)
+    ? await secretHeaders(applicable(config, request), request.signal)
+    : undefined;
   return sendAndFollow(request, connections, { followRedirects: config.followRedirects, secrets });
+}
+
+/** A request's own credentials, such as an integration's API key or an AWS signature, win over the section's. */
+function applicable(config: HttpClientConfig, { headers }: OutgoingRequest): HttpClientConfig {
+  if (!('authorization' in headers || 'Authorization' in headers)) return config;
+  return { ...config, authorization: undefined, basicAuth: undefined, oauth2: undefined };
 }

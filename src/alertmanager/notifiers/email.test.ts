@@ -8,10 +8,17 @@ import { createServer as createTlsServer } from 'node:tls';
 import { firstIdentity } from '../../http/testing/identities.ts';
 import { testReceiver } from '../testing/receiver.ts';
 
-/** Starts an SMTP server with scripted replies, keyed by the start of a line, and a receiver that sends to it. */
-async function mailSetup(context: TestContext, settings: string, replies: Record<string, string> = {}) {
+/**
+ * Starts an SMTP server with scripted replies, keyed by the start of a line, and a receiver that sends to it.
+ * A list has the replies to successive lines.
+ */
+async function mailSetup(
+  context: TestContext,
+  settings: string,
+  replies: Record<string, string | string[]> = {},
+) {
   const lines: string[] = [];
-  const script = Object.entries({ DATA: '354 go on', STARTTLS: '502 no', ...replies });
+  const script = Object.entries<string | string[]>({ DATA: '354 go on', STARTTLS: '502 no', ...replies });
   const serve = (socket: Socket): void => {
     let isInData = false;
     context.after(() => socket.destroy());
@@ -22,7 +29,8 @@ async function mailSetup(context: TestContext, settings: string, replies: Record
         lines.push(line);
         if (isInData && line !== '.') return;
         isInData = line === 'DATA';
-        const reply = script.find(([start]) => line.startsWith(start))?.[1] ?? '250 ok';
+        const scripted = script.find(([start]) => line.startsWith(start))?.[1];
+        const reply = (Array.isArray(scripted) ? scripted.shift() : scripted) ?? '250 ok';
         if (reply !== '') socket.write(`${reply}\r\n`);
       });
   };
@@ -94,6 +102,19 @@ test('a rejected recipient does not keep the mail from the others', async (conte
   const { notify, lines } = await mailSetup(context, 'require_tls: false', { 'RCPT TO:<b': '550 unknown' });
   assert.equal(await notify('email', { to: ', b@example.test' }), undefined);
   assert.equal(lines.filter((line) => line === 'DATA').length, 1);
+});
+
+test('a recipient that the server defers is retried alone, until it is accepted or rejected', async (context) => {
+  const { notify, lines, retried } = await mailSetup(context, 'require_tls: false', {
+    'RCPT TO:<b': ['451 greylisted', '452 later'],
+    'RCPT TO:<c': ['451 greylisted', '550 unknown'],
+  });
+  assert.equal(await notify('email', { to: ', b@example.test, c@example.test' }), undefined);
+  assert.deepEqual(
+    lines.flatMap((line) => /^(?:RCPT TO:<(.)|(DATA))/.exec(line)?.slice(1).join('') ?? []),
+    ['a', 'b', 'c', 'DATA', 'b', 'c', 'b', 'DATA'],
+  );
+  assert.match(retried[0] ?? '', /deferred b@example.test: 451 greylisted/);
 });
 
 for (const [title, settings, replies, error] of [

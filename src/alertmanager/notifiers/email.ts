@@ -2,6 +2,8 @@
 import { type Decoder, decode, type Report, type TlsConfig, tlsConfig } from '../../config/index.ts';
 import { hostPort, named, type Pending } from '../config_common.ts';
 import type { AlertmanagerGlobalConfig } from '../config_types.ts';
+import { NotifyError } from '../errors.ts';
+import { pendingRecipients, setPendingRecipients } from '../partial_delivery.ts';
 import type { Notification } from './notification.ts';
 import type { Notifier } from './notifier.ts';
 
@@ -137,12 +139,26 @@ export const email: Notifier<EmailConfig> = {
       ...(await notification.texts({ from, to, text: config.text })),
       html: await notification.html(config.html),
       headers: { ...(await notification.texts(headers)), ...threadHeaders(config, notification) },
+      only: pendingRecipients(notification),
     };
     const { sendMail } = await import('./smtp.ts');
     const { response, refusals } = await sendMail(config, mail, notification.signal);
-    // A retry would send duplicates to the recipients that were accepted.
-    for (const err of refusals)
+    const lines = (list: typeof refusals): string[] =>
+      list.map((each) => `${each.recipient}: ${each.response}`);
+    const temporary = refusals.filter(({ isTemporary }) => isTemporary);
+    const permanent = lines(refusals.filter(({ isTemporary }) => !isTemporary));
+    for (const err of permanent)
       notification.warn('The SMTP server rejected a recipient; the other recipients got the mail', { err });
-    notification.onResponse([response, ...refusals].join('\n'));
+    notification.onResponse([response, ...permanent].join('\n'));
+    setPendingRecipients(
+      notification.receiverData,
+      temporary.map(({ recipient }) => recipient),
+    );
+    if (temporary.length > 0)
+      throw new NotifyError(
+        'other',
+        true,
+        `SMTP server ${config.smarthost} deferred ${lines(temporary).join('; ')}`,
+      );
   },
 };

@@ -72,7 +72,6 @@ export const incidentio: Notifier<IncidentioConfig> = {
       url: await secretValue(config.url, config.urlFile, 'url_file'),
       json,
       headers: token === '' ? {} : { authorization: `Bearer ${token}` },
-      retryStatuses: [429],
     });
   },
 };

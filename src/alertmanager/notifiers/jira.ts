@@ -160,7 +160,7 @@ export const jira: Notifier<JiraConfig> = {
   async send(config, notification, http) {
     const headers = { 'content-type': 'application/json', 'accept-language': 'en' };
     const call = (method: 'GET' | 'POST' | 'PUT', url: string, json?: object) =>
-      http.request({ method, url, json, headers, retryStatuses: [429] });
+      http.request({ method, url, json, headers });
     const search = { fields: ['status'], jql: await searchQuery(config, notification), maxResults: 2 };
     const issue = parseResponse<{ issues: Issue[] }>(await call('POST', searchUrl(config), search))
       .issues?.[0];

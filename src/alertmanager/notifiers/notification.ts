@@ -75,6 +75,16 @@ export class Notification {
     return this.#expand(template, 'html');
   }
 
+  /** Expands a template as if the group had only `count` alerts, firing ones first. Status and common labels stay. */
+  expandFirst(count: number, template: string, format: 'text' | 'html'): Promise<string> {
+    const { alerts } = this.#input;
+    const firingFirst = alerts.toSorted(
+      (a, b) => Number(a.endsAtMs !== undefined) - Number(b.endsAtMs !== undefined),
+    );
+    const data = templateData(this.payload, firingFirst.slice(0, count));
+    return this.#context.templates.expand(template, format, data, this.signal);
+  }
+
   truncate(text: string, lengthMax: number): string {
     const truncated = truncateCharacters(text, lengthMax);
     if (truncated !== text) this.warnTruncated(lengthMax);

@@ -8,10 +8,12 @@ import type { NotifyFailure, NotifyRequest } from '../effects.ts';
 import { type FailureReason, NotifyError } from '../errors.ts';
 import type { AlertmanagerMetrics } from '../metrics.ts';
 import { type ConfiguredNotifier, notifiersByName, notifiersOf, settingsDigest } from '../receivers.ts';
+import { Deadline } from './deadline.ts';
 import { Notification } from './notification.ts';
 import { createPostClient, type PostClient } from './post_client.ts';
 import { ServiceHttp } from './service_http.ts';
 import { NotificationTemplates } from './templates.ts';
+import { Throttle, ThrottledError } from './throttle.ts';
 
 const backoffFirstMs = 500;
 const backoffFactor = 1.5;
@@ -36,6 +38,7 @@ export interface Retries {
 /** Each target has its own connections, so one that hangs delays no other. */
 interface Target extends ConfiguredNotifier {
   readonly client: PostClient;
+  readonly throttle: Throttle;
   readonly settings: string;
 }
 
@@ -54,6 +57,7 @@ export class Notifiers {
       ...each,
       settings: settingsDigest(each.config),
       client: createPostClient(each.config.httpConfig ?? config.global.httpConfig),
+      throttle: new Throttle(),
     });
     this.#targets = new Map(
       config.receivers.map((receiver) => [receiver.name, notifiersOf(receiver).map(target)]),
@@ -93,17 +97,15 @@ export class Notifiers {
       return { reason: 'contextCanceled', message };
     }
     metrics?.notifications.inc({ integration });
-    const controller = new AbortController();
-    const timer = clock.after(request.deadlineMs - clock.nowMs(), () =>
-      controller.abort(new Error('deadline reached')),
-    );
+    const deadline = new Deadline(clock, request.deadlineMs - clock.nowMs());
     let failure: NotifyFailure | undefined;
     this.#activeCount++;
     try {
-      const limited = AbortSignal.any([signal, controller.signal]);
+      const limited = AbortSignal.any([signal, deadline.signal]);
       const stop = AbortSignal.any([this.#closed.signal, retries?.stop ?? signal]);
       const send = this.#sender(target, request, { signal: limited, cancelled: signal }, receiverData);
       failure = await this.#retry(send, limited, stop, (attempt, error) => {
+        if (error.retryAfterMs !== undefined) deadline.outlast(error.retryAfterMs);
         log.warn(
           { receiver, integration, groupKey, attempt, err: error.message },
           'notify attempt failed, will retry later',
@@ -111,12 +113,12 @@ export class Notifiers {
         retries?.onRetry(`${integration}: ${error.message}`);
       });
     } finally {
-      timer.cancel();
+      deadline.cancel();
       this.#activeCount--;
       if (this.#closed.signal.aborted) await this.close();
     }
     if (failure === undefined) return undefined;
-    const late = controller.signal.aborted && failure.reason === 'other';
+    const late = deadline.signal.aborted && failure.reason === 'other';
     const reason = signal.aborted ? 'contextCanceled' : late ? 'contextDeadlineExceeded' : failure.reason;
     if (reason !== 'contextCanceled') metrics?.notificationsFailed.inc({ integration, reason });
     return { reason, message: `${integration}: ${failure.message}` };
@@ -144,10 +146,11 @@ export class Notifiers {
         failed(attempt, last);
       }
       const spread = 1 - backoffSpread + 2 * backoffSpread * random.next();
+      const waitMs = Math.max(pauseMs * spread, last.retryAfterMs ?? 0);
       // The deadline or a shutdown may end the pause early; the loop condition handles both.
-      await delay(clock, pauseMs * spread, AbortSignal.any([signal, stop])).catch(() => undefined);
+      await delay(clock, waitMs, AbortSignal.any([signal, stop])).catch(() => undefined);
       if (stop.aborted && !signal.aborted) return { reason: 'contextCanceled', message: last.message };
-      pauseMs = Math.min(backoffMaxMs, pauseMs * backoffFactor);
+      if (last.retryAfterMs === undefined) pauseMs = Math.min(backoffMaxMs, pauseMs * backoffFactor);
     }
   }
 
@@ -165,7 +168,7 @@ export class Notifiers {
 
   /** Returns the function that makes one attempt. */
   #sender(
-    { notifier, config, client }: Target,
+    { notifier, config, client, throttle }: Target,
     { intent, alerts, omitted }: NotifyRequest,
     { signal, cancelled }: { readonly signal: AbortSignal; readonly cancelled: AbortSignal },
     receiverData: Record<string, string>,
@@ -174,17 +177,21 @@ export class Notifiers {
     const { integration } = intent;
     const context = { ...this.#deps, templates: this.#templates, signal, receiverData };
     const notification = new Notification({ ...intent, alerts, omitted }, config.maxAlerts ?? 0, context);
-    const http = new ServiceHttp(client, notification, config.timeoutMs ?? 0);
+    const http = new ServiceHttp(client, notification, config.timeoutMs ?? 0, throttle);
     return async () => {
       const startMs = clock.monotonicMs();
-      metrics?.requests.inc({ integration });
+      let isRequest = true;
       try {
         await notifier.send(config, notification, http);
       } catch (error) {
-        if (!cancelled.aborted) metrics?.requestsFailed.inc({ integration });
+        isRequest = !(error instanceof ThrottledError);
+        if (isRequest && !cancelled.aborted) metrics?.requestsFailed.inc({ integration });
         throw error;
       } finally {
-        metrics?.latency.observe({ integration }, (clock.monotonicMs() - startMs) / 1000);
+        if (isRequest) {
+          metrics?.requests.inc({ integration });
+          metrics?.latency.observe({ integration }, (clock.monotonicMs() - startMs) / 1000);
+        }
       }
     };
   }

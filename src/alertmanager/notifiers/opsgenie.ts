@@ -133,7 +133,6 @@ export const opsgenie: Notifier<OpsGenieConfig> = {
         url: `${config.apiUrl}v2/alerts${path}`,
         json,
         headers: { authorization: `GenieKey ${key}` },
-        retryStatuses: [429],
       });
     const alias = notification.groupHash;
     const source = await notification.text(config.source);

@@ -6,6 +6,7 @@ import {
   type HttpConnections,
   type OutgoingRequest,
   openDispatcher,
+  type Reply,
   send,
 } from '../../http/index.ts';
 
@@ -15,13 +16,14 @@ const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 }
 
 export interface PostResponse {
   readonly status: number;
+  readonly headers: Reply['headers'];
   readonly contentType: string;
   /** The beginning of the body. */
   readonly text: string;
 }
 
 export interface PostClient {
-  /** Rejects when there is no response. */
+  /** Rejects when there is no response, or with RedirectError. */
   post(
     url: string,
     body: string,
@@ -46,12 +48,13 @@ export function createPostClient(config: HttpClientConfig): PostClient {
   const request: PostClient['request'] = async (outgoing, bytesMax) => {
     const beginning = new BodyBeginning(bytesMax);
     const { status, headers } = await send(
-      { ...outgoing, receive: () => beginning.take },
+      { ...outgoing, needsBody: outgoing.method !== 'GET', receive: () => beginning.take },
       config,
       await dispatcher(),
     );
     return {
       status,
+      headers,
       contentType: String(headers['content-type'] ?? ''),
       text: beginning.bytes.toString('utf8').trim(),
     };

@@ -2,27 +2,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testReceiver } from '../testing/receiver.ts';
 import { startServices } from '../testing/services.ts';
+import { Deadline } from './deadline.ts';
 import { truncateBytes, truncateCharacters } from './encoding.ts';
 
 const proxied = 'http_config: {proxy_url: URL, tls_config: {insecure_skip_verify: true}}';
 const statuses = [403, 429, 503];
 const cases: readonly (readonly [integration: string, settings: string, retried: readonly number[]])[] = [
-  ['discord', 'webhook_url: URL', [503]],
+  ['discord', 'webhook_url: URL', [429, 503]],
   ['incidentio', 'url: URL, alert_source_token: t', [429, 503]],
   ['jira', 'api_url: URL, project: p, issue_type: t', [429, 503]],
-  ['mattermost', 'webhook_url: URL', [503]],
-  ['msteams', 'webhook_url: URL', [503]],
-  ['msteamsv2', 'webhook_url: URL', [503]],
+  ['mattermost', 'webhook_url: URL', [429, 503]],
+  ['msteams', 'webhook_url: URL', [429, 503]],
+  ['msteamsv2', 'webhook_url: URL', [429, 503]],
   ['opsgenie', 'api_url: URL, api_key: k', [429, 503]],
   ['pagerduty', 'url: URL, routing_key: k', [429, 503]],
-  ['pagerduty', `service_key: k, ${proxied}`, [403, 503]],
-  ['pushover', `token: t, user_key: u, ${proxied}`, [503]],
-  ['rocketchat', 'api_url: URL, token: t, token_id: i', [503]],
-  ['slack', 'api_url: URL', [503]],
+  ['pagerduty', `service_key: k, ${proxied}`, statuses],
+  ['pushover', `token: t, user_key: u, ${proxied}`, [429, 503]],
+  ['rocketchat', 'api_url: URL, token: t, token_id: i', [429, 503]],
+  ['slack', 'api_url: URL', [429, 503]],
   ['sns', 'api_url: URL, topic_arn: t, sigv4: {region: r, access_key: a, secret_key: s}', [429, 503]],
   ['telegram', 'api_url: URL, bot_token: t, chat_id: 1', statuses],
-  ['victorops', 'api_url: URL, api_key: k, routing_key: r', [503]],
-  ['webex', 'api_url: URL, room_id: r, http_config: {authorization: {credentials: c}}', [503]],
+  ['victorops', 'api_url: URL, api_key: k, routing_key: r', [429, 503]],
+  ['webex', 'api_url: URL, room_id: r, http_config: {authorization: {credentials: c}}', [429, 503]],
   ['wechat', 'api_url: URL, api_secret: s, corp_id: c', statuses],
 ];
 
@@ -49,6 +50,28 @@ for (const [integration, settings, retried] of cases) {
       assert.deepEqual(await receiver.notify(integration), retried.includes(status) ? undefined : final);
     }
     assert.equal(receiver.retried.length, retried.length);
+  });
+
+  test(`${integration} waits for Retry-After, and fails at a redirect that drops the body`, async (context) => {
+    const services = await startServices(context);
+    const receiver = testReceiver(
+      context,
+      `${integration}_configs: [{${settings.replace('URL', services.url)}}]`,
+    );
+    const times: number[] = [];
+    services.respond = () =>
+      times.push(receiver.clock.monotonicMs()) === 1 ? [429, 'no', { 'retry-after': '30' }] : undefined;
+    assert.equal(await receiver.notify(integration), undefined);
+    assert.deepEqual(times.slice(0, 2), [0, 30_000]);
+    for (const status of [301, 302, 303]) {
+      services.respond = () => [status, '', { location: '/login?next=secret' }];
+      const { message = '' } = (await receiver.notify(integration)) ?? {};
+      assert.match(
+        message,
+        new RegExp(`HTTP status ${status} redirects to https?://[^/]+/login without the data`),
+      );
+    }
+    assert.ok(!services.requests.some(({ path }) => path.startsWith('/login')));
   });
 }
 
@@ -110,17 +133,113 @@ test('a hanging integration delays no other, and a reload lets its request finis
   assert.equal(services.requests.length, 71);
 });
 
-test('a 302 is followed once, with GET', async (context) => {
-  const { url, requests } = await startServices(context);
-  assert.equal(
-    await testReceiver(context, `webhook_configs: [{url: ${url}/redirect}]`).notify('webhook'),
-    undefined,
+test('a redirect is named without the secret in the URL, also when it is not to be followed', async (context) => {
+  const services = await startServices(context);
+  services.respond = ({ path }) => [302, '', { location: `/v2${path}` }];
+  const url = `${services.url}/hooks/T0123456789`;
+  const receiver = testReceiver(
+    context,
+    `slack_configs: [{api_url: ${url}}], webhook_configs: [{url: ${url}, http_config: {follow_redirects: false}}]`,
   );
-  assert.deepEqual(
-    requests.map(({ method, path }) => `${method} ${path}`),
-    ['POST /redirect', 'GET /moved'],
-  );
+  assert.match((await receiver.notify('slack'))?.message ?? '', /redirects to http:[^ ]+\d\/… without/);
+  assert.match((await receiver.notify('webhook'))?.message ?? '', /302 \(a redirect that was not followed\)/);
 });
+
+test("a service's wait also holds for later notifications to its URL, but for no other URL", async (context) => {
+  const services = await startServices(context);
+  const receiver = testReceiver(
+    context,
+    `webhook_configs: [{url: '${services.url}/{{ .CommonLabels.team }}'}]`,
+  );
+  const seen: string[] = [];
+  const date = new Date(60_000).toUTCString();
+  services.respond = ({ path }) =>
+    seen.push(`${path} ${receiver.clock.monotonicMs()}`) === 1
+      ? [503, '', { 'retry-after': date }]
+      : undefined;
+  const stop = new AbortController();
+  receiver.onRetry = () => stop.abort();
+  await receiver.notify('webhook', { team: 'a' }, stop.signal);
+  for (const team of ['b', 'a']) assert.equal(await receiver.notify('webhook', { team }), undefined);
+  assert.deepEqual(seen, ['/a 0', '/b 0', '/a 60000']);
+  assert.match(await receiver.registry.metrics(), /requests_total\{integration="webhook"\} 3/);
+});
+
+test('Telegram states its wait in the body', async (context) => {
+  const services = await startServices(context);
+  const receiver = testReceiver(
+    context,
+    `telegram_configs: [{api_url: ${services.url}, bot_token: t, chat_id: 1}]`,
+  );
+  services.respond = () =>
+    services.requests.length === 1 ? [429, { parameters: { retry_after: 7 } }] : undefined;
+  assert.equal(await receiver.notify('telegram'), undefined);
+  assert.equal(receiver.clock.monotonicMs(), 7_000);
+});
+
+test('a deadline outlasts one wait that a service asks for', () => {
+  const timers: number[] = [];
+  const after = (delayMs: number) => {
+    const at = timers.push(delayMs) - 1;
+    return { cancel: () => timers.splice(at, 1) };
+  };
+  const deadline = new Deadline({ nowMs: () => 0, monotonicMs: () => 0, after }, 20_000);
+  const ends = [5_000, 30_000, 60_000].map((waitMs) => {
+    deadline.outlast(waitMs);
+    return [...timers];
+  });
+  assert.deepEqual(ends, [[20_000], [40_000], [40_000]]);
+});
+
+for (const global of [
+  'authorization: {credentials: global}',
+  'basic_auth: {username: global, password: p}',
+  'oauth2: {client_id: i, client_secret: s, token_url: URL/token}',
+]) {
+  test(`an integration's own key wins over the global ${global.split(':')[0]}`, async (context) => {
+    const { url, requests } = await startServices(context);
+    const receiver = testReceiver(
+      context,
+      `opsgenie_configs: [{api_url: ${url}, api_key: own}],
+       sns_configs: [{api_url: ${url}, topic_arn: t, sigv4: {region: r, access_key: a, secret_key: s}}]`,
+      `{http_config: {${global.replace('URL', url)}}}`,
+    );
+    for (const integration of ['opsgenie', 'sns'])
+      assert.equal(await receiver.notify(integration), undefined);
+    assert.deepEqual(
+      requests.map(({ headers }) => headers.authorization?.split(' ')[0]),
+      ['GenieKey', 'AWS4-HMAC-SHA256'],
+    );
+  });
+}
+
+for (const parseMode of ['HTML', 'MarkdownV2', '']) {
+  test(`a Telegram message in mode "${parseMode}" has as many alerts as fit, and the number of the rest`, async (context) => {
+    const { url, requests } = await startServices(context);
+    const message = '{{ range .Alerts }}<b>{{ .Labels.id }}</b> {{ .Labels.text }} {{ end }}';
+    const receiver = testReceiver(
+      context,
+      `telegram_configs: [{api_url: ${url}, bot_token: t, chat_id: 1, parse_mode: '${parseMode}', message: '${message}'}]`,
+    );
+    const send = async (count: number, text: string): Promise<{ text: string; parse_mode?: string }> => {
+      await receiver.notify(
+        'telegram',
+        Array.from({ length: count }, (_, i) => ({ id: `a${10 + i}`, text })),
+      );
+      return JSON.parse(requests.at(-1)?.body ?? '');
+    };
+    const many = await send(20, '🔥'.repeat(194));
+    assert.equal(many.text.match(/<b>a\d+<\/b>/g)?.length, 10);
+    assert.ok(many.text.endsWith('🔥\n\n… and 10 more alerts'));
+    assert.equal(many.parse_mode, parseMode || undefined);
+    const huge = await send(2, `<${'🔥'.repeat(3000)}`);
+    assert.match(
+      huge.text,
+      parseMode === 'HTML' ? /^a10 <🔥+…\n\n… and 1 more alert$/u : /^<b>a10.*🔥…\n\n… and 1 more alert$/u,
+    );
+    assert.ok(huge.text.length <= 4096 && huge.parse_mode === undefined);
+  });
+}
 
 test('truncation never splits a character', () => {
   assert.equal(truncateCharacters('🔥🔥🔥', 3), '🔥🔥🔥');

@@ -18,13 +18,29 @@ interface Mail {
   readonly headers: Readonly<Record<string, string>>;
   readonly text: string;
   readonly html: string;
+  /** The recipients that an earlier attempt left out. Undefined: this is the first. */
+  readonly only: readonly string[] | undefined;
+}
+
+interface Refusal {
+  readonly recipient: string;
+  readonly response: string;
+  /** A 4xx reply, such as greylisting or a full mailbox. */
+  readonly isTemporary: boolean;
 }
 
 interface Delivery {
   readonly response: string;
-  /** One line per recipient that the server rejected while it accepted others. */
-  readonly refusals: readonly string[];
+  /** Recipients that the server rejected while it accepted others, now or in an earlier attempt. */
+  readonly refusals: readonly Refusal[];
 }
+
+const refusalsOf = (errors: readonly SMTPConnection.SMTPError[]): Refusal[] =>
+  errors.map(({ recipient = '', response = '', responseCode = 0 }) => ({
+    recipient,
+    response,
+    isTemporary: responseCode < 500,
+  }));
 
 const implicitTlsPort = 465;
 const authMethod = 'NEGOTIATED';
@@ -93,14 +109,16 @@ async function converse(
   await promisify(smtp.connect.bind(smtp))();
   if (user !== '' && smtp.allowsAuth) await promisify(smtp.login.bind(smtp))({ user, method: authMethod });
   const { response, rejectedErrors = [] } = await promisify(smtp.send.bind(smtp))(envelope, message);
-  return { response, refusals: rejectedErrors.map((error) => `${error.recipient}: ${error.response}`) };
+  return { response, refusals: refusalsOf(rejectedErrors) };
 }
 
 /** Invalid addresses and unreadable TLS files are final; network and server errors are retried. */
 export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSignal): Promise<Delivery> {
   const [from, ...otherSenders] = parseAddresses('from', mail.from);
   if (otherSenders.length > 0) throw new Error('"from" must be exactly one address');
-  const envelope = { from, to: parseAddresses('to', mail.to) };
+  const to = parseAddresses('to', mail.to).filter((address) => mail.only?.includes(address) ?? true);
+  if (to.length === 0) return { response: '', refusals: [] };
+  const envelope = { from, to };
   const message = await compose(mail);
   const { servername = '', ...tls } = await tlsOptions(config.tlsConfig);
   const colon = config.smarthost.lastIndexOf(':');
@@ -137,6 +155,9 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
   } catch (cause) {
     smtp.close();
     socket.destroy();
+    const { rejectedErrors } = cause as { rejectedErrors?: SMTPConnection.SMTPError[] };
+    if (mail.only !== undefined && rejectedErrors)
+      return { response: '', refusals: refusalsOf(rejectedErrors) };
     const reason = requestErrorText(cause);
     const hint = reason.includes('STARTTLS') ? ' (require_tls is true)' : '';
     throw new NotifyError('other', true, `SMTP server ${config.smarthost}: ${reason}${hint}`, { cause });

@@ -105,7 +105,7 @@ export const sns: Notifier<SnsConfig> = {
     const headers = await signer.sign(request, notification.signal).catch((cause: unknown) => {
       throw new NotifyError('other', true, `failed to sign the request: ${errorText(cause)}`, { cause });
     });
-    await http.request({ ...request, headers, retryStatuses: [429] }).catch((cause: unknown) => {
+    await http.request({ ...request, headers }).catch((cause: unknown) => {
       // AWS also reports throttling with status 400.
       if (!errorText(cause).includes('<Code>Throttl')) throw cause;
       throw new NotifyError('clientError', true, errorText(cause), { cause });

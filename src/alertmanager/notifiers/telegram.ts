@@ -10,9 +10,10 @@ import {
   withSlash,
 } from '../config_common.ts';
 import { omitEmpty } from './encoding.ts';
-import type { Notification } from './notification.ts';
 import { type Notifier, secretValue } from './notifier.ts';
+import type { PostResponse } from './post_client.ts';
 import { parseResponse, rejected } from './response.ts';
+import { telegramMessage } from './telegram_message.ts';
 
 const { field, string, secret, bool, int } = decode;
 
@@ -66,15 +67,9 @@ const telegramConfig: Decoder<Pending<TelegramConfig>> = integration<TelegramCon
   },
 });
 
-const messageLengthMax = 4096;
-const tooLongMessage =
-  'Alertmanager notification could not be sent: message length exceeds Telegram limits.\n\t\t\tPlease check the template used for producing the message content.';
-
-async function messageText(config: TelegramConfig, notification: Notification): Promise<string> {
-  if (config.parseMode !== 'HTML') return notification.text(config.message, messageLengthMax);
-  const html = await notification.html(config.message);
-  // Telegram rejects HTML that is cut inside an element.
-  return notification.truncate(html, messageLengthMax) === html ? html : tooLongMessage;
+function retryAfterMs({ text }: PostResponse): number | undefined {
+  const seconds = Number(/"retry_after": *(\d+)/.exec(text)?.[1]);
+  return seconds > 0 ? seconds * 1000 : undefined;
 }
 
 export const telegram: Notifier<TelegramConfig> = {
@@ -84,19 +79,21 @@ export const telegram: Notifier<TelegramConfig> = {
     const chatId = await secretValue(String(config.chatId || ''), config.chatIdFile, 'chat_id_file');
     if (!/^-?\d+$/.test(chatId))
       throw new Error(`chat_id_file ${config.chatIdFile} does not contain an integer`);
+    const { text, parseMode } = await telegramMessage(config.message, config.parseMode, notification);
     const response = await http.request({
       url: `${withSlash(config.apiUrl)}bot${token}/sendMessage`,
       json: {
         chat_id: chatId,
-        text: await messageText(config, notification),
+        text,
         disable_web_page_preview: 'true',
         ...omitEmpty({
-          parse_mode: config.parseMode,
+          parse_mode: parseMode,
           disable_notification: config.disableNotifications ? 'true' : '',
           message_thread_id: String(config.messageThreadId || ''),
         }),
       },
       retryStatuses: 'all',
+      retryAfterMs,
     });
     if (parseResponse<{ ok: boolean }>(response).ok !== true) throw rejected(response, { retry: true });
   },

@@ -50,7 +50,6 @@ export const webhook: Notifier<WebhookConfig> = {
       json:
         config.payload === undefined ? notification.payload : await expandValue(config.payload, notification),
       headers: { [idempotencyHeader]: notification.idempotencyKey },
-      retryStatuses: [429],
     });
   },
 };

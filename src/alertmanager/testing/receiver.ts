@@ -7,28 +7,49 @@ import { createAlertmanagerMetrics } from '../metrics.ts';
 import { Notifiers } from '../notifiers/notifiers.ts';
 
 const deadlineMs = 120_000;
-const clock: Clock = {
-  nowMs: () => 0,
-  monotonicMs: () => 0,
-  after: (delayMs, run) => systemClock.after(delayMs === deadlineMs ? delayMs : 0, run),
-};
+
+/** Time passes only in pauses, which end at once. */
+function pausingClock(): Clock {
+  let nowMs = 0;
+  return {
+    nowMs: () => 0,
+    monotonicMs: () => nowMs,
+    after: (delayMs, run) =>
+      delayMs >= deadlineMs
+        ? systemClock.after(delayMs, run)
+        : systemClock.after(0, () => {
+            nowMs += delayMs;
+            run();
+          }),
+  };
+}
+
+/** Of one alert. */
+type Labels = Record<string, string>;
 
 export interface TestReceiver {
   readonly notifiers: Notifiers;
   readonly registry: Registry;
+  readonly clock: Clock;
   /** The errors of attempts that were retried. */
   readonly retried: string[];
+  onRetry?: () => void;
   notify(
     integration: string,
-    labels?: Record<string, string>,
+    labels?: Labels | readonly Labels[],
     signal?: AbortSignal,
   ): Promise<NotifyFailure | undefined>;
 }
 
-function request(integration: string, labels: Record<string, string>): NotifyRequest {
-  const alerts = [
-    { fingerprint: 'f', labels, annotations: {}, startsAtMs: 0, endsAtMs: undefined, generatorUrl: '' },
-  ];
+function request(integration: string, labelSets: readonly Labels[]): NotifyRequest {
+  const alerts = labelSets.map((labels) => ({
+    fingerprint: 'f',
+    labels,
+    annotations: {},
+    startsAtMs: 0,
+    endsAtMs: undefined,
+    generatorUrl: '',
+  }));
   const target = { receiver: 'team', integration, index: 0, groupKey: '{}:{}', groupLabels: {} };
   const content = { firing: ['f'], resolved: [], alerts, alertsOmitted: 0 };
   const times = { createdAtMs: 0, groupIntervalMs: 1, repeatIntervalMs: 1 };
@@ -41,12 +62,13 @@ function request(integration: string, labels: Record<string, string>): NotifyReq
 }
 
 /** `integrations` is YAML in flow style, such as `slack_configs: [{...}]`. */
-export function testReceiver(context: TestContext, integrations: string): TestReceiver {
+export function testReceiver(context: TestContext, integrations: string, global = '{}'): TestReceiver {
   const config = parseAlertmanagerConfig(
-    `route: {receiver: team}\nreceivers: [{name: team, ${integrations}}]`,
+    `global: ${global}\nroute: {receiver: team}\nreceivers: [{name: team, ${integrations}}]`,
     { file: 'test.yml' },
   );
   const registry = new Registry();
+  const clock = pausingClock();
   const notifiers = new Notifiers(config, {
     clock,
     random: seededRandom(1),
@@ -56,16 +78,17 @@ export function testReceiver(context: TestContext, integrations: string): TestRe
   });
   context.after(() => notifiers.close());
   const retried: string[] = [];
-  return {
+  const onRetry = (message: string): void => {
+    retried.push(message);
+    receiver.onRetry?.();
+  };
+  const receiver: TestReceiver = {
     notifiers,
     registry,
+    clock,
     retried,
     notify: (integration, labels = { alertname: 'A' }, signal = context.signal) =>
-      notifiers.notify(
-        request(integration, labels),
-        signal,
-        {},
-        { onRetry: (message) => retried.push(message), stop: signal },
-      ),
+      notifiers.notify(request(integration, [labels].flat()), signal, {}, { onRetry, stop: signal }),
   };
+  return receiver;
 }

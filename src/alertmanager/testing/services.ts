@@ -24,10 +24,10 @@ export interface Services {
   respond?: (request: RecordedRequest) => Reply | undefined | Promise<Reply>;
 }
 
-type Reply = readonly [status: number, body: string | object];
+type Reply = readonly [status: number, body: string | object, headers?: Readonly<Record<string, string>>];
 
 function success({ path, body }: RecordedRequest, earlier: readonly RecordedRequest[]): Reply {
-  if (path.endsWith('/redirect')) return [302, ''];
+  if (path.endsWith('/redirect')) return [307, ''];
   if (path.includes('/sns'))
     return [
       200,
@@ -59,11 +59,12 @@ export async function startServices(context: Pick<TestContext, 'after'>): Promis
     const { method = '', url: path = '', headers } = incoming;
     const request = { method, path, headers, body: await text(incoming).catch(() => '') };
     services.requests.push(request);
-    const [status, body] = (await services.respond?.(request)) ?? success(request, services.requests);
+    const [status, body, more] = (await services.respond?.(request)) ?? success(request, services.requests);
     const isText = typeof body === 'string';
     response.writeHead(status, {
       'content-type': isText ? 'text/plain' : 'application/json',
       location: '/moved',
+      ...more,
     });
     response.end(isText ? body : JSON.stringify(body));
   };

@@ -60,7 +60,14 @@ async function requestsOf(context: Cleanup, kind: 'real' | 'ours'): Promise<stri
         (await metricSum(side, 'alertmanager_notification_latency_seconds_count')) >= expected || undefined,
     );
     assert.equal(await metricSum(side, 'alertmanager_notification_requests_failed_total'), 0, side.log());
-    return services.requests.slice(before).map(comparable).sort();
+    // Alertmanager replaces a Telegram message that is too long by a notice.
+    const differs = ({ path }: RecordedRequest): boolean =>
+      path.endsWith('/sendMessage') && (posted as typeof large).labels.alertname === 'Large';
+    return services.requests
+      .slice(before)
+      .filter((request) => !differs(request))
+      .map(comparable)
+      .sort();
   };
   // The proxy must be known to work before an integration with a fixed address sends.
   assert.equal((await post(alert('Probe', {}, ''), 1)).length, 1);
