@@ -36,6 +36,9 @@ export class NumberedLabelSets implements LabelSets {
   }
 }
 
+/** Calls are synchronous, so all tables of a thread share it. */
+const work = new ByteWriter(64);
+
 /** Gives label sets dense numbers, which they keep. */
 export class LabelSetTable {
   /** By the numbers of their texts, as varints. */
@@ -43,7 +46,6 @@ export class LabelSetTable {
   readonly #texts: string[] = [];
   /** By text; only there while sets are added. */
   #numbers: Map<string, number> | undefined;
-  readonly #work = new ByteWriter(64);
 
   /** `seed`: see ByteTable. */
   constructor(seed: number) {
@@ -57,7 +59,6 @@ export class LabelSetTable {
   /** The number of a label set; that of a new one is the former size. */
   add(labels: Labels): number {
     this.#numbers ??= new Map(this.#texts.map((text, number) => [text, number]));
-    const work = this.#work;
     work.reset();
     for (const text of labels.flat) {
       let number = this.#numbers.get(text);

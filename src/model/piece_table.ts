@@ -12,12 +12,14 @@ const comma = 0x2c;
 /** Shorter pieces are not worth a number. */
 const pieceBytesMin = 8;
 
+/** Calls are synchronous, so all tables of a thread share it. */
+const numbers = new ByteWriter(64);
+
 export class PieceTable {
   readonly #seed: number;
   readonly #pieces: ByteTable;
   /** By the numbers of their pieces, as varints. */
   readonly #keys: ByteTable;
-  readonly #numbers = new ByteWriter(64);
 
   /** `seed`: see ByteTable. */
   constructor(seed: number) {
@@ -38,7 +40,6 @@ export class PieceTable {
 
   /** The id of the key `body[start, end)`, or -1. */
   find(body: Uint8Array, start: number, end: number): number {
-    const numbers = this.#numbers;
     numbers.reset();
     for (let at = start; at < end; ) {
       const to = pieceEnd(body, at, end);
@@ -52,7 +53,6 @@ export class PieceTable {
 
   /** Adds a key that is not there; its id is the former size. */
   add(body: Uint8Array, start: number, end: number): number {
-    const numbers = this.#numbers;
     numbers.reset();
     for (let at = start; at < end; ) {
       const to = pieceEnd(body, at, end);

@@ -169,14 +169,6 @@ export class AlertingRule {
     this.#active.set(key, found);
   }
 
-  /** The ALERTS and ALERTS_FOR_STATE series that the previous node may have left without a staleness marker. */
-  get openSeries(): Labels[] {
-    return this.alerts
-      .filter(({ state, labels }) => state !== 'inactive' || this.inheritedActiveAtMs?.has(labels.key()))
-      .flatMap((alert) => this.#samples(alert.state === 'inactive' ? { ...alert, state: 'firing' } : alert))
-      .map(({ labels }) => labels);
-  }
-
   async #foundAlerts(
     vector: readonly VectorSample[],
     context: EvaluationContext,

@@ -93,7 +93,7 @@ test('metrics: evaluations, failures, held rules, missed iterations', async () =
   assert.match(line('prometheus_rule_group_iterations_total'), / 4$/);
 });
 
-test('state moves by a snapshot through JSON: pending time, stale markers and the slot go with it', async () => {
+test('state moves by a snapshot through JSON: pending time and the slot go with it', async () => {
   const world = new RuleWorld();
   const alert = ruleConfig({ alert: 'Down', forMs: 2 * minute });
   const record = ruleConfig({ record: 'r', expr: 'e' });
@@ -107,12 +107,6 @@ test('state moves by a snapshot through JSON: pending time, stale markers and th
   assert.equal(after.nextSlotMs(2 * minute + 1), 3 * minute);
   const written = await world.at(after, 3 * minute);
   assert.ok(written.includes('ALERTS{alertname="Down", alertstate="firing", instance="a"}@180000=1'));
-  assert.ok(written.includes('ALERTS{alertname="Down", alertstate="pending", instance="a"}@180000=stale'));
-  assert.ok(written.includes('r{x="1"}@180000=stale'), 'the removed rule leaves stale markers');
-  assert.deepEqual(
-    await world.at(after, 4 * minute).then((lines) => lines.filter((each) => each.startsWith('r{'))),
-    [],
-  );
 });
 
 test('a snapshot of an unknown version is refused', () => {
@@ -123,14 +117,19 @@ test('a snapshot of an unknown version is refused', () => {
   );
 });
 
-test('retire marks everything the group wrote stale', async () => {
+test('a rule reports each stored step, even an empty one, and later rules wait for its markers', async () => {
   const world = new RuleWorld();
-  const group = world.group(groupConfig([ruleConfig({ record: 'r', expr: 'e' })]));
+  const events: string[] = [];
+  const onStored = async (index: number, timestampMs: number): Promise<void> => {
+    await new Promise((resolve) => setImmediate(resolve));
+    events.push(`${index}@${timestampMs} after ${world.queried.length} queries`);
+  };
+  const rules = ['e', 'empty', 'failing'].map((expr) => ruleConfig({ record: 'r', expr }));
+  const group = world.group(groupConfig(rules), {}, { onStored });
   world.answers.set('e', vector([{ x: '1' }, 1]));
+  world.answers.set('failing', new Error('failed'));
   await world.at(group, minute);
-  world.written = [];
-  await group.retire(2 * minute);
-  assert.deepEqual(world.written, ['r{x="1"}@120000=stale']);
+  assert.deepEqual(events, ['0@60000 after 1 queries', '1@60000 after 2 queries']);
 });
 
 /** ALERTS_FOR_STATE of one alert, last written at `lastMs`. */

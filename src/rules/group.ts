@@ -51,6 +51,11 @@ export interface RuleGroupDeps {
   /** Without it every query runs alone. */
   readonly queryBatch?: BatchQueryFunc;
   readonly append: Appender;
+  /**
+   * Called when a rule's results for a step are stored. Marks stale the series that a predecessor has left behind: the
+   * group itself marks only those that vanish between two of its own steps.
+   */
+  readonly onStored?: (ruleIndex: number, timestampMs: number) => Promise<unknown> | undefined;
   readonly sendAlerts: AlertSink;
   /** Without it nothing is restored. */
   readonly readSeries?: SeriesReader;
@@ -87,8 +92,6 @@ export class RuleGroup {
   readonly #deps: RuleGroupDeps;
   /** Series that each rule wrote the last time, by key. */
   readonly #seriesBefore: Map<string, Labels>[];
-  /** Series of removed rules, to be marked stale at the next evaluation. */
-  #orphans: Labels[] = [];
   #lastSlotMs: number | undefined;
   #evaluations = 0;
   #restoreAttempts = 0;
@@ -153,7 +156,6 @@ export class RuleGroup {
         metrics?.backfilled.inc({ rule_group: this.key });
       },
       onGap: (steps) => metrics?.leftEmpty.inc({ rule_group: this.key }, steps),
-      adopt: (rule, series) => this.#adoptSeries(rule, series),
     });
   }
 
@@ -173,11 +175,6 @@ export class RuleGroup {
       },
     });
     return lacksPast ? undefined : samples;
-  }
-
-  #adoptSeries(rule: Rule, series: readonly Labels[]): void {
-    const before = this.#seriesBefore[this.rules.indexOf(rule)];
-    for (const labels of series) before?.set(labels.key(), labels);
   }
 
   /** Loads the saved alerts if the group has just arrived on this node. */
@@ -209,7 +206,6 @@ export class RuleGroup {
       });
     } finally {
       this.#restorePending ||= !rule.restored;
-      this.#adoptSeries(rule, rule.openSeries);
     }
   }
 
@@ -256,7 +252,6 @@ export class RuleGroup {
       samples += await this.#evaluateRule(i, rule, slotMs, signal, sends);
     }
     this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - stepStartMs);
-    await this.#markOrphans(slotMs);
     await Promise.all(sends);
     await this.#deps.shared?.prune();
     this.#evaluations++;
@@ -373,8 +368,20 @@ export class RuleGroup {
     slotMs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    if (samples.length === 0 && this.#seriesBefore[index]?.size === 0) return;
     const timestampMs = slotMs - this.queryOffsetMs;
+    if (samples.length > 0 || this.#seriesBefore[index]?.size !== 0)
+      await this.#append(index, samples, timestampMs, signal);
+    const marking = this.#deps.onStored?.(index, timestampMs);
+    // Later rules of the group must not read series that have ended.
+    if (marking !== undefined && this.rules[index] instanceof RecordingRule) await marking;
+  }
+
+  async #append(
+    index: number,
+    samples: readonly VectorSample[],
+    timestampMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     const builder = new WriteBatchBuilder();
     const series = new Map<string, Labels>();
     const pacing = { clock: this.#deps.clock, signal };
@@ -388,21 +395,6 @@ export class RuleGroup {
     });
     if (builder.sampleCount > 0) await this.#deps.append(builder.finish());
     this.#seriesBefore[index] = series;
-  }
-
-  async #markOrphans(slotMs: number): Promise<void> {
-    if (this.#orphans.length === 0) return;
-    const builder = new WriteBatchBuilder();
-    for (const labels of this.#orphans) builder.addFrom(labels, slotMs - this.queryOffsetMs, staleValue, 0);
-    try {
-      await this.#deps.append(builder.finish());
-      this.#orphans = [];
-    } catch (error) {
-      this.#deps.log.warn(
-        { group: this.config.name, err: error },
-        'marking series of removed rules stale failed',
-      );
-    }
   }
 
   #send(rule: AlertingRule, slotMs: number, sends: Promise<void>[]): void {
@@ -470,32 +462,23 @@ export class RuleGroup {
     this.#restorePending = this.alertingRules.some((rule) => !rule.restored);
   }
 
-  /** Stale markers for everything the group wrote: when it is removed from the configuration. */
-  async retire(timeMs: number): Promise<void> {
-    this.#orphans = this.#orphans.concat(this.#seriesBefore.flatMap((series) => [...series.values()]));
-    this.#seriesBefore.fill(new Map());
-    await Promise.all([this.#markOrphans(timeMs), this.#deps.shared?.clear()]);
+  /** Deletes the saved alerts of a group that has been removed from the configuration. */
+  async retire(): Promise<void> {
+    await this.#deps.shared?.clear();
   }
 
   /** The state that another node, or the same group after a reload, needs to continue. Plain data. */
   stateSnapshot(): GroupSnapshot {
     return writeSnapshot({
       rules: this.rules,
-      seriesBefore: this.#seriesBefore,
-      orphans: this.#orphans,
       lastSlotMs: this.#lastSlotMs,
       intervalMs: this.schedule.intervalMs,
     });
   }
 
-  /**
-   * Restores a snapshot. Rules are matched by name and labels, and the series of removed rules are marked stale at
-   * the next evaluation. Throws SnapshotFormatError.
-   */
+  /** Rules are matched by name and labels. Throws SnapshotFormatError. */
   restoreSnapshot(snapshot: GroupSnapshot): void {
-    const state = readSnapshot(snapshot, this.rules);
-    this.#orphans = state.orphans;
-    for (const [i, series] of state.seriesBefore.entries()) this.#seriesBefore[i] = series;
+    readSnapshot(snapshot, this.rules);
     if (snapshot.intervalMs === this.schedule.intervalMs) this.#lastSlotMs = snapshot.lastSlotMs ?? undefined;
     for (const rule of this.alertingRules) rule.restored = true;
     this.#restorePending = false;

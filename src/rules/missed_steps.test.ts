@@ -37,10 +37,10 @@ function recording(policy = 'hold', series: SeriesColumns[] = []) {
   };
 }
 
-test('a rule continues after the last step of its previous node, and ends the series that have vanished', async () => {
+test('a rule continues after the last step of its previous node', async () => {
   const labels = Labels.fromRecord({ __name__: 'r', gone: 'yes' });
   const at = recording('hold', [{ labels, timestamps: Float64Array.of(1000), values: Float64Array.of(1) }]);
-  assert.deepEqual(await at(4000), ['2000=1', '2000=stale', '3000=1', '4000=1']);
+  assert.deepEqual(await at(4000), ['2000=1', '3000=1', '4000=1']);
 });
 
 test('at most 60 missed steps are evaluated', async () => {

@@ -4,14 +4,7 @@
  * tells where another node stopped.
  */
 import { type Clock, CodedError } from '../base/index.ts';
-import {
-  isStaleNaN,
-  type Labels,
-  Matcher,
-  MatchType,
-  metricNameLabel,
-  type SeriesColumns,
-} from '../model/index.ts';
+import { Matcher, MatchType, metricNameLabel, type SeriesColumns } from '../model/index.ts';
 import type { RecordingRule } from './recording_rule.ts';
 import { completeTimes, type StepInputs } from './step_inputs.ts';
 import type { SeriesReader, VectorSample } from './types.ts';
@@ -51,8 +44,6 @@ export interface MissedStepsOptions {
   ) => Promise<void>;
   /** Receives the number of missed steps that a later step has left empty for good. */
   readonly onGap: (steps: number) => void;
-  /** Receives the series of a rule's last step on another node, which need staleness markers when they vanish. */
-  readonly adopt: (rule: RecordingRule, series: readonly Labels[]) => void;
 }
 
 const lastTimeMs = ({ timestamps }: SeriesColumns): number => timestamps.at(-1) ?? 0;
@@ -140,7 +131,7 @@ export class MissedSteps {
   }
 
   async #findLastSlot(rule: RecordingRule, slotMs: number, signal: AbortSignal): Promise<void> {
-    const { rules, intervalMs, queryOffsetMs, readSeries, adopt } = this.#options;
+    const { intervalMs, queryOffsetMs, readSeries } = this.#options;
     const timeMs = slotMs - queryOffsetMs;
     const matchers = [[metricNameLabel, rule.name] as const, ...rule.labels].map(([name, value]) =>
       Matcher.create(MatchType.Equal, name, value),
@@ -157,13 +148,5 @@ export class MissedSteps {
       0,
     );
     this.written(rule, latestMs === 0 ? slotMs - intervalMs : latestMs + queryOffsetMs);
-    if (rules.some((other) => other !== rule && other.name === rule.name)) return;
-    const live = own.filter(
-      (series) => lastTimeMs(series) === latestMs && !isStaleNaN(series.values, series.values.length - 1),
-    );
-    adopt(
-      rule,
-      live.map(({ labels }) => labels),
-    );
   }
 }

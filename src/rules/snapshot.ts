@@ -1,6 +1,6 @@
 /**
  * A rule group's state as plain data (version 1), so that it can move to another node or survive a reload:
- * alerts, the series written last (for stale markers), and the last slot (for the schedule).
+ * alerts, and the last slot for the schedule.
  */
 import { predecessors } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
@@ -21,7 +21,6 @@ export interface RuleSnapshot {
   readonly labels: Readonly<Record<string, string>>;
   readonly expr: string;
   readonly alerts: readonly AlertSnapshot[];
-  readonly series: readonly Readonly<Record<string, string>>[];
 }
 
 export interface GroupSnapshot {
@@ -29,13 +28,10 @@ export interface GroupSnapshot {
   readonly intervalMs: number;
   readonly lastSlotMs: number | null;
   readonly rules: readonly RuleSnapshot[];
-  readonly orphans: readonly Readonly<Record<string, string>>[];
 }
 
 export function writeSnapshot(state: {
   rules: readonly Rule[];
-  seriesBefore: readonly ReadonlyMap<string, Labels>[];
-  orphans: readonly Labels[];
   lastSlotMs: number | undefined;
   intervalMs: number;
 }): GroupSnapshot {
@@ -43,8 +39,7 @@ export function writeSnapshot(state: {
     version: groupSnapshotVersion,
     intervalMs: state.intervalMs,
     lastSlotMs: state.lastSlotMs ?? null,
-    orphans: state.orphans.map((labels) => labels.toRecord()),
-    rules: state.rules.map((rule, i) => ({
+    rules: state.rules.map((rule) => ({
       type: rule.type,
       name: rule.name,
       labels: rule.labels.toRecord(),
@@ -53,7 +48,6 @@ export function writeSnapshot(state: {
         rule instanceof AlertingRule
           ? rule.alerts.map((alert) => ({ ...alert, labels: alert.labels.toRecord() }))
           : [],
-      series: [...(state.seriesBefore[i]?.values() ?? [])].map((labels) => labels.toRecord()),
     })),
   };
 }
@@ -63,10 +57,7 @@ type RuleIdentity = Pick<RuleSnapshot, 'type' | 'name' | 'labels' | 'expr'>;
 const identity = ({ type, name, labels }: RuleIdentity): string => JSON.stringify([type, name, labels]);
 
 /** Gives each rule its state. Rules are matched by type, name and labels; equal ones by expression, or else in order. */
-export function readSnapshot(
-  snapshot: GroupSnapshot,
-  rules: readonly Rule[],
-): { seriesBefore: Map<string, Labels>[]; orphans: Labels[] } {
+export function readSnapshot(snapshot: GroupSnapshot, rules: readonly Rule[]): void {
   if (snapshot.version !== groupSnapshotVersion) {
     throw new SnapshotFormatError(`version ${snapshot.version} is not known here`);
   }
@@ -81,21 +72,10 @@ export function readSnapshot(
     (rule) => identity(rule) + rule.expr,
     identity,
   ) as (RuleSnapshot | undefined)[];
-  const seriesBefore = rules.map((rule, i) => {
+  for (const [i, rule] of rules.entries()) {
     const from = before[i];
     if (from !== undefined && rule instanceof AlertingRule) rule.replaceAlerts(from.alerts.map(readAlert));
-    return new Map((from?.series ?? []).map(readSeries));
-  });
-  const removed = snapshot.rules.filter((rule) => !before.includes(rule));
-  const orphans = [snapshot.orphans, ...removed.map(({ series }) => series)]
-    .flat()
-    .map((record) => Labels.fromRecord(record));
-  return { seriesBefore, orphans };
-}
-
-function readSeries(record: Readonly<Record<string, string>>): [string, Labels] {
-  const labels = Labels.fromRecord(record);
-  return [labels.key(), labels];
+  }
 }
 
 /** JSON drops undefined fields; they come back here. */

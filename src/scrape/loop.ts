@@ -143,12 +143,7 @@ export class ScrapeLoop {
     const isPlain = !config.convertClassicHistogramsToNhcb && !config.features.startTimeZeroSamples;
     this.#standing = isPlain ? new StandingScrapes(this.metadata, this.#cache) : undefined;
     this.#intervalLengths = deps.metrics.intervalLength.of(formatDuration(target.intervalMs));
-    this.#headers = {
-      accept: acceptHeader(config.scrapeProtocols, config.metricNameEscapingScheme),
-      'accept-encoding': config.enableCompression ? 'gzip, zstd;q=0.5' : 'identity',
-      'user-agent': `Torchring/${deps.version}`,
-      'x-prometheus-scrape-timeout-seconds': String(target.timeoutMs / 1000),
-    };
+    this.#headers = headersOf(deps);
   }
 
   /**
@@ -381,4 +376,21 @@ export class ScrapeLoop {
     if (result === 'body_size_limit') metrics.exceededBodySize.inc();
     if (result === 'label_limit') metrics.exceededLabelLimits.inc();
   }
+}
+
+/** The last headers that were made for each job. Its targets mostly have the same timeout, and share them. */
+const jobHeaders = new WeakMap<ScrapeConfig, Readonly<Record<string, string>>>();
+const timeoutHeader = 'x-prometheus-scrape-timeout-seconds';
+
+function headersOf({ config, target, version }: ScrapeLoopDeps): Readonly<Record<string, string>> {
+  const [known, timeout] = [jobHeaders.get(config), String(target.timeoutMs / 1000)];
+  if (known?.[timeoutHeader] === timeout) return known;
+  const headers = {
+    accept: acceptHeader(config.scrapeProtocols, config.metricNameEscapingScheme),
+    'accept-encoding': config.enableCompression ? 'gzip, zstd;q=0.5' : 'identity',
+    'user-agent': `Torchring/${version}`,
+    [timeoutHeader]: timeout,
+  };
+  jobHeaders.set(config, headers);
+  return headers;
 }

@@ -42,6 +42,7 @@ const none = -1;
 
 const nothing = new Uint8Array(0);
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+const noView = new DataView(nothing.buffer);
 
 export class MetadataStore {
   #names: ByteTable;
@@ -60,7 +61,7 @@ export class MetadataStore {
   /** See ExpositionSink. */
   toldType = '';
   #body: Uint8Array = nothing;
-  #bodyView: DataView = new DataView(nothing.buffer);
+  #bodyView: DataView = noView;
 
   constructor(seed: number) {
     this.#seed = seed;
@@ -177,7 +178,7 @@ export class MetadataStore {
     const oldest = this.#scrape - scrapesRemembered;
     this.#scrape++;
     this.#body = nothing;
-    this.#bodyView = new DataView(nothing.buffer);
+    this.#bodyView = noView;
     const isOvergrown = this.#texts.size > this.#names.size * linesPerFamilyMax + linesBesides;
     if (isOvergrown || this.#oldestMention() < oldest) this.#forget(oldest);
   }

@@ -11,7 +11,12 @@ const growthCountMax = 1000;
 
 const dropped = -1;
 const never = -1;
+// Shared by all caches: an empty typed array takes 200 bytes.
 const nothing = new Uint8Array(0);
+const noView = new DataView(nothing.buffer);
+const noScrapes = new Int32Array(0);
+const noPlaces = new Uint32Array(0);
+const noTimes = new Float64Array(0);
 
 type Standing = 'new' | 'known' | 'repeated';
 
@@ -51,11 +56,11 @@ export class SeriesCache {
   /** Per series: 1 when its last sample was a histogram, as its marker then has to be. */
   #isHistogram = new Uint8Array(64);
   /** Per series: the time of its newest sample, 0 before the first; kept where start times are asked for. */
-  #newestMs: Float64Array = new Float64Array(0);
+  #newestMs: Float64Array = noTimes;
   #hasHistograms = false;
   /** What is being parsed, and how it is compared; kept no longer than the scrape runs. */
   #body: Uint8Array = nothing;
-  #bodyView: DataView = new DataView(nothing.buffer);
+  #bodyView: DataView = noView;
 
   constructor(seed: number) {
     this.#seed = seed | 0;
@@ -118,9 +123,9 @@ export class SeriesCache {
     this.#keys.rest();
     this.#labelSets.rest();
     // Valid within a scrape.
-    this.#trackedScrape = new Int32Array(0);
-    this.#place = new Uint32Array(0);
-    this.#placeScrape = new Int32Array(0);
+    this.#trackedScrape = noScrapes;
+    this.#place = noPlaces;
+    this.#placeScrape = noScrapes;
   }
 
   #wake(): void {
@@ -251,7 +256,7 @@ export class SeriesCache {
     this.#hasGrown = false;
     this.#scrape++;
     this.#body = nothing;
-    this.#bodyView = new DataView(nothing.buffer);
+    this.#bodyView = noView;
   }
 
   /** The series that the last good scrape held and to which staleness applies. */
@@ -301,7 +306,7 @@ export class SeriesCache {
     this.#placeScrape = new Int32Array(64);
     this.#storeRef = new Int32Array(64);
     this.#isHistogram = new Uint8Array(64);
-    this.#newestMs = new Float64Array(0);
+    this.#newestMs = noTimes;
     for (const [entry, oldEntry] of kept.entries()) {
       const oldSeries = old.seriesOf[oldEntry] as number;
       this.#lastScrape[entry] = old.lastScrape[oldEntry] as number;

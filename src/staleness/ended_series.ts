@@ -15,7 +15,14 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../model/index.ts';
-import { heartbeatName, matchersOf, selectorOf, type TargetWriter, type Writer } from './writer.ts';
+import {
+  heartbeatName,
+  isOnSchedule,
+  matchersOf,
+  selectorOf,
+  type TargetWriter,
+  type Writer,
+} from './writer.ts';
 
 export interface SeriesRequest {
   readonly matchers: readonly Matcher[];
@@ -34,7 +41,7 @@ export interface Search {
   readonly lookbackMs: number;
   readonly read: ReadSeries;
   /** Rule results can have all labels of a target, and by chance its timestamps. */
-  readonly isRuleResult: (labels: Labels) => boolean;
+  readonly isRuleResult: (labels: Labels, timeMs: number | undefined) => boolean;
 }
 
 export interface Successor {
@@ -134,7 +141,7 @@ const hasExposedTimestamps = (writer: Writer): boolean =>
 function runsOf(writer: Writer, times: Float64Array = new Float64Array(0)): Runs {
   const { intervalMs } = writer;
   if (writer.kind === 'rule') {
-    return { has: (timeMs) => (timeMs - writer.phaseMs) % intervalMs === 0, after: (ms) => ms + intervalMs };
+    return { has: (timeMs) => isOnSchedule(writer, timeMs), after: (ms) => ms + intervalMs };
   }
   return {
     has: (timeMs) => times[lowerBound(times, 0, times.length, timeMs)] === timeMs,
@@ -159,7 +166,11 @@ async function liveSeries(search: Search): Promise<SeriesColumns[]> {
     otherTargets
       .get(labels.get('instance'))
       ?.some((target) => [...target].every(([name, value]) => labels.get(name) === value)) === true;
-  return live.filter(({ labels }) => !isRuleResult(labels) && !isOfOtherTarget(labels));
+  const timeOf = (series: SeriesColumns): number | undefined =>
+    hasExposedTimestamps(writer) ? undefined : newestMs(series);
+  return live.filter(
+    (series) => !isRuleResult(series.labels, timeOf(series)) && !isOfOtherTarget(series.labels),
+  );
 }
 
 function mark(markers: WriteBatchBuilder, { labels, histograms }: SeriesColumns, timeMs: number): void {

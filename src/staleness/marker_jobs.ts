@@ -1,6 +1,6 @@
 /** Reads a writer's series and stores the markers, a few writers at a time, and retries while shards are unavailable. */
 import { type Clock, delay, errorText, Gate, type Logger } from '../base/index.ts';
-import type { Labels, SeriesColumns, WriteBatch } from '../model/index.ts';
+import type { SeriesColumns, WriteBatch } from '../model/index.ts';
 import type { Search, SeriesRequest } from './ended_series.ts';
 import type { Writer } from './writer.ts';
 
@@ -17,12 +17,14 @@ export interface MarkerDeps {
   readonly append: (markers: WriteBatch) => Promise<void>;
 }
 
+type Find = (search: Search) => Promise<WriteBatch | undefined>;
+
 const runningMax = 8;
 const retryPausesMs = [2_000, 10_000, 45_000];
 
 export class MarkerJobs {
   readonly #deps: MarkerDeps;
-  readonly #isRuleResult: (labels: Labels) => boolean;
+  readonly #isRuleResult: Search['isRuleResult'];
   /** The number of writers bounds the queue. */
   readonly #gate = new Gate({
     max: runningMax,
@@ -30,17 +32,18 @@ export class MarkerJobs {
     whenFull: () => new RangeError('too many writers'),
   });
 
-  constructor(deps: MarkerDeps, isRuleResult: (labels: Labels) => boolean) {
+  constructor(deps: MarkerDeps, isRuleResult: Search['isRuleResult']) {
     this.#deps = deps;
     this.#isRuleResult = isRuleResult;
   }
 
+  /** Like `run`, but resolves after the first attempt. */
+  start(writer: Writer, find: Find, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => void this.run(writer, find, signal, resolve).then(resolve));
+  }
+
   /** Stores the markers that `find` returns. Never rejects. */
-  async run(
-    writer: Writer,
-    find: (search: Search) => Promise<WriteBatch | undefined>,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async run(writer: Writer, find: Find, signal: AbortSignal, onRetry?: () => void): Promise<void> {
     const { clock, log } = this.#deps;
     for (let attempt = 0; !signal.aborted; attempt++) {
       const pauseMs = retryPausesMs[attempt];
@@ -55,16 +58,13 @@ export class MarkerJobs {
         }
       }
       if (pauseMs === undefined) return;
+      onRetry?.();
       await delay(clock, pauseMs, signal).catch(() => undefined);
     }
   }
 
   /** Resolves with whether all shards could be read. */
-  async #attempt(
-    writer: Writer,
-    find: (search: Search) => Promise<WriteBatch | undefined>,
-    signal: AbortSignal,
-  ): Promise<boolean> {
+  async #attempt(writer: Writer, find: Find, signal: AbortSignal): Promise<boolean> {
     const { clock, lookbackMs, append } = this.#deps;
     let isComplete = true;
     const read = async (request: SeriesRequest): Promise<readonly SeriesColumns[]> => {

@@ -1,6 +1,6 @@
 /** The writers of rule groups: one for each name that a group records or alerts under. */
 import { type Labels, metricNameLabel } from '../model/index.ts';
-import { type RuleWriter, type Selector, selectorOf, writerId } from './writer.ts';
+import { isOnSchedule, type RuleWriter, type Selector, selectorOf, writerId } from './writer.ts';
 
 const alertSeriesNames = ['ALERTS', 'ALERTS_FOR_STATE'];
 
@@ -22,18 +22,25 @@ export interface GroupOutput {
   readonly rules: readonly RuleOutput[];
 }
 
-/** The group's writers, each with the indexes of its rules. */
-export function ruleWriters(group: GroupOutput): { writer: RuleWriter; indexes: number[] }[] {
+/** The writer of each rule. Rules with the same name have the same writer. */
+export function ruleWriters(group: GroupOutput): RuleWriter[] {
   const { key, intervalMs, offsetMs, queryOffsetMs, rules } = group;
   const phaseMs = (((offsetMs - queryOffsetMs) % intervalMs) + intervalMs) % intervalMs;
-  const byId = Map.groupBy(rules.entries(), ([, { type, name }]) => writerId(key, type, name));
-  return [...byId].map(([id, entries]) => ({
-    writer: {
-      ...{ kind: 'rule', id, intervalMs, phaseMs, queryOffsetMs },
-      selector: commonSelector(entries.map(([, rule]) => rule)),
-    },
-    indexes: entries.map(([index]) => index),
-  }));
+  const writers: RuleWriter[] = [];
+  const byName = Map.groupBy(rules.entries(), ([, { type, name }]) => `${type} ${name}`);
+  for (const [name, namesakes] of byName) {
+    const selector = commonSelector(namesakes.map(([, rule]) => rule));
+    const writer = {
+      kind: 'rule',
+      id: writerId(key, name),
+      intervalMs,
+      phaseMs,
+      queryOffsetMs,
+      selector,
+    } as const;
+    for (const [index] of namesakes) writers[index] = writer;
+  }
+  return writers;
 }
 
 function commonSelector(rules: readonly RuleOutput[]): Selector {
@@ -53,14 +60,15 @@ function commonSelector(rules: readonly RuleOutput[]): Selector {
 /** The rule writers of the whole configuration, wherever they run. */
 export class ConfiguredRules {
   readonly #ids = new Set<string>();
-  readonly #metricNames = new Set(alertSeriesNames);
+  readonly #byMetric = new Map<string, RuleWriter[]>();
   /** The longest interval of the writers with a selector. */
   readonly #intervals = new Map<string, number>();
 
   constructor(groups: readonly GroupOutput[]) {
-    for (const { writer } of groups.flatMap(ruleWriters)) {
+    for (const writer of new Set(groups.flatMap(ruleWriters))) {
       this.#ids.add(writer.id);
-      for (const name of writer.selector[0]?.[1] ?? []) this.#metricNames.add(name);
+      const name = writer.selector[0]?.[1][0] ?? '';
+      if (this.#byMetric.get(name)?.push(writer) === undefined) this.#byMetric.set(name, [writer]);
       const text = JSON.stringify(writer.selector);
       this.#intervals.set(text, Math.max(writer.intervalMs, this.#intervals.get(text) ?? 0));
     }
@@ -70,8 +78,14 @@ export class ConfiguredRules {
     return this.#ids.has(id);
   }
 
-  isResult(labels: Labels): boolean {
-    return this.#metricNames.has(labels.get(metricNameLabel));
+  /** Whether a rule may have written the series, at `timeMs` if that is given. */
+  isResult(labels: Labels, timeMs: number | undefined): boolean {
+    const name = labels.get(metricNameLabel);
+    if (alertSeriesNames.includes(name)) return true;
+    const mayHaveWritten = (writer: RuleWriter): boolean =>
+      (timeMs === undefined || isOnSchedule(writer, timeMs)) &&
+      writer.selector.every(([label, values]) => values.includes(labels.get(label)));
+    return this.#byMetric.get(name)?.some(mayHaveWritten) === true;
   }
 
   /** The interval of a rule that may continue the writer's series, as after its group was renamed. */

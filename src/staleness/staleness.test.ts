@@ -93,7 +93,7 @@ class World {
     forMs = intervalMs,
   ): Promise<void> {
     for (const name of names) this.write({ ...labels, __name__: name });
-    lease?.wrote(this.nowMs);
+    void lease?.wrote(this.nowMs);
     await this.scheduler.runFor(forMs);
   }
 
@@ -124,7 +124,7 @@ function groupOf(world: World, key: string, offsetMs: number, groupIntervalMs = 
     rules: [{ type: 'recording', name: 'r', labels: Labels.empty }],
   };
 }
-const writerOf = (group: GroupOutput): Writer => ruleWriters(group)[0]?.writer as Writer;
+const writerOf = (group: GroupOutput): Writer => ruleWriters(group)[0] as Writer;
 
 async function scrapedOnce(names: string[]): Promise<{ world: World; lease: WriterLease }> {
   const world = new World();
@@ -171,7 +171,7 @@ test('a scrape that the former owner stores late does not leave series behind', 
   lease.close();
   for (let i = 0; i < 3; i++) await world.scrape(successor, []);
   for (const name of [heartbeat, 'late']) world.write({ ...own, __name__: name }, 1, world.startMs + 2_000);
-  lease.wrote(world.startMs + 2_000);
+  void lease.wrote(world.startMs + 2_000);
   await world.scheduler.runFor(2 * intervalMs);
   assert.deepEqual(world.markers, ['late@4000']);
 });
@@ -189,7 +189,7 @@ test('a new owner ends a listed target only when it knows all targets of the job
 
 test('series with the same labels from other writers are left alone', async () => {
   const { world, lease } = await scrapedOnce(['a']);
-  world.owner?.setRules([groupOf(world, 'g', 0)], true);
+  world.owner?.setRules([groupOf(world, 'g', 0)]);
   const others = [
     { ...own, __name__: 'r' },
     { ...own, path: '/probes', __name__: heartbeat },
@@ -229,28 +229,52 @@ test('markers are written again while their shard is unavailable', async () => {
 test('a rule that is still configured is not ended while it runs nowhere, and a removed one is', async () => {
   const world = new World();
   const group = groupOf(world, 'g', 0);
-  world.takeOver().setRules([group], true);
+  world.takeOver().setRules([group]);
   await world.run(world.open(writerOf(group)), ['r'], {});
   const node = world.takeOver();
-  node.setRules([group], true);
+  node.setRules([group]);
   await world.scheduler.runFor(3 * intervalMs);
-  node.setRules([], false);
+  node.isConfigPartial = true;
+  node.setRules([]);
   await world.scheduler.runFor(3 * intervalMs);
   assert.deepEqual(world.markers, []);
-  node.setRules([], true);
+  node.isConfigPartial = false;
+  node.review();
   await world.scheduler.runFor(1.5 * intervalMs);
   assert.deepEqual(world.markers, ['r@10000']);
+});
+
+test('after a move, a rule waits for the markers of the series that it no longer has', async () => {
+  const world = new World();
+  const writer = writerOf(groupOf(world, 'g', 0));
+  world.takeOver();
+  await world.run(world.open(writer), ['r'], { x: 'old' }, 3 * intervalMs);
+  world.write({ __name__: 'r', x: 'of another group' }, 1, world.startMs + 1);
+  world.takeOver();
+  // Two rules of the group have this name.
+  const [first, second] = [world.open(writer), world.open(writer)];
+  assert.equal(first.wrote(world.nowMs), undefined);
+  await second.wrote(world.nowMs);
+  assert.deepEqual(world.markers, ['r@10000']);
+});
+
+test('a rule that fills in missed steps searches after the first of them, and after its current step', async () => {
+  const world = new World();
+  world.takeOver();
+  const lease = world.open(writerOf(groupOf(world, 'g', 0)));
+  for (let back = 20; back >= 0; back--) await lease.wrote(world.nowMs - back * intervalMs);
+  assert.equal(world.reads, 2);
 });
 
 test('a renamed group gets time to continue its series, even with a longer interval', async () => {
   const world = new World();
   const [before, after] = [groupOf(world, 'before', 0), groupOf(world, 'after', 55_500, 60_000)];
   const node = world.takeOver();
-  node.setRules([before], true);
+  node.setRules([before]);
   const lease = world.open(writerOf(before));
   world.write({ __name__: 'r', continued: 'no' });
   await world.run(lease, ['r'], { continued: 'yes' }, 1_000);
-  node.setRules([after], true);
+  node.setRules([after]);
   lease.close();
   await world.scheduler.runFor(54_500);
   assert.deepEqual(world.markers, []);

@@ -34,8 +34,11 @@ export interface WriterSpec {
 
 /** Held by a writer for as long as it runs in this worker. */
 export interface WriterLease {
-  /** All samples of a run are stored. May be called after `close`, for a run that was in progress. */
-  wrote(timestampMs: number): void;
+  /**
+   * All samples of a run are stored. May be called after `close`, for a run that was in progress. If the run is followed
+   * by a search for leftovers, returns a promise of the first attempt, which never rejects.
+   */
+  wrote(timestampMs: number): Promise<unknown> | undefined;
   /** `describe` returns something new. */
   changed(): void;
   close(): void;
@@ -47,7 +50,7 @@ interface Holder {
 }
 
 interface Running {
-  /** Targets with equal labels are one writer. */
+  /** Targets with equal labels are one writer, as are a group's rules with the same name. */
   holders: Holder[];
   /** The predecessor, whose description may differ. */
   former: Writer | undefined;
@@ -59,6 +62,7 @@ interface Running {
 
 /** A target's former owner may still be scraping it during the first run. */
 const searchesAfterStart = { target: 2, rule: 1 } as const;
+const notStarted = Number.POSITIVE_INFINITY;
 /** Another writer that continues the series has its first run within one interval, and needs time for it. */
 const sharedGraceIntervals = 1.5;
 /** Nodes load a changed rule file at different times. */
@@ -67,6 +71,8 @@ const renameWaitMs = 90_000;
 export class Staleness {
   /** Whether this worker has been given all targets of a job in a shard. */
   hasAllTargets: (job: string, shard: number) => boolean = () => false;
+  /** The configuration may lack jobs and rules that still exist. */
+  isConfigPartial = false;
   readonly #lists: WriterLists;
   readonly #deps: MarkerDeps;
   readonly #jobs: MarkerJobs;
@@ -74,13 +80,12 @@ export class Staleness {
   readonly #ending = new Map<string, AbortController>();
   readonly #stop = new AbortController();
   #rules: ConfiguredRules | undefined;
-  #hasAllRules = false;
 
   constructor(lists: WriterLists, deps: MarkerDeps) {
     this.#lists = lists;
     this.#deps = deps;
     setMaxListeners(0, this.#stop.signal);
-    this.#jobs = new MarkerJobs(deps, (labels) => this.#rules?.isResult(labels) === true);
+    this.#jobs = new MarkerJobs(deps, (labels, timeMs) => this.#rules?.isResult(labels, timeMs) === true);
   }
 
   stop(): void {
@@ -88,10 +93,9 @@ export class Staleness {
     for (const ending of this.#ending.values()) ending.abort();
   }
 
-  /** All configured groups. Unless `isComplete`, a rule that is not among them may still exist. */
-  setRules(groups: readonly GroupOutput[], isComplete: boolean): void {
+  /** All configured groups, wherever they run. */
+  setRules(groups: readonly GroupOutput[]): void {
     this.#rules = new ConfiguredRules(groups);
-    this.#hasAllRules = isComplete;
     this.review();
   }
 
@@ -102,14 +106,15 @@ export class Staleness {
     const holder: Holder = { spec, lastMs: undefined };
     const running = this.#running.get(id) ?? {
       ...{ holders: [], former: undefined, isListed: false },
-      ...{ searchesLeft: Number.POSITIVE_INFINITY, firstMs: undefined },
+      ...{ searchesLeft: notStarted, firstMs: undefined },
     };
     running.holders = [...running.holders, holder];
     this.#running.set(id, running);
     return {
       wrote: (timestampMs) => {
-        if (running.holders.includes(holder)) this.#wrote(running, holder, timestampMs);
-        else this.#wroteAfterClose(spec);
+        if (running.holders.includes(holder)) return this.#wrote(running, holder, timestampMs);
+        this.#wroteAfterClose(spec);
+        return undefined;
       },
       changed: () => {
         running.isListed = false;
@@ -128,7 +133,7 @@ export class Staleness {
       if (this.#running.has(id) || this.#ending.has(id)) continue;
       const writer = decodeWriter(text);
       if (writer?.id !== id) continue;
-      const isKnown = writer.kind === 'rule' ? this.#hasAllRules : this.hasAllTargets(writer.job, shard);
+      const isKnown = writer.kind === 'rule' ? !this.isConfigPartial : this.hasAllTargets(writer.job, shard);
       if (isKnown) this.#end(writer, shard, false);
     }
   }
@@ -157,22 +162,26 @@ export class Staleness {
     this.#end(listed ?? describe(), shard, isLocal);
   }
 
-  #wrote(running: Running, holder: Holder, timestampMs: number): void {
+  #wrote(running: Running, holder: Holder, timestampMs: number): Promise<unknown> | undefined {
     holder.lastMs = timestampMs;
     running.firstMs ??= timestampMs;
-    if (running.isListed && running.searchesLeft === 0) return;
+    if (running.isListed && running.searchesLeft === 0) return undefined;
     const writer = holder.spec.describe();
     if (!running.isListed) this.#list(running, holder.spec, writer);
     const { former = writer } = running;
     const writers = searchText(former) === searchText(writer) ? [writer] : [writer, former];
     const untilMs = completedMs(running);
-    if (running.searchesLeft === 0 || untilMs === undefined) return;
-    running.searchesLeft = Math.min(running.searchesLeft, searchesAfterStart[writer.kind]) - 1;
+    if (running.searchesLeft === 0 || untilMs === undefined) return undefined;
+    // A rule that fills in missed steps may start before its predecessor's last step, so the current step counts instead.
+    const isPast =
+      writer.kind === 'rule' && untilMs + writer.queryOffsetMs + writer.intervalMs < this.#deps.clock.nowMs();
+    if (isPast && running.searchesLeft !== notStarted) return undefined;
+    running.searchesLeft = Math.min(running.searchesLeft, searchesAfterStart[writer.kind]) - (isPast ? 0 : 1);
     if (running.searchesLeft === 0) running.former = undefined;
     const { exposes } = holder.spec;
     const isAlone = exposes !== undefined && running.holders.length === 1;
     const successor = { completedMs: untilMs, firstMs: running.firstMs, ...(isAlone && { exposes }) };
-    for (const one of writers) this.#markReplaced(one, successor).catch(() => undefined);
+    return Promise.allSettled(writers.map((one) => this.#markReplaced(one, successor)));
   }
 
   /** Rejects only when stopped. */
@@ -181,7 +190,7 @@ export class Staleness {
     // Another target may match the selector and have the same timestamps. Its samples must arrive first.
     if (writer.kind === 'target' && writer.isShared)
       await delay(this.#deps.clock, writer.intervalMs / 2, signal);
-    await this.#jobs.run(writer, (search) => replacedSeries(search, successor), signal);
+    await this.#jobs.start(writer, (search) => replacedSeries(search, successor), signal);
   }
 
   #list(running: Running, { id, shard, isLocal }: WriterSpec, writer: Writer): void {
@@ -274,7 +283,7 @@ function completedMs({ holders }: Running): number | undefined {
 }
 
 function expectLeftovers(running: Running): void {
-  running.searchesLeft = Number.POSITIVE_INFINITY;
+  running.searchesLeft = notStarted;
   running.firstMs = Number.POSITIVE_INFINITY;
   running.isListed = false;
 }

@@ -36,6 +36,9 @@ export type Writer = TargetWriter | RuleWriter;
 
 export const writerId = (...identity: readonly string[]): string => xxHash64(identity).toString(36);
 
+export const isOnSchedule = ({ phaseMs, intervalMs }: RuleWriter, timeMs: number): boolean =>
+  (timeMs - phaseMs) % intervalMs === 0;
+
 export const matchersOf = (selector: Selector): Matcher[] =>
   selector.map(([name, values]) => Matcher.oneOf(name, new Set(values)));
 

@@ -15,7 +15,7 @@ export type RuleGroupMessage =
   | { readonly type: 'resend' }
   /** The configuration has changed: go on as the new group, with the state of the old. */
   | { readonly type: 'reconfigure' }
-  /** The group is not configured any more: its series end. */
+  /** The group is not configured any more. */
   | { readonly type: 'retire' }
   | { readonly type: 'view'; readonly replyTo: ReplyTo<RuleGroupView> };
 
@@ -74,7 +74,7 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
         }
         break;
       case 'retire':
-        return this.#group.retire(context.clock.nowMs());
+        return this.#group.retire();
       case 'view':
         message.replyTo.ok(ruleGroupView(this.#group));
         break;

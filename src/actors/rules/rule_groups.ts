@@ -7,13 +7,15 @@ import {
 } from '../../alerting/index.ts';
 import { type Clock, type Logger, Problems, type Registry } from '../../base/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
-import { type Labels, LabelsBuilder } from '../../model/index.ts';
+import { Labels, LabelsBuilder } from '../../model/index.ts';
 import {
   alertsForStateMetric,
   alertsMetric,
   createRuleMetrics,
+  groupSchedule,
   type PostedAlert,
   RuleGroup,
+  type RuleGroupConfig,
   type RuleGroupDeps,
   type RuleGroupOptions,
   type RuleGroupView,
@@ -24,6 +26,7 @@ import {
 } from '../../rules/index.ts';
 import { type ActorRef, type ActorSystem, settle } from '../../runtime/index.ts';
 import { Relabeler } from '../../scrape/settings.ts';
+import { type GroupOutput, ruleWriters, type Staleness, type WriterLease } from '../../staleness/index.ts';
 import type {
   PlacedGroup,
   RuleAssignment,
@@ -44,6 +47,7 @@ export interface RuleGroupsDeps {
   readonly system: ActorSystem;
   readonly support: ActorRef<RuleSupportMessage>;
   readonly sources: Pick<RuleSources, 'forGroups' | 'configure' | 'activity' | 'plannedReads'>;
+  readonly staleness: Pick<Staleness, 'open' | 'setRules'>;
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -54,6 +58,8 @@ interface Slot {
   group: PlacedGroup;
   options: RuleGroupOptions;
   isUpgraded: boolean;
+  /** One for each rule. */
+  leases?: readonly WriterLease[];
   /** The group that the actor has made last. */
   current?: RuleGroup;
 }
@@ -139,6 +145,7 @@ export class RuleGroups {
     const text = JSON.stringify([options, isUpgraded]);
     const isSame = text === this.#shared?.text;
     this.#shared = { text, isUpgraded, options: groupOptions(options) };
+    this.#deps.staleness.setRules(groups.map(({ config }) => outputOf(config, options)));
     for (const [name, { slot, actor }] of this.#running) {
       const group = this.#configured.get(name);
       if (group?.key !== slot.group.key) continue;
@@ -154,6 +161,7 @@ export class RuleGroups {
     const props = ruleGroupProps(() => this.#actorDeps(slot, shard));
     // A predecessor of the same name may still be stopping.
     const actor = this.#deps.system.spawn(props, `rule-group-${++this.#started}-${group.config.name}`);
+    actor.onStopped(() => replaceLeases(slot, []));
     this.#running.set(nameOf(group), { slot, actor });
   }
 
@@ -173,7 +181,13 @@ export class RuleGroups {
       sendAlerts: (alerts) => this.#post(alerts, shared.fence),
     };
     const makeGroup = (): RuleGroup => {
-      slot.current = new RuleGroup(slot.group.config, slot.options, deps);
+      const { group, options } = slot;
+      const leases = ruleWriters(outputOf(group.config, options)).map((writer) =>
+        this.#deps.staleness.open({ id: writer.id, shard, describe: () => writer }),
+      );
+      replaceLeases(slot, leases);
+      const onStored: RuleGroupDeps['onStored'] = (index, timeMs) => leases[index]?.wrote(timeMs);
+      slot.current = new RuleGroup(group.config, options, { ...deps, onStored });
       return slot.current;
     };
     return { makeGroup };
@@ -208,6 +222,27 @@ export class RuleGroups {
     const listed = views.flatMap((view) => (view.status === 'fulfilled' ? [view.value] : []));
     return new TextEncoder().encode(JSON.stringify(listed));
   }
+}
+
+function replaceLeases(slot: Slot, leases: readonly WriterLease[]): void {
+  for (const lease of slot.leases ?? []) lease.close();
+  slot.leases = leases;
+}
+
+function outputOf(
+  { file, name, labels, rules, ...config }: RuleGroupConfig,
+  defaults: Pick<RuleOptions, 'defaultIntervalMs' | 'defaultQueryOffsetMs'>,
+): GroupOutput {
+  return {
+    key: ruleGroupKey(file, name),
+    ...groupSchedule(file, name, config.intervalMs || defaults.defaultIntervalMs),
+    queryOffsetMs: config.queryOffsetMs ?? defaults.defaultQueryOffsetMs,
+    rules: rules.map((rule) =>
+      rule.alert === ''
+        ? { type: 'recording', name: rule.record, labels: Labels.fromRecord({ ...labels, ...rule.labels }) }
+        : { type: 'alerting', name: rule.alert, labels: Labels.empty },
+    ),
+  };
 }
 
 function groupOptions(options: RuleOptions): RuleGroupOptions {

@@ -117,7 +117,7 @@ test('a reload that leaves a group alone does not disturb it; a changed one goes
 
 test('a reload in the middle of an evaluation loses none of its results', async () => {
   const world = new World();
-  const { manager, written, evaluated } = world.node('a');
+  const { manager, written, evaluated, leases } = world.node('a');
   manager.configure([recording('r')], options);
   manager.setTable(tableOf(1, 'a'));
   let open: () => void = () => undefined;
@@ -130,11 +130,11 @@ test('a reload in the middle of an evaluation loses none of its results', async 
   await world.run(10);
   open();
   await world.run(intervalMs);
-  // The new group marks stale the series that the old rule wrote during the reload.
-  assert.deepEqual(written, ['r=1', 'other=1', 'r=stale']);
+  assert.deepEqual(written, ['r=1', 'other=1']);
+  assert.deepEqual(leases, ['wrote r', 'close r', 'wrote other']);
 });
 
-test('a group that is not configured any more ends its series', async () => {
+test('a group that is not configured any more stops, and leaves its markers to the staleness module', async () => {
   const world = new World();
   const node = world.node('a');
   const { manager, written, evaluated } = node;
@@ -143,7 +143,8 @@ test('a group that is not configured any more ends its series', async () => {
   await world.run(intervalMs);
   manager.configure([], options);
   await world.run(intervalMs * 3);
-  assert.deepEqual(written, ['r=1', 'r=stale']);
+  assert.deepEqual(written, ['r=1']);
+  assert.deepEqual(node.leases, ['wrote r', 'close r']);
   assert.equal(evaluated.length, 1);
   assert.deepEqual(await world.scheduler.runUntilSettled(node.views()), []);
 });

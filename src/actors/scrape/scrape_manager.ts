@@ -18,6 +18,7 @@ import {
   registerMetadataMetrics,
   type ScrapeConfig,
   ScrapeLoop,
+  type ScrapeLoopDeps,
   type ScrapeMetrics,
   type Target,
   targetOffsetMs,
@@ -59,7 +60,8 @@ interface RunningTarget {
   target: Target;
   readonly shard: number;
   readonly lease: WriterLease;
-  readonly loop: ScrapeLoop;
+  /** Created for the first scrape, so that a takeover or reload of many targets does not stall the worker. */
+  loop?: ScrapeLoop;
   readonly status: TargetStatus;
   readonly refusal: string;
   readonly pool: ScrapePool;
@@ -93,7 +95,6 @@ export class ScrapeManager {
   /** The former owners of the shards that this node has taken over, until their targets have arrived. */
   readonly #formerOwners = new Map<number, string>();
   #sync: TargetsSync | undefined;
-  #isPartial = false;
   /** Actors alive per pool: a pool that was replaced keeps its client until the last of them has stopped. */
   readonly #users = new Map<ScrapePool, number>();
   /** Logs of failed scrapes, by path. */
@@ -116,7 +117,7 @@ export class ScrapeManager {
     this.#texts = new TextCache(deps.random.below(textSeedMax));
     deps.staleness.hasAllTargets = (job, shard) =>
       this.#sync?.shards.includes(shard) === true &&
-      (this.#jobs.has(job) ? !this.#sync.incompleteJobs.includes(job) : !this.#isPartial);
+      (this.#jobs.has(job) ? !this.#sync.incompleteJobs.includes(job) : !deps.staleness.isConfigPartial);
   }
 
   /**
@@ -150,7 +151,7 @@ export class ScrapeManager {
       throw error;
     }
     this.#isConfigured = true;
-    this.#isPartial = isPartial;
+    this.#deps.staleness.isConfigPartial = isPartial;
     this.#sync = undefined;
     this.#replacePools(configs, created);
     this.#useLogs(logs);
@@ -313,29 +314,16 @@ export class ScrapeManager {
   }
 
   #start({ pool, refusal }: AssignedTargets, target: Target, isLocal: boolean): RunningTarget {
-    const { clock, version, system, staleness } = this.#deps;
+    const { clock, system, staleness } = this.#deps;
     const { config } = pool;
     const shard = this.#router.shardOf(target.publicLabels);
+    const loop = (): ScrapeLoop => (running.loop ??= this.#createLoop(pool, running.target, onNewSeries));
     const { lease, onNewSeries } = openTargetWriter(staleness, {
       target,
       config,
       shard,
       isLocal,
-      loop: () => loop,
-    });
-    const loop: ScrapeLoop = new ScrapeLoop({
-      target,
-      config,
-      metricRelabeler: pool.metricRelabeler,
-      client: pool.client,
-      clock,
-      metrics: this.#metrics,
-      version,
-      onNewSeries,
-      sampleAgeMsMax: () => this.#sampleAgeMsMax,
-      texts: this.#texts,
-      columns: this.#columns,
-      logFailure: (url, message) => pool.failureLog?.write(config.jobName, url, message),
+      loop,
     });
     const status: TargetStatus = { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 };
     const offsetMs = targetOffsetMs(target.labels.hash(), target.intervalMs, this.#seed);
@@ -349,6 +337,7 @@ export class ScrapeManager {
     };
     const props = targetProps({
       drain: this.#drain,
+      intervalMs: target.intervalMs,
       loop,
       offsetMs,
       status,
@@ -358,9 +347,38 @@ export class ScrapeManager {
       onStored: lease.wrote,
     });
     const actor = system.spawn(props, `target-${++this.#actorsStarted}`);
-    const running = { target, shard, lease, loop, status, refusal, pool, actor, offsetMs, hasMoved: false };
+    const running: RunningTarget = {
+      target,
+      shard,
+      lease,
+      status,
+      refusal,
+      pool,
+      actor,
+      offsetMs,
+      hasMoved: false,
+    };
     this.#users.set(pool, (this.#users.get(pool) ?? 0) + 1);
     return running;
+  }
+
+  #createLoop(pool: ScrapePool, target: Target, onNewSeries: ScrapeLoopDeps['onNewSeries']): ScrapeLoop {
+    const { clock, version } = this.#deps;
+    const { config } = pool;
+    return new ScrapeLoop({
+      target,
+      config,
+      metricRelabeler: pool.metricRelabeler,
+      client: pool.client,
+      clock,
+      metrics: this.#metrics,
+      version,
+      onNewSeries,
+      sampleAgeMsMax: () => this.#sampleAgeMsMax,
+      texts: this.#texts,
+      columns: this.#columns,
+      logFailure: (url, message) => pool.failureLog?.write(config.jobName, url, message),
+    });
   }
 
   /** Only a target that has moved finishes its scrape. One at an old address would time out and report `up` 0. */
@@ -432,8 +450,8 @@ export class ScrapeManager {
     for (const [job, { running }] of this.#jobs) {
       const size = { job, families: 0, bytes: 0 };
       for (const { loop } of running.values()) {
-        size.families += loop.metadata.size;
-        size.bytes += loop.metadata.bytes;
+        size.families += loop?.metadata.size ?? 0;
+        size.bytes += loop?.metadata.bytes ?? 0;
       }
       yield size;
     }
@@ -442,7 +460,7 @@ export class ScrapeManager {
   /** What this worker's targets say of their metric families. */
   *metadata(): Generator<{ readonly target: Labels; readonly families: readonly MetricMetadata[] }> {
     for (const { target, loop } of this.#allRunning()) {
-      yield { target: target.publicLabels, families: loop.metadata.list() };
+      yield { target: target.publicLabels, families: loop?.metadata.list() ?? [] };
     }
   }
 }

@@ -23,7 +23,8 @@ function depsOf(
     noteRefused: () => undefined,
   };
   return {
-    loop: loop as unknown as ScrapeLoop,
+    intervalMs,
+    loop: () => loop as unknown as ScrapeLoop,
     offsetMs: 1_000,
     status: { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 },
     refusal: '',

@@ -36,7 +36,9 @@ export interface TargetStatus {
 }
 
 export interface TargetDeps {
-  readonly loop: ScrapeLoop;
+  readonly intervalMs: number;
+  /** First called for the first scrape. */
+  readonly loop: () => ScrapeLoop;
   readonly offsetMs: number;
   readonly status: TargetStatus;
   /** Non-empty: every scrape fails for this reason without being tried. */
@@ -106,7 +108,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   /** The slot after `lastMs`, also where the timer of that one came a little early by the wall clock. */
   #schedule(context: ActorContext<TargetMessage>, lastMs: number): void {
-    const { intervalMs } = this.#deps.loop.target;
+    const { intervalMs } = this.#deps;
     const nowMs = context.clock.nowMs();
     const isEarly = lastMs > nowMs && lastMs - nowMs < intervalMs;
     const scheduledMs = nextScrapeMs(isEarly ? lastMs : nowMs, intervalMs, this.#deps.offsetMs);
@@ -115,20 +117,19 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   /** Whether a request is in flight now. */
   #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): boolean {
-    const { loop, refusal, timestampToleranceMs, drain } = this.#deps;
+    const { loop, intervalMs, refusal, timestampToleranceMs, drain } = this.#deps;
     if (drain?.isDraining === true || this.#life.hasMoved) return false;
     // The time-out is at most the interval, so an overlap is rare; the one under way counts.
     if (this.#deps.status.isScraping || this.#unstoredSamples > unstoredSamplesMax) return false;
     const nowMs = context.clock.nowMs();
-    const { intervalMs } = loop.target;
     const timestampMs = scrapeTimestampMs(nowMs, scheduledMs, intervalMs, timestampToleranceMs);
     if (refusal !== '') {
-      this.#scraped(loop.fail(timestampMs, refusal), context);
+      this.#scraped(loop().fail(timestampMs, refusal), context);
       return false;
     }
     this.#deps.status.isScraping = true;
     context.pipe(
-      loop.scrape(timestampMs, context.signal),
+      loop().scrape(timestampMs, context.signal),
       (result) => ({ type: 'scraped', result }),
       (error) => ({ type: 'failed', error }),
     );
@@ -156,12 +157,12 @@ class TargetBehavior implements Behavior<TargetMessage> {
   #store(result: ScrapeResult, context: ActorContext<TargetMessage>): void {
     const { loop, ingest, onStored } = this.#deps;
     const { batch } = result;
-    const target = loop.target.url;
+    const target = loop().target.url;
     this.#unstoredSamples += batch.refs.length;
     ingest(batch).then(
       (outcome) => {
         this.#unstoredSamples -= batch.refs.length;
-        if (outcome.isHeld !== true) loop.release(batch);
+        if (outcome.isHeld !== true) loop().release(batch);
         if (outcome.unavailable > 0) {
           const { unavailable: samples, unavailableReason: reason } = outcome;
           context.log.warn({ target, samples, reason }, 'Failed to store some scraped samples');
@@ -180,8 +181,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
   #noteRefused(result: ScrapeResult, outcome: IngestOutcome, context: ActorContext<TargetMessage>): void {
     const { loop } = this.#deps;
     const refused = refusedSamples(result, outcome);
-    loop.noteRefused(refused);
-    const target = loop.target.url;
+    loop().noteRefused(refused);
+    const target = loop().target.url;
     const warn = (samples: number, text: string): void => {
       if (samples > 0) context.log.warn({ target, samples }, text);
     };

@@ -4,12 +4,14 @@ import { writerChanges } from './writers.ts';
 
 const firstSeed = Number(process.env['TORCHRING_SEED'] ?? 1);
 
+/** Each seed has every other edit, so two consecutive ones have all pairs. */
 for (const [index, nodeChange] of nodeChanges.entries()) {
-  test(`series go stale when they have ended, and only then: each edit with node change "${nodeChange}"`, () =>
+  const changes = writerChanges.filter((_, i) => nodeChange === 'none' || (i + index + firstSeed) % 2 === 0);
+  test(`series go stale when they have ended, and only then, with node change "${nodeChange}"`, () =>
     runSteps(
       firstSeed + index,
       3,
-      writerChanges.map((change): Step => [change, nodeChange]),
+      changes.map((change): Step => [change, nodeChange]),
     ));
 }
 
@@ -17,4 +19,6 @@ test('a single node marks the series of targets and rules that were removed whil
   runSteps(firstSeed, 1, [
     ['removeTargets', 'killAll'],
     ['dropMetric', 'killAll'],
+    ['toggleRule', 'killAll'],
+    ['renameGroups', 'none'],
   ]));

@@ -100,7 +100,9 @@ async function run(cluster: VirtualCluster, steps: readonly Step[]): Promise<voi
   };
   await cluster.start();
   void checker.run();
-  for (const [change, nodeChange] of [['none', 'none'] as const, ...steps]) {
+  await Promise.all(cluster.nodes.map((node) => node.reload(writers.files)));
+  await settle(20_000);
+  for (const [change, nodeChange] of steps) {
     await cluster.pause(world.between(0, writers.intervalMs));
     const victim = cluster.nodes[world.random.below(cluster.nodes.length)] as VirtualNode;
     cluster.note(`====== ${change}, ${nodeChange} ${victim.id}`);

@@ -19,6 +19,9 @@ export const writerChanges = [
   'removeTargets',
   'addTargets',
   'dropMetric',
+  'renameGroups',
+  'swapRules',
+  'toggleRule',
 ] as const;
 export type WriterChange = (typeof writerChanges)[number];
 
@@ -28,6 +31,9 @@ export class Writers {
   #targets: Target[] = [];
   #dropsExtra = false;
   #serial = 0;
+  #groupSuffix = 0;
+  #isSwapped = false;
+  #hasOptionalRule = true;
 
   constructor(random: Random) {
     this.#random = random;
@@ -55,6 +61,15 @@ export class Writers {
       case 'dropMetric':
         this.#dropsExtra = !this.#dropsExtra;
         break;
+      case 'renameGroups':
+        this.#groupSuffix++;
+        break;
+      case 'swapRules':
+        this.#isSwapped = !this.#isSwapped;
+        break;
+      case 'toggleRule':
+        this.#hasOptionalRule = !this.#hasOptionalRule;
+        break;
     }
   }
 
@@ -75,11 +90,31 @@ export class Writers {
         })),
     }));
     return {
+      rules: JSON.stringify({ groups: this.#groups }),
       sections: {
         global: { scrape_interval: interval, evaluation_interval: interval },
         scrape_configs: jobs,
       },
     };
+  }
+
+  get #groups(): object[] {
+    const record = (name: string, expr = 'vector(1)'): object => ({
+      record: name,
+      expr,
+      labels: { of: 'rule' },
+    });
+    const rules = [
+      [record('first'), record('churn', 'count_values("serial", vector(time()))')],
+      [record('second'), ...(this.#hasOptionalRule ? [record('optional')] : [])],
+    ];
+    if (this.#isSwapped) rules.reverse();
+    // The alert never resolves, since its input has no gap.
+    const alert = { alert: 'Always', expr: 'first and second', labels: { of: 'rule' } };
+    return [
+      ...rules.map((group, i) => ({ name: `group-${i}-${this.#groupSuffix}`, rules: group })),
+      { name: 'alerts', rules: [alert] },
+    ];
   }
 
   /** Each target has a `churn` series with a new label at every scrape. */
@@ -95,6 +130,10 @@ export class Writers {
   /** `NAME OF` for each series. Each should be returned exactly once. */
   get series(): Set<string> {
     const metrics = ['up', 'gauge', 'churn', ...(this.#dropsExtra ? [] : ['extra'])];
-    return new Set(this.#targets.flatMap(({ name }) => metrics.map((metric) => `${metric} ${name}`)));
+    const recorded = ['first', 'second', 'churn', 'ALERTS', 'ALERTS_FOR_STATE'];
+    return new Set([
+      ...this.#targets.flatMap(({ name }) => metrics.map((metric) => `${metric} ${name}`)),
+      ...[...recorded, ...(this.#hasOptionalRule ? ['optional'] : [])].map((metric) => `${metric} rule`),
+    ]);
   }
 }

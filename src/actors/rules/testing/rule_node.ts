@@ -49,6 +49,8 @@ export interface RuleNodeDeps {
 
 export class RuleNode {
   readonly manager: RuleManager;
+  /** The calls of the rules to the staleness module, with the metric name. */
+  readonly leases: string[] = [];
   readonly registry: Registry = new Registry();
 
   constructor({ id, system, transport, clock, cluster, sources }: RuleNodeDeps) {
@@ -67,6 +69,14 @@ export class RuleNode {
     );
     const groups = new RuleGroups({
       ...{ nodeId: id, system, support, clock, log: silentLogger, registry: this.registry },
+      staleness: {
+        setRules: () => undefined,
+        open: ({ describe }) => {
+          const name = describe().selector[0]?.[1][0];
+          const note = (call: string) => () => void this.leases.push(`${call} ${name}`);
+          return { wrote: note('wrote'), changed: note('changed'), close: note('close') };
+        },
+      },
       sources: {
         forGroups: sources,
         configure: () => undefined,
