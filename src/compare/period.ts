@@ -40,7 +40,7 @@ export async function choosePeriod(
   const notes: string[] = [];
   const searched = { startMs, endMs, stepMs: stepOf(endMs - startMs, 1_000) / 2 };
   const sharedMs = isExact ? undefined : await lastSharedMs(servers, searched, wish.scrapedJobs);
-  const shared = `the samples up to ${timeText(Math.ceil((sharedMs ?? 0) / 1000) * 1000)} are the same on both servers, as after an import`;
+  const shared = `the samples up to about ${timeText(Math.ceil((sharedMs ?? 0) / 1000) * 1000)} are the same on both servers, as after an import`;
   if (sharedMs !== undefined) {
     // The import ended before the next step, and its last samples stay visible until a new scrape replaces them.
     const afterMs = sharedMs + searched.stepMs;

@@ -18,7 +18,7 @@ const responses: [string, string][] = [
   ['/api/v1/status/runtimeinfo', '{"storageRetention":"15d"}'],
   [
     '/api/v1/cluster',
-    '{"name":"c","self":"a","leader":null,"frozen":true,"notifier":null,"version":1,"members":[],"controlGroup":null,"shards":[],"movements":[],"placement":[]}',
+    '{"name":"c","self":"a","leader":null,"frozen":true,"notifier":null,"version":1,"members":[],"controlGroup":null,"shards":[],"movements":[],"placement":[],"verdict":{"state":"ok","summary":"all is well","problems":[]}}',
   ],
   ['//api/v1/alerts/', '{"alerts":[]}'],
 ];

@@ -22,7 +22,11 @@ const moveColumns: Column<Movement>[] = [
 
 function summary(cluster: Cluster): string {
   const members = currentMembers(cluster);
-  return `${cluster.name} · ${members.filter(isUp).length} of ${plural(members.length, 'node')} up · ${cluster.notifier ?? 'no node'} sends notifications`;
+  const isShadow = cluster.problems?.some(
+    ({ code, node }) => code === 'shadow_mode' && node === cluster.notifier,
+  );
+  const paging = isShadow ? 'shadow mode' : `${cluster.notifier ?? 'no node'} sends notifications`;
+  return `${cluster.name} · ${members.filter(isUp).length} of ${plural(members.length, 'node')} up · ${paging}`;
 }
 
 export function ClusterPage() {
@@ -94,17 +98,18 @@ function Problems({ verdict, isCurrent }: { verdict?: Verdict; isCurrent: boolea
       )
     );
   return (
-    <Stack gap={8}>
+    <Stack gap={8} className="problems">
       <ShowMore items={verdict.problems.map((problem, index) => ({ ...problem, index }))} first={5}>
         {({ index, code, severity, nodes, title, reason, remedy }) => (
           <Notice
             key={index}
             tone={toneOf[severity]}
             title={nodes.length === 0 ? title : `${title} (${nodes.join(', ')})`}
-            action={<code className="muted">{code}</code>}
           >
-            <p>{reason}</p>
-            <p className="muted">{remedy}</p>
+            <p>
+              {reason} <code>[{code}]</code>
+            </p>
+            <p>{remedy}</p>
           </Notice>
         )}
       </ShowMore>
