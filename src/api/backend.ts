@@ -279,6 +279,11 @@ export interface PrometheusBackend {
   /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
   verifyCluster(start: boolean): Promise<readonly NodeVerification[]>;
   reloadCluster(): Promise<readonly ReloadResult[]>;
+  /**
+   * Forms a new Raft group after the quorum is lost for good, or only plans it. `gone` are members that will not
+   * return. Rejects as `changeCluster` does.
+   */
+  recoverCluster(gone: readonly string[], isConfirmed: boolean): Promise<RecoveryView>;
   /** The exposition of this node's own metrics, all threads summed. */
   metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
   healthy(): boolean;
@@ -337,6 +342,20 @@ export interface NotificationsQuery {
   readonly outcome: string | undefined;
   readonly sinceMs: number;
   readonly limit: number;
+}
+
+export interface RecoveryView {
+  /** The node whose Raft log is continued. */
+  readonly source: string;
+  /** Members that run with a new data directory. */
+  readonly emptied: readonly string[];
+  /** Members that are removed. */
+  readonly gone: readonly string[];
+  /** Members that are down and stay members. */
+  readonly down: readonly string[];
+  readonly shardCount: number;
+  /** Shards with samples that only emptied or gone members had. */
+  readonly lostShards: readonly number[];
 }
 
 export interface ReloadResult {

@@ -19,6 +19,7 @@ export type {
   NotificationsQuery,
   PrometheusBackend,
   QueryOptions,
+  RecoveryView,
   ReloadResult,
   Reply,
   RulesFilter,

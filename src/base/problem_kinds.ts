@@ -7,7 +7,8 @@ export const problemKinds = {
   },
   no_quorum: {
     title: 'No quorum',
-    remedy: 'Start the voters that are down, or restore the network between the nodes.',
+    remedy:
+      'Start the voters that are down, or restore the network between the nodes. If they will not return, run "torchring cluster recover".',
   },
   no_leader: {
     title: 'No leader',
@@ -54,7 +55,8 @@ export const problemKinds = {
   // Membership.
   awaiting_state: {
     title: 'Waiting for the cluster state',
-    remedy: 'Start the other nodes with their data directories.',
+    remedy:
+      'Start the other nodes with their data directories. If most have lost them, run "torchring cluster recover".',
   },
   cluster_unauthenticated: {
     title: 'No cluster secret',

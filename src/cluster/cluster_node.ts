@@ -9,7 +9,7 @@ import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import { type ControlMember, refusalOf, type SettableStatus } from './control/members.ts';
 import { DiskReporter } from './disk_reporter.ts';
-import { DiskState, withRoom } from './disk_state.ts';
+import { DiskState } from './disk_state.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import { Expiry } from './expiry.ts';
 import { defaultGossipOptions } from './gossip/options.ts';
@@ -22,20 +22,19 @@ import { type ClusterMetrics, clusterMetrics } from './metrics.ts';
 import { type ClusterOptions, checkClusterOptions } from './options.ts';
 import { PeerOutbox } from './outbox.ts';
 import { ownMeta } from './own_meta.ts';
-import { PartitionSide } from './partition_side.ts';
 import { PeerAdmission } from './peer_admission.ts';
 import { PlacementReporter } from './placement_reporter.ts';
 import { Proposer } from './proposer.ts';
+import { ProvisionalMode } from './provisional_mode.ts';
+import { QuorumRecovery } from './quorum_recovery.ts';
 import type { Group } from './raft/bootstrap_types.ts';
 import { defaultRaftOptions } from './raft/options.ts';
 import { RaftGroup, type RaftGroupHooks } from './raft_group.ts';
 import type { PlacementRule } from './ring/placement.ts';
-import { provisionalTable } from './ring/provisional.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import { openClusterStorage } from './storage/recovery.ts';
 import { Subscribers } from './subscribers.ts';
-import { TakeOverTimer } from './take_over.ts';
 import { askToNote, UnlistedData } from './unlisted_data.ts';
 import { VoterChanges } from './voter_changes.ts';
 import { openGrpcTransport, peerAddress, type Transport } from './wire/transport.ts';
@@ -62,6 +61,7 @@ interface Parts extends Transport {
   readonly membership: Membership;
   readonly group: RaftGroup;
   readonly proposer: Proposer;
+  readonly recovery: QuorumRecovery;
 }
 
 /**
@@ -91,15 +91,8 @@ export class ClusterNode {
   #leads = false;
   #isCurrent = false;
   readonly #expiry: Expiry;
-  readonly #takeOverTimer: TakeOverTimer;
-  readonly #reachable: PartitionSide;
-  #isTakingOver = false;
-  /** The nodes that share the work on this side of a partition without a quorum, sorted by ID. */
-  #side: readonly string[] = [];
-  /** The table from the Raft log, used when the node starts and finds no leader. */
-  #logged: ShardTable | undefined;
-  /** Computed on first use after the members have changed. */
-  #provisional: ShardTable | undefined;
+  readonly #provisional: ProvisionalMode;
+  #generation = 0;
   #stopped = false;
   readonly #voterChanges: VoterChanges;
 
@@ -120,13 +113,18 @@ export class ClusterNode {
       },
       propose: (command) => this.propose(command),
     });
-    this.#takeOverTimer = new TakeOverTimer(deps.clock, () => void this.#takeOver());
-    this.#reachable = new PartitionSide({
-      selfId: this.nodeId,
-      clock: deps.clock,
+    this.#provisional = new ProvisionalMode({
+      ...{ selfId: this.nodeId, clock: deps.clock, log: deps.log },
       pool: () => this.#started().pool,
       members: () => this.members(),
-      onChange: () => this.#updateSide(),
+      voters: () => this.group()?.voters ?? [],
+      isFrozen: () => this.isFrozen,
+      prepare: () => this.#announceUnlisted(),
+      loggedState: () => {
+        const { group, disk } = this.#started();
+        return disk.isFresh || this.#committed !== undefined ? undefined : group.node.loggedState();
+      },
+      onTable: () => this.#tableChanged(),
     });
     this.#expiry = new Expiry({
       ...deps,
@@ -165,10 +163,7 @@ export class ClusterNode {
    * leader.
    */
   table(): ShardTable | undefined {
-    if (!this.#isTakingOver) return this.#committed;
-    const known = this.#committed ?? this.#logged;
-    if (known !== undefined) this.#provisional ??= provisionalTable(known, this.#side);
-    return this.#provisional;
+    return this.#provisional.table(this.#committed);
   }
   /** Undefined until this node, since its start, has caught up. */
   get #committed(): ShardTable | undefined {
@@ -187,7 +182,7 @@ export class ClusterNode {
    * nodes on the side name the same one. Changes come with `onTable`.
    */
   standIn(): string | undefined {
-    return this.#isTakingOver ? this.#side[0] : undefined;
+    return this.#provisional.standIn;
   }
   term(): number {
     return this.#parts?.group.node.term ?? 0;
@@ -203,7 +198,7 @@ export class ClusterNode {
   }
   /** Whether `table` is a provisional table, used without a quorum. */
   get isProvisional(): boolean {
-    return this.#isTakingOver;
+    return this.#provisional.isActive;
   }
   /** Whether the node has a shard table. */
   get readyForService(): boolean {
@@ -217,9 +212,11 @@ export class ClusterNode {
   hasVersion(version: ClusterVersion): boolean {
     return this.version >= clusterVersions[version];
   }
-  /** The replicated entries of one space. */
+  /** The replicated entries of one space. A node that has started without a quorum reads them from its own log. */
   keyed(space: EntrySpace): KeyedEntries {
-    const { state } = this.#started().group.node;
+    // A deletion cannot be undone, so it waits for its commit.
+    const logged = space === 'deletion' || this.#isCurrent ? undefined : this.#provisional.loggedState;
+    const state = logged ?? this.#started().group.node.state;
     return { get: (key) => state.get(space, key), entries: () => state.entries(space) };
   }
 
@@ -248,6 +245,11 @@ export class ClusterNode {
   /** Leader-only proposals and quorum probes. */
   get proposer(): Pick<Proposer, 'proposeAsLeader' | 'probeQuorum'> {
     return this.#started().proposer;
+  }
+
+  /** Detects and repairs the permanent loss of the quorum. */
+  get recovery(): QuorumRecovery {
+    return this.#started().recovery;
   }
 
   /** Resolves when the command is committed and applied here. Rejects with ProposalError. */
@@ -341,7 +343,7 @@ export class ClusterNode {
 
   /** Whether a committed table is in force again and may not list data that is stored here. */
   get mustDeclare(): boolean {
-    return this.#parts?.unlisted.canBeSettled === true && !this.#isTakingOver && !this.isFrozen;
+    return this.#parts?.unlisted.canBeSettled === true && !this.#provisional.isActive && !this.isFrozen;
   }
 
   /** How often owners without a quorum have started to replicate to this node since its start. */
@@ -376,7 +378,7 @@ export class ClusterNode {
 
   /** Leaves gracefully, so that the others move its shards without suspecting a failure. Then stops. */
   async leave(): Promise<void> {
-    if (this.#reachable.owners().length > 1) await this.#voterChanges.resignIfNeededForQuorum();
+    if (this.#provisional.hasOtherOwners) await this.#voterChanges.resignIfNeededForQuorum();
     await this.stepDown();
     await this.#parts?.membership.leave();
     await this.stop();
@@ -389,8 +391,7 @@ export class ClusterNode {
     this.#setLeads(false);
     this.#expiry.stop();
     this.diskState.stop();
-    this.#takeOverTimer.stop();
-    this.#reachable.update(false);
+    this.#provisional.stop();
     this.#placement.stop();
     const parts = this.#parts;
     if (parts === undefined) return;
@@ -438,6 +439,7 @@ export class ClusterNode {
           advertiseAddress: this.#advertiseAddress,
           startedAtMs: clock.nowMs(),
           hasUnlistedData: unlisted.isThere,
+          lacksState: disk.isFresh || !group.node.hadTableAtStart,
         }),
         this.#options.join,
         { ...defaultGossipOptions, ...this.#options.gossip },
@@ -445,7 +447,10 @@ export class ClusterNode {
       );
       const calls = { pool, addressOf: (id: string) => this.#addressOf(id) };
       const proposer = new Proposer(this.nodeId, group, calls, { clock, metrics: this.#metrics });
-      this.#parts = { storage, disk, unlisted, pool, server, membership, group, proposer };
+      const recovery = new QuorumRecovery({ ...this.#deps, nodeId: this.nodeId, group, disk, membership });
+      this.problems.watch(() => recovery.problems());
+      this.#generation = group.node.generation;
+      this.#parts = { storage, disk, unlisted, pool, server, membership, group, proposer, recovery };
     } catch (error) {
       server.stop();
       pool.close();
@@ -490,11 +495,14 @@ export class ClusterNode {
         if (frozen) this.#deps.log.warn('No quorum: shard placement is frozen');
         else this.#deps.log.info('Quorum restored');
         this.#subscribers.notify((hooks) => hooks.onFrozen?.(frozen));
-        this.#planTakeOver();
+        this.#provisional.plan();
         if (!frozen) this.#stateChanged(this.#withCommittedTable(new Set()));
       },
       onApplied: (changes) => {
-        if (this.#parts !== undefined) this.#parts.disk.check(this.#parts.group.node);
+        if (this.#parts !== undefined) {
+          this.#followRecovery(this.#parts);
+          this.#parts.disk.check(this.#parts.group.node);
+        }
         this.#stateChanged(this.#withCommittedTable(changes));
         this.#setLeads(this.isLeader());
       },
@@ -507,50 +515,35 @@ export class ClusterNode {
     const members = membership.members();
     const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
     group.step({ kind: 'peers', peers: living.map(({ meta }) => meta) });
-    this.#updateSide();
+    this.#provisional.updateSide();
     this.#subscribers.notify((hooks) => hooks.onMembers?.(members));
   }
 
-  #updateSide(): void {
-    // A node that has just returned scrapes nothing until there is a quorum, or until it takes over without one too.
-    const works = (id: string): boolean =>
-      !this.#isTakingOver || this.#side.includes(id) || this.member(id)?.meta.hasUnlistedData === true;
-    const side = withRoom(this.#reachable.owners().filter(works), this.members());
-    const isOther = side.join() !== this.#side.join();
-    this.#side = side;
-    this.#planTakeOver();
-    if (this.#isTakingOver && isOther) {
-      this.#provisional = undefined;
-      this.#tableChanged();
-    }
-  }
-
-  #planTakeOver(): void {
-    if (this.#stopped) return;
-    this.#reachable.update(this.isFrozen);
-    const unreachable = this.members().flatMap((one) => (this.#reachable.has(one) ? [] : one.meta.id));
-    this.#takeOverTimer.update(this.isFrozen, this.group()?.voters ?? [], unreachable);
-  }
-
-  /** First persists and announces that this node will have data that the table does not list. */
-  async #takeOver(): Promise<void> {
-    const { group, disk, unlisted } = this.#started();
+  async #announceUnlisted(): Promise<void> {
+    const { unlisted } = this.#started();
     const others = this.members().filter(
       ({ state, meta }) => isLiving(state) && meta.role !== 'witness' && meta.id !== this.nodeId,
     );
     // A witness stores nothing.
     if (this.#options.role !== 'witness')
       await Promise.all([unlisted.begin(), askToNote(others.map(({ meta }) => this.client(meta.id)))]);
-    if (this.#stopped || !this.isFrozen) return;
-    this.#deps.log.warn('No quorum: taking over the shards of unreachable nodes');
-    this.#isTakingOver = true;
-    this.#side = withRoom(this.#reachable.owners(), this.members());
-    this.#logged = disk.isFresh ? undefined : group.node.loggedTable();
-    this.#provisional = undefined;
-    this.#tableChanged();
+  }
+
+  /** After a recovery, this node may have samples that the new Raft group never heard of. */
+  #followRecovery({ group: { node }, unlisted }: Parts): void {
+    if (node.generation === this.#generation) return;
+    this.#generation = node.generation;
+    if (this.member(this.nodeId)?.meta.lacksState === true) return;
+    this.#deps.log.warn(
+      { term: node.term },
+      'The Raft group was recovered; replacing the Raft log of this node',
+    );
+    if (this.#options.role !== 'witness') void unlisted.begin();
   }
 
   #stateChanged(changes: ReadonlySet<ControlChange>): void {
+    if (this.#committed !== undefined && this.member(this.nodeId)?.meta.lacksState === true)
+      this.#parts?.membership.setMeta({ lacksState: false });
     for (const change of changes) {
       if (change === 'table') this.#tableChanged();
       else if (change === 'members') this.#subscribers.notify((hooks) => hooks.onMembers?.(this.members()));
@@ -564,8 +557,8 @@ export class ClusterNode {
    */
   #withCommittedTable(changes: ReadonlySet<ControlChange>): ReadonlySet<ControlChange> {
     if (this.#committed === undefined) return changes;
-    const isNews = !this.#isCurrent || (this.#isTakingOver && !this.isFrozen);
-    if (!this.isFrozen) this.#isTakingOver = false;
+    const isNews = !this.#isCurrent || (this.#provisional.isActive && !this.isFrozen);
+    if (!this.isFrozen) this.#provisional.end();
     this.#isCurrent = true;
     return isNews ? new Set([...changes, 'table']) : changes;
   }

@@ -3,12 +3,14 @@ export { spaceLimits } from './control/bounded_space.ts';
 export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
+export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/recovery_plan.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';
 export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
 export type { UpperHandlers } from './handlers.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';
 export type { ClusterOptions } from './options.ts';
 export { identityOf } from './protocol.ts';
+export type { RecoveryRequest } from './quorum_recovery.ts';
 export type { Group } from './raft/bootstrap_types.ts';
 export { type PlacementRule, placementShard, unsettledMs } from './ring/placement.ts';
 export {

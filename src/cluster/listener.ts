@@ -26,6 +26,8 @@ export async function startListener(
 }
 
 function hasKnownPeers(nodeId: string, stored: GroupNode): boolean {
-  const withData = stored.loggedTable()?.shards.flatMap(({ replicas, holders }) => [...replicas, ...holders]);
+  const withData = stored
+    .loggedState()
+    .table?.shards.flatMap(({ replicas, holders }) => [...replicas, ...holders]);
   return [...(stored.group?.voters ?? []), ...(withData ?? [])].some((id) => id !== nodeId);
 }

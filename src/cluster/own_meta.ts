@@ -8,7 +8,7 @@ import type { RaftGroup } from './raft_group.ts';
 export function ownMeta(
   options: ClusterOptions,
   { node }: Pick<RaftGroup, 'node'>,
-  rest: Pick<MemberMeta, 'advertiseAddress' | 'startedAtMs' | 'hasUnlistedData'>,
+  rest: Pick<MemberMeta, 'advertiseAddress' | 'startedAtMs' | 'hasUnlistedData' | 'lacksState'>,
 ): MemberMeta {
   const { nodeId, httpAddress, alertmanagerAddress, zone, version, configHash, expect, role } = options;
   return {

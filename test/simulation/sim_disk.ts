@@ -60,7 +60,7 @@ export class SimDisk {
 
   persist({ hardState, snapshot, truncateFrom, entries }: Persist): void {
     if (hardState !== undefined && !this.#forgetful) this.#hardState = hardState;
-    if (truncateFrom !== undefined) this.#entries.length = Math.max(0, truncateFrom - this.snapshotIndex - 1);
+    if (truncateFrom !== undefined) this.#entries.splice(Math.max(0, truncateFrom - this.snapshotIndex - 1));
     if (snapshot !== undefined) {
       this.#entries = this.#entries.filter(({ index }) => index > snapshot.lastIndex);
       this.#snapshot = snapshot;

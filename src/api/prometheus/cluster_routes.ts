@@ -20,6 +20,13 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
   app.post('/cluster/verify', needs.admin('verify'), async (_request, reply) =>
     sendData(reply, { nodes: await backend.verifyCluster(true) }),
   );
+  app.post('/cluster/recover', needs.admin('recover'), async (request, reply) => {
+    const params = Params.of(request);
+    params.checkForm();
+    const isConfirmed = params.flag('confirm');
+    const plan = await backend.recoverCluster(params.all('gone'), isConfirmed);
+    return sendData(reply, { recovered: isConfirmed, ...plan });
+  });
   for (const action of clusterActions) {
     app.route({
       ...needs.admin(action),

@@ -150,6 +150,14 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
     }),
     reloadCluster: async () => [],
     verifyCluster: async () => [],
+    recoverCluster: async (gone) => ({
+      source: 'a',
+      emptied: [],
+      gone,
+      down: [],
+      shardCount: 1,
+      lostShards: [],
+    }),
     changeCluster: async (action, nodeId) => {
       calls.push({ method: action, args: [nodeId] });
       if (nodeId === 'x') throw new CodedError('bad_data', 'the cluster has no member x');

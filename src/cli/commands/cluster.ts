@@ -6,6 +6,7 @@ import type { Cli } from '../command.ts';
 import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';
 import { runVerify } from '../verify_command.ts';
 import { registerDrill } from './cluster_drill.ts';
+import { registerRecover } from './cluster_recover.ts';
 import { registerReload } from './cluster_reload.ts';
 
 const clusterViews = {
@@ -47,6 +48,7 @@ export function register(program: Command, cli: Cli): void {
       });
   }
   registerReload(cluster, cli);
+  registerRecover(cluster, cli);
   registerDrill(cluster, cli);
   cluster
     .command('verify')

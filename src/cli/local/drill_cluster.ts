@@ -1,9 +1,10 @@
 /** The node processes of `torchring local --drill`. */
 import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { delay, systemClock } from '../../base/index.ts';
 import { type LocalNode, type LocalOptions, localNodes } from './layout.ts';
 import { exitOf, lastWords, type RunningNode, startNode, stopAll } from './processes.ts';
-import { isInSync, lookAtCluster } from './wait.ts';
+import { clusterViewOf, isInSync, lookAtCluster } from './wait.ts';
 
 const recoveryDeadlineMs = 120_000;
 const lookMs = 500;
@@ -53,8 +54,9 @@ export class DrillCluster {
     await exitOf(running.child);
   }
 
-  wipe(node: LocalNode): void {
-    rmSync(node.dataPath, { recursive: true });
+  /** Deletes the data directory, or one directory in it. */
+  wipe(node: LocalNode, part = ''): void {
+    rmSync(join(node.dataPath, part), { recursive: true });
   }
 
   async killAll(): Promise<void> {
@@ -72,6 +74,12 @@ export class DrillCluster {
     await this.#until('the nodes are not in sync', signal, async () => {
       return (await Promise.all(this.nodes.map(isInSync))).every(Boolean) || undefined;
     });
+  }
+
+  async waitForProblem(node: LocalNode, code: string, signal: AbortSignal): Promise<void> {
+    await this.#until(`${node.id} does not report ${code}`, signal, async () =>
+      (await clusterViewOf(node))?.problems?.find((problem) => problem.code === code),
+    );
   }
 
   async #until<T>(failure: string, signal: AbortSignal, look: () => Promise<T | undefined>): Promise<T> {

@@ -1,7 +1,9 @@
 /** The faults of `torchring local --drill`. One at a time: the cluster recovers before the next. */
 import { delay, systemClock } from '../../base/index.ts';
+import { requestRecovery } from '../commands/cluster_recover.ts';
 import type { DrillCluster } from './drill_cluster.ts';
 import type { LocalNode } from './layout.ts';
+import { clusterViewOf } from './wait.ts';
 
 /** Long enough for the others to declare a node dead and take over its shards. */
 const downMs = 10_000;
@@ -14,9 +16,10 @@ interface Scene {
   readonly follower: LocalNode;
   readonly tell: (text: string) => void;
   readonly wait: () => Promise<void>;
+  readonly signal: AbortSignal;
 }
 
-export const allFaults = ['kill', 'pause', 'add', 'restart', 'wipe'] as const;
+export const allFaults = ['kill', 'pause', 'add', 'restart', 'wipe', 'recover'] as const;
 export type Fault = (typeof allFaults)[number];
 
 const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
@@ -49,7 +52,31 @@ const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
     tell(`> Starting ${follower.id} with an empty disk`);
     cluster.start(follower);
   },
+  recover: loseQuorum,
 };
+
+/** A drill must lose no sample, so the voters beyond what the replicas can make up for keep their samples. */
+async function loseQuorum({ cluster, leader, tell, wait, signal }: Scene): Promise<void> {
+  const view = await clusterViewOf(leader);
+  const voters = cluster.nodes.filter(({ id }) => view?.controlGroup?.voters.includes(id));
+  if (view === undefined || voters.length < 3)
+    return tell('> Skipping the loss of the quorum, which needs three voters');
+  const lost = [leader, ...voters.filter((node) => node !== leader)].slice(0, (voters.length + 1) / 2);
+  const survivor = voters.find((node) => !lost.includes(node)) as LocalNode;
+  const replicas = Math.min(...view.shards.map(({ inSync }) => inSync.length));
+  await Promise.all(lost.map((node) => cluster.end(node, 'SIGKILL')));
+  for (const [index, node] of lost.entries()) {
+    const isWhole = index < replicas - 1;
+    tell(`> Killed ${node.id}; deleting its ${isWhole ? 'data directory' : 'Raft log'}`);
+    cluster.wipe(node, isWhole ? '' : 'control');
+  }
+  tell(`> Starting ${lost.map(({ id }) => id).join(' and ')} again`);
+  for (const node of lost) cluster.start(node);
+  await cluster.waitForProblem(survivor, 'quorum_lost', signal);
+  await wait();
+  tell(`> The quorum is lost for good; running "torchring cluster recover --yes" at ${survivor.id}`);
+  await requestRecovery({ url: `http://127.0.0.1:${survivor.httpPort}` }, [], true);
+}
 
 /** Rejects when the signal is aborted, or the cluster does not recover. */
 export async function injectFaults(
@@ -69,6 +96,7 @@ export async function injectFaults(
       follower: others[index % others.length] ?? leader,
       tell,
       wait,
+      signal,
     });
     await cluster.waitUntilInSync(signal);
     tell('> All nodes are in sync');

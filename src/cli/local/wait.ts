@@ -36,11 +36,16 @@ async function respondsOk(node: LocalNode, path: string): Promise<boolean> {
   }
 }
 
+/** Undefined if the node does not respond. */
+export async function clusterViewOf(node: LocalNode): Promise<ClusterView | undefined> {
+  const reply = await getJson(`http://127.0.0.1:${node.httpPort}/api/v1/cluster`).catch(() => ({}));
+  return (reply as { data?: ClusterView }).data;
+}
+
 /** `/-/in-sync` alone does not do: it stays 200 once it is, also through a pause. */
 export async function isInSync(node: LocalNode): Promise<boolean> {
   if (!(await respondsOk(node, '/-/in-sync'))) return false;
-  const reply = await getJson(`http://127.0.0.1:${node.httpPort}/api/v1/cluster`).catch(() => ({}));
-  const view = (reply as { data?: ClusterView }).data;
+  const view = await clusterViewOf(node);
   return (
     view !== undefined &&
     view.leader !== null &&

@@ -13,11 +13,20 @@ import type {
   BootstrapRecord,
   Group,
 } from '../raft/bootstrap_types.ts';
+import { generationOf } from '../raft/generation.ts';
 import { frozenTicks, type RaftOptions, tickMs } from '../raft/options.ts';
-import { RaftCore, type Role } from '../raft/raft_core.ts';
+import { RaftCore } from '../raft/raft_core.ts';
 import { newRaftId, nodeOf } from '../raft/raft_id.ts';
-import type { Config, Entry, RaftEffect, RaftMessage, ReadPoint, StoredRaft } from '../raft/types.ts';
-import type { ShardTable } from '../ring/shard_table.ts';
+import type {
+  Config,
+  Entry,
+  RaftEffect,
+  RaftMessage,
+  ReadPoint,
+  Role,
+  Snapshot,
+  StoredRaft,
+} from '../raft/types.ts';
 import { AnnouncedVersions, newestVersion, oldestVersion } from './cluster_version.ts';
 import { decodeCommand, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
@@ -63,6 +72,8 @@ export interface GroupPeer {
 export type GroupEvent =
   /** Whole milliseconds of a clock that never falls. */
   | { readonly kind: 'tick'; readonly nowMs: number }
+  /** The first snapshot of a new generation. */
+  | { readonly kind: 'recover'; readonly snapshot: Snapshot }
   | { readonly kind: 'peers'; readonly peers: readonly GroupPeer[] }
   | { readonly kind: 'raft'; readonly groupId: string; readonly message: RaftMessage }
   | { readonly kind: 'bootstrap'; readonly message: BootstrapMessage };
@@ -95,20 +106,25 @@ function raftIdOf(nodeId: string, bootstrap: BootstrapRecord | undefined): strin
   return bootstrap.group?.voters.includes(nodeId) ? nodeId : undefined;
 }
 
-/** An uncommitted entry counts too: it was proposed only once every member understood the version. */
-function versionIn(entries: readonly Entry[], decode: typeof decodeCommand): number {
-  let version = oldestVersion;
+/** What a node needs of its log before it has a leader. An uncommitted version was understood by every member too. */
+function summaryOf(
+  { snapshot, entries }: StoredRaft,
+  decode: typeof decodeCommand,
+): { version: number; hasTable: boolean } {
+  const summary = { version: oldestVersion, hasTable: snapshot !== undefined };
   for (const { command } of entries) {
     const decoded = command.length > 0 ? decode(command) : undefined;
-    if (decoded?.kind === 'raiseVersion') version = Math.max(version, decoded.version);
+    if (decoded?.kind === 'raiseVersion') summary.version = Math.max(summary.version, decoded.version);
+    if (decoded?.kind === 'setTable') summary.hasTable = true;
   }
-  return version;
+  return summary;
 }
 
 export class GroupNode {
   readonly state: ControlState = new ControlState();
   /** This node's Raft ID, which identifies it together with its disk. */
   readonly selfId: string;
+  readonly hadTableAtStart: boolean;
   readonly #settings: GroupSettings;
   readonly #stored: StoredRaft;
   readonly #random: Random;
@@ -143,7 +159,9 @@ export class GroupNode {
     this.#settings = settings;
     this.#stored = stored.raft;
     this.#random = random;
-    this.#versionAtStart = versionIn(stored.raft.entries, settings.decode ?? decodeCommand);
+    const { version, hasTable } = summaryOf(stored.raft, settings.decode ?? decodeCommand);
+    this.#versionAtStart = version;
+    this.hadTableAtStart = hasTable;
     this.selfId = raftIdOf(settings.nodeId, stored.bootstrap) ?? newRaftId(settings.nodeId, random);
     this.#bootstrap = new Bootstrap({ ...settings, selfId: this.selfId }, stored.bootstrap, random);
     if (stored.bootstrap?.selfId !== this.selfId) {
@@ -174,6 +192,10 @@ export class GroupNode {
   /** The cluster version. After a restart it is known from the log, without a leader. */
   get version(): number {
     return Math.max(this.#versionAtStart, this.state.version);
+  }
+  /** Grows when the log is replaced by that of a recovered group. */
+  get generation(): number {
+    return generationOf(this.#raft?.log.lastTerm ?? 0);
   }
   get isVoter(): boolean {
     return this.#raft?.voters.includes(this.selfId) === true;
@@ -234,18 +256,11 @@ export class GroupNode {
     return index !== undefined && this.#applied.index >= index;
   }
 
-  /**
-   * The newest table in this node's log, committed or not, for use until the node finds a leader after its start.
-   * Undefined without one. Its version is lower than that of any table that is published later.
-   */
-  loggedTable(): ShardTable | undefined {
-    const table = this.#raft === undefined ? undefined : this.#loggedState(this.#raft).table;
-    return table === undefined ? undefined : { ...table, version: 1 };
-  }
-
   /** The state that results if the whole log is committed. */
-  #loggedState({ log }: RaftCore): ControlState {
+  loggedState(): ControlState {
     const state = new ControlState();
+    if (this.#raft === undefined) return state;
+    const { log } = this.#raft;
     if (log.snapshot !== undefined) state.restore(log.snapshot.state);
     for (const { command } of log.slice(log.snapshotIndex + 1, log.lastIndex, Infinity, Infinity))
       if (command.length > 0) state.apply(decodeCommand(command));
@@ -256,6 +271,9 @@ export class GroupNode {
     switch (event.kind) {
       case 'tick':
         this.#tick(event.nowMs);
+        break;
+      case 'recover':
+        this.#raft?.recover(event.snapshot);
         break;
       case 'peers':
         this.#setPeers(event.peers);
@@ -408,7 +426,7 @@ export class GroupNode {
     }
     const heir = alive.find(({ id, raftId }) => id === nodeOf(other) && raftId !== other);
     if (heir === undefined || raft.voters.includes(heir.raftId)) return;
-    const members = this.#loggedState(raft).members.filter(({ status }) => status !== 'forgotten');
+    const members = this.loggedState().members.filter(({ status }) => status !== 'forgotten');
     // A third node may have become a voter and committed entries that are not in this log.
     if (members.some(isThird)) return;
     if (votes || members.some(({ id }) => id === nodeId)) raft.inherit(other, heir.raftId);

@@ -34,6 +34,8 @@ export interface MemberMeta {
   readonly isDiskFull?: boolean;
   /** It is about to stop: it stays an in-sync replica, but should own no shard that another one can. */
   readonly isStopping?: boolean;
+  /** It has no shard table, as with a new disk, so it can do no work until the cluster has a quorum. */
+  readonly lacksState?: boolean;
   /** For each store, the port on which its worker accepts worker streams; empty if it accepts none. */
   readonly streamPorts: readonly number[];
   /** Read by release 0.2.0. Empty for release 0.1.0. */

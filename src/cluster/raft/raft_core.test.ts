@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../base/index.ts';
+import { termsPerGeneration } from './generation.ts';
 import { defaultRaftOptions, tickMs } from './options.ts';
 import { RaftCore } from './raft_core.ts';
 import {
@@ -429,4 +430,17 @@ test("6.4.1 a response from an older term does not extend a re-elected leader's 
   for (let i = 0; i < 3; i++) tick(follower);
   const [told] = sent(receive(follower, 'a', 1, append(0, 0, [])));
   assert.deepEqual([told?.term, told?.sentMs], [2, 0], 'not by the clock of whoever answers');
+});
+
+test('a voter that has heard of a recovery never campaigns with its old log, also after a restart', () => {
+  const log = [entry(1, 1)];
+  const node = rested(core('b', stored(1, log)));
+  const term = termsPerGeneration + 1;
+  const refused = receive(node, 'a', term, { kind: 'voteResponse', preVote: true, granted: false });
+  assert.equal(persisted(refused)?.hardState?.term, term);
+  for (const voter of [node, core('b', stored(term, log))])
+    assert.throws(() => tickUntil(voter, (effects) => sent(effects).length > 0), /nothing happened/);
+  const snapshot = { lastIndex: 1_000, lastTerm: term, voters: ['a', 'b'], state: bytes('') };
+  receive(node, 'a', term, { kind: 'snapshot', snapshot });
+  assert.equal(sent(tickUntil(node, (effects) => sent(effects).length > 0))[0]?.body.kind, 'voteRequest');
 });

@@ -4,32 +4,24 @@
  * precedes what is sent. Counts ticks, not time. Roles change in become* alone.
  */
 import { assert, type Random } from '../../base/index.ts';
-import { assertRaftOptions, leaseMs, type RaftOptions, tickMs } from './options.ts';
+import { generationOf } from './generation.ts';
+import { assertRaftOptions, leaseMs, tickMs } from './options.ts';
 import { freshProgress, isQuorumActive, type Progress, quorumOf, reachedByQuorum } from './progress.ts';
 import { RaftLog } from './raft_log.ts';
 import type {
+  BodyOf,
   Entry,
   HardState,
   RaftBody,
   RaftEffect,
   RaftEvent,
   RaftMessage,
+  RaftSettings,
   ReadPoint,
+  Role,
   Snapshot,
   StoredRaft,
 } from './types.ts';
-
-export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
-
-export interface RaftSettings {
-  /** Never reused with another disk: a node that forgot its votes needs a new ID. */
-  readonly selfId: string;
-  /** The voters at bootstrap; empty if this node joined later. */
-  readonly voters: readonly string[];
-  readonly options: RaftOptions;
-}
-
-type BodyOf<K extends RaftBody['kind']> = Extract<RaftBody, { kind: K }>;
 
 export class RaftCore {
   readonly #settings: RaftSettings;
@@ -175,6 +167,14 @@ export class RaftCore {
     if (this.#role !== 'follower') this.#becomeFollower(this.#term, undefined);
   }
 
+  /** Replaces the log by the first snapshot of a new generation. */
+  recover(snapshot: Snapshot): void {
+    assert(generationOf(snapshot.lastTerm) > generationOf(this.#term), 'a recovery starts a new generation');
+    this.#becomeFollower(snapshot.lastTerm, undefined);
+    this.#heir = undefined;
+    this.#install(snapshot);
+  }
+
   /** Hands over to a voter as soon as it has the whole log (section 3.10); given up after an election's time. */
   transfer(to: string): boolean {
     if (this.#role !== 'leader' || to === this.#settings.selfId || !this.voters.includes(to)) return false;
@@ -214,10 +214,12 @@ export class RaftCore {
     return effects;
   }
 
-  // ---- roles
-
+  /** A node that has heard of a recovery must not revive the old group under the new group's term. */
   get #canCampaign(): boolean {
-    return this.voters.includes(this.#settings.selfId);
+    return (
+      this.voters.includes(this.#settings.selfId) &&
+      generationOf(this.#term) === generationOf(this.#log.lastTerm)
+    );
   }
 
   #becomeFollower(term: number, leader: string | undefined): void {
@@ -272,8 +274,6 @@ export class RaftCore {
     this.#timeoutTicks = electionTicks + this.#random.below(electionTicks);
   }
 
-  // ---- time
-
   #tick(): void {
     this.#elapsedTicks++;
     if (this.#promiseTicks > 0) this.#promiseTicks--;
@@ -306,8 +306,6 @@ export class RaftCore {
     this.#heartbeatTicks = 0;
     for (const peer of this.#progress.keys()) this.#sendAppend(peer);
   }
-
-  // ---- elections
 
   #campaign(preVote: boolean, transfer = false): void {
     this.#resetTimeout();
@@ -435,14 +433,16 @@ export class RaftCore {
     if (this.#log.termAt(snapshot.lastIndex) === snapshot.lastTerm) {
       // All of that is in the log, and what follows may be acknowledged already: it must stay (figure 5.3, step 6).
       this.#commitTo(snapshot.lastIndex);
-    } else if (snapshot.lastIndex > this.#commitIndex) {
-      this.#log.restore(snapshot);
-      this.#commitIndex = snapshot.lastIndex;
-      this.#appliedIndex = snapshot.lastIndex;
-      this.#restore = snapshot;
-    }
+    } else if (snapshot.lastIndex > this.#commitIndex) this.#install(snapshot);
     const matchIndex = this.#commitIndex;
     this.#send(leader, { kind: 'appendResponse', rejected: false, matchIndex }, { sentMs });
+  }
+
+  #install(snapshot: Snapshot): void {
+    this.#log.restore(snapshot);
+    this.#commitIndex = snapshot.lastIndex;
+    this.#appliedIndex = snapshot.lastIndex;
+    this.#restore = snapshot;
   }
 
   #commitTo(index: number): void {

@@ -1,5 +1,17 @@
 /** The types of the Raft log, as in Ongaro's dissertation (2014), chapters 3 and 9. */
 
+import type { RaftOptions } from './options.ts';
+
+export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
+
+export interface RaftSettings {
+  /** Never reused with another disk: a node that forgot its votes needs a new ID. */
+  readonly selfId: string;
+  /** The voters at bootstrap; empty if this node joined later. */
+  readonly voters: readonly string[];
+  readonly options: RaftOptions;
+}
+
 export interface Entry {
   readonly index: number;
   readonly term: number;
@@ -57,6 +69,8 @@ export type RaftBody =
   | { readonly kind: 'snapshot'; readonly snapshot: Snapshot }
   /** From a leader that hands over: campaign at once (section 3.10). */
   | { readonly kind: 'timeoutNow' };
+
+export type BodyOf<K extends RaftBody['kind']> = Extract<RaftBody, { kind: K }>;
 
 export interface RaftMessage {
   readonly from: string;

@@ -62,6 +62,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     streamPorts: [...meta.streamPorts],
     isDiskFull: meta.isDiskFull === true,
     isStopping: meta.isStopping === true,
+    lacksState: meta.lacksState === true,
     capabilities: [...meta.capabilities],
   };
 }
@@ -170,6 +171,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     hasUnlistedData,
     ...(wire.isDiskFull ? { isDiskFull: true } : {}),
     ...(wire.isStopping ? { isStopping: true } : {}),
+    ...(wire.lacksState ? { lacksState: true } : {}),
     streamPorts,
     capabilities,
   };

@@ -39,7 +39,10 @@ export function clusterView(
       const { owner, epoch, replicas, inSync } = entry;
       return { shard, owner, epoch, holders: dataNodes(entry), replicas, inSync };
     }),
-    movements: movementsOf(shards, known),
+    movements: movementsOf(
+      shards,
+      known.filter(({ meta }) => !cluster.isFrozen || meta.lacksState !== true),
+    ),
     placement: (table?.placement?.jobs ?? []).map(({ job, labels, mixedUntilMs }) => {
       const isSettled = mixedUntilMs !== unsettledMs;
       const mixedUntil = isSettled && mixedUntilMs > 0 ? new Date(mixedUntilMs).toISOString() : null;

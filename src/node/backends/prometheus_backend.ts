@@ -12,6 +12,7 @@ import type {
   Permit,
   PrometheusBackend,
   QueryOptions,
+  RecoveryView,
   ReloadResult,
   RemoteBackend,
   Reply,
@@ -29,6 +30,7 @@ import type { RuleGroupView } from '../../rules/index.ts';
 import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { FeatureList } from '../flags/feature_list.ts';
 import type { ConfigStatus } from '../own_metrics.ts';
+import type { ClusterRecovery } from '../peers/cluster_recovery.ts';
 import { unreachableInfos } from '../peers/unreachable_nodes.ts';
 import type { ClusterStatus } from '../status/cluster_status.ts';
 import { buildInfo } from '../version.ts';
@@ -55,6 +57,7 @@ const scopedCardinalityMs = 2 * 3_600_000;
 export interface ClusterParts {
   readonly cluster: KnownCluster & ChangingCluster & Pick<ClusterNode, 'member'>;
   readonly status: Pick<ClusterStatus, 'view'>;
+  readonly recovery: Pick<ClusterRecovery, 'run'>;
   readonly queries: QueryService;
   readonly reports: Pick<Reports, 'here' | 'everywhere' | 'from' | 'ofNode'>;
   readonly admin: AdminBackend;
@@ -383,6 +386,10 @@ export class NodeBackend implements PrometheusBackend {
 
   verifyCluster(start: boolean): Promise<readonly NodeVerification[]> {
     return verifyCluster(this.#parts.cluster, this.#parts.reports, start);
+  }
+
+  recoverCluster(gone: readonly string[], isConfirmed: boolean): Promise<RecoveryView> {
+    return this.#parts.recovery.run(gone, isConfirmed);
   }
 
   changeCluster(action: ClusterAction, nodeId: string): Promise<void> {

@@ -13,7 +13,11 @@ export type KnownCluster = Pick<
 export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterState {
   const members = cluster.members();
   const { nodeId: self, isFrozen, isProvisional } = cluster;
-  const live = members.filter(({ state }) => state === 'alive' || state === 'suspect');
+  // A member without state serves nothing until there is a quorum.
+  const serves = ({ id, lacksState }: MemberMeta): boolean => !isFrozen || lacksState !== true || id === self;
+  const live = members.filter(
+    ({ state, meta }) => (state === 'alive' || state === 'suspect') && serves(meta),
+  );
   const unlisted = members.filter((one) => cluster.hasUnlistedData(one) && one.state !== 'forgotten');
   return {
     ...{ self, table, isFrozen, isProvisional },

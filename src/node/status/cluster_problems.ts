@@ -10,6 +10,8 @@ export interface ClusterFacts {
   readonly unseen?: readonly string[];
   /** Members with samples from a time without a quorum, which may belong to any shard. */
   readonly unlisted?: readonly string[];
+  /** Voters that have returned without their Raft logs. */
+  readonly lostVoters?: readonly string[];
   /** Live members whose own problems could not be read. */
   readonly silent?: readonly string[];
   /** This node's workers. The other nodes are assumed to have the same. */
@@ -31,7 +33,7 @@ export function clusterProblems(facts: ClusterFacts): ClusterProblem[] {
   const { view, unseen = [] } = facts;
   const up = new Set(view.members.filter(isUp).map(({ id }) => id));
   return [
-    ...leadership(view, up),
+    ...leadership(facts, up),
     ...unavailableData(facts, up),
     ...view.members.flatMap((member) => memberProblem(member, facts) ?? []),
     ...unseen.map((member): ClusterProblem => {
@@ -43,19 +45,29 @@ export function clusterProblems(facts: ClusterFacts): ClusterProblem[] {
   ];
 }
 
-function leadership(view: ClusterState, up: ReadonlySet<string>): Problem[] {
+function leadership(facts: ClusterFacts, up: ReadonlySet<string>): Problem[] {
+  const { view } = facts;
   const error = (code: Problem['code'], message: string): Problem[] => [{ code, severity: 'error', message }];
   if (view.controlGroup === null)
     return error('awaiting_bootstrap', 'The cluster is waiting for more nodes to bootstrap');
-  if (view.frozen) return error('no_quorum', noQuorum(view, view.controlGroup.voters, up));
+  if (view.frozen) return error('no_quorum', noQuorum(facts, view.controlGroup.voters, up));
   if (view.leader === null) return error('no_leader', 'The cluster has no leader');
   return view.version === 0 ? error('awaiting_bootstrap', 'There is no shard table yet') : [];
 }
 
-function noQuorum({ notifier }: ClusterState, voters: readonly string[], up: ReadonlySet<string>): string {
-  const down = voters.filter((voter) => !up.has(voter));
-  const names = down.length === 0 ? '' : ` (down: ${down.join(', ')})`;
-  const count = `${voters.length - down.length} of ${voters.length} voters are up${names}`;
+function noQuorum(
+  { view: { notifier }, lostVoters = [] }: ClusterFacts,
+  voters: readonly string[],
+  up: ReadonlySet<string>,
+): string {
+  const down = voters.filter((voter) => !up.has(voter) && !lostVoters.includes(voter));
+  const names = Object.entries({ down, 'data lost': lostVoters })
+    .filter(([, ids]) => ids.length > 0)
+    .map(([why, ids]) => ` (${why}: ${ids.join(', ')})`);
+  const count =
+    voters.length === 0
+      ? 'and this node does not know the voters'
+      : `${voters.length - down.length - lostVoters.length} of ${voters.length} voters are up${names.join('')}`;
   const paging =
     notifier === null
       ? 'Notifications are on hold'

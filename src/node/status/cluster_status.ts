@@ -17,7 +17,7 @@ const catchUpMs = 1_000;
 
 interface Deps {
   readonly name: string;
-  readonly cluster: KnownCluster & Pick<ClusterNode, 'catchUp' | 'hasUnlistedData'>;
+  readonly cluster: KnownCluster & Pick<ClusterNode, 'catchUp' | 'hasUnlistedData' | 'recovery'>;
   readonly reports: Pick<Reports, 'from' | 'ofNode'>;
   readonly notifier: () => string | undefined;
   readonly layout: StoreLayout;
@@ -70,6 +70,7 @@ export class ClusterStatus {
       nowMs: clock.nowMs(),
       unseen: expected.filter(({ id, status }) => status !== 'drained' && !known.has(id)).map(({ id }) => id),
       unlisted: unlisted.map(({ meta }) => meta.id).filter((id) => expected.some((one) => one.id === id)),
+      lostVoters: cluster.recovery.lostVoters,
       silent: nodes.filter((_, index) => lists[index] === undefined),
       workers: { count: layout.workers, ofShard: (shard) => workerOfShard(shard, layout) },
     });

@@ -9,6 +9,7 @@ import { NodeLink } from '../../runtime/index.ts';
 import { PresentTable } from '../../shards/index.ts';
 import { Reports } from '../backends/reports.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
+import { ClusterRecovery } from '../peers/cluster_recovery.ts';
 import { watchClusterWarnings } from '../peers/cluster_warnings.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';
 import { ClusterTransport } from '../peers/node_transport.ts';
@@ -31,6 +32,7 @@ import { type StorageServices, wireStorage } from './storage.ts';
 export interface NodeServices extends DiscoveryServices, AlertingServices, StorageServices {
   readonly cluster: ClusterNode;
   readonly link: NodeLink;
+  readonly recovery: ClusterRecovery;
   readonly externalUrl: string;
   readonly queries: QueryService;
   readonly reports: Reports;
@@ -79,5 +81,6 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   const stop = async (): Promise<void> => {
     for (const step of stopSteps) await step();
   };
-  return { ...services, link: context.link, applier, pushgateway, status, stop };
+  const recovery = new ClusterRecovery(context);
+  return { ...services, link: context.link, applier, pushgateway, status, recovery, stop };
 }

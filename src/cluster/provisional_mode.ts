@@ -1,0 +1,135 @@
+/**
+ * How a node works without a quorum. After a delay, the members on its side of the partition share all shards by a
+ * provisional table, until the committed one applies again.
+ */
+import type { Clock, Logger } from '../base/index.ts';
+import type { Calls } from '../rpc/index.ts';
+import type { ControlState } from './control/control_state.ts';
+import { withRoom } from './disk_state.ts';
+import type { Member } from './gossip/types.ts';
+import { PartitionSide } from './partition_side.ts';
+import { provisionalTable } from './ring/provisional.ts';
+import type { ShardTable } from './ring/shard_table.ts';
+import { TakeOverTimer } from './take_over.ts';
+
+interface Deps {
+  readonly selfId: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly pool: () => Pick<Calls, 'call'>;
+  readonly members: () => readonly Member[];
+  readonly voters: () => readonly string[];
+  readonly isFrozen: () => boolean;
+  /** Persists and announces that this node will have data that the table does not list. */
+  readonly prepare: () => Promise<void>;
+  /** The state by this node's log, committed or not. Undefined if it must not be used. */
+  readonly loggedState: () => ControlState | undefined;
+  readonly onTable: () => void;
+}
+
+export class ProvisionalMode {
+  readonly #deps: Deps;
+  readonly #timer: TakeOverTimer;
+  readonly #reachable: PartitionSide;
+  #isActive = false;
+  #isStopped = false;
+  /** The nodes that share the work, sorted by ID. */
+  #side: readonly string[] = [];
+  #logged: ControlState | undefined;
+  /** Computed on first use after the side has changed. */
+  #table: ShardTable | undefined;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#timer = new TakeOverTimer(deps.clock, () => void this.#begin());
+    this.#reachable = new PartitionSide({ ...deps, onChange: () => this.updateSide() });
+  }
+
+  get isActive(): boolean {
+    return this.#isActive;
+  }
+
+  get standIn(): string | undefined {
+    return this.#isActive ? this.#side[0] : undefined;
+  }
+
+  /** For a node that has found no leader since its start: the state by its own log. */
+  get loggedState(): ControlState | undefined {
+    return this.#logged;
+  }
+
+  /** Whether another reachable node may own shards. */
+  get hasOtherOwners(): boolean {
+    return this.#reachable.owners().length > 1;
+  }
+
+  /** The table in force. `committed` is undefined until this node has caught up since its start. */
+  table(committed: ShardTable | undefined): ShardTable | undefined {
+    if (!this.#isActive) return committed;
+    const logged = this.#logged?.table;
+    // The version of a logged table must be lower than that of any table that is published later.
+    const known = committed ?? (logged === undefined ? undefined : { ...logged, version: 1 });
+    if (known !== undefined) this.#table ??= provisionalTable(known, this.#side);
+    return this.#table;
+  }
+
+  /** Call when the members have changed. */
+  updateSide(): void {
+    // A node that has just returned scrapes nothing until there is a quorum, or until it takes over without one too.
+    const works = ({ meta }: Member): boolean =>
+      !this.#isActive || this.#side.includes(meta.id) || meta.hasUnlistedData;
+    const side = this.#workers(works);
+    const isOther = side.join() !== this.#side.join();
+    this.#side = side;
+    this.plan();
+    if (this.#isActive && isOther) {
+      this.#table = undefined;
+      this.#deps.onTable();
+    }
+  }
+
+  /** Call when the quorum is lost or restored. */
+  plan(): void {
+    const { isFrozen, members, voters } = this.#deps;
+    if (this.#isStopped) return;
+    this.#reachable.update(isFrozen());
+    const unreachable = members().flatMap((one) => (this.#reachable.has(one) ? [] : one.meta.id));
+    this.#timer.update(isFrozen(), voters(), unreachable);
+  }
+
+  /** The committed table applies again. */
+  end(): void {
+    this.#isActive = false;
+    this.#logged = undefined;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer.stop();
+    this.#reachable.update(false);
+  }
+
+  /** A member without state has no table to work by, so the shards that it was given would lie idle. */
+  #workers(works: (member: Member) => boolean): readonly string[] {
+    const members = this.#deps.members();
+    const able = new Set(
+      members.filter((one) => one.meta.lacksState !== true && works(one)).map(({ meta }) => meta.id),
+    );
+    return withRoom(
+      this.#reachable.owners().filter((id) => able.has(id)),
+      members,
+    );
+  }
+
+  async #begin(): Promise<void> {
+    const { prepare, isFrozen, loggedState, log, onTable } = this.#deps;
+    await prepare();
+    if (this.#isStopped || !isFrozen()) return;
+    log.warn('No quorum: taking over the shards of unreachable nodes');
+    this.#isActive = true;
+    this.#side = this.#workers(() => true);
+    this.#logged = loggedState();
+    this.#table = undefined;
+    onTable();
+  }
+}
