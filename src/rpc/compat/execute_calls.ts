@@ -1,8 +1,4 @@
-/**
- * What one node has another execute, over a call that lasts: a call of its own costs a small part of a query more than the
- * part. Chunks are known by the number of their request. When the call ends, all that wait fail, and the next request begins
- * another one.
- */
+/** Execute requests over one long-lived stream. When it ends, the pending requests fail and the next one opens another. */
 import { create, type Message } from '@bufbuild/protobuf';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import {
@@ -15,12 +11,12 @@ import type { StoreCallsDeps } from './store_calls.ts';
 
 type ExecuteCall = ClientDuplexStream<Message, Message>;
 
-/** Is given each chunk when it comes; what it throws ends the request. */
+/** Called with each chunk. A throw ends the request. */
 type TakeChunk = (chunk: ExecuteChunk) => void;
 
 interface Waiting {
   readonly take: TakeChunk;
-  /** Without an error all is there. */
+  /** Called without an error after the last chunk. */
   readonly settle: (error?: unknown) => void;
 }
 
@@ -75,7 +71,7 @@ export class ExecuteCalls {
     });
   }
 
-  /** Fails all that wait. */
+  /** Fails the pending requests. */
   end(): void {
     this.#call?.cancel();
   }

@@ -15,7 +15,7 @@ type Execute = (request: ExecuteRequest, signal: AbortSignal) => AsyncIterable<E
 /** Serves a call until it ends. */
 export function serveExecutions(call: Call, signal: AbortSignal, execute: Execute): void {
   const running = new Map<number, AbortController>();
-  // As many may wait for room as there are requests.
+  // Every request may wait for the stream to drain.
   call.setMaxListeners(0);
   signal.addEventListener('abort', () => {
     for (const abort of running.values()) abort.abort(signal.reason);
@@ -34,7 +34,7 @@ export function serveExecutions(call: Call, signal: AbortSignal, execute: Execut
   call.on('end', () => call.end());
 }
 
-/** Never rejects: what went wrong is told, where somebody still wants to hear it. */
+/** Never rejects: an error is sent to the caller, unless it has cancelled. */
 async function send(
   call: Call,
   id: number,
@@ -48,7 +48,7 @@ async function send(
     if (!call.write(chunk)) await drained(call, signal);
   };
   try {
-    // One behind, so that the last one can say that it is.
+    // Holds one chunk back, so that the last one can be marked.
     let held: ExecuteChunk | undefined;
     for await (const chunk of execute(request, signal)) {
       if (held !== undefined) await write(held);
@@ -66,7 +66,7 @@ async function send(
   }
 }
 
-/** Resolves when the stream takes more; rejects when nobody wants it any more. */
+/** Resolves when the stream takes more; rejects when the request is cancelled. */
 function drained(call: Call, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { VirtualClock } from '../../runtime/testing/index.ts';
 import { SilenceWatch, signOfLifeMs, withSignsOfLife } from './signs_of_life.ts';
 
-test('who works long says so now and then, and gives the answer at once when it is there', async () => {
+test('long work yields heartbeats, and its result without delay', async () => {
   const clock = new VirtualClock();
   const work = Promise.withResolvers<string>();
   const signs = withSignsOfLife(work.promise, signOfLifeMs, clock);
@@ -18,14 +18,14 @@ test('who works long says so now and then, and gives the answer at once when it 
   assert.equal(clock.pending, 0);
 });
 
-test('what fails fails at once, and who asks for no signs gets none', async () => {
+test('a failure is reported at once, and an interval of 0 yields no heartbeats', async () => {
   const clock = new VirtualClock();
   await assert.rejects(withSignsOfLife(Promise.reject(new Error('no')), signOfLifeMs, clock).next(), /no/);
   assert.deepEqual(await withSignsOfLife(Promise.resolve(1), 0, clock).next(), { done: true, value: 1 });
   assert.equal(clock.pending, 0);
 });
 
-test('a node that is heard of is waited for, one that is silent is not', () => {
+test('a node that sends heartbeats is waited for, and a silent one is not', () => {
   const clock = new VirtualClock();
   const watch = new SilenceWatch(clock);
   for (let i = 0; i < 20; i++) {

@@ -1,12 +1,9 @@
-/**
- * Tells a node that works on a long query from one that hangs: who works says so now and then, and who has said nothing for
- * a while is given up, where others can answer in its place.
- */
+/** The heartbeats of Execute, which tell a node that works on a long query from one that hangs. */
 import { type Clock, CodedError, type Timer } from '../../base/index.ts';
 
-/** How often a node says that it is at work. */
+/** The interval between heartbeats. */
 export const signOfLifeMs = 250;
-/** Long enough for a pause of the garbage collector, or a large answer on its way. */
+/** Long enough for a pause of the garbage collector, or a large response in transit. */
 const silenceMsMax = 1_000;
 
 /** Yields every `everyMs` (0: never) until `work` is done, and returns what that gives. Rejects as `work` does. */

@@ -1,7 +1,4 @@
-/**
- * What one node has another store, over a call that lasts: requests leave as they come, answers are known by their number. When
- * the call ends, all that wait fail as calls of their own would have, and the next request begins another one.
- */
+/** Store requests over one long-lived stream. When it ends, the pending requests fail and the next one opens another. */
 import { create, type Message, type MessageInitShape } from '@bufbuild/protobuf';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import {
@@ -60,7 +57,7 @@ export class StoreCalls {
     });
   }
 
-  /** Fails all that wait. */
+  /** Fails the pending requests. */
   end(): void {
     this.#call?.cancel();
   }

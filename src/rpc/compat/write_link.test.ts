@@ -10,7 +10,7 @@ import { WriteLink } from './write_link.ts';
 const write = (shard: number, bytes = 1): ReturnType<typeof create<typeof WriteRequestSchema>> =>
   create(WriteRequestSchema, { shard, batch: new Uint8Array(bytes) });
 
-test('what one turn brings for a node goes in one call, and each write has its own end', async () => {
+test('the writes of one turn share a call, and each has its own result', async () => {
   const calls: number[][] = [];
   const link = new WriteLink(async (writes) => {
     calls.push(writes.map(({ shard }) => shard));
@@ -31,7 +31,7 @@ test('what one turn brings for a node goes in one call, and each write has its o
   assert.deepEqual(calls, [[2, 1], [3], [4]], 'large ones go alone');
 });
 
-test('a call that fails fails all that was in it', async () => {
+test('a failed call fails all its writes', async () => {
   const link = new WriteLink(() => Promise.reject(new Error('away')));
   for (const shard of [1, 2]) await assert.rejects(link.send(write(shard), 1_000), /away/);
 });

@@ -1,7 +1,4 @@
-/**
- * The way of samples to one other node: what one turn of the event loop brings for its shards goes in one call. A request of remote
- * write has some for most shards, and a call costs more than the samples in it.
- */
+/** Sends the writes of one event-loop turn as one Store request, which costs more than the samples in it. */
 
 import type { WriteRequest, WriteResponse } from '../../../proto/gen/torchring/v1/compat/store_execute_pb.ts';
 import { CodedError } from '../../base/index.ts';
@@ -27,7 +24,7 @@ export class WriteLink {
     this.#call = call;
   }
 
-  /** Rejects with what the node refused it with, or with what the call failed with. */
+  /** Rejects with the node's error for this write, or with that of the call. */
   send(request: WriteRequest, deadlineMs: number): Promise<WriteResponse> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ request, deadlineMs, resolve, reject });
