@@ -9,6 +9,7 @@ import {
   type Role,
   type RouteAccess,
 } from '../api/index.ts';
+import { CodedError } from '../base/index.ts';
 import { type Access, anonymousName } from './access_file.ts';
 import type { AuditLog } from './audit_log.ts';
 import type { Authenticator, Caller } from './authenticator.ts';
@@ -20,7 +21,7 @@ import { hasTenantHeader, namedTenants } from './tenants.ts';
 export interface AccessControl {
   /** Undefined without an access file. */
   readonly access: () => Access | undefined;
-  /** The tenant label of the policy in force. Throws Denial while that is not known yet. */
+  /** The tenant label of the policy in force. Throws CodedError `unavailable` while that is not known yet. */
   readonly tenantLabel: () => string | undefined;
   /** Whether every member applies a scope to the reads that it serves for others. */
   readonly canRestrict: () => boolean;
@@ -55,7 +56,7 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
       grantPermit(request, permit);
       return undefined;
     } catch (error) {
-      return sendDenial(reply, error, control);
+      return sendDenial(reply, error instanceof CodedError ? new Denial(503, error.message) : error, control);
     }
   });
   // Unlike onResponse, this also runs if the client has disconnected.

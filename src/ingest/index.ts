@@ -2,3 +2,4 @@ export { emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
 export { ReceivedWrites } from './received_writes.ts';
 export { nothingWritten, RemoteWrites, remoteWriteOutcome } from './remote_writes.ts';
 export { Router } from './router.ts';
+export { mergeUses, type SenderUse } from './senders/sender_uses.ts';

@@ -7,18 +7,16 @@ import type { AppendOutcome } from '../tsdb/index.ts';
 import type { Router } from './router.ts';
 import { ReceivedBatches } from './sent_batches.ts';
 
-const appendDeadlineMs = 5_000;
-
 export class ReceivedWrites {
   readonly #view: ClusterView;
   readonly #hosted: Pick<HostedShards, 'host' | 'isMine'>;
-  readonly #router: Pick<Router, 'withReplicas'>;
+  readonly #router: Pick<Router, 'appendOwn'>;
   readonly #received: ReceivedBatches;
 
   constructor(
     view: ClusterView,
     hosted: Pick<HostedShards, 'host' | 'isMine'>,
-    router: Pick<Router, 'withReplicas'>,
+    router: Pick<Router, 'appendOwn'>,
     clock: Clock,
   ) {
     this.#view = view;
@@ -42,17 +40,13 @@ export class ReceivedWrites {
         `${view.self} has not received the placement rules yet`,
       );
     }
-    const { batch, isRepeated } = this.#received.read(shard, one.batch);
-    const { actor } = await this.#hosted.host(shard);
+    const received = this.#received.read(shard, one.batch);
+    const hosted = await this.#hosted.host(shard);
     // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!view.owns(shard)) throw notOwnerError(shard, view.self);
     // Ordinary writes count under the ownership that holds now; handed-over data under the one it was written in.
     const underEpoch = bypassOutOfOrder ? epoch : view.sampleEpoch(shard);
-    return this.#router.withReplicas(shard, one.isPromised, () =>
-      actor.ask(
-        (replyTo) => ({ type: 'append', batch, epoch: underEpoch, bypassOutOfOrder, isRepeated, replyTo }),
-        appendDeadlineMs,
-      ),
-    );
+    const { isPromised } = one;
+    return this.#router.appendOwn(hosted, { ...received, epoch: underEpoch, bypassOutOfOrder, isPromised });
   }
 }

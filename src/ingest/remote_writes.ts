@@ -50,7 +50,10 @@ export class RemoteWrites {
     } catch (error) {
       return { status: 400, message: errorText(error), ...nothingWritten };
     }
-    const outcome = await this.#router.ingest(decoded.batch, { isPromised: true });
+    const outcome = await this.#router.ingest(decoded.batch, {
+      isPromised: true,
+      hasSenders: sender.replicaLabel !== undefined,
+    });
     decoder.settled(decoded.batch, outcome.isHeld === true);
     this.#limited += outcome.limited;
     if (this.#limited > limitedMax) {

@@ -15,6 +15,7 @@ import type { IngestOutcome } from './ingest_outcome.ts';
 import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
 import { BatchCutter, ingestPieces, shortSamplesMax } from './long_batch.ts';
 import { OwnerWatch } from './owner_watch.ts';
+import { Senders } from './senders/senders.ts';
 import { SentBatches } from './sent_batches.ts';
 
 /** How long a batch may look for its owner: longer than a failover takes. */
@@ -49,9 +50,20 @@ export interface RouteOptions {
   readonly isPromised?: boolean;
   /** No client waits for the result, so the write may be delayed to save work. */
   readonly mayWait?: boolean;
+  /** Series may have the sender label, so the owner chooses between redundant senders. */
+  readonly hasSenders?: boolean;
+}
+
+/** An append to a shard that this worker owns. */
+export interface OwnAppend extends Pick<RouteOptions, 'isPromised' | 'mayWait' | 'hasSenders'> {
+  readonly batch: WriteBatch;
+  readonly epoch: number;
+  readonly bypassOutOfOrder: boolean;
+  readonly isRepeated: boolean;
 }
 
 export class Router {
+  readonly senders: Senders;
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
   readonly #peers: PeerChannel;
@@ -82,6 +94,7 @@ export class Router {
     this.#hosted = hosted;
     this.#peers = peers;
     this.#clock = clock;
+    this.senders = new Senders(view, clock);
     this.#owners = new OwnerWatch(view);
     this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
@@ -209,24 +222,38 @@ export class Router {
     options: RouteOptions,
     attempts: Attempts,
   ): Promise<PartOutcome> {
-    const { actor } = await this.#hosted.host(shard);
+    const hosted = await this.#hosted.host(shard);
     // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
     const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
     const bypassOutOfOrder = options.handOverEpoch !== undefined;
-    const mayWait = options.mayWait === true;
     const isRepeated = attempts.mayBeStored;
-    const append = (): Promise<AppendOutcome> =>
-      actor.ask<AppendOutcome>(
-        (replyTo) => ({ type: 'append', batch, epoch, bypassOutOfOrder, mayWait, isRepeated, replyTo }),
-        attemptDeadlineMs,
-      );
     try {
-      return await this.withReplicas(shard, options.isPromised === true, append);
+      return await this.appendOwn(hosted, { ...options, batch, epoch, bypassOutOfOrder, isRepeated });
     } catch (error) {
       if (!isReturned(error)) attempts.isHeld = true;
       throw error;
     }
+  }
+
+  appendOwn(
+    { actor, store }: Awaited<ReturnType<HostedShards['host']>>,
+    own: OwnAppend,
+  ): Promise<AppendOutcome> {
+    const { epoch, mayWait = false, isPromised = false } = own;
+    const append = (
+      batch: WriteBatch,
+      bypassOutOfOrder: boolean,
+      isRepeated: boolean,
+    ): Promise<AppendOutcome> =>
+      this.withReplicas(store.shard, isPromised, () =>
+        actor.ask<AppendOutcome>(
+          (replyTo) => ({ type: 'append', batch, epoch, bypassOutOfOrder, mayWait, isRepeated, replyTo }),
+          attemptDeadlineMs,
+        ),
+      );
+    if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
+    return this.senders.append(store, own.batch, (chosen, isFill) => append(chosen, isFill, true));
   }
 
   /**
@@ -247,11 +274,11 @@ export class Router {
   async #writeRemote(
     shard: number,
     batch: WriteBatch,
-    { handOverEpoch, isPromised = false }: RouteOptions,
+    { handOverEpoch, isPromised = false, hasSenders }: RouteOptions,
     { mayBeStored }: Attempts,
   ): Promise<AppendOutcome> {
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
-    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored);
+    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, hasSenders);
     const write = {
       shard,
       batch: bytes,

@@ -1,8 +1,11 @@
 /**
  * Encodes batches for a shard's owner in another worker or node. Both ends remember the series of a stream, so labels
- * are sent once and a number afterwards:  3 · sender (u32) · stream (varint) · flags: 1 for the first batch, 2 when
- * some of the batch may be stored already · WAL record  No encoded write batch starts with that first byte. Any
- * outcome other than success ends the stream, and the next one sends the labels again.
+ * are sent once and a number afterwards:
+ *
+ *     3 · sender (u32) · stream (varint) · flags · WAL record
+ *
+ * No encoded write batch starts with that first byte. Any outcome other than success ends the stream, and the next one
+ * sends the labels again.
  */
 import { ByteFormatError, ByteReader, ByteWriter, type Clock, CodedError } from '../base/index.ts';
 import { decodeWriteBatch, type WriteBatch } from '../model/index.ts';
@@ -10,8 +13,12 @@ import { actorErrorCodes } from '../shards/index.ts';
 import { ReplicaBatches, SentRecords } from '../tsdb/index.ts';
 
 const referringVersion = 3;
+/** The first batch of a stream. */
 const beginsFlag = 1;
+/** Some of the batch may be stored already. */
 const repeatedFlag = 2;
+/** Set only under a policy, which needs cluster version 0.3. */
+const sendersFlag = 4;
 /** After this long a stream begins anew, without the series that have ended. */
 const streamMs = 2 * 3_600_000;
 /** A sender that is silent this long has moved or is gone. */
@@ -45,6 +52,7 @@ export class SentBatches {
     shard: number,
     batch: WriteBatch,
     isRepeated = false,
+    hasSenders = false,
   ): { readonly bytes: Uint8Array<ArrayBuffer>; readonly stream: number } {
     const nowMs = this.#clock.monotonicMs();
     let stream = this.#streams.get(shard);
@@ -58,7 +66,7 @@ export class SentBatches {
     writer.u8(referringVersion);
     writer.u32(this.#sender);
     writer.varint(stream.number);
-    writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0));
+    writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0) | (hasSenders ? sendersFlag : 0));
     try {
       this.#records.write(writer, batch, stream.number);
     } catch (error) {
@@ -78,6 +86,8 @@ export interface ReceivedBatch {
   readonly batch: WriteBatch;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
+  /** See RouteOptions. */
+  readonly hasSenders?: true;
 }
 
 interface IncomingStream {
@@ -120,7 +130,11 @@ export class ReceivedBatches {
     stream.usedMs = nowMs;
     try {
       const { batch } = stream.batches.batchOf(reader.raw(reader.remaining));
-      return { batch, isRepeated: (flags & repeatedFlag) !== 0 };
+      return {
+        batch,
+        isRepeated: (flags & repeatedFlag) !== 0,
+        ...((flags & sendersFlag) !== 0 && { hasSenders: true }),
+      };
     } catch (cause) {
       if (!(cause instanceof CodedError) && !(cause instanceof ByteFormatError)) throw cause;
       throw unknownStream(shard, cause);

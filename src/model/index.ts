@@ -30,6 +30,7 @@ export {
   LabelsBuilder,
   metadataLabels,
   metricNameLabel,
+  senderLabel,
 } from './labels.ts';
 export { readLabels, writeLabels } from './labels_codec.ts';
 export { Matcher, MatchType, matchesAll } from './matcher.ts';

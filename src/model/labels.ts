@@ -233,3 +233,6 @@ export class LabelsBuilder {
     return Labels.fromPairs(this.#values);
   }
 }
+
+/** Names a series' redundant sender on the way to its shard's owner. It is never stored, and does not affect placement. */
+export const senderLabel = '__torchring_sender__';

@@ -7,6 +7,8 @@ const { field, labelName, object, optional } = decode;
 export interface Policy {
   /** The label that a request's tenant header sets on writes and restricts on reads. */
   readonly tenants?: { readonly label: string } | undefined;
+  /** Remote write series that differ only in this label come from redundant senders, and are stored once. */
+  readonly haSenders?: { readonly replicaLabel: string } | undefined;
 }
 
 export const emptyPolicy: Policy = {};
@@ -23,9 +25,21 @@ const tenants = object<{ label: string }>({ label: field('label', labelName) }, 
   checkLabel(label, 'label', report),
 );
 
-const policy = object<Policy>({
-  tenants: field('tenants', optional(tenants)),
-});
+const haSenders = object<{ replicaLabel: string }>(
+  { replicaLabel: field('replica_label', labelName) },
+  ({ replicaLabel }, report) => checkLabel(replicaLabel, 'replica_label', report),
+);
+
+const policy = object<Policy>(
+  {
+    tenants: field('tenants', optional(tenants)),
+    haSenders: field('ha_senders', optional(haSenders)),
+  },
+  (value, report) => {
+    if (value.tenants !== undefined && value.tenants.label === value.haSenders?.replicaLabel)
+      report('the replica label cannot be the tenant label', 'ha_senders');
+  },
+);
 
 /** Throws ConfigError, which names the line. */
 export function parsePolicy(text: string, file: string): Policy {

@@ -5,6 +5,7 @@ import {
   type SeriesScope,
   scopeTest,
   scopeText,
+  senderLabel,
   type WriteBatch,
   WriteBatchBuilder,
 } from '../model/index.ts';
@@ -14,19 +15,23 @@ export interface WriteRules {
   readonly scope?: SeriesScope | undefined;
   /** The label to set on every series, replacing any value that was sent. */
   readonly tenant?: { readonly label: string; readonly value: string } | undefined;
+  /** The label that tells redundant senders apart. It becomes `senderLabel`. */
+  readonly replicaLabel?: string | undefined;
 }
 
 /** The labels to store a series under, or the reason to refuse it. */
 export type Admit = (labels: Labels) => Labels | string;
 
 /** Undefined if the rules change nothing. */
-export function admission({ scope, tenant }: WriteRules): Admit | undefined {
-  if (scope === undefined && tenant === undefined) return undefined;
+export function admission({ scope, tenant, replicaLabel }: WriteRules): Admit | undefined {
+  if ((scope ?? tenant ?? replicaLabel) === undefined) return undefined;
   const isInScope = scope && scopeTest(scope);
   const refusal = `the series is outside your selectors ${scopeText(scope ?? [])}`;
   return (sent) => {
-    const labels =
-      tenant === undefined ? sent : new LabelsBuilder(sent).set(tenant.label, tenant.value).labels();
+    const builder = new LabelsBuilder(sent);
+    if (tenant !== undefined) builder.set(tenant.label, tenant.value);
+    if (replicaLabel !== undefined) builder.delete(replicaLabel).set(senderLabel, sent.get(replicaLabel));
+    const labels = builder.labels();
     return isInScope?.(labels) === false ? refusal : labels;
   };
 }

@@ -61,5 +61,10 @@ export {
   type StoreOptions,
   type StoreSettings,
 } from './shard/store_directory.ts';
-export { type AppendOutcome, emptyOutcome, SampleVerdict } from './shard/verdicts.ts';
+export {
+  type AppendOutcome,
+  countVerdict,
+  emptyOutcome,
+  SampleVerdict,
+} from './shard/verdicts.ts';
 export type { NewSeries, SampleParts } from './wal/record.ts';

@@ -21,6 +21,7 @@ const pagesOf: Readonly<Record<Api, readonly string[]>> = {
     'targets',
     'service-discovery',
     'push-groups',
+    'senders',
     'cluster',
     'status',
     'config',

@@ -74,6 +74,7 @@ export type ReportKind =
   | 'retention'
   | 'scrub'
   | 'startScrub'
+  | 'senders'
   | 'moves';
 
 /** Filters a report. Each kind of report uses the fields that apply to it. */

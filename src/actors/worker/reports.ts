@@ -1,5 +1,6 @@
 /** A worker's reports on its targets and data, as JSON lists, for the pages that show the whole cluster. */
 import { Problems, type Registry } from '../../base/index.ts';
+import type { Router } from '../../ingest/index.ts';
 import {
   type Labels,
   LabelsBuilder,
@@ -18,6 +19,7 @@ import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
 
 interface Sources {
+  readonly router: Pick<Router, 'senders'>;
   readonly repair: Pick<Repair, 'scrubber'>;
   readonly registry: Registry;
   readonly scrapes: ScrapeManager;
@@ -50,6 +52,8 @@ export async function reportOf(
       return [sources.repair.scrubber.status()];
     case 'startScrub':
       return [sources.repair.scrubber.verify()];
+    case 'senders':
+      return sources.router.senders.uses();
     case 'moves':
       return sources.moves.report();
     case 'cardinality':

@@ -15,6 +15,7 @@ export interface InspectionBackend {
   /** YAML without secrets. */
   scrapePoolConfig(scrapePool: string): string;
   queryActivity(signal: AbortSignal): Promise<Reply>;
+  senders(signal: AbortSignal): Promise<Reply>;
   nodeUsage(signal: AbortSignal): Promise<Reply>;
   /** What each node holds back because of `--shadow`. */
   shadow(signal: AbortSignal): Promise<Reply>;
@@ -42,6 +43,9 @@ export function registerInspectionRoutes(app: FastifyInstance, backend: Inspecti
   });
   app.get('/status/shadow', needs.fullViewer, async (request, reply) => {
     await sendResponse(reply, await backend.shadow(clientSignal(request, reply)));
+  });
+  app.get('/status/senders', needs.fullViewer, async (request, reply) => {
+    await sendResponse(reply, await backend.senders(clientSignal(request, reply)));
   });
   app.get('/status/nodes', needs.fullViewer, async (request, reply) => {
     await sendResponse(reply, await backend.nodeUsage(clientSignal(request, reply)));

@@ -5,7 +5,14 @@
  * labels to the key of a job's series.
  */
 import { assert } from '../../base/index.ts';
-import { hashMod, hashModulusMax, type Labels, metadataLabels, xxHash64Words } from '../../model/index.ts';
+import {
+  hashMod,
+  hashModulusMax,
+  type Labels,
+  metadataLabels,
+  senderLabel,
+  xxHash64Words,
+} from '../../model/index.ts';
 
 /** Series whose `job` is this one and that have an instance are placed by these labels, too. */
 export interface PlacementRule {
@@ -49,7 +56,7 @@ export function placementKey(labels: Labels, ofRule: readonly string[] = noLabel
   const { flat } = labels;
   for (let i = 0; i + 1 < flat.length; i += 2) {
     const name = flat[i] as string;
-    if (!metadataLabels.has(name)) key.push(name, flat[i + 1] as string);
+    if (!metadataLabels.has(name) && name !== senderLabel) key.push(name, flat[i + 1] as string);
   }
   return key;
 }

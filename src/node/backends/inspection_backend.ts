@@ -3,6 +3,7 @@ import { mergeQueryActivity, type QueryActivityReport } from '../../actors/index
 import { RouteNode } from '../../alertmanager/index.ts';
 import type { InspectionBackend, Reply, RoutingBackend } from '../../api/index.ts';
 import { CodedError } from '../../base/index.ts';
+import { mergeUses, type SenderUse } from '../../ingest/index.ts';
 import { formatDuration, type Labels, quoteGo } from '../../model/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { JoinedReport, NodeReport, Reports } from './reports.ts';
@@ -30,6 +31,7 @@ export function inspectionBackend(node: InspectedNode): InspectionBackend & Rout
     scrapePoolConfig: (pool) => scrapePoolYaml(node.config().prometheus, pool),
     queryActivity: (signal) =>
       collect('queries', signal, (items) => mergeQueryActivity(items as QueryActivityReport[])),
+    senders: (signal) => collect('senders', signal, (items) => mergeUses(items as SenderUse[])),
     nodeUsage: (signal) => collect('usage', signal, (items) => items),
     shadow: (signal) => collect('shadow', signal, (items) => items),
     routingTree(labels: Labels | undefined) {

@@ -38,6 +38,8 @@ export interface RemoteBackendDeps {
   readonly isTablePresent: () => Promise<boolean>;
   /** Undefined until the configuration is loaded. */
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
+  /** That of the policy in force. Throws CodedError `unavailable` while it is not known. */
+  readonly replicaLabel?: () => string | undefined;
   readonly clock: Clock;
   readonly registry: Registry;
 }
@@ -86,16 +88,17 @@ export class NodeRemoteBackend implements RemoteBackend {
     _signal?: AbortSignal,
     { scope, tenant }: Permit = {},
   ): Promise<WriteResponse> {
-    const request = { body, protocol, zeroSamples: this.#zeroSamples, scope, tenant };
-    return unlessUnavailable(() =>
-      this.#deps.workers
+    return unlessUnavailable(() => {
+      const replicaLabel = this.#deps.replicaLabel?.();
+      const request = { body, protocol, zeroSamples: this.#zeroSamples, scope, tenant, replicaLabel };
+      return this.#deps.workers
         .next()
         .ask<WriteResponse>(
           (replyTo) => ({ type: 'remoteWrite', request, replyTo }),
           writeDeadlineMs,
           movable(body),
-        ),
-    );
+        );
+    });
   }
 
   async otlp(body: OtlpBody, _signal?: AbortSignal, { scope, tenant }: Permit = {}): Promise<WriteResponse> {

@@ -68,6 +68,7 @@ export class Reports {
       case 'cardinality':
       case 'scrub':
       case 'startScrub':
+      case 'senders':
       case 'moves':
         // The report would silently lack the data of a restarting worker.
         if (!this.#workers.isComplete)

@@ -4,7 +4,14 @@
  * with an old file changes nothing, even as the leader.
  */
 import { neverMs, putJson, readJson } from '../../alerting/index.ts';
-import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  errorText,
+  type Logger,
+  type Problem,
+  type Timer,
+} from '../../base/index.ts';
 import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
 import { emptyPolicy, type Policy } from '../../policy/index.ts';
 import { digestOf } from '../config/config_summary.ts';
@@ -34,6 +41,21 @@ export function policyInForce(cluster: Pick<ClusterNode, 'keyed'>): PolicyInForc
   const entry = cluster.keyed('policy').get(inForceKey);
   if (entry !== undefined && !parsed.has(entry)) parsed.set(entry, readJson<PolicyInForce>(entry));
   return entry && parsed.get(entry);
+}
+
+/**
+ * A section of the policy in force that changes how samples are stored. Throws CodedError `unavailable` while this node's
+ * file has the section and the cluster has no policy yet, as just after the first start.
+ */
+export function agreedSection<Name extends keyof Policy>(
+  name: Name,
+  cluster: Pick<ClusterNode, 'keyed'> | undefined,
+  own: Policy,
+): Policy[Name] | undefined {
+  const inForce = cluster && policyInForce(cluster);
+  if (inForce === undefined && own[name] !== undefined)
+    throw new CodedError('unavailable', "the cluster has not agreed on this node's policy file yet");
+  return inForce?.policy[name];
 }
 
 export class PolicyAgreement {

@@ -1,10 +1,10 @@
 /** Wires access control and tenants to the node's configuration and its Raft group. */
-import { type AccessControl, AuditLog, Authenticator, Denial, Sessions } from '../../access/index.ts';
+import { type AccessControl, AuditLog, Authenticator, Sessions } from '../../access/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import type { WebSettings } from '../../web/index.ts';
 import { RaftRecords } from '../access/raft_records.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
-import { policyInForce } from '../policy/policy_agreement.ts';
+import { agreedSection } from '../policy/policy_agreement.ts';
 import type { NodeContext } from './context.ts';
 
 interface Node {
@@ -27,16 +27,7 @@ export function wireAccess({ clock, log, settings }: NodeContext, web: WebSettin
   const sessions = new Sessions(records('session'), clock);
   return {
     access: () => node.config().access,
-    tenantLabel() {
-      const cluster = node.cluster();
-      const inForce = cluster && policyInForce(cluster);
-      if (inForce === undefined && node.config().policy.tenants !== undefined)
-        throw new Denial(
-          503,
-          "this node's policy file has tenants, but the cluster has not agreed on a policy yet",
-        );
-      return inForce?.policy.tenants?.label;
-    },
+    tenantLabel: () => agreedSection('tenants', node.cluster(), node.config().policy)?.label,
     canRestrict: () => node.cluster()?.hasVersion('0.3') === true,
     sessions,
     authenticator: new Authenticator(web, sessions),

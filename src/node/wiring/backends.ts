@@ -12,6 +12,7 @@ import type { LoadedConfig } from '../config/load_config.ts';
 import { featureList } from '../flags/feature_list.ts';
 import { countsSteps } from '../flags/features.ts';
 import { type ConfigStatus, ownMetrics } from '../own_metrics.ts';
+import { agreedSection } from '../policy/policy_agreement.ts';
 import { retentionText } from '../storage/storage_settings.ts';
 import type { NodeContext } from './context.ts';
 import type { NodeServices } from './services.ts';
@@ -106,6 +107,8 @@ function remoteBackend(
       lookbackMs,
     },
     config: () => node.services()?.applier.config?.prometheus,
+    replicaLabel: () =>
+      agreedSection('haSenders', node.services()?.cluster, node.config().policy)?.replicaLabel,
     clock,
     registry,
   });

@@ -17,6 +17,7 @@ import {
   ScrollText,
   Send,
   Server,
+  Split,
 } from 'lucide-react';
 import { type ComponentType, lazy } from 'react';
 import { isAlertmanagerOnly } from '../api/client.ts';
@@ -33,6 +34,7 @@ import { QueryActivityPage } from '../pages/status/query_activity_page.tsx';
 import { AlertmanagersPage, ConfigPage, FlagsPage, StatusPage } from '../pages/status/status_pages.tsx';
 import { DiscoveryPage } from '../pages/targets/discovery_page.tsx';
 import { PushGroupsPage } from '../pages/targets/push_groups_page.tsx';
+import { SendersPage } from '../pages/targets/senders_page.tsx';
 import { TargetsPage } from '../pages/targets/targets_page.tsx';
 
 export interface PageRoute {
@@ -93,6 +95,7 @@ const routes: Record<string, PageRoute[]> = {
       page: DiscoveryPage,
       needs: 'unrestricted',
     },
+    { path: '/senders', title: 'Senders', icon: Split, page: SendersPage, needs: 'unrestricted' },
     {
       path: '/push-groups',
       title: 'Pushgateway',
