@@ -8,6 +8,8 @@ export interface WriteResponse {
   readonly samplesWritten: number;
   readonly histogramsWritten: number;
   readonly exemplarsWritten: number;
+  /** OTLP data points that were dropped without failing the request. */
+  readonly dropped?: { readonly points: number; readonly reason: string };
 }
 
 /** 1: `prometheus.WriteRequest`, 2: `io.prometheus.write.v2.Request`. */

@@ -7,6 +7,12 @@ import type { FloatHistogram } from './histogram/float_histogram.ts';
 import type { LabelSets } from './label_sets.ts';
 import type { Labels } from './labels.ts';
 
+/**
+ * In `startTimes`, marks a sample whose value is a delta. The shard's owner stores the series' running total instead.
+ * Needs cluster version 0.3.
+ */
+export const deltaStartTime: number = Number.MIN_SAFE_INTEGER;
+
 export interface WriteBatch {
   readonly series: LabelSets;
   /** Index into `series`, one per sample. */

@@ -22,6 +22,8 @@ export interface RemoteWriteOutcome {
   readonly exemplarsWritten: number;
   /** Samples and histograms that were refused for good. */
   readonly refused: number;
+  /** OTLP data points that were dropped without failing the request. */
+  readonly dropped?: { readonly points: number; readonly reason: string };
 }
 
 export interface OtlpRequest extends WriteRules {

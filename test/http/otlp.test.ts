@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { ProtobufMetricsSerializer } from '@opentelemetry/otlp-transformer';
+import { encodeOtlp } from '../../src/remote/otlp/testing/encode.ts';
 import { message, text } from '../../src/scrape/testing/proto_writer.ts';
 import { startNode } from './node.ts';
 
@@ -90,4 +92,39 @@ test('OTLP metrics by protobuf and JSON, compressed or not, are series of their 
   assert.equal(await post('{"resourceMetrics": [', { 'content-type': 'application/json' }), 400);
   assert.equal(await post(Uint8Array.of(0x0a, 0xff), { 'content-type': type }), 400);
   assert.deepEqual(await find('count({job="till"})'), ['{} 5']);
+});
+
+test('the sender is told of dropped deltas, and an overtaken batch does not fail on target_info', {
+  timeout: testTimeoutMs,
+}, async (context) => {
+  const node = await startNode(context, ['--web.enable-otlp-receiver']);
+  const nowMs = Date.now();
+  const attributes = ['service.name', 'cloud.region'].map((key) => ({ key, value: { stringValue: 'x' } }));
+  const request = (name: string, timeMs: number, aggregationTemporality: number) => {
+    const dataPoints = [0, 1].map((i) => ({ timeUnixNano: `${timeMs + i}000000`, asDouble: 1 }));
+    const metrics = [{ name, sum: { aggregationTemporality, dataPoints } }];
+    return { resourceMetrics: [{ resource: { attributes }, scopeMetrics: [{ metrics }] }] };
+  };
+  const post = (body: string | Uint8Array, type: string): Promise<Response> =>
+    fetch(`${node.url}/api/v1/otlp/v1/metrics`, {
+      method: 'POST',
+      body: Buffer.from(body as string),
+      headers: { 'content-type': type },
+    });
+  const postJson = async (body: object): Promise<string> => {
+    const response = await post(JSON.stringify(body), 'application/json; charset=utf-8');
+    return `${response.status} ${await response.text()}`;
+  };
+  assert.equal(await postJson(request('newer', nowMs, 2)), '200 {}');
+  assert.equal(await postJson(request('older', nowMs - 5_000, 2)), '200 {}');
+  assert.match(await postJson(request('newer', nowMs - 5_000, 2)), /^400 out of order sample: newer/);
+  const errorMessage =
+    'invalid temporality and type combination for metric "d": delta metrics need --enable-feature=otlp-deltatocumulative';
+  const delta = request('d', nowMs, 1);
+  const partialSuccess = { rejectedDataPoints: '2', errorMessage };
+  assert.equal(await postJson(delta), `200 ${JSON.stringify({ partialSuccess })}`);
+  const response = await post(encodeOtlp(delta), 'application/x-protobuf');
+  assert.equal(response.headers.get('content-type'), 'application/x-protobuf');
+  const decoded = ProtobufMetricsSerializer.deserializeResponse(new Uint8Array(await response.arrayBuffer()));
+  assert.deepEqual({ ...decoded.partialSuccess }, { rejectedDataPoints: 2, errorMessage });
 });

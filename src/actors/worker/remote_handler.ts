@@ -2,7 +2,7 @@
 
 import { type Clock, errorText, type Logger, type Registry } from '../../base/index.ts';
 import type { Router } from '../../ingest/index.ts';
-import { nothingWritten, RemoteWrites, remoteWriteOutcome } from '../../ingest/index.ts';
+import { nothingWritten, otlpOutcome, RemoteWrites } from '../../ingest/index.ts';
 import type { Replicas } from '../../query/index.ts';
 import { type AskingQuery, federate, RemoteReads } from '../../reads/index.ts';
 import {
@@ -68,8 +68,8 @@ export class RemoteHandler {
   }
 
   /**
-   * Data that cannot be translated is logged and the rest is stored, as in Prometheus. Senders would otherwise retry
-   * for ever.
+   * Data that cannot be translated is logged and reported to the sender, and the rest is stored. Senders would otherwise
+   * retry for ever.
    */
   async #otlp({ body, rules, ...sender }: OtlpRequest): Promise<RemoteWriteOutcome> {
     let translated: TranslatedOtlp;
@@ -83,13 +83,11 @@ export class RemoteHandler {
     const admitted = admitBatch(translated.batch, admission(sender));
     if (firstError !== undefined)
       this.#deps.log.warn({ refused, err: firstError }, 'Dropped OTLP metrics that cannot be translated');
-    const outcome = remoteWriteOutcome(
-      admitted,
-      await this.#deps.router.ingest(admitted.batch, { isPromised: true }),
-    );
+    const stored = await this.#deps.router.ingest(admitted.batch, { isPromised: true });
+    const outcome = otlpOutcome(translated, admitted, stored);
     const labels = { protocol: 'otlp' };
     this.#metrics.samples.inc(labels, outcome.samplesWritten + outcome.histogramsWritten);
-    this.#metrics.refused.inc(labels, outcome.refused + refused);
+    this.#metrics.refused.inc(labels, outcome.refused);
     return outcome;
   }
 }

@@ -24,7 +24,7 @@ test('OTLP bodies reach the backend unchanged, with their content type and encod
     });
     return `${statusCode} ${body}`;
   };
-  assert.equal(await ask(json), '200 ');
+  assert.equal(await ask({ 'content-type': 'Application/JSON; charset=utf-8' }), '200 {}');
   assert.equal(await ask({ 'content-type': 'application/x-protobuf', 'content-encoding': 'gzip' }), '200 ');
   assert.deepEqual(
     calls.map(({ args }) => args[0]),

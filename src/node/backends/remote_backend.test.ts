@@ -38,6 +38,7 @@ function backendWith(
     features: [],
     partialResponse: true,
     isTablePresent: async () => true,
+    canSumDeltas: () => true,
     limits,
     config: () => config,
     clock,

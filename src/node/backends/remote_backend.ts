@@ -16,6 +16,7 @@ import { federateContentType, negotiateFederateFormat } from '../../remote/setti
 import type { ActorRef } from '../../runtime/index.ts';
 import type { FederateOutcome, RemoteReadPart, RemoteReadStart } from '../../shards/index.ts';
 import type { OtlpConfig, PrometheusConfig } from '../config/config_types.ts';
+import { sumsDeltas } from '../flags/features.ts';
 
 const writeDeadlineMs = 20_000;
 const readDeadlineMs = 70_000;
@@ -36,6 +37,8 @@ export interface RemoteBackendDeps {
   readonly partialResponse: boolean;
   /** Whether the shard table is current, so that reads find every shard. */
   readonly isTablePresent: () => Promise<boolean>;
+  /** Whether every shard's owner can turn deltas into totals. Undefined until this node has a shard table. */
+  readonly canSumDeltas: () => boolean | undefined;
   /** Undefined until the configuration is loaded. */
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
   /** That of the policy in force. Throws CodedError `unavailable` while it is not known. */
@@ -103,7 +106,7 @@ export class NodeRemoteBackend implements RemoteBackend {
 
   async otlp(body: OtlpBody, _signal?: AbortSignal, { scope, tenant }: Permit = {}): Promise<WriteResponse> {
     return unlessUnavailable(() => {
-      const rules = otlpRules(this.#config().otlp, this.#deps.features);
+      const rules = otlpRules(this.#config().otlp, this.#deltaRule());
       const request = { body, rules, scope, tenant };
       return this.#deps.workers
         .next()
@@ -185,6 +188,17 @@ export class NodeRemoteBackend implements RemoteBackend {
   }
 
   /** Throws CodedError `unavailable` while the node starts. */
+  #deltaRule(): OtlpRules['deltas'] {
+    const { features, canSumDeltas } = this.#deps;
+    if (features.includes('otlp-native-delta-ingestion')) return 'native';
+    if (!sumsDeltas(features))
+      return { refusal: 'delta metrics need --enable-feature=otlp-deltatocumulative' };
+    const canSum = canSumDeltas();
+    if (canSum === undefined) throw new CodedError('unavailable', 'this node is starting');
+    return canSum ? 'totals' : { refusal: 'otlp-deltatocumulative takes effect when every node runs 0.3.0' };
+  }
+
+  /** Throws CodedError `unavailable` while the node starts. */
   #config(): Pick<PrometheusConfig, 'global' | 'otlp'> {
     const config = this.#deps.config();
     if (config === undefined) throw new CodedError('unavailable', 'this node is starting');
@@ -232,7 +246,7 @@ async function unlessUnavailable(write: () => Promise<WriteResponse>): Promise<W
 }
 
 /** The section `otlp` and the features that belong to it. */
-function otlpRules(otlp: OtlpConfig, features: readonly string[]): OtlpRules {
+function otlpRules(otlp: OtlpConfig, deltas: OtlpRules['deltas']): OtlpRules {
   const { translationStrategy, promoteAllResourceAttributes: promoteAll } = otlp;
   return {
     withSuffixes: translationStrategy.endsWith('WithSuffixes'),
@@ -244,6 +258,6 @@ function otlpRules(otlp: OtlpConfig, features: readonly string[]): OtlpRules {
     promoteScope: otlp.promoteScopeMetadata,
     keepIdentifyingAttributes: otlp.keepIdentifyingResourceAttributes,
     convertToNhcb: otlp.convertHistogramsToNhcb,
-    allowDelta: features.includes('otlp-native-delta-ingestion'),
+    deltas,
   };
 }

@@ -34,6 +34,12 @@ const autoReloadConfig = 'auto-reload-config';
 
 export const autoReloads = (names: readonly string[]): boolean => names.includes(autoReloadConfig);
 
+const deltaToCumulative = 'otlp-deltatocumulative';
+
+/** Native ingestion wins when both are given. */
+export const sumsDeltas = (names: readonly string[]): boolean =>
+  names.includes(deltaToCumulative) && !names.includes('otlp-native-delta-ingestion');
+
 const perStepStats = 'promql-per-step-stats';
 
 export const countsSteps = (names: readonly string[]): boolean => names.includes(perStepStats);
@@ -54,6 +60,7 @@ export function featuresWithoutEffect(names: readonly string[]): string[] {
       !alwaysOn.has(name) &&
       !remoteFeatures.has(name) &&
       !scrapeFeatureNames.includes(name) &&
+      !(name === deltaToCumulative && sumsDeltas(names)) &&
       name !== autoReloadConfig &&
       name !== perStepStats,
   );

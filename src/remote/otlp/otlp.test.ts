@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
-import { isStaleNaN, type WriteBatch } from '../../model/index.ts';
+import { deltaStartTime, isStaleNaN, type WriteBatch } from '../../model/index.ts';
 import { RemoteRequestError } from '../errors.ts';
 import { decodeOtlp } from './decode.ts';
 import { readOtlpJson } from './read_json.ts';
@@ -21,7 +21,7 @@ const rules: OtlpRules = {
   promoteScope: false,
   keepIdentifyingAttributes: false,
   convertToNhcb: false,
-  allowDelta: false,
+  deltas: { refusal: 'off' },
 };
 
 type Json = Record<string, unknown>;
@@ -256,10 +256,24 @@ test('delta temporality is left out unless it is wanted, and the rest is kept', 
   const { batch, refused, firstError } = translate(given);
   assert.deepEqual(rowsOf(batch), ['m 1.5 1700000000123']);
   assert.equal(refused, 2);
-  assert.match(firstError ?? '', /invalid temporality and type combination for metric "d"/);
-  const taken = translate(given, { allowDelta: true });
+  assert.match(firstError ?? '', /invalid temporality and type combination for metric "d": off$/);
+  const taken = translate(given, { deltas: 'native' });
   assert.deepEqual(rowsOf(taken.batch), ['d -3 1700000000123', 'm 1.5 1700000000123']);
   assert.equal(taken.batch.metadata?.[0]?.type, 'unknown');
+});
+
+test('deltas that are to be summed are marked and sorted, and typed like cumulative metrics', () => {
+  const later = { timeUnixNano: '1700000001000000000', asInt: '2' };
+  const dataPoints = [later, { timeUnixNano, asInt: '1' }, { timeUnixNano: '1700000002000000000', flags: 1 }];
+  const delta = { name: 'd', sum: { dataPoints, aggregationTemporality: 1, isMonotonic: true } };
+  const { batch } = translate(request([delta, gauge('m')]), { deltas: 'totals' });
+  assert.deepEqual(rowsOf(batch), [
+    'd_total 1 1700000000123',
+    'd_total 2 1700000001000',
+    'm 1.5 1700000000123',
+  ]);
+  assert.deepEqual([...(batch.startTimes ?? [])], [deltaStartTime, deltaStartTime, 0]);
+  assert.equal(batch.metadata?.[0]?.type, 'counter');
 });
 
 test('values of attributes are texts as the collector gives them', () => {

@@ -3,6 +3,7 @@
  * is the collector's prometheusremotewrite translator).
  */
 import {
+  deltaStartTime,
   exemplarLabels,
   type FloatHistogram,
   formatFloat,
@@ -39,13 +40,16 @@ export interface OtlpRules extends LabelRules {
   readonly keepIdentifyingAttributes: boolean;
   /** Histograms become native ones with custom buckets. */
   readonly convertToNhcb: boolean;
-  /** Delta temporality is taken as it is (otlp-native-delta-ingestion). */
-  readonly allowDelta: boolean;
+  /**
+   * What becomes of delta metrics: `totals` (otlp-deltatocumulative), `native` (otlp-native-delta-ingestion), or they are
+   * dropped for the given reason.
+   */
+  readonly deltas: 'totals' | 'native' | { readonly refusal: string };
 }
 
 export interface TranslatedOtlp {
   readonly batch: WriteBatch;
-  /** Samples that were refused here, and metrics that can't be taken; `firstError` tells why. */
+  /** Data points that were dropped here; `firstError` says why. */
   readonly refused: number;
   readonly firstError?: string;
 }
@@ -65,6 +69,8 @@ class Translator {
   readonly #builder = new WriteBatchBuilder();
   readonly #value = new Float64Array(1);
   readonly #stale = new Float64Array(1);
+  /** The start time of the current metric's samples. */
+  #startMs = 0;
   #refused = 0;
   #firstError: string | undefined;
 
@@ -87,6 +93,7 @@ class Translator {
         this.#addMetric(metric, labels, scope);
       }
     }
+    this.#startMs = 0;
     this.#addTargetInfo(attributes, labels, newestMs);
   }
 
@@ -101,15 +108,20 @@ class Translator {
   }
 
   #addMetric(metric: OtlpMetric, resource: ResourceLabels, scope: OtlpScope): void {
-    const { data } = metric;
-    if (data === undefined) {
+    if (metric.data === undefined) {
       this.#refuse(`metric ${JSON.stringify(metric.name)} has an unsupported type`);
       return;
     }
-    if (!this.#takes(data)) {
-      this.#refuse(`invalid temporality and type combination for metric ${JSON.stringify(metric.name)}`);
+    if (!this.#takes(metric.data)) {
+      const { deltas } = this.#rules;
+      const hint = isDelta(metric.data) && typeof deltas === 'object' ? `: ${deltas.refusal}` : '';
+      const reason = `invalid temporality and type combination for metric ${JSON.stringify(metric.name)}${hint}`;
+      this.#refuse(reason, metric.data.points.length);
       return;
     }
+    const isSummed = isDelta(metric.data) && this.#rules.deltas === 'totals';
+    const data = isSummed ? asCumulative(metric.data) : metric.data;
+    this.#startMs = isSummed ? deltaStartTime : 0;
     const name = metricName(metric, this.#rules);
     const { description: help, unit } = metric;
     if (name !== '') this.#builder.addMetadata({ metric: name, type: typeOf(data), help, unit });
@@ -138,7 +150,9 @@ class Translator {
   /** Cumulative metrics are always accepted, delta metrics only with a feature flag. */
   #takes(data: OtlpData): boolean {
     if (data.kind === 'gauge' || data.kind === 'summary') return true;
-    return data.temporality === Temporality.Cumulative || (this.#rules.allowDelta && isDelta(data));
+    return (
+      data.temporality === Temporality.Cumulative || (typeof this.#rules.deltas === 'string' && isDelta(data))
+    );
   }
 
   #addNumber(point: NumberPoint, base: Map<string, string>, name: string, kind: 'gauge' | 'sum'): void {
@@ -188,7 +202,7 @@ class Translator {
       return;
     }
     if (labels === undefined) this.#refuseLabels();
-    else this.#builder.addHistogram(labels, point.timestampMs, histogram);
+    else this.#builder.addHistogram(labels, point.timestampMs, histogram, this.#startMs);
     for (const exemplar of point.exemplars) this.#addExemplar(labels, exemplar);
   }
 
@@ -208,7 +222,7 @@ class Translator {
       return;
     }
     this.#value[0] = value;
-    this.#builder.addFrom(labels, timestampMs, isStale ? this.#stale : this.#value, 0);
+    this.#builder.addFrom(labels, timestampMs, isStale ? this.#stale : this.#value, 0, this.#startMs);
   }
 
   /** An exemplar that cannot be stored is dropped. */
@@ -229,8 +243,9 @@ class Translator {
     this.#refuse('a series has labels that are not valid');
   }
 
-  #refuse(reason: string): void {
-    this.#refused++;
+  #refuse(reason: string, points = 1): void {
+    if (points === 0) return;
+    this.#refused += points;
     this.#firstError ??= reason;
   }
 }
@@ -241,6 +256,14 @@ function charactersOf(texts: readonly string[]): number {
 
 function isDelta(data: OtlpData): boolean {
   return 'temporality' in data && data.temporality === Temporality.Delta;
+}
+
+/** A delta metric as it will be stored. A point without a value adds nothing, and must not end the total. */
+function asCumulative(data: OtlpData): OtlpData {
+  const points = [...data.points]
+    .filter(({ isStale }) => !isStale)
+    .sort((a, b) => a.timestampMs - b.timestampMs);
+  return { ...data, points, temporality: Temporality.Cumulative } as OtlpData;
 }
 
 /** Prometheus stores no metadata for delta metrics, because it has no type for them. */

@@ -68,6 +68,12 @@ export interface HeadRow {
   readonly values: Float64Array;
 }
 
+export interface HeadSample {
+  readonly timeMs: number;
+  readonly value: number;
+  readonly histogram: FloatHistogram | null;
+}
+
 /** Bytes by what they hold. */
 export interface HeadMemory {
   readonly series: number;
@@ -270,6 +276,18 @@ export class HeadStore {
       this.#outOfOrder.isBounded = true;
       this.endAppends();
     }
+  }
+
+  /** The series' sample at that time, by default its newest in-order one. `ref` may be -1. */
+  sample(ref: number, atMs?: number): HeadSample | undefined {
+    const slot = ref < 0 ? -1 : this.#index.series.slotOf(ref);
+    if (slot < 0) return undefined;
+    const timeMs = atMs ?? this.#index.series.page(slot).newestMs(slot & pageMask);
+    this.#samples.standing(slot, timeMs, this.#standing);
+    const { count, values, histograms } = this.#standing;
+    return count === 0
+      ? undefined
+      : { timeMs, value: values[0] as number, histogram: histograms?.[0] ?? null };
   }
 
   /** Whether what is read of the series at that time is this sample; `values` are not looked at where there is a histogram. */

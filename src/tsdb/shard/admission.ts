@@ -4,7 +4,14 @@
  * serves all shards of a store and reuses its columns, so a batch of known series allocates nothing per sample.
  */
 
-import type { BatchExemplar, BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../model/index.ts';
+import {
+  type BatchExemplar,
+  type BatchMetadata,
+  deltaStartTime,
+  type FloatHistogram,
+  type Labels,
+  type WriteBatch,
+} from '../../model/index.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { type ExemplarRing, ExemplarVerdict } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
@@ -188,6 +195,8 @@ export class Admission {
     const timeMs = batch.timestamps[i] as number;
     if (timeMs < rules.floorMs) return SampleVerdict.tooOld;
     if (timeMs > rules.ceilingMs) return SampleVerdict.tooFarInFuture;
+    // See delta_totals.ts.
+    if (batch.startTimes?.[i] === deltaStartTime) return SampleVerdict.outOfOrder;
     if (rules.isRepeated && this.#isThere(place, batch, i)) return SampleVerdict.duplicate;
     const { merge, outOfOrderWindowMs } = rules;
     const isCurrent = timeMs >= bounds.minValidMs;

@@ -38,6 +38,7 @@ import type { Flushed } from '../wal/state.ts';
 import { type Admission, assertEpoch, oldestOf } from './admission.ts';
 import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
+import { hasDeltas, withTotals } from './delta_totals.ts';
 import { type ExportedBatch, exportShard } from './export.ts';
 import { type Extent, extentsOf } from './extents.ts';
 import { type ShardObserver, withNotes } from './observer.ts';
@@ -138,7 +139,7 @@ export class TsdbShard implements ShardStore {
     this.#deps.snapshotter.note(replay.replayed);
   }
 
-  async append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
+  async append(sent: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
     const { admission, commit, log } = this.#deps;
     assertEpoch(options.epoch);
     commit.assertHasRoom();
@@ -152,7 +153,8 @@ export class TsdbShard implements ShardStore {
       commit.assertReady();
     }
     const isReplica = options.isReplica === true;
-    const admitRules = this.#time.admitRules(options);
+    const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard) : sent;
+    const admitRules = this.#time.admitRules(batch === sent ? options : { ...options, isRepeated: true });
     const place = { shard: this.shard, nextId: () => log.nextId(), metadata: this.#metadata };
     const { outcome, parts: admitted, newestMs } = admission.admit(place, batch, admitRules);
     const parts =

@@ -1,0 +1,82 @@
+/** Delta metrics are sent to the nodes in turn while the only replica of their shards moves. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startCluster, testDirectory } from '../peers/programs.ts';
+import { cluster, query, until } from './api.ts';
+
+const services = 16;
+
+/** For each service a counter that grows by 2, and a histogram with one observation. */
+function request(timeMs: number): string {
+  const timeUnixNano = `${timeMs}000000`;
+  const point = { timeUnixNano, count: 1, sum: 3, bucketCounts: [0, 1], explicitBounds: [1] };
+  const metrics = [
+    {
+      name: 'orders',
+      sum: { aggregationTemporality: 1, isMonotonic: true, dataPoints: [{ timeUnixNano, asInt: 2 }] },
+    },
+    { name: 'size', histogram: { aggregationTemporality: 1, dataPoints: [point] } },
+  ];
+  const resourceMetrics = Array.from({ length: services }, (_, i) => ({
+    resource: { attributes: [{ key: 'service.name', value: { stringValue: `s${i}` } }] },
+    scopeMetrics: [{ metrics }],
+  }));
+  return JSON.stringify({ resourceMetrics });
+}
+
+test('totals of OTLP deltas depend neither on the receiving node nor on shard moves', async (context) => {
+  const configFile = join(testDirectory(context), 'prometheus.yml');
+  writeFileSync(configFile, '{}');
+  const [first, second] = await startCluster(context, 2, configFile, [
+    ...['--workers=1', '--cluster.shards=8', '--cluster.replication-factor=1', '--web.enable-admin-api'],
+    ...['--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'],
+  ]);
+  assert.ok(first !== undefined && second !== undefined);
+  const post = (url: string, timeMs: number): Promise<string> =>
+    until('the request is accepted', 60_000, async () => {
+      const headers = { 'content-type': 'application/json' };
+      const response = await fetch(`${url}/api/v1/otlp/v1/metrics`, {
+        method: 'POST',
+        headers,
+        body: request(timeMs),
+      });
+      const text = await response.text();
+      return response.status === 503 ? undefined : text;
+    });
+  const startMs = Date.now() - 60_000;
+  let sent = 0;
+  const sendNext = async (): Promise<void> => {
+    const urls = sent++ % 2 === 0 ? [first.url, second.url] : [second.url, first.url];
+    // The second is a retry, as after a lost response.
+    for (const url of urls) assert.equal(await post(url, startMs + sent * 10), '{}');
+  };
+  const sendUntil = (what: string, isDone: (member: { shards: number; status?: string }) => boolean) =>
+    until(what, 90_000, async () => {
+      await sendNext();
+      const member = (await cluster(first.url)).members.find(({ id }) => id === second.id);
+      return (member !== undefined && isDone(member)) || undefined;
+    });
+
+  await sendUntil('both nodes have shards', ({ shards }) => shards > 0);
+  await sendNext();
+  const drain = await fetch(`${first.url}/api/v1/cluster/drain?id=${second.id}`, { method: 'POST' });
+  assert.equal(drain.status, 204, await drain.text());
+  await sendUntil('the node is drained', ({ status }) => status === 'drained');
+  await sendNext();
+
+  const valueOf = async (expr: string): Promise<number> =>
+    Number((await query(first.url, expr)).data.result[0]?.value[1]);
+  const totals = ['orders_total', 'size_sum', 'size_bucket{le="+Inf"}'].map((name) =>
+    valueOf(`sum(${name})`),
+  );
+  assert.deepEqual(
+    await Promise.all(totals),
+    [2, 3, 1].map((delta) => delta * sent * services),
+  );
+  assert.equal(await valueOf('sum(resets(orders_total[10m]))'), 0);
+  const overtaken = JSON.parse(await post(second.url, startMs + 15)).partialSuccess;
+  assert.equal(overtaken.rejectedDataPoints, String(2 * services));
+  assert.match(overtaken.errorMessage, /^a delta of orders_total.* arrived after a newer one$/);
+});
