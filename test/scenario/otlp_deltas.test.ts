@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
+import { batchOf } from '../../src/tsdb/testing/fixtures.ts';
 import { startCluster, testDirectory } from '../peers/programs.ts';
 import { cluster, query, until } from './api.ts';
 
@@ -31,7 +33,11 @@ test('totals of OTLP deltas depend neither on the receiving node nor on shard mo
   writeFileSync(configFile, '{}');
   const [first, second] = await startCluster(context, 2, configFile, [
     ...['--workers=1', '--cluster.shards=8', '--cluster.replication-factor=1', '--web.enable-admin-api'],
-    ...['--web.enable-otlp-receiver', '--enable-feature=otlp-deltatocumulative'],
+    ...[
+      '--web.enable-otlp-receiver',
+      '--web.enable-remote-write-receiver',
+      '--enable-feature=otlp-deltatocumulative',
+    ],
   ]);
   assert.ok(first !== undefined && second !== undefined);
   const post = (url: string, timeMs: number): Promise<string> =>
@@ -66,17 +72,21 @@ test('totals of OTLP deltas depend neither on the receiving node nor on shard mo
   await sendUntil('the node is drained', ({ status }) => status === 'drained');
   await sendNext();
 
-  const valueOf = async (expr: string): Promise<number> =>
+  const scalar = async (expr: string): Promise<number> =>
     Number((await query(first.url, expr)).data.result[0]?.value[1]);
-  const totals = ['orders_total', 'size_sum', 'size_bucket{le="+Inf"}'].map((name) =>
-    valueOf(`sum(${name})`),
-  );
+  const totals = ['orders_total', 'size_sum', 'size_bucket{le="+Inf"}'].map((name) => scalar(`sum(${name})`));
   assert.deepEqual(
     await Promise.all(totals),
     [2, 3, 1].map((delta) => delta * sent * services),
   );
-  assert.equal(await valueOf('sum(resets(orders_total[10m]))'), 0);
+  assert.equal(await scalar('sum(resets(orders_total[10m]))'), 0);
   const overtaken = JSON.parse(await post(second.url, startMs + 15)).partialSuccess;
   assert.equal(overtaken.rejectedDataPoints, String(2 * services));
   assert.match(overtaken.errorMessage, /^a delta of orders_total.* arrived after a newer one$/);
+
+  // The drained node owns no shard, so it has to pass on the owner's refusal of a remote write too.
+  const body = encodeRemoteWrite(batchOf([{ __name__: 'orders_total', job: 's0' }, startMs + 15, 1]));
+  const written = await fetch(`${second.url}/api/v1/write`, { method: 'POST', body: Buffer.from(body) });
+  assert.match(`${written.status} ${await written.text()}`, /^400 out of order sample/);
+  assert.equal(written.headers.get('x-prometheus-remote-write-samples-written'), '0');
 });

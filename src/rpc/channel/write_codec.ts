@@ -60,14 +60,16 @@ const counts = [
   'exemplarsOutOfOrder',
 ] as const;
 
-/** The store's `AppendOutcome`, without the verdicts of single samples. */
-type AppendOutcome = Record<(typeof counts)[number], number> & { firstError?: string };
+/** The store's `AppendOutcome`. */
+type AppendOutcome = Record<(typeof counts)[number], number> & { firstError?: string; verdicts?: Uint8Array };
 
 export function encodeOutcome(outcome: AppendOutcome): Uint8Array<ArrayBuffer> {
   const writer = shared;
   writer.reset();
   for (const count of counts) writer.varint(outcome[count]);
   writer.text(outcome.firstError ?? '');
+  // The node that responds to a client needs them to tell which samples were refused.
+  if (outcome.verdicts !== undefined) writer.raw(outcome.verdicts);
   return writer.finish();
 }
 
@@ -78,6 +80,7 @@ export function decodeOutcome(payload: Uint8Array): AppendOutcome {
     for (const count of counts) outcome[count] = reader.varint();
     const firstError = reader.text();
     if (firstError !== '') outcome.firstError = firstError;
+    if (reader.remaining > 0) outcome.verdicts = Uint8Array.from(reader.raw(reader.remaining));
     return outcome;
   });
 }
