@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { silentLogger } from '../../base/index.ts';
+import type { ActorRef } from '../../runtime/index.ts';
+import { DeterministicScheduler, testWorld } from '../../runtime/testing/index.ts';
+import type { WorkerMessage } from '../worker/messages.ts';
+import { AssignmentSender } from './assignment_sender.ts';
+import { testRuleOptions } from './testing/rule_node.ts';
+
+test('changes share a message, settings travel once, and a restarted worker gets them again', async () => {
+  const scheduler = new DeterministicScheduler(1);
+  const { system } = testWorld({ scheduler });
+  const received: string[] = [];
+  const start = (name: string): ActorRef<WorkerMessage> => {
+    const receive = (message: WorkerMessage): void => {
+      if (message.type !== 'assignRules') return;
+      received.push(`${name}${message.assignment.settings === undefined ? '' : ' with settings'}`);
+      message.replyTo.ok();
+    };
+    return system.spawn({ kind: 'worker', create: () => ({ receive }) }, name);
+  };
+  let worker: ActorRef<WorkerMessage> | undefined = start('first');
+  const assignment = {
+    settings: { groups: [], options: testRuleOptions, isUpgraded: true },
+    keys: new Map<string, number>(),
+    authority: { epochs: [], hasQuorum: true, mayActAlone: false, hasOtherMembers: false },
+    resends: 0,
+  };
+  const sender = new AssignmentSender(
+    () => worker ?? assert.fail('the worker is starting'),
+    () => assignment,
+    { clock: scheduler.clock, log: silentLogger },
+  );
+  await scheduler.runUntilSettled(Promise.all([sender.send(), sender.send(), sender.send()]));
+  await scheduler.runUntilSettled(sender.send());
+  worker = undefined;
+  await scheduler.runUntilSettled(sender.send());
+  worker = start('second');
+  await scheduler.runFor(5_000);
+  assert.deepEqual(received, ['first with settings', 'first', 'second with settings']);
+});
