@@ -45,10 +45,3 @@ export class RuleSuspendedError extends CodedError {
     );
   }
 }
-
-export class SnapshotFormatError extends CodedError {
-  override readonly name = 'SnapshotFormatError';
-  constructor(reason: string) {
-    super('rule_snapshot_format', `rule group snapshot cannot be read: ${reason}`);
-  }
-}

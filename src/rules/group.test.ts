@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { Labels, type Matcher, matchesAll, type SeriesColumns, setStaleNaN } from '../model/index.ts';
+import type { RuleGroup } from './group.ts';
 import { createRuleMetrics } from './metrics.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 import { alertsView, ruleGroupView } from './views.ts';
@@ -93,7 +94,7 @@ test('metrics: evaluations, failures, held rules, missed iterations', async () =
   assert.match(line('prometheus_rule_group_iterations_total'), / 4$/);
 });
 
-test('state moves by a snapshot through JSON: pending time and the slot go with it', async () => {
+test('a reload keeps the pending time and the slot', async () => {
   const world = new RuleWorld();
   const alert = ruleConfig({ alert: 'Down', forMs: 2 * minute });
   const record = ruleConfig({ record: 'r', expr: 'e' });
@@ -103,19 +104,38 @@ test('state moves by a snapshot through JSON: pending time and the slot go with 
   await world.at(before, minute);
   await world.at(before, 2 * minute);
   const after = world.group(groupConfig([alert]));
-  after.restoreSnapshot(JSON.parse(JSON.stringify(before.stateSnapshot())));
+  after.inherit(before);
   assert.equal(after.nextSlotMs(2 * minute + 1), 3 * minute);
   const written = await world.at(after, 3 * minute);
   assert.ok(written.includes('ALERTS{alertname="Down", alertstate="firing", instance="a"}@180000=1'));
 });
 
-test('a snapshot of an unknown version is refused', () => {
-  const group = new RuleWorld().group(groupConfig([]));
-  assert.throws(
-    () => group.restoreSnapshot({ ...group.stateSnapshot(), version: 9 }),
-    /version 9 is not known/,
-  );
-});
+for (const stepsBeforeReload of [0, 1]) {
+  test(`a reload ${stepsBeforeReload} steps after an outage does not resolve an alert whose data is not back`, async () => {
+    const world = new RuleWorld();
+    const config = groupConfig([ruleConfig({ alert: 'Down' })], { intervalMs: 10_000 });
+    world.answers.set('up == 0', vector([{ instance: 'a' }, 0]));
+    const beforeOutage = world.group(config);
+    await world.at(beforeOutage, minute);
+    world.answers.clear();
+    const shared = {
+      ...{ isSuspended: false, mustTakeOver: true, lifetimeMinMs: 0, attach: () => undefined },
+      ...{ save: async () => true, prune: async () => undefined, clear: async () => undefined },
+      takeOver: async () => {
+        shared.mustTakeOver = false;
+        started.alertingRules[0]?.replaceAlerts(beforeOutage.alertingRules[0]?.alerts ?? []);
+      },
+    };
+    const deps = { shared, readSeries: async () => ({ series: [], incomplete: false }) };
+    const started: RuleGroup = world.group(config, {}, deps);
+    await started.takeOver();
+    if (stepsBeforeReload > 0) await world.at(started, 20 * minute);
+    const reloaded = world.group({ ...config, limit: 5 }, {}, deps);
+    reloaded.inherit(started);
+    await world.at(reloaded, 20 * minute + 10_000);
+    assert.equal(reloaded.alertingRules[0]?.state, 'firing');
+  });
+}
 
 test('a rule reports each stored step, even an empty one, and later rules wait for its markers', async () => {
   const world = new RuleWorld();

@@ -4,7 +4,7 @@
  * own beyond measuring: whoever drives it asks for the next slot and calls `evaluate`.
  */
 
-import { type Clock, errorText, type Logger } from '../base/index.ts';
+import { type Clock, errorText, type Logger, predecessors } from '../base/index.ts';
 import { type Labels, setStaleNaN, WriteBatchBuilder } from '../model/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
@@ -21,7 +21,6 @@ import { resumeRule } from './resume.ts';
 import type { Rule } from './rule.ts';
 import { type GroupSchedule, groupSchedule, nextSlot } from './schedule.ts';
 import type { SharedGroupState } from './shared_state.ts';
-import { type GroupSnapshot, readSnapshot, writeSnapshot } from './snapshot.ts';
 import type { StepInputs } from './step_inputs.ts';
 import type {
   AlertSink,
@@ -77,7 +76,7 @@ const alertsPerPostMax = 1000;
 const staleValue = new Float64Array(1);
 setStaleNaN(staleValue, 0);
 
-/** Names a group in metrics and placement; group names need not be unique across files. */
+/** Names a group in metrics and the API; group names need not be unique across files. */
 export function ruleGroupKey(file: string, name: string): string {
   return `${file};${name}`;
 }
@@ -467,20 +466,28 @@ export class RuleGroup {
     await this.#deps.shared?.clear();
   }
 
-  /** The state that another node, or the same group after a reload, needs to continue. Plain data. */
-  stateSnapshot(): GroupSnapshot {
-    return writeSnapshot({
-      rules: this.rules,
-      lastSlotMs: this.#lastSlotMs,
-      intervalMs: this.schedule.intervalMs,
-    });
-  }
-
-  /** Rules are matched by name and labels. Throws SnapshotFormatError. */
-  restoreSnapshot(snapshot: GroupSnapshot): void {
-    readSnapshot(snapshot, this.rules);
-    if (snapshot.intervalMs === this.schedule.intervalMs) this.#lastSlotMs = snapshot.lastSlotMs ?? undefined;
-    for (const rule of this.alertingRules) rule.restored = true;
-    this.#restorePending = false;
+  /**
+   * Continues the group that a reload has replaced, wherever it was in resuming its alerts. Rules are matched by name and
+   * labels; equal ones by expression, or else in order.
+   */
+  inherit(previous: RuleGroup): void {
+    const identity = ({ name, labels }: AlertingRule): string => `${name}\n${labels.key()}`;
+    const rules = this.alertingRules;
+    const before = predecessors(
+      previous.alertingRules,
+      rules,
+      (rule) => identity(rule) + rule.config.expr,
+      identity,
+    );
+    for (const [i, rule] of rules.entries()) {
+      const from = before[i];
+      rule.restored = from?.restored ?? true;
+      if (from === undefined) continue;
+      rule.replaceAlerts(from.alerts);
+      rule.inheritedActiveAtMs = from.inheritedActiveAtMs;
+      if (previous.#unresumed.has(from)) this.#unresumed.add(rule);
+    }
+    this.#restorePending = rules.some((rule) => !rule.restored);
+    if (previous.schedule.intervalMs === this.schedule.intervalMs) this.#lastSlotMs = previous.#lastSlotMs;
   }
 }

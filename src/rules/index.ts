@@ -7,7 +7,6 @@ export {
   DuplicateRecordingLabelsError,
   PartialDataError,
   RuleLimitError,
-  SnapshotFormatError,
 } from './errors.ts';
 export {
   defaultResendDelayMs,
@@ -25,7 +24,6 @@ export { defaultRestoreOptions, type RestoreOptions } from './restore.ts';
 export type { Rule } from './rule.ts';
 export { type GroupSchedule, groupOffsetMs, groupSchedule, nextSlot, slotBefore } from './schedule.ts';
 export type { SharedGroupState } from './shared_state.ts';
-export { type GroupSnapshot, groupSnapshotVersion } from './snapshot.ts';
 export type { PlannedRead, StepInputs } from './step_inputs.ts';
 export { checkRuleTemplate } from './template_check.ts';
 export type {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Labels, type SeriesColumns } from '../model/index.ts';
+import { Labels, type SeriesColumns, setStaleNaN } from '../model/index.ts';
 import { parseRuleFile, type RuleGroupConfig } from './config.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
@@ -41,6 +41,17 @@ test('a rule continues after the last step of its previous node', async () => {
   const labels = Labels.fromRecord({ __name__: 'r', gone: 'yes' });
   const at = recording('hold', [{ labels, timestamps: Float64Array.of(1000), values: Float64Array.of(1) }]);
   assert.deepEqual(await at(4000), ['2000=1', '3000=1', '4000=1']);
+});
+
+test('a series that ended long ago does not hide the steps of a predecessor with another phase', async () => {
+  const seriesAt = (id: string, timeMs: number): SeriesColumns => ({
+    labels: Labels.fromRecord({ __name__: 'r', id }),
+    timestamps: Float64Array.of(timeMs),
+    values: Float64Array.of(1),
+  });
+  const ended = seriesAt('ended', 1000);
+  setStaleNaN(ended.values, 0);
+  assert.deepEqual(await recording('hold', [ended, seriesAt('live', 7200)])(9000), ['8000=1', '9000=1']);
 });
 
 test('at most 60 missed steps are evaluated', async () => {

@@ -4,9 +4,9 @@
  * tells where another node stopped.
  */
 import { type Clock, CodedError } from '../base/index.ts';
-import { Matcher, MatchType, metricNameLabel, type SeriesColumns } from '../model/index.ts';
+import { isStaleNaN, Matcher, MatchType, metricNameLabel, type SeriesColumns } from '../model/index.ts';
 import type { RecordingRule } from './recording_rule.ts';
-import { completeTimes, type StepInputs } from './step_inputs.ts';
+import { completeTimes, readBytesMax, type StepInputs } from './step_inputs.ts';
 import type { SeriesReader, VectorSample } from './types.ts';
 
 const stepsMax = 60;
@@ -136,10 +136,13 @@ export class MissedSteps {
     const matchers = [[metricNameLabel, rule.name] as const, ...rule.labels].map(([name, value]) =>
       Matcher.create(MatchType.Equal, name, value),
     );
-    // Other groups may record under the same name; the phase of the timestamps tells them apart.
-    const isOwn = (series: SeriesColumns): boolean => (timeMs - lastTimeMs(series)) % intervalMs === 0;
+    // Other groups may record under the same name; the phase of the timestamps tells them apart. A series that has
+    // ended may be from a time when this rule had that phase before.
+    const isOwn = (series: SeriesColumns): boolean =>
+      (timeMs - lastTimeMs(series)) % intervalMs === 0 &&
+      !isStaleNaN(series.values, series.values.length - 1);
     const read = async (steps: number): Promise<readonly SeriesColumns[]> =>
-      (await readSeries(matchers, timeMs - steps * intervalMs, timeMs, signal)).series;
+      (await readSeries(matchers, timeMs - steps * intervalMs, timeMs, signal, readBytesMax)).series;
     let found = await read(firstLookSteps);
     if (!found.some(isOwn)) found = await read(this.#steps + 1);
     const own = found.filter(isOwn);

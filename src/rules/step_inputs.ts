@@ -8,7 +8,7 @@ import type { SeriesReader } from './types.ts';
 /** A series that has been silent for this long before the first missed step, and before what the query reads, has ended. */
 const silenceMs = 5 * 60_000;
 /** A selector with more data than this is not checked, so its steps stay empty. */
-const readBytesMax = 64 << 20;
+export const readBytesMax: number = 64 << 20;
 /** Two intervals between samples count as equal up to this ratio. */
 const jitterMax = 1.1;
 

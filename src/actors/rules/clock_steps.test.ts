@@ -59,7 +59,7 @@ test('state from a node whose clock was ahead neither delays the group nor reset
   await world.at(ahead, 200 * minuteMs);
   await world.at(ahead, 210 * minuteMs);
   const group = world.group(config);
-  group.restoreSnapshot(ahead.stateSnapshot());
+  group.inherit(ahead);
   const slotMs = group.nextSlotMs(90 * minuteMs);
   assert.ok(slotMs <= 91 * minuteMs);
   await world.at(group, slotMs);

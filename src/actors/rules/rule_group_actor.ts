@@ -83,11 +83,9 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
 
   #reconfigure(): void {
     this.#isOutdated = false;
-    const state = this.#group.stateSnapshot();
     const next = this.#deps.makeGroup();
-    if (next.key !== this.#group.key) this.#group.removeMetrics();
+    next.inherit(this.#group);
     this.#group = next;
-    this.#group.restoreSnapshot(state);
   }
 
   /** Returns whether the wall clock has stepped. Timers are monotonic, but slots and alerts carry wall time. */
