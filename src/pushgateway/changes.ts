@@ -30,13 +30,20 @@ export type Change =
 export interface Decision {
   readonly updates: readonly EntryUpdate[];
   readonly refusal?: PushError;
+  /** The storage IDs of the removed groups. */
+  readonly removed?: readonly string[];
 }
 
 export const neverMs: number = Number.MAX_SAFE_INTEGER;
 
 export function* removeGroups(index: GroupIndex, keys: readonly string[]): Steps<Decision> {
-  for (const key of keys) yield index.remove(key);
-  return { updates: keys.map((key) => ({ space: 'push', remove: key })) };
+  const removed: string[] = [];
+  for (const key of keys) {
+    const id = index.remove(key);
+    if (id !== undefined) removed.push(id);
+    yield;
+  }
+  return { removed, updates: keys.map((key) => ({ space: 'push', remove: key })) };
 }
 
 /** Applies the change to the index, so that the next one is checked against it. */

@@ -7,6 +7,7 @@ import { type ClusterNode, type EntryUpdate, ProposalError, proposalErrorCodes }
 import { type Change, type Decision, decide, neverMs, removeGroups } from './changes.ts';
 import { decodeGroup } from './group.ts';
 import { GroupIndex } from './group_index.ts';
+import { recordRemovals } from './removals.ts';
 import { newPace, runSteps, type Steps } from './steps.ts';
 
 export type Outcome =
@@ -82,10 +83,7 @@ export class Committer {
     const { index } = this.#current;
     await this.#sweep(index, term);
     const decisions = await runSteps(newPace(this.#clock), this.#decideBatch(index));
-    await this.#propose(
-      term,
-      decisions.flatMap(({ updates }) => updates),
-    );
+    await this.#propose(term, this.#updatesOf(decisions));
     for (const { refusal } of decisions) {
       const outcome: Outcome =
         refusal === undefined
@@ -109,8 +107,16 @@ export class Committer {
     if (this.#clock.monotonicMs() < this.#nextSweepMs) return;
     this.#nextSweepMs = this.#clock.monotonicMs() + sweepIntervalMs;
     const expired = index.keysExpiredAt(this.#clock.nowMs());
-    const { updates } = await runSteps(newPace(this.#clock), removeGroups(index, expired));
-    if (updates.length > 0) await this.#propose(term, updates);
+    const decision = await runSteps(newPace(this.#clock), removeGroups(index, expired));
+    if (expired.length > 0) await this.#propose(term, this.#updatesOf([decision]));
+  }
+
+  #updatesOf(decisions: readonly Decision[]): EntryUpdate[] {
+    const updates = decisions.flatMap((decision) => decision.updates);
+    const removed = decisions.flatMap((decision) => decision.removed ?? []);
+    if (removed.length > 0)
+      updates.push(recordRemovals(this.#cluster, removed, Math.floor(this.#clock.nowMs())));
+    return updates;
   }
 
   *#decideBatch(index: GroupIndex): Steps<Decision[]> {

@@ -1,12 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock as clock, silentLogger } from '../base/index.ts';
-import { type EntryUpdate, type KeyedEntry, ProposalError, proposalErrorCodes } from '../cluster/index.ts';
-import { isStaleNaN } from '../model/index.ts';
-import { type Change, neverMs } from './changes.ts';
+import {
+  type EntryUpdate,
+  type KeyedEntry,
+  ProposalError,
+  proposalErrorCodes,
+  spaceLimits,
+} from '../cluster/index.ts';
+import type { Change } from './changes.ts';
 import { Committer } from './committer.ts';
 import { encodeGroup } from './group.ts';
-import { Sampler } from './sampler.ts';
+import { recordRemovals, removedGroupIds } from './removals.ts';
 
 const emptyGroup = (job: string): Buffer =>
   encodeGroup({ labels: [['job', job]], families: [], pushedMs: 0, failedMs: 0 });
@@ -69,18 +74,20 @@ test('a proposal that timed out counts towards the limits only if it was committ
   }
 });
 
-test('a new leader marks the series stale that were deleted while it followed', async () => {
-  const stale: boolean[] = [];
-  const sampler = new Sampler({
-    clock,
-    intervalMs: () => 60_000,
-    append: async ({ values }) => {
-      for (const index of values.keys()) stale.push(isStaleNaN(values, index));
-    },
-  });
-  const entry = (job: string): KeyedEntry => ({ key: job, payload: emptyGroup(job), expiresAtMs: neverMs });
-  await sampler.follow([entry('deleted'), entry('pushed again')]);
-  await sampler.follow([]);
-  await sampler.write([entry('pushed again')]);
-  assert.deepEqual(stale, [false, false, true, true]);
+test('the record of removed groups keeps the recent ones, and fits into its space', () => {
+  let entry: KeyedEntry | undefined;
+  const cluster = { keyed: () => ({ get: () => entry, entries: () => [].values() }) };
+  const remove = (ids: string[], nowMs: number): void => {
+    const update = recordRemovals(cluster, ids, nowMs);
+    assert.ok('put' in update && update.put.payload.length < (spaceLimits.pushState.bytes ?? 0) * 0.6);
+    entry = update.put;
+  };
+  remove(['a'], 0);
+  remove(['b'], 20_000);
+  assert.deepEqual(removedGroupIds(cluster), ['b', 'a']);
+  remove(['c'], 40_000);
+  assert.deepEqual(removedGroupIds(cluster), ['c', 'b']);
+  const id = 'x'.repeat(13);
+  remove(new Array(30_000).fill(id), 1.8e12);
+  for (let i = 0; i < 1_100; i++) remove([id], 1.8e12 + i);
 });

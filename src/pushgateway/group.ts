@@ -4,7 +4,8 @@ import { constants, deflateRawSync, inflateRawSync } from 'node:zlib';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Metric, MetricSchema } from '../../proto/gen/io/prometheus/client/metrics_pb.ts';
 import { assert } from '../base/index.ts';
-import { compareBytes } from '../model/index.ts';
+import { compareBytes, Labels } from '../model/index.ts';
+import { pushedGroupId } from '../staleness/index.ts';
 import { PushError } from './errors.ts';
 
 /** In the order of their protobuf numbers. */
@@ -53,6 +54,10 @@ export const keyOf = (value: unknown): string => hash('sha256', JSON.stringify(v
 
 export const sortLabels = (labels: Iterable<readonly [string, string]>): LabelPairs =>
   [...labels].sort(([a], [b]) => compareBytes(a, b));
+
+/** Identifies the group's series in storage, where empty labels are absent. */
+export const storageId = ({ labels }: Pick<Group, 'labels'>): string =>
+  pushedGroupId(Labels.fromPairs(labels));
 
 /** The grouping labels replace pushed labels of the same name. */
 export const exposedLabels = (group: Pick<Group, 'labels'>, pushed: LabelPairs): LabelPairs =>

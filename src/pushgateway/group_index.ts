@@ -9,6 +9,7 @@ import {
   type LabelPairs,
   type MetricType,
   pushTimeName,
+  storageId,
   suffixesOf,
 } from './group.ts';
 import type { Steps } from './steps.ts';
@@ -32,6 +33,7 @@ const limitNames: Record<keyof Usage, string> = {
 
 interface IndexedGroup {
   readonly entry: KeyedEntry;
+  readonly storageId: string;
   readonly types: ReadonlyMap<string, MetricType>;
   readonly metricKeys: ReadonlySet<string>;
   readonly usage: Usage;
@@ -65,12 +67,14 @@ export class GroupIndex {
     this.#count(indexed, 1);
   }
 
-  remove(key: string): void {
+  /** Returns the group's storage ID, if it existed. */
+  remove(key: string): string | undefined {
     const old = this.#groups.get(key);
-    if (old === undefined) return;
+    if (old === undefined) return undefined;
     this.#groups.delete(key);
     for (const metricKey of old.metricKeys) this.#metricKeys.delete(metricKey);
     this.#count(old, -1);
+    return old.storageId;
   }
 
   #count({ types, usage }: IndexedGroup, sign: 1 | -1): void {
@@ -109,7 +113,13 @@ export class GroupIndex {
         yield;
       }
     }
-    return { entry, metricKeys, usage, types: new Map(group.families.map(({ name, type }) => [name, type])) };
+    return {
+      entry,
+      storageId: storageId(group),
+      metricKeys,
+      usage,
+      types: new Map(group.families.map(({ name, type }) => [name, type])),
+    };
   }
 
   *#checkTypes({ types }: IndexedGroup, old: IndexedGroup | undefined): Steps {

@@ -2,9 +2,12 @@
 import { type Clock, errorText, type Logger } from '../base/index.ts';
 import type { ClusterNode, KeyedEntry } from '../cluster/index.ts';
 import type { WriteBatch } from '../model/index.ts';
+import type { PushTakeover } from '../staleness/index.ts';
 import { PushError } from './errors.ts';
-import { decodeGroup, type Group } from './group.ts';
+import { decodeGroup, type Group, storageId } from './group.ts';
+import { removedGroupIds } from './removals.ts';
 import { Sampler } from './sampler.ts';
+import { newPace } from './steps.ts';
 
 export interface ReplicaDeps {
   readonly cluster: ClusterNode;
@@ -14,6 +17,7 @@ export interface ReplicaDeps {
   /** The longest interval of the scrape jobs with `honor_labels`; 0 if there is none. */
   readonly honoringIntervalMs: () => number;
   readonly append: (batch: WriteBatch) => Promise<void>;
+  readonly markLeftovers: (takeover: PushTakeover) => Promise<void>;
 }
 
 const catchUpDeadlineMs = 2_000;
@@ -29,10 +33,23 @@ export class Replica {
   readonly #sampler: Sampler;
   #hasCaughtUp = false;
   #isSampling = false;
+  #tableVersion: number | undefined;
 
   constructor(deps: ReplicaDeps) {
     this.#deps = deps;
-    this.#sampler = new Sampler(deps);
+    this.#sampler = new Sampler({ ...deps, onTakeover: (times) => this.#markLeftovers(times) });
+  }
+
+  async #markLeftovers(times: Omit<PushTakeover, 'groupIds'>): Promise<void> {
+    const { cluster, clock, markLeftovers } = this.#deps;
+    const pace = newPace(clock);
+    const groupIds = removedGroupIds(cluster);
+    // Also the groups that have expired and are not removed yet.
+    for (const group of decodeAll([...cluster.keyed('push').entries()])) {
+      groupIds.push(storageId(group));
+      if (pace.due) await pace.pause();
+    }
+    if (groupIds.length > 0) await markLeftovers({ ...times, groupIds });
   }
 
   /** After a restart, the replica is an old snapshot that may contain deleted groups. */
@@ -85,11 +102,13 @@ export class Replica {
     const { cluster } = this.#deps;
     if (this.#isSampling || !this.#isUsable()) return;
     this.#isSampling = true;
+    if (this.#tableVersion !== cluster.table()?.version) this.#sampler.takeOverAgain();
+    this.#tableVersion = cluster.table()?.version;
     try {
       if (this.#isScraped()) await this.#sampler.handOver();
       else if (cluster.isLeader() || cluster.standIn() === cluster.nodeId)
         await this.#sampler.write(this.liveEntries());
-      else await this.#sampler.follow(this.liveEntries());
+      else this.#sampler.reset();
       cluster.problems.clear(problemCode);
     } catch (error) {
       const message = `Failed to write pushed metrics to storage; retrying: ${errorText(error)}`;

@@ -1,6 +1,6 @@
 /**
- * Writes the groups to storage as a scrape job would. One node writes. The others track which series have ended, so that
- * they can still mark them stale after a failover.
+ * Writes the groups to storage as a scrape job would, on one node. It marks the series that end between two of its own
+ * writes, and has the staleness module mark those that the previous node left behind.
  */
 import type { Clock, Pace } from '../base/index.ts';
 import type { KeyedEntry } from '../cluster/index.ts';
@@ -13,6 +13,7 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../model/index.ts';
+import type { PushTakeover } from '../staleness/index.ts';
 import { decodeGroup, decodeValues, exposedFamilies, exposedLabels, type Family } from './group.ts';
 import { storedSamples } from './samples.ts';
 import { newPace, runSteps, type Steps } from './steps.ts';
@@ -21,11 +22,12 @@ interface Deps {
   readonly clock: Clock;
   readonly intervalMs: () => number;
   readonly append: (batch: WriteBatch) => Promise<void>;
+  /** Called after the first complete write. */
+  readonly onTakeover: (times: Omit<PushTakeover, 'groupIds'>) => Promise<void>;
 }
 
 const batchSamplesMax = 5_000;
-/** Longer than a failover. A series that gets no marker ends after the lookback delta. */
-const endedKeptMs = 60_000;
+/** A series that gets no marker ends after the lookback delta. */
 const endedMax = 200_000;
 
 const staleMarker = new Float64Array(1);
@@ -54,21 +56,32 @@ function* seriesOf(
 
 export class Sampler {
   readonly #deps: Deps;
-  readonly #ended = new Map<string, { labels: Labels; keptUntilMs: number }>();
+  readonly #ended = new Map<string, Labels>();
   #seen: ReadonlySet<KeyedEntry> = new Set();
   /** The interval in which all groups were last written. */
   #writtenSlot: number | undefined;
   #writtenMs: number | undefined;
+  #firstMs: number | undefined;
+  #hasTakenOver = false;
 
   constructor(deps: Deps) {
     this.#deps = deps;
   }
 
-  /** For a node that does not write. */
-  async follow(entries: readonly KeyedEntry[]): Promise<void> {
+  /** Another node writes from now on. */
+  reset(): void {
     this.#writtenSlot = undefined;
     this.#writtenMs = undefined;
-    await runSteps(newPace(this.#deps.clock), this.#compare(entries));
+    this.#seen = new Set();
+    this.#ended.clear();
+    this.#firstMs = undefined;
+    this.#hasTakenOver = false;
+  }
+
+  /** The samples of another writer may have arrived, as after a network partition. */
+  takeOverAgain(): void {
+    if (this.#hasTakenOver) this.#firstMs = undefined;
+    this.#hasTakenOver = false;
   }
 
   /** Writes the changed groups, and all groups once per interval or after a failure. */
@@ -81,7 +94,14 @@ export class Sampler {
     const due = slot === this.#writtenSlot ? changed : entries;
     this.#writtenSlot = undefined;
     if (due.length > 0) this.#writtenMs = timeMs;
+    const isTakeover = !this.#hasTakenOver && due === entries;
+    const firstMs = this.#firstMs ?? timeMs;
+    if (isTakeover) this.#firstMs = firstMs;
     await this.#append(due, timeMs, pace);
+    if (isTakeover) {
+      await this.#deps.onTakeover({ firstMs, completedMs: timeMs, intervalMs: intervalMs() });
+      this.#hasTakenOver = true;
+    }
     this.#writtenSlot = slot;
   }
 
@@ -91,21 +111,21 @@ export class Sampler {
    */
   async handOver(): Promise<void> {
     const writtenMs = this.#writtenMs;
-    await this.follow([]);
-    if (writtenMs === undefined) this.#ended.clear();
-    else await this.#append([], writtenMs + 1, newPace(this.#deps.clock));
+    if (writtenMs !== undefined) {
+      const pace = newPace(this.#deps.clock);
+      await runSteps(pace, this.#compare([]));
+      await this.#append([], writtenMs + 1, pace);
+    }
+    this.reset();
   }
 
   /** Notes the series that have ended, and returns the new and changed groups. */
   *#compare(entries: readonly KeyedEntry[]): Steps<KeyedEntry[]> {
-    const nowMs = this.#deps.clock.monotonicMs();
-    for (const [key, { keptUntilMs }] of this.#ended) if (keptUntilMs < nowMs) this.#ended.delete(key);
     const changed = entries.filter((entry) => !this.#seen.has(entry));
     if (changed.length === 0 && entries.length === this.#seen.size) return [];
     const current = new Set(entries);
     for (const { labels } of seriesOf([...this.#seen].filter((entry) => !current.has(entry)))) {
-      if (this.#ended.size < endedMax)
-        this.#ended.set(labels.key(), { labels, keptUntilMs: nowMs + endedKeptMs });
+      if (this.#ended.size < endedMax) this.#ended.set(labels.key(), labels);
       yield;
     }
     for (const { labels } of seriesOf(this.#ended.size > 0 ? changed : [])) {
@@ -132,7 +152,7 @@ export class Sampler {
       if (batch.sampleCount >= batchSamplesMax) await flush();
       if (pace.due) await pace.pause();
     }
-    for (const { labels } of this.#ended.values()) {
+    for (const labels of this.#ended.values()) {
       batch.addFrom(labels, timeMs, staleMarker, 0);
       if (batch.sampleCount >= batchSamplesMax) await flush();
     }

@@ -83,11 +83,15 @@ function rangeOf({ writer, nowMs, lookbackMs }: Search): { fromMs: number; toMs:
   return { fromMs: Math.floor(nowMs - offsetMs - lookbackMs), toMs: Math.floor(nowMs + aheadMsMax) };
 }
 
+/** The recent samples of all series that have these labels. */
+export function readAll(labels: Labels, search: Search): Promise<readonly SeriesColumns[]> {
+  return search.read({ matchers: matchersOf(selectorOf(labels)), ...rangeOf(search), isNewestOnly: false });
+}
+
 /** The timestamps of the target's recent scrapes, on any node. */
 export async function scrapeTimes(writer: TargetWriter, search: Search): Promise<Float64Array> {
   const labels = fromFlat(writer.heartbeat);
-  const matchers = matchersOf(selectorOf(labels));
-  const found = await search.read({ matchers, ...rangeOf(search), isNewestOnly: false });
+  const found = await readAll(labels, search);
   return found.find((series) => series.labels.equals(labels))?.timestamps ?? new Float64Array(0);
 }
 

@@ -1,4 +1,5 @@
 export type { MarkerDeps } from './marker_jobs.ts';
+export { type PushTakeover, pushedGroupId } from './pushed_groups.ts';
 export { type GroupOutput, ruleWriters } from './rule_writers.ts';
 export { Staleness, type WriterLease, type WriterLists, type WriterSpec } from './staleness.ts';
 export { TargetSelector } from './target_selector.ts';

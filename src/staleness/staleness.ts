@@ -6,8 +6,10 @@
  */
 import { setMaxListeners } from 'node:events';
 import { delay, errorText } from '../base/index.ts';
-import { abandonedSeries, replacedSeries, type Successor, scrapeTimes } from './ended_series.ts';
+import { Labels, metricNameLabel } from '../model/index.ts';
+import { abandonedSeries, readAll, replacedSeries, type Successor, scrapeTimes } from './ended_series.ts';
 import { type MarkerDeps, MarkerJobs } from './marker_jobs.ts';
+import { changedGroups, type PushTakeover, pushedWriter, pushHeartbeatName } from './pushed_groups.ts';
 import { ConfiguredRules, type GroupOutput } from './rule_writers.ts';
 import { decodeWriter, type TargetWriter, type Writer } from './writer.ts';
 
@@ -144,6 +146,21 @@ export class Staleness {
     for (const running of this.#running.values()) {
       if (running.holders.some(({ spec }) => shards.has(spec.shard))) expectLeftovers(running);
     }
+  }
+
+  /** This node has begun to store the pushed groups. Never rejects. */
+  markPushed(takeover: PushTakeover): Promise<void> {
+    const { signal } = this.#stop;
+    const heartbeat = Labels.fromRecord({ [metricNameLabel]: pushHeartbeatName });
+    return this.#jobs.run(
+      pushedWriter(heartbeat, takeover.intervalMs),
+      async (search) => {
+        for (const group of changedGroups(await readAll(heartbeat, search), takeover))
+          this.#markReplaced(group, takeover).catch(() => undefined);
+        return undefined;
+      },
+      signal,
+    );
   }
 
   #close(running: Running, holder: Holder): void {

@@ -12,6 +12,7 @@ interface Common {
   readonly selector: Selector;
 }
 
+/** Also describes a pushed group. */
 export interface TargetWriter extends Common {
   readonly kind: 'target';
   readonly job: string;

@@ -22,7 +22,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/rules': ['src/config', 'src/template'],
   'src/ruletest': ['src/promql', 'src/rules'],
   'src/alertmanager': ['src/http', 'src/template'],
-  'src/pushgateway': ['src/cluster', 'src/remote'],
+  'src/pushgateway': ['src/cluster', 'src/remote', 'src/staleness'],
   'src/remote': ['src/disk', 'src/config', 'proto/gen'],
   'src/rpc': ['src/model', 'src/runtime', 'proto/gen'],
   'src/cluster': ['src/disk', 'src/rpc'],

@@ -12,6 +12,7 @@ import type { RemoteStorageSettings } from '../../remote_storage/index.ts';
 import type { ReplyTo } from '../../runtime/index.ts';
 import type { ScrapeConfig } from '../../scrape/index.ts';
 import type { ClusterState, RemoteMessage, StoreAction } from '../../shards/index.ts';
+import type { PushTakeover } from '../../staleness/index.ts';
 import type { TracingConfig } from '../../tracing/index.ts';
 import type { StoreSettings } from '../../tsdb/index.ts';
 import type { RuleMessage } from '../rules/messages.ts';
@@ -131,6 +132,7 @@ export type WorkerMessage =
   /** The node is stopping: answered when remote write has sent what it can. */
   | { readonly type: 'flushRemoteWrite'; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'targets'; readonly update: TargetsUpdate }
+  | { readonly type: 'markPushed'; readonly takeover: PushTakeover }
   | { readonly type: 'targetsSynced'; readonly sync: TargetsSync }
   | {
       readonly type: 'report';

@@ -129,6 +129,9 @@ class WorkerBehavior implements Behavior<Message> {
       case 'transfer':
         settle(this.#transfers.respond(message.payload), message.replyTo, ({ buffer }) => [buffer]);
         break;
+      case 'markPushed':
+        void this.#parts.staleness.markPushed(message.takeover);
+        break;
       case 'drainScrapes':
         settle(this.#parts.scrapes.drain(), message.replyTo);
         break;

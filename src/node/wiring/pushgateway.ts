@@ -80,6 +80,9 @@ async function createGateway(context: ClusterContext, config: Config, refOf: Ref
         ...(config()?.scrapeConfigs ?? []).map((job) => (job.honorLabels ? job.scrapeIntervalMs : 0)),
       ),
     append: (batch) => append(context, batch),
+    markLeftovers: async (takeover) => {
+      await context.workers.next().tellWhenRoom({ type: 'markPushed', takeover });
+    },
     submitTo: (nodeId, change, term, deadlineMs) =>
       refOf(nodeId).ask<Outcome>((replyTo) => ({ type: 'submit', change, term, replyTo }), deadlineMs),
   });
