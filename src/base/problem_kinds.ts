@@ -100,7 +100,7 @@ export const problemKinds = {
   },
   setting_without_effect: {
     title: 'Setting without effect',
-    remedy: 'Correct or remove the setting.',
+    remedy: 'Correct the flag or setting that the reason names, or remove it.',
   },
   operator_field_ignored: {
     title: 'Operator field ignored',

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { ClusterMemberView, ClusterState, ClusterView } from '../api/index.ts';
 import { type Member, type MemberMeta, type ShardTable, singleEntry } from '../cluster/index.ts';
-import { clusterView, type KnownCluster } from '../node/index.ts';
+import { clusterView, type KnownCluster, verdictOf } from '../node/index.ts';
 import { VirtualClock } from '../runtime/testing/index.ts';
 import { type ClusterArguments, runCluster } from './cluster_command.ts';
 
@@ -154,6 +154,8 @@ test('each problem is printed with its remedy, and only errors of the cluster ch
     { data: view({ members: [member('a'), member('b', { state: 'dead' })] }) },
   ]);
   assert.equal(down.code, 3);
+  const verdict = verdictOf({ view: view(), nowMs: 0, unseen: ['c'] });
+  assert.match((await run(context, [{ data: view({ verdict }) }])).out, /c is down.*\n2 of 3 nodes/s);
 });
 
 test('a node is drained, and waited for', async (context) => {

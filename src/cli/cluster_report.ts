@@ -8,8 +8,10 @@ export function statusText(view: ClusterView, nowMs: number): string {
   const { name, leader, shards, version, controlGroup, verdict } = view;
   const members = view.members.filter(({ status }) => status !== 'forgotten');
   const there = members.filter(isThere).length;
-  const nodes =
-    there === members.length ? count(there, 'node') : `${there} of ${count(members.length, 'node')}`;
+  // The list lacks members that have been down since all nodes restarted.
+  const down = verdict.problems.flatMap(({ code, nodes }) => (code === 'node_down' ? nodes : []));
+  const all = new Set([...members.map(({ id }) => id), ...down]).size;
+  const nodes = there === all ? count(there, 'node') : `${there} of ${count(all, 'node')}`;
   const led = leader === null ? 'no leader' : `led by ${leader}`;
   const summary = `${nodes}, ${led} in term ${controlGroup?.term ?? 0}, ${count(shards.length, 'shard')}, table version ${version}`;
   return [

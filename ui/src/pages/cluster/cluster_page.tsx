@@ -22,11 +22,14 @@ const moveColumns: Column<Movement>[] = [
 
 function summary(cluster: Cluster): string {
   const members = currentMembers(cluster);
+  // The list lacks members that have been down since all nodes restarted.
+  const down = cluster.verdict?.problems.flatMap(({ code, nodes }) => (code === 'node_down' ? nodes : []));
+  const all = new Set([...members.map(({ id }) => id), ...(down ?? [])]).size;
   const isShadow = cluster.problems?.some(
     ({ code, node }) => code === 'shadow_mode' && node === cluster.notifier,
   );
   const paging = isShadow ? 'shadow mode' : `${cluster.notifier ?? 'no node'} sends notifications`;
-  return `${cluster.name} · ${members.filter(isUp).length} of ${plural(members.length, 'node')} up · ${paging}`;
+  return `${cluster.name} · ${members.filter(isUp).length} of ${plural(all, 'node')} up · ${paging}`;
 }
 
 export function ClusterPage() {
