@@ -25,6 +25,7 @@ import { type ConfigStatus, createRegistry } from './own_metrics.ts';
 import { StallWatch } from './status/stall_watch.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
 import { PowerMark } from './storage/power_mark.ts';
+import { UsageHistory } from './usage_history.ts';
 import { version } from './version.ts';
 import { type NodeAccess, wireAccess } from './wiring/access.ts';
 import { createBackends } from './wiring/backends.ts';
@@ -58,6 +59,7 @@ export class TorchringNode {
   #cluster: ClusterNode | undefined;
   #services: NodeServices | undefined;
   #agreement: ConfigAgreement | undefined;
+  #usage: UsageHistory | undefined;
   #operator: OperatorResources | undefined;
   #stalls: StallWatch | undefined;
   #stopping: Promise<void> | undefined;
@@ -176,7 +178,10 @@ export class TorchringNode {
       web: this.#web,
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
-    const { link, applier } = this.#services;
+    const { link, applier, reports } = this.#services;
+    const usage = new UsageHistory(this.#context, flags.storagePath);
+    this.#usage = usage;
+    reports.provide('usage', () => usage.report(settings.nodeId));
     const own = { config: () => applier.config ?? config, reload: () => this.reload() };
     this.#agreement = new ConfigAgreement({ ...this.#context, cluster, link, ...own });
     this.#operator?.share(this.#services.peerLists);
@@ -247,6 +252,7 @@ export class TorchringNode {
     this.#reloader.stop();
     this.#stalls?.stop();
     this.#agreement?.stop();
+    this.#usage?.stop();
     await this.#http.close();
     await this.#operator?.stop();
     await this.#services?.stop();

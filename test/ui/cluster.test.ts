@@ -108,7 +108,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     const [download] = await Promise.all([page.waitForEvent('download'), press('Export CSV')]);
     assert.equal(
       await readFile(await download.path(), 'utf8'),
-      "cell,timestamp,value\r\n'=1+1,2025-07-01T12:00:00.000Z,7\r\n",
+      "\uFEFFcell,timestamp,value\r\n'=1+1,2025-07-01T12:00:00.000Z,7\r\n",
     );
   });
 
@@ -128,7 +128,29 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await press('Explore metrics');
     await dialog().getByRole('searchbox').fill('load average');
     await press('node_load1');
-    await see('node_load1{env="production"');
+    await page.getByLabel('PromQL expression').filter({ hasText: 'rate(up)node_load1' }).waitFor();
+  });
+
+  test('offers the rate of a counter, and draws several queries in their unit', async () => {
+    await open('/query', { 'g0.expr': 'http_requests_total', 'g0.tab': 'graph' });
+    await press('Show the rate');
+    await page.getByLabel('PromQL expression').filter({ hasText: 'rate(http_requests_total[5m])' }).waitFor();
+    await page.getByLabel('PromQL expression').fill('min(node_disk_used_ratio)');
+    await press('Add a query to this panel');
+    await page.getByLabel('PromQL expression').nth(1).fill('max(node_disk_used_ratio)');
+    await press('Run');
+    await see('__query__="2"');
+    await see(/^40%$/);
+  });
+
+  test('shows why a rule is not firing', async () => {
+    await open('/alerts', { filter: 'DiskFull' });
+    await press('History of DiskFull');
+    await see('(dashed)', dialog());
+    await dialog()
+      .getByRole('img', { name: /Graph of/ })
+      .waitFor();
+    await see('always inactive', dialog());
   });
 
   test('follows the links of a notification and explains what was paged', async () => {
@@ -258,7 +280,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await see('Working directory');
     const findings: string[] = [];
     const links = await page.locator('nav a').all();
-    assert.equal(links.length, 15);
+    assert.equal(links.length, 16);
     for (const link of links) {
       await link.click();
       assert.equal((await fetch(page.url())).status, 200);
@@ -279,6 +301,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await open('/cluster');
     const card = page.getByRole('region', { name: 'node-3' });
     await see(/[MG]iB/, card);
+    for (const figure of [/\d cores$/, /\d samples\/s$/, /\d% of /]) await see(figure, card);
     const owned = page.getByTitle('on node-3: owner').first();
     await owned.waitFor();
     await demo.nodes[2]?.kill();
@@ -301,6 +324,9 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await see('fully replicated');
     await demo.nodes[0]?.kill();
     await see('showing outdated data');
+    const other = await page.getByRole('link', { name: 'node-2', exact: true }).getAttribute('href');
+    assert.equal((await fetch(other ?? '')).status, 200);
+    assert.match(other ?? '', /\/cluster$/);
     await see('fully replicated');
     assert.equal(await page.getByText('No problems').count(), 0);
     await page.close();

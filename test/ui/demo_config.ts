@@ -45,6 +45,9 @@ const rules = `groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
+      - alert: DiskFull
+        expr: last_over_time(node_disk_used_ratio[10m]) >= 0.999
+        labels: {severity: critical}
       - alert: HighLoad
         expr: last_over_time(node_load1[10m]) > 4
         for: 1h

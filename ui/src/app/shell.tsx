@@ -11,6 +11,7 @@ import { IconButton } from '../components/controls.tsx';
 import { Empty, ErrorBoundary, Loading, Notice, Status } from '../components/feedback.tsx';
 import { formatDuration } from '../lib/time.ts';
 import { toneOf } from '../pages/cluster/health.ts';
+import { OtherNodes } from '../pages/cluster/other_nodes.tsx';
 import { CurrentUser } from './login.tsx';
 import logo from './logo.svg';
 import { sections } from './routes.ts';
@@ -52,9 +53,19 @@ export function Shell() {
 
 function NodeNotices() {
   const { data } = useApi<{ text: string; active: boolean }[]>('notifications', {}, { refreshMs: 10_000 });
-  return data?.data
-    ?.filter(({ active }) => active)
-    .map(({ text }) => <Notice key={text} tone="warn" title={text} />);
+  const cluster = useCluster();
+  return (
+    <>
+      {cluster.data && cluster.errorUpdatedAt > cluster.dataUpdatedAt && (
+        <OtherNodes cluster={cluster.data.data} />
+      )}
+      {data?.data
+        ?.filter(({ active }) => active)
+        .map(({ text }) => (
+          <Notice key={text} tone="warn" title={text} />
+        ))}
+    </>
+  );
 }
 
 const clockSkewMsMax = 60_000;

@@ -1,6 +1,6 @@
 import { Link } from 'wouter';
 import type { Labels } from '../api/types.ts';
-import { httpUrl } from '../lib/format.ts';
+import { httpUrl, splitUrls } from '../lib/format.ts';
 import { formatRelative, formatTime } from '../lib/time.ts';
 import { queryLink, useTimeZone } from '../lib/url_state.ts';
 
@@ -63,15 +63,17 @@ export function RelativeTime({ time }: { time: string | number }) {
   );
 }
 
-/** A link if the text is an HTTP URL, otherwise plain text. */
+/** Plain text in which HTTP URLs are links. */
 export function MaybeLink({ text }: { text: string }) {
-  const href = httpUrl(text);
-  return href ? (
-    <a href={href} target="_blank" rel="noreferrer">
-      {text}
-    </a>
-  ) : (
-    text
+  const parts = httpUrl(text) ? ['', text] : splitUrls(text);
+  return parts.map((part, i) =>
+    i % 2 && httpUrl(part) ? (
+      <a key={i} href={part} target="_blank" rel="noreferrer">
+        {part}
+      </a>
+    ) : (
+      part
+    ),
   );
 }
 

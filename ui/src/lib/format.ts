@@ -30,3 +30,43 @@ export function formatSeconds(seconds: number): string {
 export function httpUrl(text: string): string | undefined {
   return /^https?:\/\/\S+$/i.test(text) && URL.canParse(text) ? text : undefined;
 }
+
+/** Text and URLs in turn, starting with text. Punctuation that ends a sentence or closes a bracket is not part of a URL. */
+export function splitUrls(text: string): string[] {
+  return text.split(
+    /(\bhttps?:\/\/(?:[^\s<>"()|]|\([^\s<>"()]*\))*(?:[^\s<>"()|.,;:!?'\]]|\([^\s<>"()]*\)))/i,
+  );
+}
+
+const unitSymbols: Record<string, string> = {
+  percent: '%',
+  celsius: ' °C',
+  hertz: ' Hz',
+  volts: ' V',
+  amperes: ' A',
+  watts: ' W',
+  joules: ' J',
+};
+
+/** `unit` is a base unit of Prometheus' naming conventions, `bytes/s`, or empty. */
+export function formatInUnit(value: number, unit: string, digits = 4): string {
+  if (!Number.isFinite(value)) return formatValue(value);
+  const size = Math.abs(value);
+  if (unit.startsWith('bytes')) {
+    const power = Math.min(5, Math.floor(Math.log2(Math.max(1, size)) / 10));
+    return `${rounded(value / 1024 ** power, digits)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][power]}${unit.slice('bytes'.length)}`;
+  }
+  if (unit === 'seconds') {
+    const scales = [
+      [86_400, 'd'],
+      [3_600, 'h'],
+      [60, 'min'],
+      [1, 's'],
+      [1e-3, 'ms'],
+    ] as const;
+    const [scale, symbol] = scales.find(([from]) => size >= from) ?? (size === 0 ? [1, 's'] : [1e-6, 'µs']);
+    return `${rounded(value / scale, digits)} ${symbol}`;
+  }
+  if (unit === 'ratio') return `${rounded(value * 100, digits)}%`;
+  return formatValue(value, digits) + (unitSymbols[unit] ?? '');
+}

@@ -49,3 +49,22 @@ export function parseTime(text: string, timeZone: string): number | undefined {
   // The second pass corrects a first guess on the other side of a daylight saving change.
   return wallMs - offsetAt(wallMs - offsetAt(wallMs));
 }
+
+/** Browsers list these zones under names that have been out of use for years. */
+const renamedZones: Record<string, string> = {
+  'Africa/Asmera': 'Africa/Asmara',
+  'America/Buenos_Aires': 'America/Argentina/Buenos_Aires',
+  'America/Godthab': 'America/Nuuk',
+  'Asia/Calcutta': 'Asia/Kolkata',
+  'Asia/Katmandu': 'Asia/Kathmandu',
+  'Asia/Rangoon': 'Asia/Yangon',
+  'Asia/Saigon': 'Asia/Ho_Chi_Minh',
+  'Atlantic/Faeroe': 'Atlantic/Faroe',
+  'Europe/Kiev': 'Europe/Kyiv',
+  'Pacific/Enderbury': 'Pacific/Kanton',
+  'Pacific/Ponape': 'Pacific/Pohnpei',
+  'Pacific/Truk': 'Pacific/Chuuk',
+};
+
+export const currentZoneName = (zone: string) => renamedZones[zone] ?? zone;
+export const timeZoneNames = () => Intl.supportedValuesOf('timeZone').map(currentZoneName).sort();

@@ -1,7 +1,7 @@
 import { useLocalStorage } from '@mantine/hooks';
 import { useMemo } from 'react';
 import { navigate, useSearch } from 'wouter/use-browser-location';
-import { formatTime } from './time.ts';
+import { currentZoneName, formatTime } from './time.ts';
 
 export function useUrlParams(): URLSearchParams {
   const search = useSearch();
@@ -32,7 +32,7 @@ export const pageLink = (path: string, params: Record<string, string>) =>
 export const queryLink = (expr: string, tab = 'graph') =>
   pageLink('/query', { 'g0.expr': expr, 'g0.tab': tab });
 
-export const browserTimeZone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+export const browserTimeZone = currentZoneName(Intl.DateTimeFormat().resolvedOptions().timeZone);
 
 /** The zone in the URL, else the one chosen last, else the browser's. */
 export function useTimeZone(): [string, (zone: string) => void] {

@@ -12,6 +12,7 @@ import { pageLink } from '../../lib/url_state.ts';
 import { type Alert, alertTones } from './merge_alerts.ts';
 import { AlertNotifications } from './notifications_page.tsx';
 import type { OutgoingLabels } from './outgoing_labels.ts';
+import { RuleHistory } from './rule_links.tsx';
 
 const deliveryTones: Record<string, Tone> = {
   notified: 'good',
@@ -56,6 +57,7 @@ export function AlertDetails({
           />
         </Card>
       )}
+      {rule && <RuleHistory rule={rule} labels={labels} />}
       <Card
         title="Has it paged?"
         aside={
@@ -159,7 +161,8 @@ function SilencedBy({ id }: { id: string }) {
         {silence && (
           <>
             {' '}
-            by {silence.createdBy}, ending <RelativeTime time={silence.endsAt} />: {silence.comment}
+            by {silence.createdBy}, ending <RelativeTime time={silence.endsAt} />:{' '}
+            <MaybeLink text={silence.comment} />
           </>
         )}
       </p>

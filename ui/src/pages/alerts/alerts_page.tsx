@@ -8,7 +8,7 @@ import { useAlertmanager, useApi, useHasAlertmanager } from '../../api/hooks.ts'
 import { useMay } from '../../api/session.ts';
 import type { AlertDeliveries, Delivery, RoutedAlert, RuleGroup } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
-import { Empty, Loading, NoMatches, Notice, RequestNotices } from '../../components/feedback.tsx';
+import { Empty, Loading, Notice, RequestNotices } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { plural } from '../../lib/format.ts';
 import { anchoredRegex, compileFilter, labelValue, withMatcher } from '../../lib/matchers.ts';
@@ -16,6 +16,7 @@ import { useParam } from '../../lib/url_state.ts';
 import { AlertDetails } from './alert_details.tsx';
 import { AlertGroup } from './alert_group.tsx';
 import { type Alert, alertStates, mergeAlerts } from './merge_alerts.ts';
+import { InactiveRules, RuleDrawer } from './rule_links.tsx';
 import { SilenceDrawer } from './silence_form.tsx';
 
 const isAwaited = (query: UseQueryResult) => query.isEnabled && !query.isFetched;
@@ -84,6 +85,8 @@ export function AlertsPage() {
           </Empty>
         </Card>
       )}
+      {!isLoading && <InactiveRules groups={groups} />}
+      <RuleDrawer groups={groups} />
       <Drawer
         opened={openId !== '' && !isLoading && !isAwaited(delivery)}
         onClose={() => setOpenId('')}
@@ -157,7 +160,9 @@ function AlertList({
       </div>
       {groups.size === 0 && (
         <Card>
-          <NoMatches />
+          <Empty title="No active alert matches">
+            Change the filter, or look for the rule under <Link href="/rules">Rules</Link>.
+          </Empty>
         </Card>
       )}
       <ShowMore items={[...groups]} first={30}>

@@ -5,12 +5,13 @@ import type { Rule, RuleGroup } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import { Empty, ErrorText, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
 import { Card, Facts, PageHeader, ShowMore } from '../../components/layout.tsx';
-import { ExpressionLink, LabelChips, RelativeTime } from '../../components/values.tsx';
+import { ExpressionLink, LabelChips, MaybeLink, RelativeTime } from '../../components/values.tsx';
 import { formatSeconds } from '../../lib/format.ts';
 import { compileFilter, withMatcher } from '../../lib/matchers.ts';
 import { formatDuration } from '../../lib/time.ts';
 import { pageLink, useParam } from '../../lib/url_state.ts';
 import { alertTones } from './merge_alerts.ts';
+import { HistoryButton, RuleDrawer } from './rule_links.tsx';
 
 const healthNames = { ok: 'healthy', err: 'failing', unknown: 'unknown' };
 const healthTones = { ok: 'good', err: 'bad', unknown: 'neutral' } as const;
@@ -81,6 +82,7 @@ export function RulesPage() {
           </Card>
         )}
       </ShowMore>
+      <RuleDrawer groups={query.data?.data.groups} />
     </>
   );
 }
@@ -118,7 +120,11 @@ function RuleRow({ rule }: { rule: Rule }) {
         {Object.keys(annotations).length > 0 && (
           <details style={{ width: '100%' }}>
             <summary className="plain muted">Annotations</summary>
-            <Facts values={annotations} />
+            <Facts
+              values={Object.fromEntries(
+                Object.entries(annotations).map(([key, text]) => [key, <MaybeLink key={key} text={text} />]),
+              )}
+            />
           </details>
         )}
         <ErrorText>{rule.lastError}</ErrorText>
@@ -128,6 +134,7 @@ function RuleRow({ rule }: { rule: Rule }) {
           <Status tone={alertTones[state]}>{state}</Status>
         </Link>
       )}
+      {rule.type === 'alerting' && <HistoryButton rule={rule} />}
       <span className="muted" style={{ minWidth: 48, textAlign: 'right' }}>
         {formatSeconds(rule.evaluationTime)}
       </span>

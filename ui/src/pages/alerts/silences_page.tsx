@@ -9,7 +9,7 @@ import type { RoutedAlert, Silence } from '../../api/types.ts';
 import { ConfirmButton, FilterInput, StateFilter } from '../../components/controls.tsx';
 import { Empty, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
-import { Chips, RelativeTime } from '../../components/values.tsx';
+import { Chips, MaybeLink, RelativeTime } from '../../components/values.tsx';
 import { plural } from '../../lib/format.ts';
 import { compileFilter, formatMatcher, formatMatchers } from '../../lib/matchers.ts';
 import { pageLink, useParam } from '../../lib/url_state.ts';
@@ -99,7 +99,9 @@ function SilenceRow({ silence, alerts }: { silence: Silence; alerts?: RoutedAler
       </div>
       <div className="list-main">
         <Chips texts={matchers.map(formatMatcher)} />
-        <p>{silence.comment}</p>
+        <p>
+          <MaybeLink text={silence.comment} />
+        </p>
         <p className="muted">
           {silence.createdBy} · {event}{' '}
           <RelativeTime time={state === 'pending' ? silence.startsAt : silence.endsAt} />

@@ -2,7 +2,7 @@ import './cluster.css';
 import { Progress, Stack } from '@mantine/core';
 import { Server } from 'lucide-react';
 import { useApi, useCluster } from '../../api/hooks.ts';
-import type { Cluster, Movement, Verdict } from '../../api/types.ts';
+import type { Cluster, Verdict } from '../../api/types.ts';
 import { type Column, DataTable, numberColumn, textColumn } from '../../components/data_table.tsx';
 import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
@@ -10,13 +10,15 @@ import { nodeColor } from '../../lib/colors.ts';
 import { formatBytes, plural } from '../../lib/format.ts';
 import { formatDuration } from '../../lib/time.ts';
 import { currentMembers, isUp, toneOf } from './health.ts';
-import { NodeCard, type NodeUsage } from './node_card.tsx';
+import { type Route, routesOf } from './moves.ts';
+import { NodeCard } from './node_card.tsx';
+import type { NodeUsage } from './node_usage.tsx';
 import { ShardMap } from './shard_map.tsx';
 
-const moveColumns: Column<Movement>[] = [
-  numberColumn('Shard', ({ shard }) => shard, String, 50),
+const moveColumns: Column<Route>[] = [
   textColumn('Transfer', ({ from, to }) => `${from} → ${to}`),
-  textColumn('Purpose', ({ handover }) => (handover ? 'Handoff' : 'Replica'), 90),
+  numberColumn('Shards', ({ shards }) => shards, String, 60),
+  numberColumn('Handoffs', ({ handoffs }) => handoffs, String, 70),
   { title: 'Progress', width: '2fr', cell: (move) => <MoveProgress move={move} /> },
 ];
 
@@ -78,7 +80,7 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
       </Card>
       {movements.length > 0 && (
         <Card title="Moves" aside={plural(movements.length, 'transfer')}>
-          <DataTable label="Moves" rows={movements} columns={moveColumns} maxHeight={320} />
+          <DataTable label="Moves" rows={routesOf(movements)} columns={moveColumns} maxHeight={320} />
         </Card>
       )}
     </>
@@ -120,7 +122,7 @@ function Problems({ verdict, isCurrent }: { verdict?: Verdict; isCurrent: boolea
   );
 }
 
-function MoveProgress({ move: { shard, waiting, progress } }: { move: Movement }) {
+function MoveProgress({ move: { from, to, waiting, progress } }: { move: Route }) {
   if (waiting || !progress)
     return <span className="muted">{waiting ? 'Waiting for a node that is down' : 'Queued'}</span>;
   const { bytesDone, bytesTotal, secondsLeft } = progress;
@@ -129,7 +131,7 @@ function MoveProgress({ move: { shard, waiting, progress } }: { move: Movement }
       {bytesTotal ? (
         <Progress
           w={160}
-          aria-label={`Shard ${shard}`}
+          aria-label={`From ${from} to ${to}`}
           value={Math.min(100, (100 * bytesDone) / bytesTotal)}
         />
       ) : null}

@@ -7,12 +7,8 @@ import { Stats } from '../../components/layout.tsx';
 import { RelativeTime } from '../../components/values.tsx';
 import { formatBytes, formatValue } from '../../lib/format.ts';
 import { isUp } from './health.ts';
-
-export interface NodeUsage {
-  node: string;
-  series: number;
-  memoryBytes: number;
-}
+import { type NodeUsage, UsageRows } from './node_usage.tsx';
+import { nodeUrl } from './other_nodes.tsx';
 
 const states = {
   alive: ['good', 'up', 'Started'],
@@ -55,16 +51,19 @@ export function NodeCard({
       <Stats
         values={{
           'Owned shards': member.shards,
-          'Head series': usage ? formatValue(usage.series, 3) : '–',
+          'Head series': typeof usage?.series === 'number' ? formatValue(usage.series, 3) : '–',
           Memory: usage ? formatBytes(usage.memoryBytes) : '–',
         }}
       />
+      {usage && <UsageRows usage={usage} color={color} />}
       <Group justify="space-between" gap={8} mt="auto" fz="xs" wrap="nowrap">
         <span className="muted">
-          {member.httpAddress} · {event} <RelativeTime time={member.since} />
+          <a href={nodeUrl(member, 'status')}>{member.httpAddress}</a> · {event}{' '}
+          <RelativeTime time={member.since} />
         </span>
         <div>
-          <NodeAction member={member} />
+          {/* Without a quorum the cluster cannot change. */}
+          {!cluster.frozen && <NodeAction member={member} />}
         </div>
       </Group>
     </section>

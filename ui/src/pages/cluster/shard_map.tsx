@@ -90,7 +90,11 @@ function NodeStrip({ shards, member, color }: { shards: Shard[]; member: Member;
   const states = shards.map((shard) => replicaState(shard, member));
   const summary = Object.keys(legend).flatMap((state) => {
     const { length } = states.filter((other) => other === state);
-    return length > 0 ? `${length} ${state === 'owner' ? 'owned' : state}` : [];
+    if (length === 0) return [];
+    if (state === 'owner') return `owns ${length}`;
+    return state === 'in sync'
+      ? `in-sync replica of ${length} ${states.includes('owner') ? 'more' : 'shards'}`
+      : `${length} ${state}`;
   });
   return (
     <div>

@@ -17,7 +17,7 @@ export function Chart({
   onZoom,
 }: {
   content: PlotContent;
-  onZoom: (fromMs: number, toMs: number) => void;
+  onZoom?: (fromMs: number, toMs: number) => void;
 }) {
   const container = useRef<HTMLDivElement>(null);
   const [zone] = useTimeZone();
@@ -26,7 +26,10 @@ export function Chart({
   const zoom = useEffectEvent((plot: uPlot) => {
     const { left, width } = plot.select;
     if (width > 0)
-      onZoom(Math.floor(plot.posToVal(left, 'x')) * 1000, Math.ceil(plot.posToVal(left + width, 'x')) * 1000);
+      onZoom?.(
+        Math.floor(plot.posToVal(left, 'x')) * 1000,
+        Math.ceil(plot.posToVal(left + width, 'x')) * 1000,
+      );
   });
   useEffect(() => {
     const element = container.current;

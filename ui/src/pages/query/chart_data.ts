@@ -1,7 +1,7 @@
 /** Turns a range query's result into the columns and cells that the graph draws. */
 import type { Labels, Series } from '../../api/types.ts';
 import { seriesColor } from '../../lib/colors.ts';
-import { formatValue } from '../../lib/format.ts';
+import { formatInUnit } from '../../lib/format.ts';
 import { seriesName } from '../../lib/matchers.ts';
 import type { TimeGrid } from './panel_state.ts';
 
@@ -14,6 +14,7 @@ export interface Line {
   min: number;
   max: number;
   last: number;
+  isDashed?: boolean;
 }
 
 export interface Exemplar {
@@ -133,6 +134,9 @@ export function toHeatmap(result: Series[], grid: TimeGrid): Heatmap | undefined
 }
 
 /** With enough digits to tell the ticks apart. */
-export function axisLabels(ticks: number[]): string[] {
-  return ticks.map((tick) => formatValue(tick, 13));
+export function axisLabels(ticks: number[], unit = ''): string[] {
+  for (let digits = unit ? 3 : 13; ; digits++) {
+    const labels = ticks.map((tick) => formatInUnit(tick, unit, digits));
+    if (digits >= 13 || new Set(labels).size === labels.length) return labels;
+  }
 }

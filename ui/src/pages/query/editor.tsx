@@ -54,6 +54,8 @@ const theme = EditorView.theme({
 export interface EditorHandle {
   text(): string;
   replace(text: string): void;
+  /** In place of the selection. */
+  insert(text: string): void;
 }
 
 function replaceText(view: EditorView | undefined, text: string) {
@@ -66,7 +68,17 @@ function replaceText(view: EditorView | undefined, text: string) {
 }
 
 /** The editor owns the text while it is typed; a change of `expr` replaces it. */
-export function Editor({ expr, onRun, ref }: { expr: string; onRun: () => void; ref: Ref<EditorHandle> }) {
+export function Editor({
+  expr,
+  onRun,
+  onFocus,
+  ref,
+}: {
+  expr: string;
+  onRun: () => void;
+  onFocus: () => void;
+  ref: Ref<EditorHandle>;
+}) {
   const parent = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(undefined);
   const run = useEffectEvent((editor: EditorView) => {
@@ -77,6 +89,7 @@ export function Editor({ expr, onRun, ref }: { expr: string; onRun: () => void; 
   useImperativeHandle(ref, () => ({
     text: () => view.current?.state.doc.toString() ?? '',
     replace: (text) => replaceText(view.current, text),
+    insert: (text) => view.current?.dispatch(view.current.state.replaceSelection(text)),
   }));
   useEffect(() => {
     const editor = new EditorView({
@@ -108,7 +121,7 @@ export function Editor({ expr, onRun, ref }: { expr: string; onRun: () => void; 
     return () => editor.destroy();
   }, []);
   useEffect(() => replaceText(view.current, expr), [expr]);
-  return <div ref={parent} className="editor" />;
+  return <div ref={parent} className="editor" onFocusCapture={onFocus} />;
 }
 
 /** On blur, CodeMirror closes only a list that is already shown. */

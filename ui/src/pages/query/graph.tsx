@@ -1,15 +1,17 @@
-import { Checkbox, Group, SegmentedControl, Text } from '@mantine/core';
+import { Button, Checkbox, Group, SegmentedControl, Text } from '@mantine/core';
 import { useMemo } from 'react';
 import type { Series } from '../../api/types.ts';
 import { type Column, DataTable, numberColumn } from '../../components/data_table.tsx';
 import { Empty, Notice } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { LabelChips, RelativeTime } from '../../components/values.tsx';
-import { formatCount, formatValue } from '../../lib/format.ts';
+import { formatCount, formatInUnit, formatValue } from '../../lib/format.ts';
 import { seriesName } from '../../lib/matchers.ts';
 import { Chart } from './chart.tsx';
 import { type Exemplar, type Line, parseValue, toHeatmap, toLines } from './chart_data.ts';
-import type { Panel } from './panel_state.ts';
+import { describe, metricsOf, plainMetric, suggestion, unitOf } from './expression.ts';
+import { expressionsOf, type Panel } from './panel_state.ts';
+import { useMetadata } from './use_metadata.ts';
 import type { PanelProps, PanelResult } from './use_panel_query.ts';
 
 const linesMax = 2_000;
@@ -63,6 +65,12 @@ export function Graph({
   result: { grid, exemplars },
 }: PanelProps & { series: Series[]; result: PanelResult }) {
   const { display, startsAtZero } = panel;
+  const exprs = expressionsOf(panel);
+  const metadata = useMetadata(exprs.flatMap(metricsOf));
+  const units = new Set(exprs.map((expr) => unitOf(expr, metadata)));
+  const [unit = ''] = units.size === 1 ? units : [];
+  const metric = plainMetric(panel.expr);
+  const advice = metric && suggestion(metric, panel.expr.trim(), describe(metadata, metric)?.type);
   const heatmap = useMemo(
     () => (display === 'heatmap' ? toHeatmap(series, grid) : undefined),
     [display, series, grid],
@@ -77,8 +85,8 @@ export function Graph({
   const content = useMemo(() => {
     const names = new Set(selection.split('\n'));
     const visible = selection ? lines.filter(({ name }) => names.has(name)) : lines;
-    return { grid, heatmap, exemplars, startsAtZero, lines: visible, isStacked: display === 'stacked' };
-  }, [grid, heatmap, exemplars, startsAtZero, lines, selection, display]);
+    return { grid, heatmap, exemplars, startsAtZero, unit, lines: visible, isStacked: display === 'stacked' };
+  }, [grid, heatmap, exemplars, startsAtZero, unit, lines, selection, display]);
   return (
     <>
       {display === 'heatmap' && !heatmap && (
@@ -99,13 +107,30 @@ export function Graph({
           Filter the series or aggregate the query to see the rest.
         </Notice>
       )}
+      {advice && !heatmap && (
+        <Notice
+          tone="info"
+          title={`${metric} only grows`}
+          action={
+            <Button
+              size="xs"
+              onClick={() => onChange({ expr: advice.expr, selected: [] })}
+            >{`Show the ${advice.label.toLowerCase()}`}</Button>
+          }
+        />
+      )}
       <Chart content={content} onZoom={(fromMs, endMs) => onChange({ endMs, rangeMs: endMs - fromMs })} />
       {heatmap ? (
         <Group justify="center" gap="xs" fz="xs" c="dimmed">
           0 <span className="heat-scale" /> {formatValue(heatmap.max)}
         </Group>
       ) : (
-        <Legend lines={lines} selected={selected} onSelect={(names) => onChange({ selected: names })} />
+        <Legend
+          lines={lines}
+          unit={unit}
+          selected={selected}
+          onSelect={(names) => onChange({ selected: names })}
+        />
       )}
       {panel.showExemplars && (
         <Card>
@@ -128,10 +153,12 @@ export function Graph({
 
 function Legend({
   lines,
+  unit,
   selected,
   onSelect,
 }: {
   lines: Line[];
+  unit: string;
   selected: string[];
   onSelect: (names: string[]) => void;
 }) {
@@ -140,6 +167,7 @@ function Legend({
     if (keepsOthers) onSelect(selected.includes(name) ? others : [...others, name]);
     else onSelect(selected.length === 1 && others.length === 0 ? [] : [name]);
   };
+  const format = (value: number) => formatInUnit(value, unit);
   const columns: Column<Line>[] = [
     {
       title: 'Series',
@@ -158,9 +186,9 @@ function Legend({
         </button>
       ),
     },
-    numberColumn('Min', ({ min }) => min, formatValue),
-    numberColumn('Max', ({ max }) => max, formatValue),
-    numberColumn('Last', ({ last }) => last, formatValue),
+    numberColumn('Min', ({ min }) => min, format),
+    numberColumn('Max', ({ max }) => max, format),
+    numberColumn('Last', ({ last }) => last, format),
   ];
   return (
     <>

@@ -8,8 +8,7 @@ import { Loaded } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { compileFilter, seriesName, withMatcher } from '../../lib/matchers.ts';
 import { pageLink } from '../../lib/url_state.ts';
-
-type Metadata = Record<string, { type: string; help: string }[]>;
+import { describe as describeIn, type Metadata, suggestion } from './expression.ts';
 
 export function MetricsExplorer({
   opened,
@@ -23,8 +22,7 @@ export function MetricsExplorer({
   const [filter, setFilter] = useState('');
   const names = useApi<string[]>('label/__name__/values', {}, { enabled: opened });
   const metadata = useApi<Metadata>('metadata', { limit_per_metric: 1 }, { enabled: opened }).data?.data;
-  const describe = (name: string) =>
-    (metadata?.[name] ?? metadata?.[name.replace(/_(bucket|count|sum|total)$/, '')])?.[0];
+  const describe = (name: string) => describeIn(metadata, name);
   const matches = compileFilter(filter);
   const columns: Column<string>[] = [
     {
@@ -39,6 +37,20 @@ export function MetricsExplorer({
       ),
     },
     textColumn('Type', (name) => describe(name)?.type ?? '', 76),
+    {
+      title: 'Insert',
+      width: 96,
+      cell: (name) => {
+        const offered = suggestion(name, seriesName({ __name__: name }), describe(name)?.type);
+        return (
+          offered && (
+            <button type="button" className="link" onClick={() => onPick(offered.expr)}>
+              {offered.label}
+            </button>
+          )
+        );
+      },
+    },
     {
       title: 'Explore',
       width: 50,

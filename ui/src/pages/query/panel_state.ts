@@ -3,6 +3,8 @@ import { formatDuration, parseDuration, parseTime } from '../../lib/time.ts';
 
 export interface Panel {
   expr: string;
+  /** Further expressions, whose results are shown with those of `expr`. */
+  more: string[];
   tab: 'table' | 'graph' | 'explain';
   display: 'lines' | 'stacked' | 'heatmap';
   rangeMs: number;
@@ -21,6 +23,7 @@ export interface Panel {
 
 export const emptyPanel: Panel = {
   expr: '',
+  more: [],
   tab: 'table',
   display: 'lines',
   rangeMs: 3_600_000,
@@ -34,6 +37,8 @@ export const emptyPanel: Panel = {
 export const isInstant = ({ tab, explainsInstant }: Panel) =>
   tab === 'table' || (tab === 'explain' && explainsInstant);
 
+export const expressionsOf = ({ expr, more }: Panel) => [expr, ...more].filter((text) => text.trim() !== '');
+
 function readPanel(params: URLSearchParams, prefix: string): Panel {
   const get = (name: string) => params.get(prefix + name) ?? '';
   const tab = get('tab') === '0' ? 'graph' : get('tab');
@@ -41,6 +46,7 @@ function readPanel(params: URLSearchParams, prefix: string): Panel {
   const stepSeconds = get('res_type') === 'auto' ? 0 : Number(get('res_step') || get('step_input'));
   return {
     expr: get('expr'),
+    more: params.getAll(`${prefix}more`),
     tab: tab === 'graph' || tab === 'explain' ? tab : 'table',
     display: display === 'stacked' || display === 'heatmap' ? display : 'lines',
     rangeMs: parseDuration(get('range_input')) ?? emptyPanel.rangeMs,
@@ -78,6 +84,7 @@ export function writePanels(params: URLSearchParams, panels: Panel[]) {
     params.set(`g${index}.expr`, panel.expr);
     for (const [name, value] of Object.entries(optional))
       if (value) params.set(`g${index}.${name}`, String(value));
+    for (const expr of panel.more) params.append(`g${index}.more`, expr);
     for (const name of panel.selected) params.append(`g${index}.series`, name);
   }
 }

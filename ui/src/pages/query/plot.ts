@@ -13,6 +13,7 @@ export interface PlotContent {
   exemplars: Exemplar[];
   isStacked: boolean;
   startsAtZero: boolean;
+  unit?: string;
 }
 
 export interface PlotPoint {
@@ -22,6 +23,7 @@ export interface PlotPoint {
   color: string;
 }
 
+const binarySteps = Array.from({ length: 80 }, (_, i) => 2 ** (i - 10));
 const heatColor = '#ea580c';
 const exemplarColor = '#a855f7';
 /** Beyond this many lines, they are one pixel wide, which canvases draw much faster. */
@@ -36,8 +38,9 @@ export function plotData({ grid, lines, isStacked }: PlotContent): uPlot.Aligned
 
 function lineOptions({ lines, isStacked }: PlotContent): uPlot.Series[] {
   if (lines.length === 0) return [{}];
-  return lines.map(({ color, values }) => ({
+  return lines.map(({ color, values, isDashed }) => ({
     stroke: color,
+    dash: isDashed ? [6, 4] : undefined,
     width: lines.length > thickLinesMax ? 1 / devicePixelRatio : 1.5,
     pxAlign: false,
     fill: isStacked ? `color-mix(in srgb, ${color} 45%, transparent)` : undefined,
@@ -92,7 +95,11 @@ export function plotOptions(
         incrs: [1, 2, 5, 10, 20, 50, 100, 500, 5000],
         values: (_, rows) => rows.map((row) => formatValue(heatmap.bounds[row] ?? 0, 3)),
       }
-    : { space: 44, values: (_, ticks) => axisLabels(ticks) };
+    : {
+        space: 44,
+        values: (_, ticks) => axisLabels(ticks, content.unit),
+        ...(content.unit?.startsWith('bytes') && { incrs: binarySteps }),
+      };
   return {
     legend: { show: false },
     cursor: { y: false, points: { show: false }, drag: { setScale: false, dist: 5 } },

@@ -4,7 +4,7 @@ import { Button, NativeSelect } from '@mantine/core';
 import { Globe, Plus, RefreshCw } from 'lucide-react';
 import { useMemo, useState } from 'react';
 import { PageHeader } from '../../components/layout.tsx';
-import { parseDuration } from '../../lib/time.ts';
+import { parseDuration, timeZoneNames } from '../../lib/time.ts';
 import { browserTimeZone, updateUrl, useParam, useTimeZone, useUrlParams } from '../../lib/url_state.ts';
 import { emptyPanel, type Panel, readPanels, writePanels } from './panel_state.ts';
 import { QueryPanel } from './query_panel.tsx';
@@ -13,7 +13,7 @@ const refreshOptions = [
   { value: '', label: 'No refresh' },
   ...['5s', '15s', '1m', '5m'].map((value) => ({ value, label: `Every ${value}` })),
 ];
-const timeZones = [browserTimeZone, 'UTC', ...Intl.supportedValuesOf('timeZone')];
+const timeZones = [browserTimeZone, 'UTC', ...timeZoneNames()];
 
 function changePanels(change: (panels: Panel[]) => Panel[], push = true) {
   updateUrl((params) => writePanels(params, change(readPanels(params))), push);

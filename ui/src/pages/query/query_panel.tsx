@@ -1,6 +1,6 @@
 import { Button, Group, Loader, SegmentedControl } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
-import { Download, History, ListTree, Play, WandSparkles, X } from 'lucide-react';
+import { Download, History, ListPlus, ListTree, Play, WandSparkles, X } from 'lucide-react';
 import { useDeferredValue, useMemo, useRef, useState } from 'react';
 import { post } from '../../api/client.ts';
 import type { Series } from '../../api/types.ts';
@@ -37,6 +37,10 @@ export function QueryPanel({
   const history = useHistory();
   const { query, cancel } = usePanelQuery(panel, refreshMs);
   const typed = () => editor.current?.text() ?? '';
+  const moreEditors = useRef<(EditorHandle | null)[]>([]);
+  const typedMore = () => panel.more.map((text, at) => moreEditors.current[at]?.text() ?? text);
+  /** Of the further expressions; -1 for the first. */
+  const focused = useRef(-1);
   const format = useMutation({
     mutationFn: () => post<string>('format_query', { query: typed() }),
     onSuccess: ({ data }) => editor.current?.replace(data),
@@ -46,16 +50,38 @@ export function QueryPanel({
     format.reset();
     editor.current?.replace(expr);
     history.add(expr);
-    if (expr !== panel.expr) onChange({ ...view, expr, selected: [] });
+    const more = typedMore();
+    if (String([expr, ...more]) !== String([panel.expr, ...panel.more]))
+      onChange({ ...view, expr, more, selected: [] });
     else if (view) onChange(view);
     else if (query.isEnabled) void query.refetch();
   };
+  const insert = (text: string) => {
+    const target = moreEditors.current[focused.current] ?? editor.current;
+    const isFirstText = target?.text().trim() === '';
+    target?.insert(text);
+    if (isFirstText) run(typed());
+    else setDrawer(undefined);
+  };
+  const changeMore = (more: string[]) => onChange({ expr: typed(), more, selected: [] });
   return (
     <section className="card query-panel">
       <Group gap={8} align="start">
-        <Editor ref={editor} expr={panel.expr} onRun={() => run(typed())} />
+        <Editor
+          ref={editor}
+          expr={panel.expr}
+          onFocus={() => {
+            focused.current = -1;
+          }}
+          onRun={() => run(typed())}
+        />
         <Group gap={4} ml="auto">
           <IconButton label="Explore metrics" icon={ListTree} onClick={() => setDrawer('metrics')} />
+          <IconButton
+            label="Add a query to this panel"
+            icon={ListPlus}
+            onClick={() => changeMore([...typedMore(), ''])}
+          />
           <IconButton label="Query history" icon={History} onClick={() => setDrawer('history')} />
           <IconButton label="Format expression" icon={WandSparkles} onClick={format.mutate} />
           {onRemove && <IconButton label="Remove panel" icon={X} onClick={onRemove} />}
@@ -64,6 +90,25 @@ export function QueryPanel({
           </Button>
         </Group>
       </Group>
+      {panel.more.map((text, at) => (
+        <Group key={`${panel.more.length} ${at}`} gap={8} align="start" wrap="nowrap">
+          <Editor
+            ref={(handle) => {
+              moreEditors.current[at] = handle;
+            }}
+            expr={text}
+            onFocus={() => {
+              focused.current = at;
+            }}
+            onRun={() => run(typed())}
+          />
+          <IconButton
+            label={`Remove query ${at + 2}`}
+            icon={X}
+            onClick={() => changeMore(typedMore().toSpliced(at, 1))}
+          />
+        </Group>
+      ))}
       <Group gap={8} justify="space-between">
         <div className="toolbar">
           <SegmentedControl
@@ -99,14 +144,15 @@ export function QueryPanel({
         ) : (
           <Result panel={panel} onChange={onChange} result={query.data} />
         ))}
-      <MetricsExplorer opened={drawer === 'metrics'} onClose={() => setDrawer(undefined)} onPick={run} />
+      <MetricsExplorer opened={drawer === 'metrics'} onClose={() => setDrawer(undefined)} onPick={insert} />
       <HistoryDrawer opened={drawer === 'history'} onClose={() => setDrawer(undefined)} onPick={run} />
     </section>
   );
 }
 
+/** Excel reads UTF-8 only after a byte order mark. */
 function downloadCsv(series: Series[]) {
-  const href = URL.createObjectURL(new Blob([toCsv(series)], { type: 'text/csv' }));
+  const href = URL.createObjectURL(new Blob(['\uFEFF', toCsv(series)], { type: 'text/csv;charset=utf-8' }));
   Object.assign(document.createElement('a'), { href, download: 'query.csv' }).click();
   URL.revokeObjectURL(href);
 }

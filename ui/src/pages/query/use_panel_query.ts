@@ -2,7 +2,7 @@ import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { post } from '../../api/client.ts';
 import type { Labels, QueryData, Series } from '../../api/types.ts';
 import type { Exemplar } from './chart_data.ts';
-import { isInstant, type Panel, type TimeGrid, timeGrid } from './panel_state.ts';
+import { expressionsOf, isInstant, type Panel, type TimeGrid, timeGrid } from './panel_state.ts';
 
 export interface PanelProps {
   panel: Panel;
@@ -39,19 +39,32 @@ async function execute(panel: Panel, signal: AbortSignal) {
   const startedMs = performance.now();
   const grid = timeGrid(panel, Date.now());
   const explain = tab === 'explain' ? { explain: 'true', stats: 'true' } : {};
-  const [response, exemplars] = await Promise.all([
+  const run = (text: string) =>
     isInstant(panel)
-      ? post<QueryData>('query', { query, time: endMs && endMs / 1000, ...explain }, signal)
-      : post<QueryData>('query_range', { query, ...grid, ...explain }, signal),
+      ? post<QueryData>('query', { query: text, time: endMs && endMs / 1000, ...explain }, signal)
+      : post<QueryData>('query_range', { query: text, ...grid, ...explain }, signal);
+  const [response, others, exemplars] = await Promise.all([
+    run(query),
+    Promise.all(tab === 'explain' ? [] : expressionsOf(panel).slice(1).map(run)),
     tab === 'graph' && panel.showExemplars ? fetchExemplars(query, grid, signal) : [],
   ]);
+  const all = [response, ...others];
+  // Several expressions may return the same labels, so each series names its own.
+  const tagged = (one: Series, at: number) => ({
+    ...one,
+    metric: { ...one.metric, __query__: String(at + 1) },
+  });
   return {
     ...response,
+    warnings: [...new Set(all.flatMap(({ warnings = [] }) => warnings))],
+    infos: [...new Set(all.flatMap(({ infos = [] }) => infos))],
     query,
     tab,
     grid,
     exemplars,
-    series: seriesOf(response.data),
+    series: all.flatMap(({ data }, at) =>
+      others.length === 0 ? seriesOf(data) : seriesOf(data).map((one) => tagged(one, at)),
+    ),
     seconds: (performance.now() - startedMs) / 1000,
   };
 }
@@ -59,7 +72,16 @@ async function execute(panel: Panel, signal: AbortSignal) {
 export function usePanelQuery(panel: Panel, refreshMs?: number) {
   const { expr, tab, rangeMs, endMs, stepMs, showExemplars } = panel;
   const client = useQueryClient();
-  const queryKey = ['panel', expr, tab, rangeMs, endMs, stepMs, showExemplars, isInstant(panel)];
+  const queryKey = [
+    'panel',
+    expressionsOf(panel),
+    tab,
+    rangeMs,
+    endMs,
+    stepMs,
+    showExemplars,
+    isInstant(panel),
+  ];
   const query = useQuery<PanelResult>({
     queryKey,
     queryFn: ({ signal }) => execute(panel, signal),

@@ -1,0 +1,175 @@
+/** How busy and how full this node is, with a short history. It is kept in memory, so it needs no scrape job. */
+import { statfs } from 'node:fs/promises';
+import type { LocalWorkers } from '../actors/index.ts';
+import { type Clock, errorText, type Logger, type Registry, type Timer } from '../base/index.ts';
+
+const intervalMs = 15_000;
+const pointsMax = 120;
+const workerDeadlineMs = 4_000;
+/** The disk's trend is taken over up to a day, because compaction makes its use a sawtooth. */
+const diskIntervalMs = 5 * 60_000;
+const diskPointsMax = 288;
+const diskPointsMin = 4;
+
+/** Totals since the start, and gauges. */
+export interface UsageReading {
+  readonly timeMs: number;
+  readonly cpuSeconds: number;
+  /** Undefined while a worker does not respond. */
+  readonly samples: number | undefined;
+  readonly queries: number;
+  readonly querySeconds: number;
+  readonly loopDelaySeconds: number;
+  readonly diskFreeBytes: number;
+  readonly diskBytes: number;
+}
+
+/** Averages over one interval; null where there is nothing to average. */
+export interface UsagePoint {
+  readonly timeMs: number;
+  readonly cpuCores: number;
+  readonly samplesPerSecond: number | null;
+  readonly querySeconds: number | null;
+  readonly loopDelaySeconds: number;
+  readonly diskUsedBytes: number;
+}
+
+export function pointBetween(before: UsageReading, now: UsageReading): UsagePoint {
+  const seconds = (now.timeMs - before.timeMs) / 1000;
+  const samples = (now.samples ?? Number.NaN) - (before.samples ?? Number.NaN);
+  const queries = now.queries - before.queries;
+  return {
+    timeMs: now.timeMs,
+    cpuCores: (now.cpuSeconds - before.cpuSeconds) / seconds,
+    // A restarted worker counts from zero.
+    samplesPerSecond: samples >= 0 ? samples / seconds : null,
+    querySeconds: queries > 0 ? (now.querySeconds - before.querySeconds) / queries : null,
+    loopDelaySeconds: now.loopDelaySeconds,
+    diskUsedBytes: now.diskBytes - now.diskFreeBytes,
+  };
+}
+
+/** By the least-squares trend of the free space. Null if it is not falling, or there are too few readings. */
+export function secondsUntilFull(
+  readings: readonly Pick<UsageReading, 'timeMs' | 'diskFreeBytes'>[],
+): number | null {
+  const last = readings.at(-1);
+  if (last === undefined || readings.length < diskPointsMin) return null;
+  const meanMs = readings.reduce((sum, { timeMs }) => sum + timeMs, 0) / readings.length;
+  let [covariance, variance] = [0, 0];
+  for (const { timeMs, diskFreeBytes } of readings) {
+    covariance += (timeMs - meanMs) * (diskFreeBytes - last.diskFreeBytes);
+    variance += (timeMs - meanMs) ** 2;
+  }
+  return covariance < 0 ? Math.round(last.diskFreeBytes / (-covariance / variance) / 1000) : null;
+}
+
+interface Metric {
+  readonly name: string;
+  readonly values: readonly {
+    readonly value: number;
+    readonly metricName?: string;
+    readonly labels: object;
+  }[];
+}
+
+const sumOf = (metrics: readonly Metric[], name: string): number =>
+  metrics
+    .flatMap((metric) => (metric.name === name ? metric.values : []))
+    .reduce((sum, { value }) => sum + value, 0);
+
+interface Deps {
+  readonly workers: LocalWorkers;
+  readonly registry: Registry;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export class UsageHistory {
+  readonly #deps: Deps;
+  readonly #path: string;
+  readonly #points: UsagePoint[] = [];
+  readonly #disk: UsageReading[] = [];
+  #last: UsageReading | undefined;
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(deps: Deps, storagePath: string) {
+    this.#deps = deps;
+    this.#path = storagePath;
+    void this.#sample(0);
+  }
+
+  /** This node's entry of /api/v1/status/nodes. A stalled worker leaves only `series` unknown. */
+  async report(node: string): Promise<object> {
+    const metrics = await this.#workerMetrics();
+    return {
+      node,
+      series: metrics === undefined ? null : sumOf(metrics, 'prometheus_tsdb_head_series'),
+      memoryBytes: process.memoryUsage.rss(),
+      diskBytes: this.#last?.diskBytes ?? null,
+      diskSecondsUntilFull: secondsUntilFull(this.#disk),
+      history: this.#points,
+    };
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** `lateMs`: how late this thread's timer fired. */
+  async #sample(lateMs: number): Promise<void> {
+    const { clock, log } = this.#deps;
+    try {
+      const now = await this.#read(lateMs);
+      if (this.#last !== undefined && now.timeMs > this.#last.timeMs)
+        this.#points.push(pointBetween(this.#last, now));
+      if (this.#points.length > pointsMax) this.#points.shift();
+      if (now.timeMs - (this.#disk.at(-1)?.timeMs ?? 0) >= diskIntervalMs) this.#disk.push(now);
+      if (this.#disk.length > diskPointsMax) this.#disk.shift();
+      this.#last = now;
+    } catch (error) {
+      log.debug({ err: errorText(error) }, "Failed to read this node's resource use");
+    }
+    if (this.#isStopped) return;
+    // The first point comes soon after the start.
+    const waitMs = this.#points.length === 0 ? intervalMs / 5 : intervalMs;
+    const dueMs = clock.monotonicMs() + waitMs;
+    this.#timer = clock.after(waitMs, () => void this.#sample(clock.monotonicMs() - dueMs));
+  }
+
+  async #read(lateMs: number): Promise<UsageReading> {
+    const { registry, clock } = this.#deps;
+    const own = async (name: string): Promise<Metric['values']> =>
+      ((await registry.getSingleMetric(name)?.get()) as Metric | undefined)?.values ?? [];
+    const [metrics, disk] = await Promise.all([this.#workerMetrics(), statfs(this.#path)]);
+    const delays = (await own('torchring_thread_probe_delay_seconds')).map(({ value }) => value);
+    const durations = await own('prometheus_engine_query_duration_seconds');
+    const totals = (suffix: string): number[] =>
+      durations.filter(({ metricName }) => metricName?.endsWith(suffix)).map(({ value }) => value);
+    const { user, system } = process.cpuUsage();
+    return {
+      timeMs: Math.round(clock.nowMs()),
+      cpuSeconds: (user + system) / 1e6,
+      samples: metrics && sumOf(metrics, 'prometheus_tsdb_head_samples_appended_total'),
+      queries: Math.max(0, ...totals('_count')),
+      querySeconds: totals('_sum').reduce((sum, value) => sum + value, 0),
+      loopDelaySeconds: Math.max(
+        0,
+        lateMs / 1000,
+        ...delays,
+        metrics === undefined ? workerDeadlineMs / 1000 : 0,
+      ),
+      diskFreeBytes: disk.bavail * disk.bsize,
+      diskBytes: (disk.blocks - disk.bfree + disk.bavail) * disk.bsize,
+    };
+  }
+
+  async #workerMetrics(): Promise<Metric[] | undefined> {
+    const asked = this.#deps.workers.running.map((worker) =>
+      worker.ask<readonly object[]>((replyTo) => ({ type: 'metrics', replyTo }), workerDeadlineMs),
+    );
+    return (await Promise.all(asked).catch(() => undefined))?.flat() as Metric[] | undefined;
+  }
+}

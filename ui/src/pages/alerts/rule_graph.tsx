@@ -1,0 +1,152 @@
+import 'uplot/dist/uPlot.min.css';
+import '../query/query.css';
+import { SegmentedControl, Stack } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
+import { useMemo, useState } from 'react';
+import { post } from '../../api/client.ts';
+import type { Labels, Rule, Series } from '../../api/types.ts';
+import { Loaded } from '../../components/feedback.tsx';
+import { Card } from '../../components/layout.tsx';
+import { ExpressionLink } from '../../components/values.tsx';
+import { formatCount } from '../../lib/format.ts';
+import { seriesName } from '../../lib/matchers.ts';
+import { formatDuration, formatTime, parseDuration } from '../../lib/time.ts';
+import { useTimeZone } from '../../lib/url_state.ts';
+import { Chart } from '../query/chart.tsx';
+import { timestamps, toLines } from '../query/chart_data.ts';
+import { conditionOf, unitOf } from '../query/expression.ts';
+import { emptyPanel, type TimeGrid, timeGrid } from '../query/panel_state.ts';
+
+const linesMax = 50;
+const thresholdColor = '#ef4444';
+
+async function load(rule: Rule, labels: Labels | undefined, rangeMs: number, signal: AbortSignal) {
+  // The last step is now, so that an alert that has just begun is drawn.
+  const end = Math.floor(Date.now() / 1000);
+  const grid = { ...timeGrid({ ...emptyPanel, rangeMs }, end * 1000), start: end - rangeMs / 1000 };
+  const condition = conditionOf(rule.query);
+  // A state that lasted less than a step must show too.
+  const alerts = seriesName({ __name__: 'ALERTS', alertname: rule.name });
+  const states = `max_over_time(${alerts}[${grid.step}s]) or ${alerts}`;
+  const responses = await Promise.all(
+    [condition.value, condition.threshold, states].map((query) =>
+      query === undefined ? undefined : post<{ result: Series[] }>('query_range', { query, ...grid }, signal),
+    ),
+  );
+  // A rule's own labels replace those of the series, so they say nothing about which series it was.
+  const isOwn = ({ metric }: Series) =>
+    Object.entries(metric).every(
+      ([name, value]) => name in (rule.labels ?? {}) || (labels?.[name] ?? value) === value,
+    );
+  const [values = [], thresholds = [], history = []] = responses.map((response) =>
+    response?.data.result.filter(isOwn),
+  );
+  const warnings = [...new Set(responses.flatMap((response) => response?.warnings ?? []))];
+  return { data: { grid, condition, values, thresholds, history }, warnings };
+}
+
+/** The value of a rule's expression beside its threshold, and the rule's state. `labels` narrow both to one alert. */
+export default function RuleGraph({ rule, labels }: { rule: Rule; labels?: Labels }) {
+  const [range, setRange] = useState('1d');
+  const query = useQuery({
+    queryKey: ['rule history', rule.name, rule.query, labels, range],
+    queryFn: ({ signal }) => load(rule, labels, parseDuration(range) ?? emptyPanel.rangeMs, signal),
+    refetchInterval: 60_000,
+  });
+  return (
+    <Card
+      title="Value and state"
+      aside={
+        <SegmentedControl
+          size="xs"
+          aria-label="Range"
+          data={['15m', '1h', '1d']}
+          value={range}
+          onChange={setRange}
+        />
+      }
+      padded
+    >
+      <Loaded query={query} what="the rule's history">
+        {(data) => <History rule={rule} data={data} />}
+      </Loaded>
+    </Card>
+  );
+}
+
+function History({ rule, data }: { rule: Rule; data: Awaited<ReturnType<typeof load>>['data'] }) {
+  const { grid, condition, values, thresholds, history } = data;
+  const content = useMemo(() => {
+    const limits = toLines(thresholds.slice(0, linesMax), grid).map((line) => ({
+      ...line,
+      labels: { threshold: condition.threshold ?? '', ...line.labels },
+      color: thresholdColor,
+      isDashed: true,
+    }));
+    const lines = [...toLines(values.slice(0, linesMax), grid), ...limits];
+    return {
+      grid,
+      lines,
+      exemplars: [],
+      isStacked: false,
+      startsAtZero: false,
+      unit: unitOf(condition.value),
+    };
+  }, [grid, condition, values, thresholds]);
+  return (
+    <Stack gap="xs" className="rule-graph">
+      <p>
+        <ExpressionLink expr={condition.value} tab="graph" />{' '}
+        <span className="muted">
+          {condition.threshold === undefined
+            ? 'must return a series'
+            : `must be ${condition.operator} ${condition.threshold} (dashed)`}
+          {rule.duration ? ` for ${formatDuration(rule.duration * 1000)}` : ''}.
+          {condition.isPartial && ' The rule has further conditions, which are not drawn.'}
+          {values.length === 0 && ' It returned no series in this range.'}
+          {values.length > linesMax && ` Showing ${linesMax} of ${formatCount(values.length)} series.`}
+        </span>
+      </p>
+      {values.length > 0 && <Chart content={content} />}
+      <StateStrip history={history} grid={grid} />
+    </Stack>
+  );
+}
+
+function StateStrip({ history, grid }: { history: Series[]; grid: TimeGrid }) {
+  const [zone] = useTimeZone();
+  const timesIn = (state: string) =>
+    new Set(
+      history.flatMap(({ metric, values = [] }) =>
+        metric['alertstate'] === state ? values.map(([time]) => time) : [],
+      ),
+    );
+  const [firing, pending] = [timesIn('firing'), timesIn('pending')];
+  const spans: { state: string; from: number; steps: number }[] = [];
+  for (const time of timestamps(grid)) {
+    const state = firing.has(time) ? 'firing' : pending.has(time) ? 'pending' : 'inactive';
+    const last = spans.at(-1);
+    if (last?.state === state) last.steps++;
+    else spans.push({ state, from: time, steps: 1 });
+  }
+  const duration = (steps: number) => `about ${formatDuration(steps * grid.step * 1000, 2)}`;
+  const summary = ['firing', 'pending'].flatMap((state) => {
+    const steps = spans.reduce((sum, span) => sum + (span.state === state ? span.steps : 0), 0);
+    return steps === 0 ? [] : `${state} for ${duration(steps)}`;
+  });
+  return (
+    <div>
+      <div className="state-strip">
+        {spans.map(({ state, from, steps }) => (
+          <span
+            key={from}
+            data-state={state}
+            style={{ flex: steps }}
+            title={`${state} from ${formatTime(from * 1000, zone)} for ${duration(steps)}`}
+          />
+        ))}
+      </div>
+      <p className="muted">State in this range: {summary.join(', ') || 'always inactive'}.</p>
+    </div>
+  );
+}

@@ -1,0 +1,111 @@
+import { formatBytes, formatSeconds, formatValue } from '../../lib/format.ts';
+import { formatDuration } from '../../lib/time.ts';
+
+interface UsagePoint {
+  timeMs: number;
+  cpuCores: number;
+  samplesPerSecond: number | null;
+  querySeconds: number | null;
+  loopDelaySeconds: number;
+  diskUsedBytes: number;
+}
+
+/** Release 0.2.0 sends only the first three fields. */
+export interface NodeUsage {
+  node: string;
+  series: number | null;
+  memoryBytes: number;
+  diskBytes?: number | null;
+  diskSecondsUntilFull?: number | null;
+  history?: UsagePoint[];
+}
+
+const yearSeconds = 365 * 86_400;
+const weekSeconds = 7 * 86_400;
+
+export function UsageRows({
+  usage: { history = [], diskBytes, diskSecondsUntilFull },
+  color,
+}: {
+  usage: NodeUsage;
+  color: string;
+}) {
+  if (history.length === 0) return null;
+  const untilFull = diskSecondsUntilFull ?? Infinity;
+  const disk = (bytes: number) =>
+    `${Math.round((100 * bytes) / (diskBytes ?? bytes))}% of ${formatBytes(diskBytes ?? 0)}${untilFull < yearSeconds ? `, full in ${formatDuration(untilFull * 1000, 1)}` : ''}`;
+  const rows: [
+    title: string,
+    field: keyof UsagePoint,
+    format: (value: number) => string,
+    isHigh?: (value: number) => boolean,
+  ][] = [
+    ['CPU', 'cpuCores', (cores) => `${cores.toFixed(2)} cores`],
+    ['Event loop delay', 'loopDelaySeconds', formatSeconds, (seconds) => seconds > 0.5],
+    ['Ingest', 'samplesPerSecond', (rate) => `${formatValue(rate, 3)} samples/s`],
+    ['Query latency', 'querySeconds', formatSeconds],
+    [
+      'Disk',
+      'diskUsedBytes',
+      disk,
+      (bytes) => bytes > 0.9 * (diskBytes ?? Infinity) || untilFull < weekSeconds,
+    ],
+  ];
+  return (
+    <dl className="usage">
+      {rows.map(([title, field, format, isHigh]) => {
+        const values = history.map((point) => point[field]);
+        const last = values.at(-1) ?? null;
+        return (
+          <div key={title}>
+            <dt className="muted">{title}</dt>
+            <dd>
+              <span className={last !== null && isHigh?.(last) ? 'toned' : undefined} data-tone="warn">
+                {last === null ? '–' : format(last)}
+              </span>
+              <Sparkline
+                values={values}
+                color={color}
+                label={title}
+                max={field === 'diskUsedBytes' ? diskBytes : null}
+              />
+            </dd>
+          </div>
+        );
+      })}
+    </dl>
+  );
+}
+
+function Sparkline({
+  values,
+  color,
+  label,
+  max,
+}: {
+  values: (number | null)[];
+  color: string;
+  label: string;
+  max?: number | null;
+}) {
+  const top = max ?? (Math.max(...values.map((value) => value ?? 0)) || 1);
+  const x = (at: number) => (values.length === 1 ? 62 : 2 + (60 * at) / (values.length - 1));
+  // After a gap the line starts with a stroke of no length, so that a single value shows as a dot.
+  const path = values.map((value, at) =>
+    value === null
+      ? ''
+      : `${(values[at - 1] ?? null) === null ? 'M' : 'L'}${x(at)} ${16 - (14 * value) / top}h0`,
+  );
+  return (
+    <svg width={64} height={18} role="img" aria-label={`${label} over the last 30 minutes`}>
+      <path
+        d={path.join('')}
+        fill="none"
+        stroke={color}
+        strokeWidth={1.5}
+        strokeLinecap="round"
+        strokeLinejoin="round"
+      />
+    </svg>
+  );
+}
