@@ -27,12 +27,13 @@ export interface AlertsViewQuery {
 
 const views = { alerts: alertsView, groups: alertGroupsView, delivery: deliveryView };
 
-export function viewOf(
+export async function viewOf(
   dispatcher: Dispatcher,
   what: AlertsViewKind,
   query: AlertsViewQuery,
   nowMs: number,
-): unknown {
+  externalUrl: string,
+): Promise<unknown> {
   const { receiver, filter, ...states } = query;
   const pattern = receiver === '' ? undefined : AnchoredRegex.compile(receiver);
   const wanted = {
@@ -40,5 +41,5 @@ export function viewOf(
     filter: compileMatchers(filter),
     ...(pattern === undefined ? {} : { receiver: (name: string) => pattern.test(name) }),
   };
-  return views[what](dispatcher, wanted, nowMs);
+  return views[what](dispatcher, wanted, nowMs, externalUrl);
 }

@@ -36,10 +36,11 @@ export async function loadAlertmanagerConfig(
     if (paths.length === 0) warnings.push(`templates: ${pattern} matches no file`);
     for (const path of paths) templateFiles.push({ path, text: await files.readText(path) });
   }
+  const templates = new NotificationTemplates(templateFiles, () => 0);
   warnings.push(
     ...secretReferenceWarnings(config),
-    ...routingWarnings(config),
-    ...new Set(receiverWarnings(config, new NotificationTemplates(templateFiles, () => 0))),
+    ...routingWarnings(config, templates),
+    ...new Set(receiverWarnings(config, templates)),
   );
   return { config: { ...config, templateFiles }, warnings };
 }
@@ -79,10 +80,15 @@ async function parseWithPaths(
   };
 }
 
-function* routingWarnings(config: AlertmanagerConfig): Generator<string> {
+function* routingWarnings(config: AlertmanagerConfig, templates: NotificationTemplates): Generator<string> {
   const reachable: Route[] = [];
   function* visit(route: Route, path: string): Generator<string> {
     reachable.push(route);
+    for (const [name, template] of Object.entries(route.labels)) {
+      const problem = templates.problem(template);
+      if (problem !== undefined)
+        yield `${path}.labels.${name} has a broken template, so it is left out: ${problem}`;
+    }
     const catchAll = route.routes.findIndex((child) => child.matchers.length === 0 && !child.continue);
     for (const [index, child] of route.routes.entries()) {
       if (catchAll < 0 || index <= catchAll) yield* visit(child, `${path}.routes[${index}]`);

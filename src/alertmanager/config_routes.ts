@@ -38,15 +38,15 @@ const matchers: Decoder<readonly MatcherConfig[]> = decode.mapped(
   (texts) => texts.flat(),
 );
 
-/** A list of label names, any text that is not empty. */
-function labelList(where: string): Decoder<readonly string[]> {
-  return list(
-    decode.fromText('', (name) => {
-      if (!isValidLabelName(name)) throw new Error(`invalid label name "${name}" in ${where}`);
-      return name;
-    }),
-  );
+/** Any text that is not empty. */
+function labelName(where: string): Decoder<string> {
+  return decode.fromText('', (name) => {
+    if (!isValidLabelName(name)) throw new Error(`invalid label name "${name}" in ${where}`);
+    return name;
+  });
 }
+
+const labelList = (where: string): Decoder<readonly string[]> => list(labelName(where));
 
 /** The route with the function that reports a problem of it at its line. */
 export interface PlacedRoute {
@@ -59,6 +59,7 @@ export interface PlacedRoute {
 interface RawRoute {
   readonly receiver: string;
   readonly groupBy: readonly string[] | undefined;
+  readonly labels: Readonly<Record<string, string>>;
   readonly match: readonly MatcherConfig[];
   readonly matchRe: readonly MatcherConfig[];
   readonly matchers: readonly MatcherConfig[];
@@ -76,6 +77,7 @@ const emptyRoute: PlacedRoute = {
     receiver: '',
     groupBy: undefined,
     groupByAll: false,
+    labels: {},
     matchers: [],
     muteTimeIntervals: [],
     activeTimeIntervals: [],
@@ -100,6 +102,7 @@ const routeSection = decode.section<RawRoute, PlacedRoute>(
   {
     receiver: field('receiver', string),
     groupBy: field('group_by', optional(labelList('group_by list'))),
+    labels: field('labels', map(string, labelName('route labels'))),
     match: field('match', equalities),
     matchRe: field('match_re', patterns),
     matchers: field('matchers', matchers),

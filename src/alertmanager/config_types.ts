@@ -18,6 +18,8 @@ export interface Route {
   readonly groupBy: readonly string[] | undefined;
   /** `group_by: ['...']`. */
   readonly groupByAll: boolean;
+  /** Templates, which are merged over those of the parent. */
+  readonly labels: Readonly<Record<string, string>>;
   /** `match`, `match_re` and `matchers` together; all must hold. Sorted as Alertmanager sorts them. */
   readonly matchers: readonly MatcherConfig[];
   readonly muteTimeIntervals: readonly string[];

@@ -392,6 +392,7 @@ export class Dispatcher {
       position: integration.index,
       key: idempotencyKey(target, firing, resolved, entry),
       groupLabels: group.labels.toRecord(),
+      routeLabelTemplates: group.route.options.labels,
       reason: decision.reason,
       ...(decision.isRetry && { isRetry: true }),
       firing,

@@ -57,6 +57,8 @@ export interface Intent extends IntegrationKey {
   /** The integration's position in the configuration. Default: `index`. */
   readonly position?: number;
   readonly groupLabels: Readonly<Record<string, string>>;
+  /** The route's `labels`, not yet expanded. */
+  readonly routeLabelTemplates?: Readonly<Record<string, string>> | undefined;
   readonly reason: NotifyReason;
   /** Only for the recipients that the last notification did not reach. */
   readonly isRetry?: boolean;

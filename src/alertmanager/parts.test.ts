@@ -348,7 +348,7 @@ test('posted alerts: times are filled in, invalid alerts are reported, valid one
   const { alerts, errors } = parsePostedAlerts(
     [
       { labels: { a: '1', empty: '' } },
-      { labels: { a: '2' }, startsAt: '2024-01-01T00:00:00.5Z', endsAt: '0001-01-01T00:00:00Z' },
+      { labels: { a: '2' }, startsAt: '1970-01-01T00:00:00.5Z', endsAt: '0001-01-01T00:00:00Z' },
       { labels: { a: '3' }, endsAt: '2024-01-01T01:00:00+01:00' },
       { labels: {} },
       { labels: { a: 1 } },
@@ -364,12 +364,20 @@ test('posted alerts: times are filled in, invalid alerts are reported, valid one
     alerts.map((each) => [each.labels.toRecord(), each.startsAtMs, each.endsAtMs, each.timeout]),
     [
       [{ a: '1' }, 1000, 1500, true],
-      [{ a: '2' }, Date.UTC(2024, 0, 1) + 500, 1500, true],
+      [{ a: '2' }, 500, 1500, true],
       [{ a: '3' }, Date.UTC(2024, 0, 1), Date.UTC(2024, 0, 1), false],
     ],
   );
   assert.equal(errors.length, 6);
   assert.throws(() => parsePostedAlerts({}, 0, 0), { code: 'bad_alert' });
+});
+
+test('a posted alert without an end must start before its resolve_timeout', () => {
+  const errorsOf = (startMs: number) =>
+    parsePostedAlerts([{ labels: { a: 'b' }, startsAt: new Date(startMs).toISOString() }], 1e12, 300_000)
+      .errors;
+  assert.deepEqual(errorsOf(1e12 + 300_000), []);
+  assert.deepEqual(errorsOf(1e12 + 300_001), ['start time must be before end time']);
 });
 
 test('the notification log: same records, same state, whatever was snapshotted between', () => {

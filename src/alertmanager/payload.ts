@@ -17,10 +17,12 @@ export interface NotificationPayload {
   readonly receiver: string;
   readonly status: 'firing' | 'resolved';
   readonly alerts: readonly AlertPayload[];
-  readonly notification_reason: NotifyReason;
+  readonly notification_reason: PayloadInput['reason'];
   readonly groupLabels: Readonly<Record<string, string>>;
   readonly commonLabels: Readonly<Record<string, string>>;
   readonly commonAnnotations: Readonly<Record<string, string>>;
+  /** Absent if the route has no labels. */
+  readonly routeLabels?: Readonly<Record<string, string>>;
   readonly externalURL: string;
   readonly version: '4';
   readonly groupKey: string;
@@ -29,7 +31,9 @@ export interface NotificationPayload {
 
 export interface PayloadInput {
   readonly receiver: string;
-  readonly reason: NotifyReason;
+  /** `unknown` in the templates of route labels. */
+  readonly reason: NotifyReason | 'unknown';
+  readonly routeLabels?: Readonly<Record<string, string>> | undefined;
   readonly groupKey: string;
   readonly groupLabels: Readonly<Record<string, string>>;
   readonly alerts: readonly NotifiedAlert[];
@@ -78,6 +82,7 @@ export function notificationPayload(
     groupLabels: input.groupLabels,
     commonLabels: common(kept.map((alert) => alert.labels)),
     commonAnnotations: common(kept.map((alert) => alert.annotations)),
+    ...(input.routeLabels && { routeLabels: input.routeLabels }),
     externalURL: externalUrl,
     version: '4',
     groupKey: input.groupKey,

@@ -42,16 +42,15 @@ function parseAlert(value: unknown, nowMs: number, resolveTimeoutMs: number): St
   if (labels.size === 0) throw new BadAlertError('at least one label pair required');
   const givenEndMs = parseTime(posted['endsAt'], 'endsAt');
   const startsAtMs = parseTime(posted['startsAt'], 'startsAt') ?? givenEndMs ?? nowMs;
-  if (givenEndMs !== undefined && givenEndMs < startsAtMs) {
-    throw new BadAlertError('start time must be before end time');
-  }
+  const endsAtMs = givenEndMs ?? nowMs + resolveTimeoutMs;
+  if (endsAtMs < startsAtMs) throw new BadAlertError('start time must be before end time');
   const generatorUrl = posted['generatorURL'];
   return {
     fingerprint: fingerprint(labels),
     labels,
     annotations: Object.fromEntries(textRecord(posted['annotations'], 'annotations')),
     startsAtMs,
-    endsAtMs: givenEndMs ?? nowMs + resolveTimeoutMs,
+    endsAtMs,
     updatedAtMs: nowMs,
     timeout: givenEndMs === undefined,
     generatorUrl: typeof generatorUrl === 'string' ? generatorUrl : '',

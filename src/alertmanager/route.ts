@@ -11,6 +11,8 @@ export interface RouteOptions {
   readonly groupWaitMs: number;
   readonly groupIntervalMs: number;
   readonly repeatIntervalMs: number;
+  /** Templates. Undefined if the route has none. */
+  readonly labels: Readonly<Record<string, string>> | undefined;
   /** Not inherited. */
   readonly muteTimeIntervals: readonly string[];
   readonly activeTimeIntervals: readonly string[];
@@ -23,6 +25,7 @@ const rootDefaults: RouteOptions = {
   groupWaitMs: 30_000,
   groupIntervalMs: 300_000,
   repeatIntervalMs: 4 * 3_600_000,
+  labels: undefined,
   muteTimeIntervals: [],
   activeTimeIntervals: [],
 };
@@ -51,6 +54,10 @@ export class RouteNode {
       groupWaitMs: config.groupWaitMs ?? inherited.groupWaitMs,
       groupIntervalMs: config.groupIntervalMs ?? inherited.groupIntervalMs,
       repeatIntervalMs: config.repeatIntervalMs ?? inherited.repeatIntervalMs,
+      labels:
+        Object.keys(config.labels).length === 0
+          ? inherited.labels
+          : { ...inherited.labels, ...config.labels },
       muteTimeIntervals: config.muteTimeIntervals,
       activeTimeIntervals: config.activeTimeIntervals,
     };

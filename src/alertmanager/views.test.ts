@@ -54,9 +54,9 @@ test('GET /alerts filters by state, matchers and receiver', () => {
   assert.deepEqual(ids({ receiver: (name) => name === 'other' }), []);
 });
 
-test('GET /alerts/groups shows groups in label order', () => {
+test('GET /alerts/groups shows groups in label order', async () => {
   const line = world();
-  const groups = alertGroupsView(line.leader, {}, line.nowMs);
+  const groups = await alertGroupsView(line.leader, {}, line.nowMs, '');
   assert.deepEqual(
     groups.map((group) => [group.labels, group.receiver.name, group.alerts.length]),
     [

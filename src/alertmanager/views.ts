@@ -7,6 +7,9 @@ import type { AggregationGroup } from './aggregation_group.ts';
 import { compareAlerts, compareLabelSets, isResolved, type StoredAlert } from './alert.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import type { Dispatcher } from './dispatcher.ts';
+import { expandRouteLabels } from './notifiers/route_labels.ts';
+import { NotificationTemplates } from './notifiers/templates.ts';
+import { notifiedAlert } from './requests.ts';
 import {
   type Silence,
   type SilenceMatcher,
@@ -39,6 +42,8 @@ export interface AlertGroupView {
   readonly alerts: readonly GettableAlert[];
   readonly labels: Readonly<Record<string, string>>;
   readonly receiver: { readonly name: string };
+  /** Absent if the route has no labels. */
+  readonly routeLabels?: Readonly<Record<string, string>>;
 }
 
 export interface GettableSilence {
@@ -65,6 +70,9 @@ export interface AlertFilter {
   /** Whether a receiver's name is wanted. */
   readonly receiver?: (name: string) => boolean;
 }
+
+/** Templated route labels that are not expanded by then are left out of the response. */
+const expansionDeadlineMs = 5_000;
 
 const isoTime = (timeMs: number): string => new Date(timeMs).toISOString();
 
@@ -121,12 +129,14 @@ function compareGroups(a: AggregationGroup, b: AggregationGroup): number {
 }
 
 /** `GET /api/v2/alerts/groups`. */
-export function alertGroupsView(
+export async function alertGroupsView(
   dispatcher: Dispatcher,
   filter: AlertFilter,
   nowMs: number,
-): AlertGroupView[] {
-  const views: AlertGroupView[] = [];
+  externalUrl: string,
+): Promise<AlertGroupView[]> {
+  const { config } = dispatcher;
+  const views = new Map<AggregationGroup, AlertGroupView>();
   for (const group of dispatcher.groups.toSorted(compareGroups)) {
     const { receiver } = group.route.options;
     if (filter.receiver !== undefined && !filter.receiver(receiver)) continue;
@@ -140,9 +150,22 @@ export function alertGroupsView(
       }
     }
     if (alerts.length > 0)
-      views.push({ alerts, labels: group.labels.toRecord(), receiver: { name: receiver } });
+      views.set(group, { alerts, labels: group.labels.toRecord(), receiver: { name: receiver } });
   }
-  return views;
+  const signal = AbortSignal.timeout(expansionDeadlineMs);
+  let templates: NotificationTemplates | undefined;
+  for (const [group, view] of views) {
+    const { labels, receiver } = group.route.options;
+    if (labels === undefined) continue;
+    templates ??= new NotificationTemplates(config.templateFiles ?? [], () => nowMs);
+    const alerts = [...group.alerts.values()]
+      .sort(compareAlerts)
+      .map((alert) => notifiedAlert(alert, !isResolved(alert, nowMs), nowMs));
+    const input = { receiver, groupKey: group.key, groupLabels: view.labels, alerts, omitted: 0 };
+    const routeLabels = await expandRouteLabels(labels, input, { templates, externalUrl, signal });
+    views.set(group, { ...view, routeLabels });
+  }
+  return [...views.values()];
 }
 
 export interface ReceiverView {

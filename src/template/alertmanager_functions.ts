@@ -132,7 +132,7 @@ export function alertmanagerFunctions(nowMs: () => number): TemplateFunctions {
         `invalid URL escape in ${JSON.stringify(text)}`,
       ),
     ),
-    // Route labels are a later feature of routes; without any, Alertmanager's function gives an empty text.
+    // Replaced for each expansion by one that knows the route.
     routeLabels: textToText(() => ''),
     base64encode: textToText((text) =>
       Buffer.from(encoder.encode(text)).toString('base64').replaceAll('+', '-').replaceAll('/', '_'),

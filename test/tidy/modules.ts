@@ -56,7 +56,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/tracing',
     'src/transfer',
   ],
-  'src/api': ['src/model'],
+  'src/api': ['src/config', 'src/model'],
   'src/web': ['src/api', 'src/config'],
   'src/access': ['src/policy', 'src/web'],
   'src/exporters': ['src/http', 'src/web'],

@@ -67,6 +67,7 @@ class World {
         this.sent.push(request);
         return this.receiver;
       },
+      externalUrl: '',
       onQuorumLoss: 'notify',
       metrics: createAlertmanagerMetrics(new Registry()),
       ...changes,

@@ -85,6 +85,7 @@ export interface AlertLeaderDeps extends Pick<DispatcherOptions, 'perAlertnameLi
     onRetry: (message: string) => void,
   ) => Promise<NotifyFailure | undefined>;
   readonly onQuorumLoss: 'notify' | 'hold';
+  readonly externalUrl: string;
   readonly metrics: AlertmanagerMetrics;
 }
 
@@ -198,12 +199,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   }
 
   #view({ what, query, replyTo }: Extract<AlertLeaderMessage, { type: 'view' }>, nowMs: number): void {
-    // An invalid query must not crash the dispatcher.
-    try {
-      replyTo.ok(viewOf(this.#dispatcher, what, query, nowMs));
-    } catch (error) {
-      replyTo.fail(error instanceof Error ? error : new Error(String(error)));
-    }
+    settle(viewOf(this.#dispatcher, what, query, nowMs, this.#deps.externalUrl), replyTo);
   }
 
   #unheardOf(alerts: readonly StoredAlert[]): StoredAlert[] {

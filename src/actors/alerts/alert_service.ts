@@ -278,6 +278,7 @@ export class AlertService {
       onQuorumLoss: role === 'standIn' ? 'notify' : 'hold',
       perAlertnameLimit,
       retentionMs,
+      externalUrl: this.#deps.externalUrl,
       metrics,
     });
     return system.spawn(props, leaderName);
@@ -391,7 +392,7 @@ export class AlertService {
     }
   }
 
-  #replicatedView(what: AlertsViewKind, query: AlertsViewQuery): unknown {
+  #replicatedView(what: AlertsViewKind, query: AlertsViewQuery): Promise<unknown> {
     const { cluster, clock, silences } = this.#deps;
     const { config } = this.#configured();
     const log = restoreLog(cluster.keyed('notification'), this.#deps.isShadow);
@@ -403,7 +404,7 @@ export class AlertService {
       onQuorumLoss: 'hold',
     });
     dispatcher.start(clock.nowMs(), new AlertRecords().restore(cluster.keyed('alert'), clock.nowMs()));
-    return viewOf(dispatcher, what, query, clock.nowMs());
+    return viewOf(dispatcher, what, query, clock.nowMs(), this.#deps.externalUrl);
   }
 
   /** The dispatcher, here or on another node. Throws CodedError `no_leader`. */

@@ -82,7 +82,7 @@ export class Notification {
       (a, b) => Number(a.endsAtMs !== undefined) - Number(b.endsAtMs !== undefined),
     );
     const data = templateData(this.payload, firingFirst.slice(0, count));
-    return this.#context.templates.expand(template, format, data, this.signal);
+    return this.#execute(template, format, data);
   }
 
   truncate(text: string, lengthMax: number): string {
@@ -108,10 +108,15 @@ export class Notification {
   async #expand(template: string, format: 'text' | 'html'): Promise<string> {
     this.#data ??= templateData(this.payload, this.#input.alerts.slice(0, this.payload.alerts.length));
     const key = format + template;
-    const output =
-      this.#expanded.get(key) ??
-      (await this.#context.templates.expand(template, format, this.#data, this.signal));
+    const output = this.#expanded.get(key) ?? (await this.#execute(template, format, this.#data));
     this.#expanded.set(key, output);
     return output;
+  }
+
+  #execute(template: string, format: 'text' | 'html', data: TemplateStruct): Promise<string> {
+    const { routeLabels = {} } = this.payload;
+    const routeLabel = (name: string): string =>
+      (Object.hasOwn(routeLabels, name) && routeLabels[name]) || '';
+    return this.#context.templates.expand(template, format, data, this.signal, routeLabel);
   }
 }

@@ -11,6 +11,7 @@ import { type ConfiguredNotifier, notifiersByName, notifiersOf, settingsDigest }
 import { Deadline } from './deadline.ts';
 import { Notification } from './notification.ts';
 import { createPostClient, type PostClient } from './post_client.ts';
+import { expandRouteLabels } from './route_labels.ts';
 import { ServiceHttp } from './service_http.ts';
 import { NotificationTemplates } from './templates.ts';
 import { Throttle, ThrottledError } from './throttle.ts';
@@ -103,7 +104,7 @@ export class Notifiers {
     try {
       const limited = AbortSignal.any([signal, deadline.signal]);
       const stop = AbortSignal.any([this.#closed.signal, retries?.stop ?? signal]);
-      const send = this.#sender(target, request, { signal: limited, cancelled: signal }, receiverData);
+      const send = await this.#sender(target, request, { signal: limited, cancelled: signal }, receiverData);
       failure = await this.#retry(send, limited, stop, (attempt, error) => {
         if (error.retryAfterMs !== undefined) deadline.outlast(error.retryAfterMs);
         log.warn(
@@ -167,16 +168,21 @@ export class Notifiers {
   }
 
   /** Returns the function that makes one attempt. */
-  #sender(
+  async #sender(
     { notifier, config, client, throttle }: Target,
     { intent, alerts, omitted }: NotifyRequest,
     { signal, cancelled }: { readonly signal: AbortSignal; readonly cancelled: AbortSignal },
     receiverData: Record<string, string>,
-  ): () => Promise<void> {
-    const { clock, metrics } = this.#deps;
-    const { integration } = intent;
+  ): Promise<() => Promise<void>> {
+    const { clock, metrics, log } = this.#deps;
+    const { integration, receiver, groupKey, routeLabelTemplates } = intent;
     const context = { ...this.#deps, templates: this.#templates, signal, receiverData };
-    const notification = new Notification({ ...intent, alerts, omitted }, config.maxAlerts ?? 0, context);
+    const group = { ...intent, alerts, omitted };
+    const onError = (label: string, err: string): void =>
+      log.warn({ receiver, groupKey, label, err }, 'Failed to expand a route label; sending without it');
+    const routeLabels =
+      routeLabelTemplates && (await expandRouteLabels(routeLabelTemplates, group, { ...context, onError }));
+    const notification = new Notification({ ...group, routeLabels }, config.maxAlerts ?? 0, context);
     const http = new ServiceHttp(client, notification, config.timeoutMs ?? 0, throttle);
     return async () => {
       const startMs = clock.monotonicMs();

@@ -107,7 +107,7 @@ export function templateData(payload: NotificationPayload, alerts: readonly Noti
       GroupLabels: keyValues(payload.groupLabels),
       CommonLabels: keyValues(payload.commonLabels),
       CommonAnnotations: keyValues(payload.commonAnnotations),
-      RouteLabels: keyValues({}),
+      RouteLabels: keyValues(payload.routeLabels ?? {}),
       ExternalURL: payload.externalURL,
     },
     {

@@ -5,9 +5,11 @@ import {
   type CompiledTemplate,
   compileTemplate,
   defaultTemplateLimits,
+  stringArg,
   type TemplateFunctions,
   TemplateLibrary,
   type TemplateValue,
+  templateFunction,
 } from '../../template/index.ts';
 import type { TemplateFile } from '../config_types.ts';
 import { defaultTemplates } from './default_templates.ts';
@@ -34,8 +36,10 @@ export class NotificationTemplates {
     format: 'text' | 'html',
     data: TemplateValue,
     signal: AbortSignal,
+    routeLabel: (name: string) => string | Promise<string>,
   ): Promise<string> {
-    return this.#compile(template).execute(data, { limits, signal, html: format === 'html' });
+    const functions = { routeLabels: templateFunction(1, 1, (args) => routeLabel(stringArg(args, 0))) };
+    return this.#compile(template).execute(data, { limits, signal, functions, html: format === 'html' });
   }
 
   /** Finds syntax errors and calls of undefined templates without executing anything. */

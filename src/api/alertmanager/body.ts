@@ -1,6 +1,7 @@
 /** Checks that posted bodies are JSON and match the API's schema. The backend validates the values. */
 import type { FastifyRequest } from 'fastify';
 import { errorText } from '../../base/index.ts';
+import { parseGoUrl } from '../../config/index.ts';
 import { goJson } from '../go_json.ts';
 import { SchemaError } from './respond.ts';
 
@@ -39,8 +40,14 @@ function isTexts(value: unknown): boolean {
   return isFields(value) && Object.values(value).every((text) => typeof text === 'string');
 }
 
-/** As Go's ParseRequestURI: absolute, or a path from the root. */
-const uri = /^(?:\/|[a-zA-Z][a-zA-Z0-9+.-]*:)/;
+/** As Alertmanager has it: a valid URL that is absolute or starts at the root. */
+function isRequestUri(text: string): boolean {
+  try {
+    return text === '*' || parseGoUrl(text.replace(/^\//, 'x://host/')).scheme !== '';
+  } catch {
+    return false;
+  }
+}
 
 function checkAlert(alert: unknown, index: number): void {
   if (!isFields(alert)) throw unreadable('alerts', `alert ${index} is not an object`);
@@ -50,7 +57,10 @@ function checkAlert(alert: unknown, index: number): void {
   if (annotations !== null && !isTexts(annotations)) {
     throw unreadable('alerts', `annotations of alert ${index} are not all strings`);
   }
-  if (typeof generatorURL === 'string' && generatorURL !== '' && !uri.test(generatorURL)) {
+  if (generatorURL === null || generatorURL === '') return;
+  if (typeof generatorURL !== 'string')
+    throw unreadable('alerts', `generatorURL of alert ${index} is not a string`);
+  if (!isRequestUri(generatorURL)) {
     const message = `${index}.generatorURL in body must be of type uri: ${goJson(generatorURL)}`;
     throw new SchemaError(422, 601, message);
   }

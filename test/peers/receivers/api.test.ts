@@ -32,6 +32,34 @@ const filters = [
   'z=~"("',
 ];
 
+const generatorUrls = [
+  ...[
+    'http://a/b c?d=%zz',
+    'http://a/#%zz',
+    'http://a#b',
+    'http://a b/',
+    'http://a:port/',
+    'http://[::1/',
+    'http://[::1]:9/',
+  ],
+  ...[
+    'http://a/%zz',
+    'http://u s@a/',
+    'http://a/\n',
+    '/graph',
+    '//a b/',
+    '/%',
+    'graph',
+    '#x',
+    '*',
+    'mailto:a b',
+    '://',
+    'http://',
+    7,
+    null,
+  ],
+];
+
 const read = async <T>(side: Side, path: string, body?: unknown): Promise<T> =>
   (await (await side.api(path, body)).json()) as T;
 
@@ -79,6 +107,13 @@ async function results(context: Cleanup, kind: 'real' | 'ours'): Promise<object>
     { labels: { a: '' } },
     { labels: { a: 'b' }, startsAt: 'soon' },
     { labels: { a: 'b' }, startsAt: '2024-01-02T00:00:00Z', endsAt: '2024-01-01T00:00:00Z' },
+    { labels: { a: 'b' }, startsAt: '2999-01-01T00:00:00Z' },
+    // Resolved already, so that those that are accepted are in no list.
+    ...generatorUrls.map((generatorURL) => ({
+      labels: { a: 'b' },
+      endsAt: '2024-01-01T00:00:00Z',
+      generatorURL,
+    })),
   ])
     statuses.push((await side.api('alerts', [posted])).status);
   const grouped = await until('the alerts are grouped', 30_000, async () => {
