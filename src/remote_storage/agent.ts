@@ -1,12 +1,12 @@
 /** Agent mode: every replica deletes the samples that all destinations have been sent. */
 import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
 import type { HostedShards } from '../shards/index.ts';
-import type { ShardStore } from '../tsdb/index.ts';
+import type { ShardReader } from '../tsdb/index.ts';
 import type { AgentSettings } from './settings.ts';
 
 interface Deps {
-  readonly hosted: Pick<HostedShards, 'hosted' | 'store'>;
-  readonly sentBeforeMs: (store: ShardStore) => number;
+  readonly hosted: Pick<HostedShards, 'hosted' | 'store' | 'change'>;
+  readonly sentBeforeMs: (store: ShardReader) => number;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -20,8 +20,8 @@ export function deleteSentSamples({ minTimeMs, truncateIntervalMs }: AgentSettin
       const store = hosted.store(shard);
       if (isStopped || store === undefined) continue;
       const nowMs = Math.min(clock.nowMs(), clock.confirmedMs?.() ?? Number.POSITIVE_INFINITY);
-      await store
-        .expireBefore(Math.min(nowMs - minTimeMs, deps.sentBeforeMs(store)))
+      await hosted
+        .change(shard, { type: 'expire', beforeMs: Math.min(nowMs - minTimeMs, deps.sentBeforeMs(store)) })
         .catch((error: unknown) => {
           if (!isStopped)
             log.warn({ shard, err: errorText(error) }, 'Failed to delete sent samples; retrying');

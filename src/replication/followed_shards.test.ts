@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { CodedError, silentLogger } from '../base/index.ts';
+import { CodedError } from '../base/index.ts';
 import type { ShardEntry } from '../cluster/index.ts';
 import { encodeWriteBatch, type WriteBatch } from '../model/index.ts';
-import { TestInbox, VirtualClock } from '../runtime/testing/index.ts';
-import type { ShardMessage } from '../shards/index.ts';
-import { ClusterView } from '../shards/index.ts';
+import { DeterministicScheduler } from '../runtime/testing/index.ts';
 import {
+  type AppendOptions,
+  type AppendOutcome,
   type BlockCopy,
   emptyOutcome,
   openStoreDirectory,
@@ -15,11 +15,10 @@ import {
 } from '../tsdb/index.ts';
 import { batchOf, type Row, storeOptions } from '../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
-import { FollowedShards } from './followed_shards.ts';
-import { decodeStatuses, encodeFrames, type ReplicaFrame } from './frames.ts';
+import { decodeStatuses, encodeFrames, encodeStatuses, type ReplicaFrame } from './frames.ts';
+import { ReplicaNode } from './testing/replica_node.ts';
 
 const beginMs = 1_700_000_000_000;
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** The owner's WAL records for these appends. */
 async function recordsOf(...batches: readonly WriteBatch[]): Promise<readonly Uint8Array[]> {
@@ -38,43 +37,42 @@ const [defining = new Uint8Array(), plain = new Uint8Array()] = await recordsOf(
   batchOf([{ __name__: 'a' }, beginMs + 1, 1]),
 );
 
-/** Node b, a replica of shard 0, with a fake actor. */
+/** Node b, a replica of shard 0, with a fake store. */
 class World {
-  readonly clock = new VirtualClock(beginMs);
-  readonly view = new ClusterView('b', 1, this.clock);
-  readonly actor = new TestInbox<ShardMessage>('/shard-0');
-  readonly followed = new FollowedShards(
-    this.view,
-    { isMine: () => true, host: () => Promise.resolve({ actor: this.actor, store: this.#store }) },
-    {
-      clock: this.clock,
-      log: silentLogger,
-      replication: {
-        passOn: async (_shard, { head }, isStored) => {
-          assert.ok(this.isPassedOn);
-          this.passed.push(`${Buffer.from(head)} ${isStored ? 'stored' : 'to be stored'}`);
-        },
-      },
-    },
-  );
+  readonly scheduler = new DeterministicScheduler(1, beginMs);
   /** Active series. */
   series = 1;
+  readonly appends: (PromiseWithResolvers<AppendOutcome> & AppendOptions)[] = [];
   readonly #store = {
+    shard: 0,
     stats: () => ({ series: this.series }),
+    setReplicator: () => undefined,
+    definitions: () => [],
+    append: (_: WriteBatch, options: AppendOptions) => {
+      this.appends.push({ ...Promise.withResolvers<AppendOutcome>(), ...options });
+      return this.appends.at(-1)?.promise;
+    },
     hasBlock: async (head: Uint8Array) => `${Buffer.from(head)}` === 'known',
     receiveBlock: async (head: Uint8Array, passOn?: PassOn) => {
       if (`${Buffer.from(head)}` === 'known') return undefined;
       return { put: async () => undefined, end: () => passOn?.({ head } as BlockCopy) };
     },
   } as unknown as ShardStore;
-  /** Blocks that were forwarded to other replicas. */
+  /** Blocks that were offered to b's own follower. */
   readonly passed: string[] = [];
   isPassedOn = true;
-  #version = 0;
+  readonly #node = new ReplicaNode('b', this.scheduler, this.#store, async ([frame]) => {
+    if (frame?.kind === 'window') this.passed.push(`${Buffer.from(frame.bytes)}`);
+    return encodeStatuses(new Map([[0, this.isPassedOn ? 'hasBlock' : 'stale']]));
+  });
 
   table(entry: Partial<ShardEntry>): void {
-    const shard = { owner: 'a', epoch: 2, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [], ...entry };
-    this.view.update({ self: 'b', table: { version: ++this.#version, shards: [shard] }, live: ['a', 'b'] });
+    this.#node.table({ epoch: 2, ...entry });
+  }
+
+  /** Lets the actor work, while time stands still. */
+  turn(): Promise<void> {
+    return this.scheduler.runUntilIdle();
   }
 
   async take(...frames: readonly Partial<ReplicaFrame>[]): Promise<string | undefined> {
@@ -89,16 +87,17 @@ class World {
         ...frame,
       }),
     );
-    return decodeStatuses(await this.followed.take(encodeFrames(whole))).get(0);
+    const statuses = this.#node.followed.take(encodeFrames(whole).slice());
+    await this.turn();
+    return decodeStatuses(await statuses).get(0);
   }
 
   /** What the shard was told to append: the epochs, with `late` for handed-off data. */
   appended(outcome: Partial<ReturnType<typeof emptyOutcome>> | Error = {}): string[] {
-    return this.actor.takeAll().map((message) => {
-      assert.ok(message.type === 'append');
-      if (outcome instanceof Error) message.replyTo.fail(outcome);
-      else message.replyTo.ok({ ...emptyOutcome(), ...outcome });
-      return `${message.epoch}${message.bypassOutOfOrder ? ' late' : ''}`;
+    return this.appends.splice(0).map(({ resolve, reject, epoch, bypassOutOfOrder }) => {
+      if (outcome instanceof Error) reject(outcome);
+      else resolve({ ...emptyOutcome(), ...outcome });
+      return `${epoch}${bypassOutOfOrder ? ' late' : ''}`;
     });
   }
 }
@@ -113,7 +112,7 @@ test('records are appended in their order, and acknowledged when all are stored'
     { kind: 'batch', bytes, dataEpoch: 7 },
     { bytes: plain },
   );
-  await turn();
+  await world.turn();
   assert.deepEqual(world.appended(), ['1', '7 late', '1']);
   assert.equal(await taken, 'ok');
 });
@@ -130,7 +129,7 @@ test('an unknown stream, or one that names an undefined series, has to restart',
     'unknownStream',
   );
   world.appended(new CodedError('store_failed', 'the disk'));
-  await turn();
+  await world.turn();
 });
 
 test('a stream that begins after records of an unknown stream is accepted', async () => {
@@ -142,7 +141,7 @@ test('a stream that begins after records of an unknown stream is accepted', asyn
     assert.equal(await begun, 'unknownStream');
     world.appended();
     const next = world.take({ stream: 2, bytes: plain });
-    await turn();
+    await world.turn();
     assert.deepEqual(world.appended(), ['1']);
     assert.equal(await next, 'ok');
   }
@@ -153,16 +152,16 @@ test('samples that hit a limit or failed to be written are not acknowledged', as
     const world = new World();
     world.table({});
     const taken = world.take({ kind: 'begin' }, { bytes: defining });
-    await turn();
+    await world.turn();
     world.appended(outcome);
     assert.equal(await taken, 'failed');
   }
 });
 
 test('records of a past epoch, or of a shard that this node does not replicate, are refused', async () => {
-  const world = new World();
   const refused = [{ epoch: 3 }, { owner: 'b' }, { replicas: ['a', 'c'], inSync: ['a'] }];
   for (const entry of refused) {
+    const world = new World();
     world.table(entry);
     assert.equal(await world.take({ kind: 'begin' }), 'stale');
   }
@@ -172,12 +171,13 @@ test('a replica waits briefly for the table that names a new owner', async () =>
   const world = new World();
   world.table({ owner: 'b', epoch: 1 });
   const early = world.take({ kind: 'begin' });
-  await turn();
+  await world.turn();
   world.table({});
+  await world.turn();
   assert.equal(await early, 'ok');
   const tooEarly = world.take({ kind: 'begin', epoch: 3 });
-  await turn();
-  world.clock.advance(1_000);
+  await world.turn();
+  world.scheduler.clock.advance(1_000);
   assert.equal(await tooEarly, 'failed');
 });
 
@@ -189,7 +189,7 @@ test('a stream restarts when most of its series are gone, and not while they are
   );
   const take = async (frames: readonly Partial<ReplicaFrame>[]): Promise<string | undefined> => {
     const taken = world.take(...frames);
-    await turn();
+    await world.turn();
     world.appended();
     return taken;
   };
@@ -207,28 +207,28 @@ test('no appends are added while timed-out ones are still in progress', async ()
   const world = new World();
   world.table({});
   const late = world.take({ kind: 'begin' }, { bytes: defining });
-  await turn();
-  const waiting = world.actor.takeAll();
-  world.clock.advance(5_000);
+  await world.turn();
+  const waiting = world.appends.splice(0);
+  world.scheduler.clock.advance(5_000);
   assert.equal(await late, 'failed');
   assert.equal(await world.take({ bytes: defining }), 'failed');
   assert.deepEqual(world.appended(), []);
-  for (const message of waiting) if (message.type === 'append') message.replyTo.ok(emptyOutcome());
-  await turn();
+  for (const { resolve } of waiting) resolve(emptyOutcome());
+  await world.turn();
   const taken = world.take({ bytes: plain });
-  await turn();
+  await world.turn();
   world.appended();
   assert.equal(await taken, 'ok');
 });
 
-test('thousands of records reach the actor in portions that fit its mailbox', async () => {
+test('thousands of records are stored in portions, with turns for other work', async () => {
   const world = new World();
   world.table({});
   const records = Array.from({ length: 600 }, () => ({ bytes: plain }));
   const taken = world.take({ kind: 'begin' }, { bytes: defining }, ...records);
   const counts: number[] = [];
   for (let stored = 0; stored < 601; stored += counts.at(-1) ?? 0) {
-    await turn();
+    await world.turn();
     counts.push(world.appended().length);
   }
   assert.deepEqual(counts, [250, 250, 101]);
@@ -237,13 +237,15 @@ test('thousands of records reach the actor in portions that fit its mailbox', as
 
 test('the owner accepts handed-off blocks from one node at a time, once all awaited replicas have them', async () => {
   const world = new World();
+  let epoch = 2;
   const take = (kind: ReplicaFrame['kind'], stream: number, name: string): Promise<string | undefined> =>
-    world.take({ kind: 'handOver' }, { kind, stream, bytes: Buffer.from(name) });
+    world.take({ kind: 'handOver', epoch }, { kind, epoch, stream, bytes: Buffer.from(name) });
   world.table({});
   assert.equal(await take('window', 7, 'a'), 'stale', 'as a replica');
   world.table({ owner: 'b', epoch: 3 });
   assert.equal(await take('window', 7, 'a'), 'stale');
-  world.table({ owner: 'b', replicas: ['b'], inSync: ['b'], holders: ['a', 'c'] });
+  world.table({ owner: 'b', epoch: 4, holders: ['c'] });
+  epoch = 4;
   assert.equal(await take('window', 7, 'known'), 'hasBlock');
   assert.equal(await take('window', 7, 'b'), 'ok');
   assert.equal(await take('window', 8, 'c'), 'failed', 'another has its turn');
@@ -251,12 +253,12 @@ test('the owner accepts handed-off blocks from one node at a time, once all awai
   assert.equal(await take('piece', 7, 'b'), 'ok');
   assert.deepEqual(world.passed, []);
   assert.equal(await take('windowEnd', 7, 'b'), 'ok');
-  assert.deepEqual(world.passed, ['b to be stored', 'b stored']);
+  assert.deepEqual(world.passed, ['b', 'b'], 'before and after it is stored');
   assert.equal(await take('window', 8, 'c'), 'ok');
   world.isPassedOn = false;
   assert.equal(await take('windowEnd', 8, 'c'), 'noBlock');
   assert.equal(await take('window', 9, 'd'), 'ok');
   assert.equal(await take('window', 7, 'e'), 'failed');
-  world.clock.advance(10_000);
-  assert.equal(await take('window', 7, 'e'), 'ok', 'who is silent loses its turn');
+  world.scheduler.clock.advance(10_000);
+  assert.equal(await take('window', 7, 'e'), 'ok', 'a silent sender loses its turn');
 });

@@ -49,14 +49,19 @@ const frameStatuses = ['ok', 'unknownStream', 'stale', 'failed', 'hasBlock', 'no
  */
 export type FrameStatus = (typeof frameStatuses)[number];
 
-/** Statuses that concern only blocks. */
-const blockStatuses: ReadonlySet<FrameStatus> = new Set(['hasBlock', 'noBlock']);
-
 const formatVersion = 1;
 
 /** Reused for most messages; larger ones get a buffer of their own. */
 const shared = new ByteWriter(1 << 14);
 const sharedBytesMax = 1 << 18;
+
+const noBytes = new Uint8Array();
+
+type Target = Pick<ReplicaFrame, 'shard' | 'epoch' | 'stream'>;
+
+export function frameOf(target: Target, kind: FrameKind, bytes: Uint8Array = noBytes): ReplicaFrame {
+  return { shard: target.shard, epoch: target.epoch, stream: target.stream, kind, dataEpoch: 0, bytes };
+}
 
 /** The result is valid until the next call. */
 export function encodeFrames(frames: readonly ReplicaFrame[]): Uint8Array<ArrayBuffer> {
@@ -114,14 +119,8 @@ export function decodeStatuses(bytes: Uint8Array): Map<number, FrameStatus> {
 
 /** Whether a response from encodeStatuses reports stored data for any shard. */
 export function hasStored(statuses: Uint8Array): boolean {
-  return [...decodeStatuses(statuses).values()].some(
-    (status) => status === 'ok' || blockStatuses.has(status),
-  );
-}
-
-/** The status of one frame, given the status of its shard. */
-export function statusOf({ kind }: ReplicaFrame, status: FrameStatus): FrameStatus {
-  return blockStatuses.has(status) && !blockKinds.has(kind) ? 'ok' : status;
+  const stored: readonly FrameStatus[] = ['ok', 'hasBlock', 'noBlock'];
+  return [...decodeStatuses(statuses).values()].some((status) => stored.includes(status));
 }
 
 function named<T>(names: readonly T[], number: number): T {

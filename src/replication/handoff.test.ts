@@ -36,14 +36,12 @@ class World {
     {
       hosted: [0],
       isMine: () => true,
-      settled: async () => {
-        this.events.push('settled');
-      },
       store: () => {
         const samples = this.data.length;
         return { stats: () => ({ samples }), copy: () => this.data } as unknown as ShardStore;
       },
-      deleteShard: async () => {
+      change: async (_, { type }) => {
+        if (type === 'barrier') return void this.events.push('settled');
         this.events.push('deleted');
         this.data = [];
       },

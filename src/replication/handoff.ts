@@ -4,28 +4,17 @@
  * stop reading it here. The local data is deleted later, after every query that may still read it.
  */
 
-import {
-  type Clock,
-  CodedError,
-  Counter,
-  errorText,
-  type Logger,
-  type Random,
-  type Registry,
-  type Timer,
-} from '../base/index.ts';
+import { CodedError, Counter, errorText, type Logger, type Registry, type Timer } from '../base/index.ts';
 import { dataNodes, type ShardEntry } from '../cluster/index.ts';
 import type { Router } from '../ingest/index.ts';
 import { type BatchMetadata, WriteBatchBuilder } from '../model/index.ts';
 import type { ActorRef, ReplyTo } from '../runtime/index.ts';
-import type { ClusterView, ControlMessage, HostedShards, PeerChannel } from '../shards/index.ts';
-import { actorErrorCodes, isListed, shardsToHandOver } from '../shards/index.ts';
-import type { BlockCopy, ExportedBatch, ShardStore } from '../tsdb/index.ts';
-import type { ReplicaFrame } from './frames.ts';
-import { encodeFrames } from './frames.ts';
+import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
+import { actorErrorCodes, isListed } from '../shards/index.ts';
+import type { BlockCopy, ExportedBatch, ShardReader } from '../tsdb/index.ts';
 import { assertDeletable } from './invariants.ts';
 import type { Moves } from './moves.ts';
-import { fetchBlock } from './sent_blocks.ts';
+import { type BlockDeps, sendBlock } from './sent_blocks.ts';
 
 const samplesPerBatch = 20_000;
 /** Most shards are small, and each takes several round trips. */
@@ -37,23 +26,22 @@ const retryAfterMs = 2_000;
 /** Each shard is one Raft proposal. */
 const reportDeadlineMs = 60_000;
 
-interface Deps {
-  readonly clock: Clock;
-  readonly random: Random;
+type Shards = Pick<HostedShards, 'hosted' | 'isMine' | 'store' | 'change'>;
+
+interface Deps extends BlockDeps {
   readonly log: Logger;
   readonly registry: Registry;
   readonly control: ActorRef<ControlMessage>;
-  readonly peers: PeerChannel;
   readonly moves: Pick<Moves, 'begin' | 'leave'>;
   /** How long a query may run, and so still read handed-off data. */
   readonly queryTimeoutMs: number;
   /** The shard's unsent remote write positions, for the owner to continue from. */
-  readonly notesOf?: (store: ShardStore) => readonly BatchMetadata[];
+  readonly notesOf?: (store: ShardReader) => readonly BatchMetadata[];
 }
 
 export class Handoff {
   readonly #view: ClusterView;
-  readonly #hosted: Pick<HostedShards, 'hosted' | 'isMine' | 'store' | 'settled' | 'deleteShard'>;
+  readonly #hosted: Shards;
   readonly #router: Pick<Router, 'write'>;
   readonly #deps: Deps;
   readonly #samples: Counter;
@@ -74,12 +62,7 @@ export class Handoff {
   /** Deletions that are due later, by shard. */
   readonly #deletions = new Map<number, Timer>();
 
-  constructor(
-    view: ClusterView,
-    hosted: Pick<HostedShards, 'hosted' | 'isMine' | 'store' | 'settled' | 'deleteShard'>,
-    router: Pick<Router, 'write'>,
-    deps: Deps,
-  ) {
+  constructor(view: ClusterView, hosted: Shards, router: Pick<Router, 'write'>, deps: Deps) {
     this.#view = view;
     this.#hosted = hosted;
     this.#router = router;
@@ -116,9 +99,7 @@ export class Handoff {
     this.#isStale = true;
     if (this.#isRunning || this.#isStopped) return;
     this.#isRunning = true;
-    this.#rounds().catch((error: unknown) =>
-      this.#deps.log.error({ err: errorText(error) }, 'hand-over stopped'),
-    );
+    void this.#rounds();
   }
 
   /**
@@ -132,16 +113,13 @@ export class Handoff {
       this.#giveAgain();
       this.check();
     }
-    if (this.#isReporting)
-      throw new CodedError(actorErrorCodes.unavailable, 'an earlier handoff is still being committed');
+    if (this.#isReporting) throw unavailable('an earlier handoff is still being committed');
     // Under a provisional table all data looks correctly placed.
     if (this.#view.isProvisional || this.#view.table.version < version)
-      throw new CodedError(actorErrorCodes.unavailable, `shard table version ${version} has not arrived yet`);
+      throw unavailable(`shard table version ${version} has not arrived yet`);
     // Writes accepted under an earlier table may not be stored yet.
-    await Promise.all(this.#hosted.hosted.map((shard) => this.#hosted.settled(shard)));
-    if (!(await this.#declare())) {
-      throw new CodedError(actorErrorCodes.unavailable, 'the shard table does not list all local data yet');
-    }
+    await Promise.all(this.#hosted.hosted.map((shard) => this.#hosted.change(shard, { type: 'barrier' })));
+    if (!(await this.#declare())) throw unavailable('the shard table does not list all local data yet');
   }
 
   #giveAgain(): void {
@@ -163,16 +141,20 @@ export class Handoff {
         this.#isStale = false;
         await this.#round();
       }
-    } finally {
-      this.#isRunning = false;
+    } catch (error) {
+      this.#deps.log.error({ err: errorText(error) }, 'Handoff failed; retrying with the next shard table');
     }
+    this.#isRunning = false;
   }
 
   async #round(): Promise<void> {
     // There is no Raft leader to report to.
     if (this.#view.isProvisional) return;
     await this.#declare();
-    const waiting = this.#shardsToGive().values();
+    const isDue = (shard: number): boolean =>
+      this.#isHolder(shard) && this.#hasLiveOwner(shard) && !this.#isGiven(shard);
+    const shards = [...this.#view.table.shards.keys()].filter((shard) => this.#hosted.isMine(shard));
+    const waiting = shards.filter(isDue).values();
     const giveSome = async (): Promise<void> => {
       for (const shard of waiting) if (!this.#isStopped) await this.#give(shard);
     };
@@ -182,16 +164,8 @@ export class Handoff {
     this.#planDeletions();
   }
 
-  /** The shards that the table wants handed off. */
-  #shardsToGive(): number[] {
-    return shardsToHandOver(this.#view.table, this.#view.self, this.#liveOwners()).filter(
-      (shard) => this.#hosted.isMine(shard) && !this.#isGiven(shard),
-    );
-  }
-
-  #liveOwners(): ReadonlySet<string> {
-    const owners = new Set(this.#view.table.shards.map(({ owner }) => owner));
-    return new Set([...owners].filter((id) => this.#view.isLive(id)));
+  #hasLiveOwner(shard: number): boolean {
+    return this.#view.isLive(this.#view.table.shards[shard]?.owner ?? '');
   }
 
   /**
@@ -201,13 +175,12 @@ export class Handoff {
    */
   async #declare(): Promise<boolean> {
     const { table } = this.#view;
-    const live = this.#liveOwners();
     const unlisted = this.#hosted.hosted.filter((shard) => {
       const entry = table.shards[shard];
       if (entry === undefined || this.#isAccountedFor(entry)) return false;
       return !this.#isGiven(shard) && (this.#hosted.store(shard)?.stats().samples ?? 0) > 0;
     });
-    const shards = unlisted.filter((shard) => live.has(table.shards[shard]?.owner ?? ''));
+    const shards = unlisted.filter((shard) => this.#hasLiveOwner(shard));
     if (shards.length === 0) return unlisted.length === 0;
     const isTold = await this.#tell('Found local data that the shard table does not list', (replyTo) => ({
       type: 'foundData',
@@ -250,7 +223,7 @@ export class Handoff {
     const owner = this.#view.table.shards[shard]?.owner ?? '';
     this.#deps.moves.begin(shard, owner);
     try {
-      await this.#hosted.settled(shard);
+      await this.#hosted.change(shard, { type: 'barrier' });
       const store = this.#hosted.store(shard);
       const notes = store === undefined ? [] : (this.#deps.notesOf?.(store) ?? []);
       for await (const part of store?.copy(samplesPerBatch) ?? []) {
@@ -259,7 +232,13 @@ export class Handoff {
         // A new owner needs all of it; the table change has started another round.
         if (this.#epochOf(shard) !== epoch) return;
       }
-      await this.#giveNotes(shard, owner, notes);
+      // Notes follow the samples that they refer to.
+      if (notes.length > 0)
+        await this.#giveBatch(shard, owner, {
+          ...new WriteBatchBuilder().finish(),
+          metadata: notes,
+          epoch: 0,
+        });
     } catch (error) {
       if (this.#isStopped || this.#epochOf(shard) !== epoch) return;
       this.#deps.log.warn({ shard, err: errorText(error) }, 'Handoff failed; retrying');
@@ -267,12 +246,6 @@ export class Handoff {
       return;
     }
     if (this.#giving.delete(shard)) this.#given.set(shard, epoch);
-  }
-
-  /** After the samples that they refer to. */
-  async #giveNotes(shard: number, owner: string, metadata: readonly BatchMetadata[]): Promise<void> {
-    if (metadata.length > 0)
-      await this.#giveBatch(shard, owner, { ...new WriteBatchBuilder().finish(), metadata, epoch: 0 });
   }
 
   async #giveBatch(shard: number, owner: string, batch: ExportedBatch): Promise<void> {
@@ -286,21 +259,10 @@ export class Handoff {
   /** Resolves when the owner and its in-sync replicas have the block. Usually they have an identical one already. */
   async handOffBlock(shard: number, copy: BlockCopy): Promise<void> {
     const { owner = '', epoch = 0 } = this.#view.table.shards[shard] ?? {};
-    const { clock, moves } = this.#deps;
-    const frame = { shard, epoch, stream: this.#deps.random.below(2 ** 47), dataEpoch: 0 };
-    const { placedSince } = this.#view;
-    const from: ReplicaFrame = {
-      ...frame,
-      kind: 'handOver',
-      dataEpoch: placedSince,
-      bytes: new Uint8Array(),
-    };
-    const delivery = await fetchBlock(copy, frame, {
-      call: (frames) => this.#deps.peers.replicate(owner, [from, ...frames], encodeFrames, { isBulk: true }),
-      clock,
-      isOver: () => this.#isStopped || this.#epochOf(shard) !== epoch,
-      leave: (bytes) => moves.leave(shard, owner, 0, bytes),
-    });
+    const isOver = (): boolean => this.#isStopped || this.#epochOf(shard) !== epoch;
+    const budget = (bytes: number): Promise<void> => this.#deps.moves.leave(shard, owner, 0, bytes);
+    const route = { node: owner, shard, epoch, placedSince: this.#view.placedSince, isOver, budget };
+    const delivery = await sendBlock(copy, route, this.#deps);
     if (delivery === 'ok') this.#samples.inc(copy.samples);
     else if (delivery !== 'hasBlock') throw unavailable(`${owner} did not accept a block: ${delivery}`);
   }
@@ -369,7 +331,7 @@ export class Handoff {
     assertDeletable(shard, this.#view.table.shards[shard], this.#view.self);
     this.#given.delete(shard);
     this.#hosted
-      .deleteShard(shard)
+      .change(shard, { type: 'deleteAll' })
       .catch((error: unknown) =>
         this.#deps.log.warn({ shard, err: errorText(error) }, 'Failed to delete a shard after its handoff'),
       );

@@ -25,18 +25,13 @@ export function assertTableFollows(before: ShardTable | undefined, table: ShardT
   }
 }
 
-/** Before a WAL record is sent to the followers. Allocates nothing. */
-export function assertReplicable(
-  shard: number,
-  entry: ShardEntry | undefined,
-  self: string,
-  { epoch, followers }: { readonly epoch: number; readonly followers: ReadonlyMap<string, unknown> },
-): void {
-  if (entry?.owner !== self || entry.epoch !== epoch)
-    violated(shard, 'only the current owner replicates', entry);
-  for (const node of entry.inSync)
-    if (node !== self && !followers.has(node))
-      violated(shard, 'a write goes to every in-sync replica', entry);
+/** For the state machine. */
+export function check(
+  { shard, entry }: { readonly shard: number; readonly entry: ShardEntry },
+  holds: boolean,
+  invariant: string,
+): asserts holds {
+  if (!holds) violated(shard, invariant, entry);
 }
 
 /** Before the local replica of a shard is deleted. */

@@ -2,8 +2,8 @@
  * The link from one worker to another node's replicas. Frames go in order, one call at a time, each with everything
  * queued meanwhile. Undelivered frames are retried, up to a limit, so a restarting node misses nothing.
  */
-import { type Clock, errorText, type Timer } from '../base/index.ts';
-import { decodeStatuses, type FrameStatus, type ReplicaFrame, statusOf } from './frames.ts';
+import { type Clock, errorText } from '../base/index.ts';
+import { decodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
 
 /** Of one message, but for its last frame. */
 const messageBytesMax = 4 << 20;
@@ -44,11 +44,10 @@ export class PeerLink {
   #isRunning = false;
   #isClosed = false;
   #isReachable = true;
-  #wake: (() => void) | undefined;
-  #timer: Timer | undefined;
+  /** Ends the current pause, which is for batching or before a retry. */
+  #pause: { readonly isForBatch: boolean; readonly end: () => void } | undefined;
   /** Whether a client waits for any queued frame. */
   #isUrgent = false;
-  #hurry: (() => void) | undefined;
 
   constructor(deps: LinkDeps) {
     this.#deps = deps;
@@ -59,41 +58,45 @@ export class PeerLink {
     return this.#isReachable;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** Of frames that are not delivered yet. */
   get waitingBytes(): number {
     return this.#queueBytes;
   }
 
-  /** Calls `done` once with the outcome. With `mayWait` the frame is held for batching. */
-  send(frame: ReplicaFrame, done: (delivery: Delivery) => void, mayWait = false): void {
-    if (this.#isClosed) {
-      done('lost');
-      return;
-    }
-    if (!mayWait) {
-      this.#isUrgent = true;
-      this.#hurry?.();
-    }
+  /** With `mayWait` the frame is held for batching. */
+  send(frame: ReplicaFrame, mayWait = false): Promise<Delivery> {
+    const { promise, resolve: done } = Promise.withResolvers<Delivery>();
+    this.#isUrgent ||= !mayWait;
+    if (!mayWait && this.#pause?.isForBatch === true) this.#pause.end();
     this.#queue.push({ frame, done });
     this.#queueBytes += frame.bytes.length + frameOverheadBytes;
-    if (this.#queueBytes > queueBytesMax) this.#loseAll();
-    if (this.#isRunning || this.#queue.length === 0) return;
+    if (this.#queueBytes > queueBytesMax || this.#isClosed) this.#loseAll();
+    if (this.#isRunning || this.#queue.length === 0) return promise;
     this.#isRunning = true;
     // Other frames of this event loop turn go in the same message.
     queueMicrotask(() => void this.#run());
+    return promise;
+  }
+
+  /** Resolves with `ok`, or with the outcome of the first frame that was not stored. */
+  async sendAll(frames: readonly ReplicaFrame[]): Promise<Delivery> {
+    const deliveries = await Promise.all(frames.map((frame) => this.send(frame)));
+    return deliveries.find((delivery) => delivery !== 'ok') ?? 'ok';
   }
 
   /** The node seems to be back: retries at once. */
   retryNow(): void {
-    this.#wake?.();
+    if (this.#pause?.isForBatch === false) this.#pause.end();
   }
 
   close(): void {
     this.#isClosed = true;
     this.#loseAll();
-    this.#timer?.cancel();
-    this.#wake?.();
-    this.#hurry?.();
+    this.#pause?.end();
   }
 
   #loseAll(): void {
@@ -105,28 +108,15 @@ export class PeerLink {
 
   async #run(): Promise<void> {
     while (this.#queue.length > 0 && !this.#isClosed) {
-      if (!this.#isUrgent) await this.#untilUrgent();
+      if (!this.#isUrgent) await this.#wait(waitMaxMs, true);
       const batch = this.#nextBatch();
       if (batch.length === 0) break;
       this.#isUrgent &&= batch.length < this.#queue.length;
       if (await this.#deliver(batch)) continue;
       this.#isUrgent = true;
-      await this.#pause();
+      await this.#wait(retryMs, false);
     }
     this.#isRunning = false;
-  }
-
-  /** Or until the batching delay is over. */
-  #untilUrgent(): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#hurry = undefined;
-        timer.cancel();
-        resolve();
-      };
-      const timer = this.#deps.clock.after(waitMaxMs, end);
-      this.#hurry = end;
-    });
   }
 
   #nextBatch(): readonly Waiting[] {
@@ -157,20 +147,20 @@ export class PeerLink {
     this.#queue = this.#queue.slice(batch.length);
     for (const { frame, done } of batch) {
       this.#queueBytes -= frame.bytes.length + frameOverheadBytes;
-      done(statusOf(frame, statuses.get(frame.shard) ?? 'failed'));
+      done(statuses.get(frame.shard) ?? 'failed');
     }
     return true;
   }
 
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      const end = (): void => {
-        this.#wake = undefined;
-        this.#timer?.cancel();
-        resolve();
-      };
-      this.#wake = end;
-      this.#timer = this.#deps.clock.after(retryMs, end);
-    });
+  #wait(ms: number, isForBatch: boolean): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const end = (): void => {
+      this.#pause = undefined;
+      timer.cancel();
+      resolve();
+    };
+    const timer = this.#deps.clock.after(ms, end);
+    this.#pause = { isForBatch, end };
+    return promise;
   }
 }

@@ -1,36 +1,40 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Registry } from 'prom-client';
-import { CodedError, seededRandom, silentLogger } from '../base/index.ts';
-import type { ShardEntry } from '../cluster/index.ts';
+import { CodedError } from '../base/index.ts';
 import { WriteBatchBuilder } from '../model/index.ts';
-import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
+import { DeterministicScheduler } from '../runtime/testing/index.ts';
 import type { ControlMessage } from '../shards/index.ts';
-import { ClusterView } from '../shards/index.ts';
-import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
-import type { ExportedBatch, ShardStore } from '../tsdb/index.ts';
-import { decodeFrames, encodeStatuses, type FrameStatus } from './frames.ts';
-import { Replication } from './replication.ts';
+import {
+  type ExportedBatch,
+  FatalStoreError,
+  type Replicate,
+  type ShardStore,
+  StoreError,
+} from '../tsdb/index.ts';
+import { encodeStatuses, type FrameStatus } from './frames.ts';
+import { ReplicaNode } from './testing/replica_node.ts';
 
-type Replicate = (record: Uint8Array) => Promise<void> | undefined;
 type Change = Extract<ControlMessage, { type: 'changeInSync' }>;
 
 /** Node a, which owns shard 0 with b as its other replica, between a Raft group and a peer that the test plays. */
 class World {
   readonly scheduler = new DeterministicScheduler(1);
-  readonly view = new ClusterView('a', 1, this.scheduler.clock);
-  readonly control = new TestInbox<ControlMessage | PeerCall>('/control');
-  /** What b answers; undefined: nothing. */
+  /** What b responds; undefined: nothing. */
   peer: FrameStatus | undefined = 'ok';
   readonly changes: Change[] = [];
   readonly settled: string[] = [];
-  readonly registry = new Registry();
   exports = 0;
   data: readonly ExportedBatch[] = [];
+  appendError: Error | undefined;
   #replicate: Replicate | undefined;
   readonly #store = {
+    shard: 0,
     setReplicator: (replicate: Replicate | undefined) => {
       this.#replicate = replicate;
+    },
+    append: async () => {
+      if (this.appendError !== undefined) throw this.appendError;
+      await this.#replicate?.(new Uint8Array(1), false);
     },
     definitions: () => [],
     lastSequence: 1,
@@ -40,63 +44,24 @@ class World {
       return this.data;
     },
   } as unknown as ShardStore;
-  readonly replication = new Replication(
-    this.view,
-    {
-      hosted: [0],
-      isMine: () => true,
-      store: () => this.#store,
-      host: () => Promise.reject(new Error('open')),
-    },
-    {
-      control: this.control,
-      random: seededRandom(1),
-      peers: inboxPeers(this.control),
-      clock: this.scheduler.clock,
-      log: silentLogger,
-      registry: this.registry,
-      moves: { begin: () => undefined, leave: () => Promise.resolve() },
-    },
-  );
-  #version = 0;
+  readonly node = new ReplicaNode('a', this.scheduler, this.#store, async () => {
+    if (this.peer === undefined) throw new CodedError('unavailable', 'b is down');
+    return encodeStatuses(new Map([[0, this.peer]]));
+  });
+  readonly table = this.node.table.bind(this.node);
 
-  table(entry: Partial<ShardEntry>, live: readonly string[] = ['a', 'b'], isProvisional = false): void {
-    const shard = { owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [], ...entry };
-    this.view.update({
-      self: 'a',
-      table: { version: ++this.#version, shards: [shard] },
-      live,
-      isProvisional,
-    });
-    this.replication.reconcile();
-  }
-
-  /** As an append does: `settled` says when it would be acknowledged. */
+  /** `settled` lists it once it is acknowledged or has failed. */
   append(name: string): void {
-    const stored = this.#replicate?.(new Uint8Array(1)) ?? Promise.resolve();
-    stored.then(
+    this.node.append(new WriteBatchBuilder().finish()).then(
       () => this.settled.push(name),
       () => this.settled.push(`no ${name}`),
     );
   }
 
   async pass(ms: number): Promise<void> {
-    for (let left = ms; left > 0; left -= 50) {
-      await this.scheduler.runFor(50);
-      for (const message of this.control.takeAll()) this.#take(message);
-    }
-    await this.scheduler.runFor(0);
-  }
-
-  #take(message: ControlMessage | PeerCall): void {
-    if (message.type === 'changeInSync') this.changes.push(message);
-    if (message.type !== 'replicate') return;
-    const { peer } = this;
-    if (peer === undefined) message.replyTo.fail(new CodedError('unavailable', 'nobody is there'));
-    else {
-      const statuses = new Map(decodeFrames(message.frames).map(({ shard }) => [shard, peer]));
-      message.replyTo.ok([encodeStatuses(statuses)]);
-    }
+    await this.scheduler.runFor(ms);
+    for (const message of this.node.control.takeAll())
+      if (message.type === 'changeInSync') this.changes.push(message);
   }
 
   /** What the Raft group was asked for since, as `+b` and `-b`. */
@@ -133,7 +98,7 @@ test('an append waits for the replica in sync, and for nobody else', async () =>
   assert.deepEqual(world.settled, ['one', 'two', 'three']);
 });
 
-test('who does not result is asked to leave, and awaited until it may answer no query by an older table', async () => {
+test('a replica that does not respond is removed, and awaited until it cannot serve queries by an older table', async () => {
   const world = newOwner();
   world.table({});
   world.peer = undefined;
@@ -153,7 +118,7 @@ test('who does not result is asked to leave, and awaited until it may answer no 
   assert.deepEqual(world.settled, ['one', 'two', 'three']);
 });
 
-test('who is behind gets everything, is awaited, and then asked to join', async () => {
+test('a lagging replica is caught up, awaited, and then proposed to join', async () => {
   const world = newOwner();
   world.table({ inSync: ['a'] });
   await world.pass(1_000);
@@ -170,7 +135,7 @@ test('who is behind gets everything, is awaited, and then asked to join', async 
   assert.deepEqual(world.settled, ['one']);
 });
 
-test('a joining that came to nothing is asked for again, and not before a holder has handed off', async () => {
+test('a void join is proposed again, and none while the replica has a pending handoff', async () => {
   const world = newOwner();
   world.table({ inSync: ['a'], holders: ['b'] });
   await world.pass(10_000);
@@ -184,7 +149,7 @@ test('a joining that came to nothing is asked for again, and not before a holder
   assert.deepEqual(world.asked(), ['+b']);
 });
 
-test('a worker that starts as owner awaits who may have been asked to join, and has it leave first', async () => {
+test('a worker that starts as owner awaits replicas whose join it may have proposed, and removes them first', async () => {
   const world = new World();
   world.table({ inSync: ['a'] });
   world.peer = undefined;
@@ -226,7 +191,7 @@ test('with another owner, or by an ownership that is over, nothing is acknowledg
   assert.deepEqual(world.asked(), []);
 });
 
-test('what waited for others is made once more when the cluster has no quorum', async () => {
+test('a write that waits for replicas fails, to be repeated, when the quorum is lost', async () => {
   const world = newOwner();
   world.table({});
   world.peer = undefined;
@@ -261,13 +226,14 @@ test('a node that is down, or does not answer, is not asked to join, whatever it
   assert.deepEqual(world.asked(), ['+b']);
 });
 
-test('who had the shard until now can answer no query by the table from before when anything is acknowledged', async () => {
+test('a new owner acknowledges nothing while a former replica can serve queries by the old table', async () => {
   for (const [replicas, peer] of [
     [['a'], 'failed'],
     [['a', 'c'], undefined],
   ] as const) {
     const world = new World();
     world.table({ owner: 'b', replicas: ['b', 'a'], inSync: ['b', 'a'] });
+    await world.pass(0);
     world.peer = peer;
     world.table({ epoch: 2, replicas, inSync: ['a'] }, ['a', 'b', 'c']);
     world.append('one');
@@ -283,25 +249,29 @@ test('who had the shard until now can answer no query by the table from before w
   }
 });
 
-test('metrics tell what was sent, what waits, and who is late', async () => {
+test('metrics show sent records, catch-ups, queued bytes and lagging replicas', async () => {
   const world = newOwner();
   const read = async (): Promise<number[]> => {
-    const metrics = await world.registry.getMetricsAsJSON();
+    const metrics = await world.node.registry.getMetricsAsJSON();
     return metrics.map(({ values }) => values[0]?.value ?? -1);
   };
   world.table({ inSync: ['a'] });
   await world.pass(1_000);
+  world.peer = undefined;
   world.append('one');
+  await world.pass(0);
   // Records, shards copied, bytes waiting, replicas late.
   const [records, copied, waiting, late] = await read();
   assert.deepEqual([records, copied, late], [1, 1, 1]);
   assert.ok((waiting ?? 0) > 0);
-  await world.pass(100);
+  world.peer = 'ok';
+  await world.pass(300);
   world.table({});
+  await world.pass(0);
   assert.deepEqual(await read(), [1, 1, 0, 0]);
 });
 
-test('who is late again and again is waited for longer, and after a while as anybody', async () => {
+test('the timeout of a flapping replica doubles, and resets after five minutes', async () => {
   const world = newOwner();
   for (const [sinceMs, limitMs] of [
     [0, 2_000],
@@ -323,4 +293,54 @@ test('who is late again and again is waited for longer, and after a while as any
     await world.pass(1_000);
     assert.deepEqual(world.asked(), ['+b']);
   }
+});
+
+test('an actor that violates an invariant restarts, fails its writes, and settles the in-sync set again', async () => {
+  const world = newOwner();
+  world.table({ inSync: ['a'] });
+  await world.pass(1_000);
+  assert.deepEqual(world.asked(), ['+b']);
+  world.peer = undefined;
+  world.append('one');
+  await world.pass(0);
+  world.node.replication.actors.get(0)?.tell({ type: 'failed', error: new Error('a bug') });
+  world.append('two');
+  await world.pass(900);
+  assert.deepEqual([world.settled, world.node.replication.isInSyncSetAccurate], [['no one'], false]);
+  await world.pass(700);
+  assert.deepEqual(
+    [world.settled, world.asked()],
+    [['no one'], ['-b']],
+    'the earlier join may still be committed',
+  );
+  world.table({ inSync: ['a'], lastLeave: 3 });
+  await world.pass(0);
+  assert.deepEqual([world.settled, world.node.escalated], [['no one', 'two'], []]);
+});
+
+test('a store that cannot recover is escalated, and one that retries by itself is not', async () => {
+  const world = newOwner();
+  world.table({});
+  for (const error of [
+    new StoreError('store_failed', 'the disk is full'),
+    new FatalStoreError('store_failed', 'a bug'),
+  ]) {
+    world.appendError = error;
+    world.append(error.message);
+    await world.pass(10);
+  }
+  assert.deepEqual(
+    [world.settled, world.node.escalated],
+    [['no the disk is full', 'no a bug'], [world.appendError]],
+  );
+});
+
+test('an actor that keeps failing is escalated', async () => {
+  const world = newOwner();
+  for (let failures = 0; failures < 4; failures++) {
+    assert.deepEqual(world.node.escalated, []);
+    world.node.replication.actors.get(0)?.tell({ type: 'failed', error: new Error('a bug') });
+    await world.pass(6_000);
+  }
+  assert.equal(world.node.escalated.length, 1);
 });

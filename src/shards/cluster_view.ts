@@ -53,6 +53,11 @@ export class ClusterView {
     this.#assign();
   }
 
+  /** Another object after every update. */
+  get state(): ClusterState {
+    return this.#state;
+  }
+
   get self(): string {
     return this.#state.self;
   }
@@ -182,11 +187,6 @@ export class ClusterView {
   /** Whether this node has a quorum and uses the committed table. */
   get hasQuorum(): boolean {
     return this.#state.isFrozen !== true && !this.isProvisional;
-  }
-
-  /** Changes when the node has lost its data, according to the current table. */
-  diskOf(nodeId: string): number {
-    return this.#state.disks?.get(nodeId) ?? 0;
   }
 
   /** Whether this node may have data that the table does not know of, and others may lack. */

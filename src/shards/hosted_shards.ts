@@ -1,19 +1,20 @@
 /**
  * The shards of one worker: their stores, opened at start with the WAL replayed, and one actor each. Reads go
- * directly to the stores, over any set of shards; writes go through the actors.
+ * directly to the stores, over any set of shards; changes go through the actors.
  */
 
 import { join } from 'node:path';
-import { type Clock, errorText, Gauge, type Logger, type Registry } from '../base/index.ts';
-import { type Matcher, PastChanges } from '../model/index.ts';
+import { assert, type Clock, errorText, Gauge, type Logger, type Registry } from '../base/index.ts';
+import { type Matcher, PastChanges, WriteBatchBuilder } from '../model/index.ts';
 import type { UnevenRetention } from '../query/index.ts';
-import type { ActorRef, ActorSystem } from '../runtime/index.ts';
+import type { ActorRef } from '../runtime/index.ts';
 import {
   type Cardinality,
   copyStore,
   type FsyncPolicy,
   type OpenEngine,
   openStoreDirectory,
+  type ShardReader,
   type ShardStore,
   type StoreDirectory,
   type StoreFiles,
@@ -22,8 +23,8 @@ import {
   type TimeRange,
 } from '../tsdb/index.ts';
 import { registerHeadMetrics } from './head_metrics.ts';
-import { type ShardMessage, shardProps } from './shard_actor.ts';
 import { ShardGroups } from './shard_groups.ts';
+import type { ShardChange, ShardMessage } from './shard_messages.ts';
 import { ShardsView } from './shards_view.ts';
 import { StoreDamage } from './store_damage.ts';
 import { type StoreLayout, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
@@ -44,22 +45,24 @@ export interface HostedShardsOptions {
 }
 
 interface Deps {
-  readonly system: ActorSystem;
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
 }
 
 interface HostedShard {
-  readonly store: ShardStore;
+  readonly store: ShardReader;
   readonly actor: ActorRef<ShardMessage>;
 }
+
+type StartActor = (store: ShardStore) => ActorRef<ShardMessage>;
 
 /** Of pages and indexes that were read lately. */
 const cacheBytesOfNode = 256 << 20;
 /** Shards that are opened at the same time. */
 const opensAtOnce = 4;
-const deleteDeadlineMs = 60_000;
+/** A deletion waits for a compaction or a full copy, and a block for the transfer rate limit. */
+const changeDeadlineMs = 3_600_000;
 const barrierDeadlineMs = 10_000;
 
 export class HostedShards {
@@ -67,8 +70,9 @@ export class HostedShards {
   readonly #options: HostedShardsOptions;
   readonly #deps: Deps;
   readonly #directories = new Map<number, StoreDirectory>();
+  readonly #stores = new Map<number, ShardStore>();
   readonly #shards = new Map<number, HostedShard>();
-  readonly #opening = new Map<number, Promise<HostedShard>>();
+  #startActor: StartActor | undefined;
   /** Shards with data here that can't be read, and why. */
   readonly #unopened = new Map<number, string>();
   readonly #unopenedCount: Gauge;
@@ -143,7 +147,7 @@ export class HostedShards {
     const waiting = [...shards];
     const open = async (): Promise<void> => {
       for (let shard = waiting.shift(); shard !== undefined; shard = waiting.shift()) {
-        await this.host(shard).catch((error: unknown) => this.#noteUnopened(shard as number, error));
+        await this.#open(shard).catch((error: unknown) => this.#noteUnopened(shard as number, error));
       }
     };
     await Promise.all(Array.from({ length: opensAtOnce }, open));
@@ -174,51 +178,52 @@ export class HostedShards {
 
   /** Shards with a store open here. */
   get hosted(): number[] {
-    return [...this.#shards.keys()];
+    return [...this.#stores.keys()];
+  }
+
+  /** Gives each shard an actor, from now on when it is opened. Only that actor gets the store for writing. */
+  startActors(startActor: StartActor): void {
+    this.#startActor = startActor;
+    for (const [shard, store] of this.#stores) this.#shards.set(shard, { store, actor: startActor(store) });
   }
 
   /** The shard's actor, opening the shard at its first use. */
   async host(shard: number): Promise<HostedShard> {
-    const known = this.#shards.get(shard);
-    if (known !== undefined) return known;
-    const opening = this.#opening.get(shard) ?? this.#open(shard);
-    this.#opening.set(shard, opening);
-    try {
-      return await opening;
-    } finally {
-      this.#opening.delete(shard);
-    }
-  }
-
-  async #open(shard: number): Promise<HostedShard> {
-    const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
-    if (directory === undefined) throw new RangeError(`shard ${shard} belongs to another worker`);
-    const store = await directory.openShard(shard);
-    const actor = this.#deps.system.spawn(shardProps(store, this.#deps.clock), `shard-${shard}`);
-    const hosted = { store, actor };
-    this.#shards.set(shard, hosted);
-    this.#unopened.delete(shard);
-    this.#unopenedCount.set(this.#unopened.size);
-    this.onOpened(shard);
+    if (!this.#shards.has(shard)) await this.#open(shard);
+    const hosted = this.#shards.get(shard);
+    assert(hosted !== undefined, 'the actors are started before a shard is used');
     return hosted;
   }
 
-  store(shard: number): ShardStore | undefined {
-    return this.#shards.get(shard)?.store;
+  async #open(shard: number): Promise<void> {
+    const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
+    if (directory === undefined) throw new RangeError(`shard ${shard} belongs to another worker`);
+    const store = await directory.openShard(shard);
+    if (this.#stores.has(shard)) return;
+    this.#stores.set(shard, store);
+    if (this.#startActor !== undefined) this.#shards.set(shard, { store, actor: this.#startActor(store) });
+    this.#unopened.delete(shard);
+    this.#unopenedCount.set(this.#unopened.size);
+    this.onOpened(shard);
   }
 
-  /** Resolves when every append that the shard had taken before is in its store. */
-  async settled(shard: number): Promise<void> {
-    await this.#shards
-      .get(shard)
-      ?.actor.ask<void>((replyTo) => ({ type: 'barrier', replyTo }), barrierDeadlineMs);
+  store(shard: number): ShardReader | undefined {
+    return this.#stores.get(shard);
   }
 
-  /** Forgets a shard's data; it may be hosted again later. */
-  async deleteShard(shard: number): Promise<void> {
-    await this.#shards
-      .get(shard)
-      ?.actor.ask<void>((replyTo) => ({ type: 'deleteAll', replyTo }), deleteDeadlineMs);
+  /** Resolves when the shard's actor has made the change; at once if the shard is not open. */
+  async change(shard: number, change: ShardChange): Promise<void> {
+    const deadlineMs = change.type === 'barrier' ? barrierDeadlineMs : changeDeadlineMs;
+    await this.#shards.get(shard)?.actor.ask<void>((replyTo) => ({ ...change, replyTo }), deadlineMs);
+  }
+
+  /**
+   * Has the shard's observer store its notes. This writes no sample, and bypasses the mailbox because a reload has to take
+   * remote write's positions before it replaces their queues.
+   */
+  async saveNotes(shard: number, epoch: number): Promise<void> {
+    const options = { epoch, nowMs: this.#deps.clock.nowMs(), mayWait: true };
+    await this.#stores.get(shard)?.append(new WriteBatchBuilder().finish(), options);
   }
 
   configure(settings: StoreSettings): void {
@@ -253,7 +258,7 @@ export class HostedShards {
   async copyTo(path: string): Promise<void> {
     for (const store of this.#directories.keys()) {
       const shards = this.hosted.filter((shard) => storeOfShard(shard, this.#options.layout) === store);
-      const stores = shards.flatMap((shard) => this.store(shard) ?? []);
+      const stores = shards.flatMap((shard) => this.#stores.get(shard) ?? []);
       await copyStore(join(path, storeFolder(store)), stores, this.#options.openEngine);
     }
   }
@@ -292,12 +297,12 @@ export class HostedShards {
 
   /** The given shards, as far as they are here, as one thing to read. */
   view(shards: readonly number[]): ShardsView {
-    const stores: ShardStore[] = [];
+    const stores: ShardReader[] = [];
     const unopened = new Map<number, string>();
     // This runs over all shards for each small query, so it is kept minimal.
     for (const shard of shards) {
-      const hosted = this.#shards.get(shard);
-      if (hosted !== undefined) stores.push(hosted.store);
+      const store = this.#stores.get(shard);
+      if (store !== undefined) stores.push(store);
       else if (this.#unopened.has(shard)) unopened.set(shard, this.#unopened.get(shard) as string);
     }
     const onRead = (range: TimeRange): void => this.damage.explainLosses(shards, range, unopened);

@@ -17,9 +17,9 @@ export type {
   RemoteWriteRequest,
 } from './remote_messages.ts';
 export { type RetentionReport, retentionReport, unevenRetention } from './retention_reports.ts';
-export type { ShardMessage } from './shard_actor.ts';
+export type { ShardMessage } from './shard_messages.ts';
 export { actOnStores, repeatDeletions } from './store_actions.ts';
 export type { GuardedStore } from './store_damage.ts';
 export { type StoreLayout, storesOfWorker, workerOfShard } from './store_layout.ts';
-export { isListed, shardsToHandOver, tableValidMs } from './table_view.ts';
+export { isListed, tableValidMs } from './table_view.ts';
 export { WorkerConnections } from './worker_connections.ts';

@@ -9,7 +9,7 @@ import {
   lostSamplesReason,
   type Unreadable,
 } from '../query/index.ts';
-import { findLabels, type LabelQuery, type ShardStore, type TimeRange } from '../tsdb/index.ts';
+import { findLabels, type LabelQuery, type ShardReader, type TimeRange } from '../tsdb/index.ts';
 import type { ShardGroups } from './shard_groups.ts';
 
 /** Disk errors: the affected shard is left out of the result, and the others are still read. */
@@ -22,7 +22,7 @@ const unreadableCodes: readonly string[] = [
 
 /** A series lives in one shard only, unless placement rules have changed: joining shards is mostly sorting. */
 export class ShardsView implements LocalShards {
-  readonly #stores: readonly ShardStore[];
+  readonly #stores: readonly ShardReader[];
   readonly #unread: Map<number, string>;
   readonly #onRead: ((range: TimeRange) => void) | undefined;
   readonly #groups: ShardGroups;
@@ -30,7 +30,7 @@ export class ShardsView implements LocalShards {
   readonly pastChanges: PastChangeList;
 
   constructor(
-    stores: readonly ShardStore[],
+    stores: readonly ShardReader[],
     unopened: Map<number, string>,
     pastChanges: PastChangeList,
     groups: ShardGroups,
@@ -62,7 +62,7 @@ export class ShardsView implements LocalShards {
     charge,
   }: SelectRequest): Promise<readonly SeriesColumns[]> {
     this.#onRead?.({ fromMs, toMs });
-    const read = (store: ShardStore): SeriesColumns[] | Promise<SeriesColumns[]> =>
+    const read = (store: ShardReader): SeriesColumns[] | Promise<SeriesColumns[]> =>
       store.select(matchers, fromMs, toMs, takesTotals === true ? 'totals' : newestAt, memory, charge);
     const series = await this.#all(
       readShard === undefined ? read : (store) => readShard(store.shard, () => read(store)),
@@ -144,7 +144,7 @@ export class ShardsView implements LocalShards {
   /** The first `limit` of all stores in order, 0: all. One store after the other, so that few are held at a time. */
   async #first<T>(
     limit: number,
-    read: (store: ShardStore) => Promise<T[]>,
+    read: (store: ShardReader) => Promise<T[]>,
     inOrder: (found: T[]) => T[],
   ): Promise<T[]> {
     let found: T[] = [];
@@ -158,7 +158,7 @@ export class ShardsView implements LocalShards {
   }
 
   /** Reads all stores in one turn, so that they reflect the same instant. Unordered. */
-  async #all<T>(read: (store: ShardStore) => T[] | Promise<T[]>): Promise<T[]> {
+  async #all<T>(read: (store: ShardReader) => T[] | Promise<T[]>): Promise<T[]> {
     const found: T[] = [];
     const waiting: Promise<T[]>[] = [];
     for (const store of this.#stores) {
@@ -175,7 +175,7 @@ export class ShardsView implements LocalShards {
     return found;
   }
 
-  #read<T>(store: ShardStore, read: (store: ShardStore) => T[] | Promise<T[]>): T[] | Promise<T[]> {
+  #read<T>(store: ShardReader, read: (store: ShardReader) => T[] | Promise<T[]>): T[] | Promise<T[]> {
     try {
       const found = read(store);
       return Array.isArray(found) ? found : found.catch((error: unknown) => this.#leaveOut(store, error));
@@ -185,7 +185,7 @@ export class ShardsView implements LocalShards {
   }
 
   /** Rethrows anything but a disk error. */
-  #leaveOut(store: Pick<ShardStore, 'shard'>, error: unknown): never[] {
+  #leaveOut(store: Pick<ShardReader, 'shard'>, error: unknown): never[] {
     if (!(error instanceof CodedError) || !unreadableCodes.includes(error.code)) throw error;
     this.#unread.set(store.shard, errorText(error));
     return [];

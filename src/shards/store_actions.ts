@@ -23,9 +23,7 @@ async function deleteSeries(
   if (fromMs > toMs) return;
   for (const shard of hosted.hosted) {
     hosted.damage.noteDeleting();
-    // What was acknowledged before is deleted, too.
-    await hosted.settled(shard);
-    for (const matchers of sets) await hosted.store(shard)?.delete(matchers, fromMs, toMs);
+    for (const matchers of sets) await hosted.change(shard, { type: 'delete', matchers, fromMs, toMs });
   }
   await hosted.damage.rememberDeletion({ selectors, fromMs, toMs });
 }
@@ -34,11 +32,7 @@ async function deleteSeries(
  * Damage may have undone a deletion, and the handoff would spread the deleted samples to the intact replicas. Only for
  * shards that another replica has in full: it restores what was written to a deleted range afterwards.
  */
-export async function repeatDeletions(
-  hosted: HostedShards,
-  shards: ReadonlySet<number>,
-  nowMs: number,
-): Promise<void> {
+export async function repeatDeletions(hosted: HostedShards, shards: ReadonlySet<number>): Promise<void> {
   for (const { integrity, shards: own } of hosted.damage.stores) {
     const deletions = ((await integrity.files.readNote('deletions')) ?? []).flatMap(
       ({ selectors, ...range }) => selectors.map((text) => ({ matchers: parseSelector(text), ...range })),
@@ -46,9 +40,9 @@ export async function repeatDeletions(
     for (const store of own.flatMap((shard) => (shards.has(shard) && hosted.store(shard)) || [])) {
       for (const { matchers, fromMs, toMs } of deletions) {
         if ((await store.series(matchers, fromMs, toMs)).length === 0) continue;
-        await store.delete(matchers, fromMs, toMs);
+        await hosted.change(store.shard, { type: 'delete', matchers, fromMs, toMs });
         // Until it is rewritten, a block counts as equal to the replica's and is not copied.
-        await store.maintain(nowMs);
+        await hosted.change(store.shard, { type: 'compact' });
       }
     }
   }

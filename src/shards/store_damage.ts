@@ -4,7 +4,7 @@ import { lostSamplesReason } from '../query/index.ts';
 import {
   formatRange,
   type Loss,
-  type ShardStore,
+  type ShardReader,
   type StoreDirectory,
   type StoreIntegrity,
   type TimeRange,
@@ -64,7 +64,7 @@ export class StoreDamage {
   }
 
   /** To be called once the shards are open. */
-  async assess(storeOf: (shard: number) => ShardStore | undefined): Promise<void> {
+  async assess(storeOf: (shard: number) => ShardReader | undefined): Promise<void> {
     const nowMs = this.#clock.nowMs();
     for (const { directory, integrity, shards } of this.stores) {
       if (integrity.unassessed === undefined && integrity.request === undefined) continue;

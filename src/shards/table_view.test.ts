@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type ShardEntry, type ShardTable, singleEntry } from '../cluster/index.ts';
-import { assignmentOf, shardsMoved, shardsToHandOver } from './table_view.ts';
+import { assignmentOf, shardsMoved } from './table_view.ts';
 
 const entry = (owner: string, others: readonly string[], epoch = 1): ShardEntry =>
   singleEntry(owner, epoch, others);
@@ -44,12 +44,6 @@ test('no shard is read whole on one node and raw on another', () => {
   const { whole, scattered } = assignmentOf(table, { live, isSettled: () => true });
   const raw = new Set(scattered.flatMap(({ shards }) => shards));
   assert.ok(whole.every(({ shards }) => shards.every((shard) => !raw.has(shard))));
-});
-
-test('a node hands off the shards that another live node owns', () => {
-  assert.deepEqual(shardsToHandOver(table, 'a', live), [1]);
-  assert.deepEqual(shardsToHandOver(table, 'b', live), [3]);
-  assert.deepEqual(shardsToHandOver(table, 'b', new Set(['b'])), []);
 });
 
 test('a shard has moved when its epoch changes, not when its pending handoffs do', () => {

@@ -1,6 +1,6 @@
 /**
- * Derives from the shard table and the members where each shard is written and read, what is missing, and what this
- * node must hand off. Pure; recomputed when either changes.
+ * Derives from the shard table and the members where each shard is written and read, and what is missing.
+ * Pure; recomputed when either changes.
  */
 import { readersOf, type ShardEntry, type ShardTable } from '../cluster/index.ts';
 import type { Assignment, ShardsAt, UnreachableShards } from '../query/index.ts';
@@ -69,15 +69,6 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
   const byId = (a: ShardsAt, b: ShardsAt): number => (a.nodeId < b.nodeId ? -1 : 1);
   const inTurn = [...scattered.first.list(), ...scattered.others.list().sort(byId)];
   return { tableVersion: table.version, whole: whole.list(), scattered: inTurn, missing };
-}
-
-/** Shards that this node holds data of and another live node owns: their data is to be handed over. */
-export function shardsToHandOver(table: ShardTable, self: string, live: ReadonlySet<string>): number[] {
-  const shards: number[] = [];
-  table.shards.forEach(({ owner, holders }, shard) => {
-    if (owner !== self && live.has(owner) && holders.includes(self)) shards.push(shard);
-  });
-  return shards;
 }
 
 /** Whether the table has the node keep what it has of the shard. */

@@ -9,7 +9,7 @@ import {
   compactedBlockRangeMs,
   encodeBlock,
   type Pausing,
-  type ShardStore,
+  type ShardReader,
 } from '../tsdb/index.ts';
 import { decodedBlockBytes, decodedBytes, spanAt } from './blocks.ts';
 import {
@@ -68,7 +68,7 @@ export class ShardReads {
   }
 }
 
-function rangesOf(store: ShardStore, replica: string, nowMs: number): StoredRange[] {
+function rangesOf(store: ShardReader, replica: string, nowMs: number): StoredRange[] {
   const found = new Map<number, { toMs: number; contents: (string | undefined)[] }>();
   for (const { minTimeMs, maxTimeMs, content } of store.extents()) {
     for (let timeMs = Math.max(0, minTimeMs); timeMs <= maxTimeMs; ) {
@@ -105,7 +105,7 @@ function spanOf({ fromMs, toMs }: TimeRange): { startMs: number; lengthMs: numbe
   return { startMs, lengthMs: toMs - (toMs % blockRangeMs) + blockRangeMs - startMs };
 }
 
-async function count(store: ShardStore, selection: Selection, pausing: Pausing): Promise<number> {
+async function count(store: ShardReader, selection: Selection, pausing: Pausing): Promise<number> {
   spanOf(selection);
   let samples = 0;
   for await (const { timestamps } of storedSeries(store, matchersOf(selection), selection, pausing))
@@ -115,7 +115,7 @@ async function count(store: ShardStore, selection: Selection, pausing: Pausing):
 
 /** Where a block ends depends on the samples alone, so that every replica gives the same blocks. */
 async function readBlock(
-  store: ShardStore,
+  store: ShardReader,
   request: Extract<ReadRequest, { type: 'read' }>,
   pausing: Pausing,
 ): Promise<Uint8Array<ArrayBuffer>> {

@@ -2,7 +2,6 @@
 import { CodedError, errorText } from '../base/index.ts';
 import type { Router } from '../ingest/index.ts';
 import type { SeriesColumns } from '../model/index.ts';
-import type { Replication } from '../replication/index.ts';
 import { type ClusterView, type HostedShards, notOwnerError } from '../shards/index.ts';
 import { blockRangeMs, futureToleranceMs, type Pausing, PortableBlock } from '../tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
@@ -15,7 +14,6 @@ export interface WriteDeps {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
   readonly router: Pick<Router, 'withReplicas'>;
-  readonly replication: Pick<Replication, 'passOn'>;
 }
 
 class Misplaced extends Error {}
@@ -82,20 +80,12 @@ export class ShardWrites {
     }
   }
 
-  /** As in a handoff, the in-sync replicas get the block first, and those that joined meanwhile afterwards. */
   async #store(shard: number, { copy }: PortableBlock): Promise<void> {
-    const { view, hosted, replication } = this.#deps;
+    const { view, hosted } = this.#deps;
     // Its blocks and this one would displace each other.
     if (view.table.shards[shard]?.holders.some((node) => view.isLive(node)) === true)
       throw unavailable(`shard ${shard} has a pending handoff`);
-    const { store } = await hosted.host(shard);
-    await replication.passOn(shard, copy, false);
-    const intake = await store.receiveBlock(copy.head);
-    if (intake !== undefined) {
-      for await (const piece of copy.pieces()) await intake.put(piece);
-      await intake.end();
-    }
-    await replication.passOn(shard, copy, true);
+    await hosted.change(shard, { type: 'addBlock', copy });
   }
 }
 

@@ -6,6 +6,9 @@ export class StoreError extends CodedError {
   override readonly name = 'StoreError';
 }
 
+/** The head has samples that can never be logged. The store takes no write until it is reopened and its WAL replayed. */
+export class FatalStoreError extends StoreError {}
+
 export const storeErrorCodes = {
   /** The store directory was closed. */
   closed: 'store_closed',

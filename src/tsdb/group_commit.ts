@@ -9,7 +9,7 @@
  */
 import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
 import type { KeyOperation, KeyRange } from './engine.ts';
-import { StoreError, storeErrorCodes } from './errors.ts';
+import { FatalStoreError, StoreError, storeErrorCodes } from './errors.ts';
 import { FramePool } from './frame_pool.ts';
 import type { TsdbMetrics } from './metrics.ts';
 import type { ReopenableEngine } from './reopenable_engine.ts';
@@ -146,7 +146,7 @@ export class GroupCommit {
    * Returns the error that appends get from now on.
    */
   stop(cause: unknown): StoreError {
-    const error = failure(cause);
+    const error = new FatalStoreError(storeErrorCodes.failed, failure(cause).message, { cause });
     this.#refusal = error;
     this.#syncTimer?.cancel();
     this.#timeouts?.cancel();

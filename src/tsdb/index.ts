@@ -30,7 +30,7 @@ export type {
   StoreEngine,
 } from './engine.ts';
 export { assertEngineLoads, type EngineName, engineNamed, engineNames } from './engines.ts';
-export { StoreError, storeErrorCodes } from './errors.ts';
+export { FatalStoreError, StoreError, storeErrorCodes } from './errors.ts';
 export type { FsyncPolicy } from './group_commit.ts';
 export { DiskStoreFiles } from './integrity/disk_store_files.ts';
 export { formatRange, type Incident, type Loss, type TimeRange } from './integrity/incident.ts';
@@ -51,6 +51,7 @@ export type {
   ExemplarSeries,
   PassOn,
   Replicate,
+  ShardReader,
   ShardStats,
   ShardStore,
 } from './shard/shard_store.ts';

@@ -15,6 +15,7 @@ import { emptyOutcome } from '../../src/ingest/ingest_outcome.ts';
 import { BatchCutter, ingestPieces } from '../../src/ingest/long_batch.ts';
 import { Router } from '../../src/ingest/router.ts';
 import { Labels, type WriteBatch } from '../../src/model/index.ts';
+import { Replication } from '../../src/replication/index.ts';
 import { ActorSystem } from '../../src/runtime/index.ts';
 import { loopOver, scrapeConfig } from '../../src/scrape/testing/fixtures.ts';
 import { ClusterView, HostedShards } from '../../src/shards/index.ts';
@@ -149,7 +150,7 @@ test('a huge target is stored whole and lets others in meanwhile', { timeout: 12
   const layout = { shards: 8, stores: 1, workers: 1 };
   const hosted = await HostedShards.open(
     { dataPath, layout, workerIndex: 0, storage, fsync: 'os', openEngine: engineNamed('level') },
-    { system, clock, log: silentLogger, registry },
+    { clock, log: silentLogger, registry },
   );
   context.after(async () => {
     server.close();
@@ -160,6 +161,16 @@ test('a huge target is stored whole and lets others in meanwhile', { timeout: 12
   const view = new ClusterView('a', layout.shards, clock);
   const shards = Array.from({ length: layout.shards }, () => singleEntry('a', 1));
   view.update({ self: 'a', table: { version: 1, shards }, live: ['a'] });
+  const alone = { control: undefined as never, peers: undefined as never, moves: undefined as never };
+  const replication = new Replication(view, hosted, {
+    ...alone,
+    system,
+    clock,
+    random: seededRandom(1),
+    log: silentLogger,
+    registry,
+  });
+  context.after(() => replication.stop());
   const router = new Router(view, hosted, undefined as never, clock, seededRandom(1));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const config = scrapeConfig({ fallbackScrapeProtocol: 'PrometheusText0.0.4' });

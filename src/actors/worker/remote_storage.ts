@@ -4,7 +4,7 @@ import type { BatchMetadata } from '../../model/index.ts';
 import type { ExternalSources } from '../../query/index.ts';
 import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote_storage/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
-import { notePrefix, type ShardStore } from '../../tsdb/index.ts';
+import { notePrefix, type ShardReader } from '../../tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 
 interface Deps {
@@ -56,7 +56,7 @@ export class RemoteStorage {
     this.#writer?.reconcile();
   }
 
-  handoffNotes(store: ShardStore): readonly BatchMetadata[] {
+  handoffNotes(store: ShardReader): readonly BatchMetadata[] {
     return this.#writer?.handoffNotes(store) ?? [];
   }
 

@@ -209,7 +209,9 @@ class WorkerBehavior implements Behavior<Message> {
   }
 
   async #declare({ version, timesShared }: Extract<WorkerMessage, { type: 'declare' }>): Promise<void> {
-    if (!this.#parts.replication.isInSyncSetAccurate) {
+    const { hosted, replication } = this.#parts;
+    await Promise.all(hosted.hosted.map((shard) => hosted.change(shard, { type: 'barrier' })));
+    if (!replication.isInSyncSetAccurate) {
       throw new CodedError(actorErrorCodes.unavailable, 'the in-sync replica set is out of date');
     }
     await this.#parts.handOver.declareAll(version, timesShared);

@@ -5,7 +5,7 @@ import { type BatchMetadata, WriteBatchBuilder } from '../../model/index.ts';
 import { type Replicas, selectSeries } from '../../query/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
 import { type MarkerDeps, Staleness, type WriterLists } from '../../staleness/index.ts';
-import { notePrefix, type ShardStore } from '../../tsdb/index.ts';
+import { notePrefix, type ShardReader } from '../../tsdb/index.ts';
 
 export interface StalenessParts {
   readonly view: ClusterView;
@@ -21,7 +21,7 @@ const writerPrefix = `${notePrefix}writer/`;
 const readDeadlineMs = 30_000;
 
 /** For a handoff, which carries no notes by itself. */
-export const writerNotes = (store: ShardStore): BatchMetadata[] =>
+export const writerNotes = (store: ShardReader): BatchMetadata[] =>
   [...store.metadata().values()].filter(({ metric }) => metric.startsWith(writerPrefix));
 
 export function createStaleness(parts: StalenessParts): Staleness {

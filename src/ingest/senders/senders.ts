@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/index.ts';
 import type { WriteBatch } from '../../model/index.ts';
 import type { ClusterView } from '../../shards/index.ts';
-import type { AppendOutcome, ShardStore } from '../../tsdb/index.ts';
+import type { AppendOutcome, ShardReader } from '../../tsdb/index.ts';
 import { mergeUses, type SenderUse } from './sender_uses.ts';
 import { type Append, ShardSenders } from './shard_senders.ts';
 
@@ -11,7 +11,7 @@ const sweepMs = 60_000;
 export class Senders {
   readonly #view: ClusterView;
   readonly #clock: Clock;
-  readonly #shards = new Map<number, { epoch: number; store: ShardStore; senders: ShardSenders }>();
+  readonly #shards = new Map<number, { epoch: number; store: ShardReader; senders: ShardSenders }>();
   #isSweepDue = false;
 
   constructor(view: ClusterView, clock: Clock) {
@@ -20,7 +20,7 @@ export class Senders {
   }
 
   /** Stores one series of those that differ only in their sender label. */
-  append(store: ShardStore, batch: WriteBatch, append: Append): Promise<AppendOutcome> {
+  append(store: ShardReader, batch: WriteBatch, append: Append): Promise<AppendOutcome> {
     const epoch = this.#view.sampleEpoch(store.shard);
     let known = this.#shards.get(store.shard);
     // Another owner may have stored samples between two ownerships.

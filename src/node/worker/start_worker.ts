@@ -61,7 +61,7 @@ import {
   engineNamed,
   type FsyncPolicy,
   type OpenEngine,
-  type ShardStore,
+  type ShardReader,
   type StoreFiles,
   type StoreSettings,
 } from '../../tsdb/index.ts';
@@ -125,7 +125,8 @@ export async function startWorker(
   const clock = new NodeClock(deps.clock);
   const { random, log } = deps;
   const registry = new Registry();
-  const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}` });
+  const onEscalated = restarter(deps);
+  const system = new ActorSystem({ clock, random, registry, log, name: `worker-${index}`, onEscalated });
   const thread = connectThread(system, link, 'control');
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
   const disk = thread.remoteRef<DiskMessage>(`/${diskName}`);
@@ -133,7 +134,7 @@ export async function startWorker(
   const { hasRoom, isMemoryLow } = guardMemory(index, settings.memoryLimitBytes, { clock, log, registry });
   const hosted = await HostedShards.open(
     { ...settings, workerIndex: index, isMemoryLow, ...diskAccess(settings, deps) },
-    { system, clock, log, registry },
+    { clock, log, registry },
   );
   const tracer = new Tracing({ nodeId, version, log, registry });
   const shared = { control, clock, random, log, registry, tracer };
@@ -147,11 +148,10 @@ export async function startWorker(
   const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
-  const notesOf = (store: ShardStore) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
+  const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(writerNotes(store));
   const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
-  const replication = new Replication(view, hosted, { ...shared, moves, peers });
-  const shareBlock = (shard: number, copy: BlockCopy): Promise<void> =>
-    view.owns(shard) ? replication.passOn(shard, copy, false) : handOver.handOffBlock(shard, copy);
+  const replication = new Replication(view, hosted, { ...shared, system, moves, peers });
+  const shareBlock = blockSharer(view, hosted, handOver);
   const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock });
   const repairParts = { view, hosted, antiEntropy, disk };
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
@@ -181,6 +181,22 @@ export async function startWorker(
       part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
+  };
+}
+
+/** A block reaches the in-sync replicas through the shard's owner. */
+function blockSharer(view: ClusterView, hosted: HostedShards, handoff: Handoff) {
+  return (shard: number, copy: BlockCopy): Promise<void> =>
+    view.owns(shard) ? hosted.change(shard, { type: 'shareBlock', copy }) : handoff.handOffBlock(shard, copy);
+}
+
+/** A shard whose actor has given up needs its WAL replayed. All shards of a store may give up at once. */
+function restarter({ onRepairNeeded }: WorkerDeps): (path: string) => void {
+  let isRestarting = false;
+  return (path) => {
+    if (isRestarting || !path.startsWith('/shard-')) return;
+    isRestarting = true;
+    onRepairNeeded?.();
   };
 }
 
@@ -234,10 +250,7 @@ function startRemoteStorage(parts: Parts, { layout: { workers }, version }: Work
     workers,
     version,
   });
-  parts.hosted.onOpened = () => {
-    parts.replication.reconcile();
-    remoteStorage.reconcile();
-  };
+  parts.hosted.onOpened = () => remoteStorage.reconcile();
   return remoteStorage;
 }
 

@@ -6,7 +6,7 @@ import { decodeYaml } from '../../config/index.ts';
 import type { BatchMetadata, WriteBatch } from '../../model/index.ts';
 import { type RemoteWriteConfig, remoteWriteConfig } from '../../remote/index.ts';
 import { type AppendOptions, openStoreDirectory, ReplicaBatches, type ShardStore } from '../../tsdb/index.ts';
-import { storeOptions } from '../../tsdb/testing/fixtures.ts';
+import { batchOf, storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { RemoteWriter } from '../write/remote_writer.ts';
 
@@ -42,7 +42,11 @@ export class TestNode {
     this.writer = new RemoteWriter({
       view: { owns: () => this.#isOwner, sampleEpoch: () => 1, hasOthers: true },
       takeoverWaitMs,
-      hosted: { hosted: [...stores.keys()], store: (shard) => stores[shard] },
+      hosted: {
+        hosted: [...stores.keys()],
+        store: (shard) => stores[shard],
+        saveNotes: (shard) => this.append(batchOf(), { mayWait: true }, shard),
+      },
       ...{ registry: this.registry, clock: systemClock, log: silentLogger, workers: 1, version: '1.2.3' },
       metadata: () => this.metadata,
     });

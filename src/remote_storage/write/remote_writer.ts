@@ -1,10 +1,10 @@
 /** Connects the shards that a worker owns to its `remote_write` queues, and stores their positions. */
 import { isDeepStrictEqual } from 'node:util';
 import { Problems, type Registry, type Timer } from '../../base/index.ts';
-import { type BatchMetadata, WriteBatchBuilder } from '../../model/index.ts';
+import type { BatchMetadata } from '../../model/index.ts';
 import { type RemoteWriteConfig, remoteWriteConfig } from '../../remote/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
-import type { NewSeries, SampleParts, ShardStore } from '../../tsdb/index.ts';
+import type { NewSeries, SampleParts, ShardReader } from '../../tsdb/index.ts';
 import { urlDigest, withNames } from '../names.ts';
 import type { LabelSettings } from './chunk_builder.ts';
 import { WriteMetrics } from './metrics.ts';
@@ -14,7 +14,7 @@ import { Queue, type QueueDeps } from './queue.ts';
 
 export interface WriterDeps extends Omit<QueueDeps, 'metrics'> {
   readonly view: Pick<ClusterView, 'owns' | 'sampleEpoch' | 'hasOthers'>;
-  readonly hosted: Pick<HostedShards, 'hosted' | 'store'>;
+  readonly hosted: Pick<HostedShards, 'hosted' | 'store' | 'saveNotes'>;
   readonly registry: Registry;
   /** In place of `takeoverWaitMs`. */
   readonly takeoverWaitMs?: number;
@@ -33,14 +33,13 @@ const saveDelayMs = 1_000;
  * timeout, keeps each series in order.
  */
 const takeoverWaitMs = 10_000;
-const emptyBatch = new WriteBatchBuilder().finish();
 
 export class RemoteWriter {
   readonly #deps: WriterDeps & QueueDeps;
   #queues: Queue[] = [];
   #notes = new PositionNotes([]);
   /** The observed shards, each with the ownership in which its feeds were made. */
-  readonly #observed = new Map<ShardStore, Ownership>();
+  readonly #observed = new Map<ShardReader, Ownership>();
   #saveTimer: Timer | undefined;
 
   constructor(deps: WriterDeps) {
@@ -102,7 +101,7 @@ export class RemoteWriter {
   }
 
   /** The positions that go with a handoff of the shard, limited to the samples that this node has. */
-  handoffNotes(store: ShardStore): BatchMetadata[] {
+  handoffNotes(store: ShardReader): BatchMetadata[] {
     const { maxTimeMs } = store.stats();
     const positions = new Map<string, Position>();
     for (const [name, { sinceMs, unsent }] of this.#notes.read(store.metadata())) {
@@ -113,7 +112,7 @@ export class RemoteWriter {
   }
 
   /** Every destination has been sent the shard's samples before this time. Works on any replica. */
-  sentBeforeMs(store: ShardStore): number {
+  sentBeforeMs(store: ShardReader): number {
     const positions = this.#notes.read(store.metadata());
     // A replica without a position may not have received it yet.
     const starts = this.#queues.map(
@@ -133,7 +132,7 @@ export class RemoteWriter {
     this.#saveTimer?.cancel();
   }
 
-  #accepted(store: ShardStore, parts: SampleParts, series: () => Iterable<NewSeries>): BatchMetadata[] {
+  #accepted(store: ShardReader, parts: SampleParts, series: () => Iterable<NewSeries>): BatchMetadata[] {
     const range = rangeOf(parts);
     const { metrics } = this.#deps;
     const histograms = parts.histograms?.reduce((count, one) => count + (one === null ? 0 : 1), 0) ?? 0;
@@ -159,7 +158,7 @@ export class RemoteWriter {
       : this.#notes.write(store.metadata(), changed, this.#deps.clock.nowMs());
   }
 
-  #blockReceived(store: ShardStore, fromMs: number, toMs: number): void {
+  #blockReceived(store: ShardReader, fromMs: number, toMs: number): void {
     for (const queue of this.#queues) {
       const feed = queue.feedOf(store.shard);
       if (feed?.acceptBlock(fromMs, toMs) !== true) continue;
@@ -182,19 +181,16 @@ export class RemoteWriter {
     await Promise.all([...this.#observed.keys()].map((store) => this.#savePosition(store)));
   }
 
-  /** An empty append makes the observer return the positions. If it fails, the stored ones only cause more repeats. */
-  #savePosition(store: ShardStore, { isForced = false } = {}): Promise<unknown> | undefined {
+  /** If that fails, the stored positions only cause more repeats. */
+  #savePosition(store: ShardReader, { isForced = false } = {}): Promise<unknown> | undefined {
     const feeds = this.#queues
       .flatMap((queue) => queue.feedOf(store.shard) ?? [])
       .filter((feed) => isForced || feed.hasAdvanced);
     if (feeds.length === 0) return undefined;
     for (const feed of feeds) feed.wantRewrite();
-    const options = {
-      epoch: this.#observed.get(store)?.epoch ?? 0,
-      nowMs: this.#deps.clock.nowMs(),
-      mayWait: true,
-    };
-    return store.append(emptyBatch, options).catch(() => undefined);
+    return this.#deps.hosted
+      .saveNotes(store.shard, this.#observed.get(store)?.epoch ?? 0)
+      .catch(() => undefined);
   }
 }
 

@@ -99,7 +99,7 @@ export class LossTracker {
         version ??= await disk.ask<number>((replyTo) => ({ type: 'dataLost', replyTo }), reportDeadlineMs);
         const state = this.#latest;
         if (state !== undefined && isCommitted(state) && state.table.version >= version) {
-          await repeatDeletions(this.#hosted, this.#repairable(state.table, state.self), clock.nowMs());
+          await repeatDeletions(this.#hosted, this.#repairable(state.table, state.self));
           this.#advance(state);
           this.#isReported = true;
         } else await delay(clock, tablePollMs, signal);

@@ -30,16 +30,12 @@ export function startRepair(
   const { signal } = stopped;
   const timers = new Map<string, Timer>();
   const repeat = (task: string, run: () => Promise<void>): void => {
+    const failed = (error: unknown): void =>
+      log.debug({ task, err: errorText(error) }, 'A disk check failed; retrying');
+    const again = (): void => repeat(task, run);
     void run()
-      .catch((error: unknown) => log.debug({ task, err: errorText(error) }, 'A disk check failed; retrying'))
-      .then(
-        () =>
-          signal.aborted ||
-          timers.set(
-            task,
-            clock.after(tickMs, () => repeat(task, run)),
-          ),
-      );
+      .catch(failed)
+      .then(() => signal.aborted || timers.set(task, clock.after(tickMs, again)));
   };
   const losses = new LossTracker(hosted, { ...deps, signal });
   const scrubber = new Scrubber({ ...deps, signal });

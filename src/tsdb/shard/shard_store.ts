@@ -78,6 +78,19 @@ export interface ShardStats {
   readonly blocksBytes: number;
 }
 
+/** A shard without the methods that change it, which are its actor's alone. */
+export type ShardReader = Omit<
+  ShardStore,
+  | 'append'
+  | 'setReplicator'
+  | 'receiveBlock'
+  | 'delete'
+  | 'deleteAll'
+  | 'expireBefore'
+  | 'maintain'
+  | 'flushHead'
+>;
+
 export interface ShardStore {
   readonly shard: number;
   /** Digests and series of a time range, for comparing replicas. */

@@ -4,9 +4,10 @@ import type { Edit, Mutation } from './mutations.ts';
 const inSource =
   (file: string) =>
   (find: string, replace: string): Edit => ({ file: `../${file}.ts`, find, replace });
-const owner = inSource('replication/replication');
+const owner = inSource('replication/machine/step');
 const follower = inSource('replication/followed_shards');
-const stream = inSource('replication/follower_stream');
+const stream = inSource('replication/machine/stream');
+const catchUp = inSource('replication/catch_up');
 const handOver = inSource('replication/handoff');
 const scrapes = inSource('actors/scrape/scrape_manager');
 const tableView = inSource('shards/table_view');
@@ -16,7 +17,7 @@ const broken = (name: string, ...edits: readonly Edit[]): Mutation => ({ name: `
 export const dataMutations: readonly Mutation[] = [
   broken(
     'acknowledges before replication',
-    owner('if (stored !== undefined) awaited.push(stored);', 'stored?.catch(() => undefined);'),
+    owner('isAwaited(state, follower) ? write : undefined', 'undefined'),
   ),
   broken(
     'skips fencing',
@@ -25,11 +26,17 @@ export const dataMutations: readonly Mutation[] = [
   broken(
     'gives up on a late replica and does not shrink the set',
     owner(
-      'if (isLate) this.#timeouts.noteLate(node, nowMs);',
-      'if (isLate) return awaited.forEach(({ stream }) => stream.release());',
+      'const isMember = isInSync(state, follower);',
+      'if (isLate) return release(state, follower); const isMember = isInSync(state, follower);',
     ),
+    // The ledger has to notice, not the assertion.
+    stream('check(state, !isInSync(state, follower), ', 'check(state, true, '),
   ),
-  broken('a replica joins before it is level', owner('each.stream.isCaughtUp && ', '')),
+  broken(
+    'a replica joins before it is level',
+    owner('isComplete && follower.inFlight === 0', 'true'),
+    inSource('replication/replica_peer')('mayJoin && follower.isComplete', 'mayJoin'),
+  ),
   broken('hands a shard over to who is not level', {
     file: 'ring/table.ts',
     find: 'present.filter((id) => this.#survivors.includes(id));',
@@ -38,11 +45,11 @@ export const dataMutations: readonly Mutation[] = [
   broken('drops a resubmission', handOver('else await this.#giveBatch(shard, owner, part);', '')),
   broken('resubmits within the out-of-order window only', handOver('{ handOverEpoch: batch.epoch }', '{}')),
   broken('resubmits no sealed windows', handOver('await this.handOffBlock(shard, part);', 'continue;')),
-  broken('copies a shard without its sealed windows', stream('await this.#copyBlock(part, copied)', "'ok'")),
   broken(
-    'resumes a log too late',
-    owner('stream.resume(since, ', 'stream.resume(this.#hosted.store(shard).lastSequence, '),
+    'copies a shard without its sealed windows',
+    catchUp('let delivery: Delivery;', "if ('head' in part) continue; let delivery: Delivery;"),
   ),
+  broken('resumes a log too late', stream("'probe', sequence)", "'probe', state.now.sequence)")),
   broken('acknowledges a sample that comes again because the owner has it', {
     file: '../tsdb/shard/tsdb_shard.ts',
     find: 'if (this.#replicate === undefined) return undefined;',

@@ -23,7 +23,7 @@ export interface ClusterShape extends NodeShape {
 
 const untilMs = 300_000;
 const lookMs = 250;
-/** Anti-entropy runs five minutes after each quarter of an hour, and repairs two minutes later. */
+/** Anti-entropy runs five minutes after each quarter of an hour, and repairs within a minute. */
 const comparedMs = 25 * 60_000;
 
 export class VirtualCluster {
@@ -53,7 +53,9 @@ export class VirtualCluster {
     const [transports, lines] = [new VirtualTransports(this.network), new VirtualStreams(this.network)];
     // So that every scenario also runs through the control threads.
     lines.isBlocked = shape.seed % 4 === 3;
-    const log = (line: string): void => this.note(line);
+    // Supervision would hide a violated invariant by restarting the actor.
+    const log = (line: string): void =>
+      line.includes('invariant violated') ? this.fault(line) : this.note(line);
     this.#parts = {
       world,
       transports,

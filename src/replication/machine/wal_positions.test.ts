@@ -1,45 +1,48 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { VirtualClock } from '../runtime/testing/index.ts';
-import { ClusterView } from '../shards/index.ts';
-import type { ShardStore } from '../tsdb/index.ts';
-import { Absences } from './absences.ts';
+import { createState, type Event } from './state.ts';
+import { step } from './step.ts';
+import { missedSince } from './wal_positions.ts';
 
 /** Node a with shard 0, whose WAL grows by ten records a second. */
 class World {
-  readonly clock = new VirtualClock();
-  readonly view = new ClusterView('a', 1, this.clock);
-  readonly #store: { lastSequence: number };
-  readonly absences: Absences;
+  readonly #state = createState(0, 'a', 0);
+  #now: { monotonicMs: number; sequence: number };
   disk = 1;
-  storedThrough: number | undefined;
   unlisted: readonly string[] = [];
   #version = 0;
 
-  constructor(lastSequence = 1000) {
-    this.#store = { lastSequence };
-    const hosted = { hosted: [0], store: () => this.#store as ShardStore };
-    this.absences = new Absences(this.view, hosted, this.clock);
+  constructor(sequence = 1000) {
+    this.#now = { monotonicMs: 0, sequence };
     this.table(['a', 'b']);
   }
 
+  step(event: Event): void {
+    step(this.#state, event, this.#now);
+  }
+
   table(inSync: readonly string[], replicas: readonly string[] = ['a', 'b']): void {
-    const shard = { owner: 'a', epoch: 1, replicas, inSync, holders: [] };
+    const shard = { owner: inSync[0] ?? '', epoch: 1, replicas, inSync, holders: [] };
     const table = { version: ++this.#version, shards: [shard] };
-    const disks = new Map([['b', this.disk]]);
-    this.view.update({ self: 'a', table, live: ['a'], unlisted: this.unlisted, disks });
-    this.absences.follow(() => this.storedThrough);
+    const cluster = {
+      self: 'a',
+      table,
+      live: ['a'],
+      unlisted: this.unlisted,
+      disks: new Map([['b', this.disk]]),
+    };
+    this.step({ type: 'cluster', cluster, inheritedEpoch: undefined });
   }
 
   pass(seconds: number): void {
     for (let i = 0; i < seconds; i++) {
-      this.clock.advance(1000);
-      this.#store.lastSequence += 10;
+      this.#now = { monotonicMs: this.#now.monotonicMs + 1000, sequence: this.#now.sequence + 10 };
+      if (this.#now.monotonicMs % 10_000 === 0) this.step({ type: 'samplePosition' });
     }
   }
 
   get since(): number | undefined {
-    return this.absences.missedSince(0, 'b');
+    return missedSince(this.#state, 'b');
   }
 }
 
@@ -52,14 +55,13 @@ test('a replica that left lacks the records of the last 30 seconds before, and a
   assert.ok(since <= 4000 - 300 && since >= 4000 - 420, `${since} of 4000`);
   world.pass(100);
   assert.equal(world.since, since);
-  world.absences.caughtUp(0, 'b', 4500);
-  assert.equal(world.since, 4500);
 
   const unconfirmed = new World();
-  unconfirmed.pass(300);
-  unconfirmed.storedThrough = 2000;
+  unconfirmed.pass(100);
+  unconfirmed.step({ type: 'write', id: 1, bytes: new Uint8Array(1) });
+  unconfirmed.pass(200);
   unconfirmed.table(['a']);
-  assert.equal(unconfirmed.since, 2000);
+  assert.equal(unconfirmed.since, 1999);
 });
 
 test('the position of a replica that left within the first 30 seconds is unknown, unless the WAL was empty', () => {

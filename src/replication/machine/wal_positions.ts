@@ -1,0 +1,85 @@
+/**
+ * Every in-sync replica notes where its own WAL was shortly before another left the in-sync set, so that as owner it can
+ * send the records since then instead of the whole shard.
+ */
+import type { Now, ReplicaState } from './state.ts';
+import { diskOf, isUnlisted } from './state.ts';
+
+/** A record that a node never confirmed may be this much older than the table that removed the node. */
+const marginMs = 30_000;
+
+interface Absence {
+  /** The node has all records of this replica's WAL up to here; undefined if that is unknown. */
+  sequence: number | undefined;
+  readonly disk: number;
+  /** Since when the table lists it as in sync again. */
+  backSinceMs: number | undefined;
+}
+
+export interface WalPositions {
+  /** Oldest first. The first is the newest one older than the margin, if there is one. */
+  samples: readonly Now[];
+  /** The in-sync replicas, each with the disk it had when it joined. */
+  inSync: ReadonlyMap<string, number>;
+  readonly absent: Map<string, Absence>;
+}
+
+/** The record up to which a node that left has everything; undefined if that is unknown. */
+export function missedSince(state: ReplicaState, node: string): number | undefined {
+  const absence = state.positions?.absent.get(node);
+  // A node that returns with another disk has nothing.
+  return absence?.disk === diskOf(state, node) ? absence.sequence : undefined;
+}
+
+export function samplePosition({ positions, now }: ReplicaState): void {
+  if (positions === undefined) return;
+  const samples = [...positions.samples, now];
+  const first = samples.findLastIndex(({ monotonicMs }) => now.monotonicMs - monotonicMs >= marginMs);
+  positions.samples = samples.slice(Math.max(0, first));
+}
+
+/** Applies a new table, before the followers do. */
+export function updatePositions(state: ReplicaState): void {
+  const { entry, now } = state;
+  if (!entry.inSync.includes(state.cluster.self)) {
+    // From now on this replica receives records out of their acknowledged order.
+    state.positions = undefined;
+    return;
+  }
+  state.positions ??= { samples: [now], inSync: new Map(), absent: new Map() };
+  const { inSync, absent } = state.positions;
+  for (const [node, disk] of inSync)
+    if (!entry.inSync.includes(node)) noteLeft(state, state.positions, node, disk);
+  // A table from before a partition lists it as in sync, but it lacks everything since the partition began.
+  for (const node of isUnlisted(state) ? entry.inSync : []) {
+    if (inSync.has(node) || absent.has(node)) continue;
+    absent.set(node, { sequence: undefined, disk: diskOf(state, node), backSinceMs: undefined });
+  }
+  state.positions.inSync = new Map(
+    entry.inSync.map((node) => [node, inSync.get(node) ?? diskOf(state, node)]),
+  );
+  for (const [node, absence] of absent) {
+    // It may delete its data.
+    if (![entry.replicas, entry.inSync, entry.holders].some((nodes) => nodes.includes(node)))
+      absent.delete(node);
+    const isBack = entry.inSync.includes(node) && !isUnlisted(state);
+    absence.backSinceMs = isBack ? (absence.backSinceMs ?? now.monotonicMs) : undefined;
+  }
+}
+
+function noteLeft(
+  state: ReplicaState,
+  { samples: [oldest], absent }: WalPositions,
+  node: string,
+  disk: number,
+): void {
+  const nowMs = state.now.monotonicMs;
+  const before = absent.get(node);
+  if (before !== undefined && nowMs - (before.backSinceMs ?? nowMs) < marginMs) return;
+  absent.delete(node);
+  // Before the first record nothing can have been missed.
+  if (oldest === undefined || (oldest.sequence > 0 && nowMs - oldest.monotonicMs < marginMs)) return;
+  const unconfirmed = state.followers?.get(node)?.records.find(({ status }) => status !== 'stored');
+  const sequence = Math.min(oldest.sequence, (unconfirmed?.sequence ?? Infinity) - 1);
+  absent.set(node, { sequence, disk, backSinceMs: undefined });
+}
