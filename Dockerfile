@@ -12,6 +12,7 @@ RUN npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
 FROM dependencies AS build
 COPY tsconfig.json ./
 COPY ui ./ui
+COPY src/dashboards ./src/dashboards
 RUN node_modules/.bin/vite build ui
 COPY bin ./bin
 COPY build ./build
@@ -31,6 +32,7 @@ COPY --from=build /app/dist/ui ./dist/ui
 COPY --from=build /app/dist/server ./dist/server
 COPY docker/prometheus.yml /etc/torchring/prometheus.yml
 COPY docker ./docker
+COPY deploy ./deploy
 USER node
 VOLUME /data
 # HTTP API, Alertmanager API, pushgateway, other nodes

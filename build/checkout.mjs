@@ -98,8 +98,10 @@ function removeOldBundles() {
 function isUiStale() {
   try {
     const builtMs = statSync(join(dist, 'ui/index.html')).mtimeMs;
-    return readdirSync(join(root, 'ui'), { recursive: true }).some(
-      (name) => !name.startsWith('node_modules') && statSync(join(root, 'ui', name)).mtimeMs > builtMs,
+    return ['ui', 'src/dashboards'].some((folder) =>
+      readdirSync(join(root, folder), { recursive: true }).some(
+        (name) => !name.startsWith('node_modules') && statSync(join(root, folder, name)).mtimeMs > builtMs,
+      ),
     );
   } catch {
     return false;

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import { defineConfig, type Plugin } from 'vite';
 
@@ -19,12 +20,38 @@ const precompress: Plugin = {
   },
 };
 
+/** @grafana/data builds schemas for theme files, which the UI never reads. Their library probes `eval`, which our CSP reports. */
+const withoutThemeSchemas: Plugin = {
+  name: 'without-theme-schemas',
+  transform: {
+    filter: { id: /@grafana\/data\/dist\/esm\/themes\// },
+    handler: (code) =>
+      code.replace(
+        "import * as z from 'zod';",
+        'const z = new Proxy(() => {}, { get: () => z, apply: () => z });',
+      ),
+  },
+};
+
 const backend = process.env['TORCHRING_URL'] ?? 'http://127.0.0.1:9090';
 
 export default defineConfig({
   // Relative URLs work under any route prefix and behind proxies that rewrite paths.
   base: './',
-  plugins: [precompress],
+  plugins: [withoutThemeSchemas, precompress],
+  resolve: {
+    // These save 800 KB of what @grafana/data imports: translation machinery, and time zone rules since 1800.
+    alias: [
+      {
+        find: '@grafana/i18n',
+        replacement: fileURLToPath(new URL('src/pages/dashboards/data/i18n.ts', import.meta.url)),
+      },
+      {
+        find: /^moment-timezone$/,
+        replacement: 'moment-timezone/builds/moment-timezone-with-data-10-year-range.js',
+      },
+    ],
+  },
   build: {
     outDir: '../dist/ui',
     emptyOutDir: true,

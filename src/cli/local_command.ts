@@ -3,10 +3,11 @@
  * newcomer needs and stays in the foreground; Ctrl-C stops all nodes. A node that dies is not started again: the
  * command to do so is printed, so that one can watch the others cope.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { delay, systemClock } from '../base/index.ts';
-import { type LocalNode, type LocalOptions, localNodes, selfScrapeConfig } from './local/layout.ts';
+import { addDemoSilence, prepareDemo } from './local/demo.ts';
+import { type LocalNode, type LocalOptions, localNodes } from './local/layout.ts';
 import { startMachineExporter } from './local/machine.ts';
 import { portProblem } from './local/ports.ts';
 import { exitOf, lastWords, program, type RunningNode, startNode, stopAll } from './local/processes.ts';
@@ -65,6 +66,9 @@ function printWelcome(running: readonly RunningNode[], seen: Readiness, options:
     );
   }
   print('');
+  if (options.configFile === undefined)
+    print(`Open http://localhost:${first} for a dashboard of this machine.\n`);
+  if (options.extraArguments.includes('--shadow')) print('Shadow mode: nothing is sent out.\n');
   print('Query any node:');
   print(`  curl -s localhost:${first}/api/v1/query --data-urlencode 'query=${exampleQuery}'`);
   print('');
@@ -105,12 +109,11 @@ export async function runLocal(given: LocalOptions): Promise<number> {
   mkdirSync(options.dataPath, { recursive: true });
   ensureSecretFile(options.dataPath);
   const machine = options.configFile === undefined ? await startMachineExporter(program, options) : undefined;
-  if (options.configFile === undefined) {
-    writeFileSync(join(options.dataPath, 'prometheus.yml'), selfScrapeConfig(nodes, machine?.address));
-  }
+  const demo =
+    options.configFile === undefined ? await prepareDemo(options, nodes, machine?.address) : undefined;
   print(`Starting ${nodes.length} nodes ...`);
   const stop = new AbortController();
-  const running = nodes.map((node) => startNode(node, nodes, options));
+  const running = nodes.map((node) => startNode(node, nodes, demo?.options ?? options));
   const processes = machine === undefined ? running : [...running, machine];
   const stopped = new Promise<void>((resolve) => {
     // Not `once`: on a terminal, Ctrl-C reaches the whole process group, and arrives again through the launcher.
@@ -137,6 +140,7 @@ export async function runLocal(given: LocalOptions): Promise<number> {
     await stopAll(processes);
     return exitRefused;
   }
+  if (seen !== undefined && demo?.hasAlerts && nodes[0] !== undefined) await addDemoSilence(nodes[0]);
   if (seen !== undefined) printWelcome(running, seen, options);
   else if (!stop.signal.aborted) {
     print(`The cluster is not ready after ${startDeadlineMs / 1000} s; see the logs in ${options.dataPath}.`);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../base/index.ts';
-import { readDashboard } from './dashboard.ts';
+import { readDashboard } from '../dashboards/index.ts';
 import { readInputs } from './files.ts';
 import { Server } from './server.ts';
 import { fillDashboard } from './variables.ts';

@@ -4,7 +4,6 @@ import { basename, join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { errorText } from '../base/index.ts';
 import { decodeFileText } from '../config/index.ts';
-import { parseRuleFile } from '../rules/index.ts';
 import {
   type Dashboard,
   type Fields,
@@ -13,7 +12,8 @@ import {
   listOf,
   readDashboard,
   textOf,
-} from './dashboard.ts';
+} from '../dashboards/index.ts';
+import { parseRuleFile } from '../rules/index.ts';
 import type { RuleText } from './rules.ts';
 
 export interface Inputs {

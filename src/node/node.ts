@@ -75,7 +75,10 @@ export class TorchringNode {
     this.#power = new PowerMark(flags.storagePath, flags.storageFsync);
     this.#reloader = new ConfigReloader({
       source,
-      apply: (config) => this.#operator?.applyFiles(config) ?? this.#apply(config),
+      apply: async (config) => {
+        await (this.#operator?.applyFiles(config) ?? this.#apply(config));
+        this.#http.dashboards.reload(config.prometheus.global.scrapeIntervalMs);
+      },
       onReload: (isGood) => {
         if (isGood) this.#notifications.remove(notificationTexts.reloadFailed);
         else this.#notifications.add(notificationTexts.reloadFailed);

@@ -7,14 +7,18 @@ import fastify from 'fastify';
 import { httpServerOptions } from '../api/index.ts';
 import { registerUi } from './ui_routes.ts';
 
-/** Each file contains its own name. */
-async function serve(context: TestContext, files: readonly string[]) {
+const page = '<html data-root="./" data-home="/query"><script src="./assets/a.js">';
+
+/** Each asset contains its own name. */
+async function serve(context: TestContext, files: readonly string[], homeDashboard = '') {
   const directory = mkdtempSync(join(tmpdir(), 'torchring-ui-'));
   context.after(() => rmSync(directory, { recursive: true }));
   mkdirSync(join(directory, 'assets'));
-  for (const name of files) writeFileSync(join(directory, name), name);
+  for (const name of files) writeFileSync(join(directory, name), name === 'index.html' ? page : name);
   const app = fastify(httpServerOptions());
-  await app.register(async (scope) => registerUi(scope, 'prometheus', directory), { prefix: '/prom' });
+  await app.register(async (scope) => registerUi(scope, 'prometheus', { directory, homeDashboard }), {
+    prefix: '/prom',
+  });
   return (url: string, headers: Record<string, string> = {}) => app.inject({ url, headers });
 }
 
@@ -34,6 +38,17 @@ test('pages have a Content-Security-Policy, and browsers are sent to their canon
   assert.equal((await get('/prom?a=b/', browser)).headers.location, './prom/?a=b/');
   assert.equal((await get('/prom/alerts/?a', browser)).headers.location, '../alerts?a');
   assert.equal((await get('/prom')).statusCode, 200);
+});
+
+test('a dashboard page finds the assets one level up, and Grafana links lose their title', async (context) => {
+  const get = await serve(context, ['index.html'], 'a"b');
+  assert.match((await get('/prom/d/abc')).body, /data-root="\.\.\/".* src="\.\.\/assets/);
+  assert.match((await get('/prom/')).body, /data-root="\.\/" data-home="\/d\/a%22b"/);
+  for (const path of ['abc/', 'abc/a-title', 'abc/a-title/']) {
+    const url = `/prom/d/${path}?var-a=1`;
+    const { href } = new URL(String((await get(url)).headers.location), `http://node${url}`);
+    assert.equal(href, 'http://node/prom/d/abc?var-a=1');
+  }
 });
 
 test('assets come in the smallest accepted encoding, and only from their folder', async (context) => {

@@ -15,6 +15,7 @@ const pagesOf: Readonly<Record<Api, readonly string[]>> = {
     ...alertingPages,
     'query',
     'graph',
+    'dashboards',
     'tsdb-status',
     'query-activity',
     'rules',
@@ -66,7 +67,36 @@ function sendPage(reply: FastifyReply, html: string, api: Api): FastifyReply {
     .send(html.replace('data-api="prometheus"', `data-api="${api}"`));
 }
 
-export function registerUi(app: FastifyInstance, api: Api, directory: string = builtUiDirectory): void {
+/** `/d/UID` is one level deeper than the other pages. Grafana's links add the title as a further segment. */
+function registerDashboardPages(app: FastifyInstance, directory: string): void {
+  for (const route of ['/d/:uid', '/d/:uid/:title']) {
+    app.get<{ Params: { uid: string; title?: string } }>(
+      route,
+      needs.nothing,
+      async ({ url, params }, reply) => {
+        const [path = ''] = url.split('?');
+        const levels = Number(path.endsWith('/')) + Number(Boolean(params.title));
+        const page = params.uid === '' ? 'dashboards' : encodeURIComponent(params.uid);
+        if (levels > 0) return reply.redirect('../'.repeat(levels) + page + url.slice(path.length));
+        const html = await readIndexPage(directory);
+        if (html === undefined)
+          return reply.type('text/plain; charset=utf-8').send(notBuiltText('prometheus'));
+        return sendPage(reply, html.replaceAll('="./', '="../'), 'prometheus');
+      },
+    );
+  }
+}
+
+interface UiOptions {
+  readonly directory?: string;
+  /** The UID of the dashboard that `/` opens, or empty. */
+  readonly homeDashboard?: string;
+}
+
+export function registerUi(app: FastifyInstance, api: Api, options: UiOptions = {}): void {
+  const { directory = builtUiDirectory, homeDashboard = '' } = options;
+  const home = homeDashboard === '' ? '/query' : `/d/${encodeURIComponent(homeDashboard)}`;
+  if (api === 'prometheus') registerDashboardPages(app, directory);
   for (const page of ['', ...pagesOf[api]]) {
     app.get(`/${page}`, needs.nothing, async (request, reply) => {
       const html = await readIndexPage(directory);
@@ -75,7 +105,8 @@ export function registerUi(app: FastifyInstance, api: Api, directory: string = b
       const location = request.headers.accept?.includes('text/html')
         ? canonicalLocation(request.url, page)
         : undefined;
-      return location === undefined ? sendPage(reply, html, api) : reply.redirect(location);
+      if (location !== undefined) return reply.redirect(location);
+      return sendPage(reply, html.replace('data-home="/query"', `data-home="${home}"`), api);
     });
   }
   app.get<{ Params: { name: string } }>('/assets/:name', needs.nothing, async (request, reply) => {

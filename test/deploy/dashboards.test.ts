@@ -76,7 +76,7 @@ test('every dashboard query returns data', { skip: process.platform !== 'linux' 
   );
 
   const url = nodes[0]?.url ?? '';
-  for (const name of ['kubernetes', 'hosts', 'torchring']) {
+  for (const name of ['kubernetes', 'hosts', 'machine', 'torchring']) {
     assert.ok((await until(name, 90_000, () => replayDashboard(url, readDashboard(name)))) > 10);
   }
   await replayDataSource(url);

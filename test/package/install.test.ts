@@ -79,6 +79,7 @@ async function assertLocalRuns(command: string): Promise<void> {
       (await fetch(`http://127.0.0.1:${port}${path}`)).text();
     assert.match(await get('/api/v1/query?query=count(up{job=~"t.*(r|x)ing"})'), /,"1"\]/);
     assert.match(await get('/query'), /<script/);
+    assert.match(await get('/api/v1/dashboards'), /"uid":"torchring-machine"/);
     await assert.rejects(run(root, command, ...words), {
       code: 2,
       stdout: '',
@@ -121,7 +122,10 @@ test('the package holds only what runs, with source maps and no absolute paths',
   const files = shippedFiles();
   assert.ok(files.includes('dist/server/main.mjs.map'));
   for (const path of files) {
-    assert.match(path, /^(bin\/|dist\/(server|ui)\/|package\.json$|README\.md$|LICENSE$)/);
+    assert.match(
+      path,
+      /^(bin\/|deploy\/(grafana\/dashboards|rules)\/|dist\/(server|ui)\/|package\.json$|README\.md$|LICENSE$)/,
+    );
     const text = readFileSync(join(installed, path), 'utf8').replaceAll('\\\n', '');
     assert.ok(!text.includes(root) && !text.includes(`"${checkout}`), path);
   }

@@ -25,6 +25,22 @@ const isRunning = (pid: number): boolean => {
   }
 };
 
+async function assertDemonstration(): Promise<void> {
+  const expected = {
+    '': /data-home="\/d\/torchring-machine"|not built/,
+    'api/v1/rules': /HostDown.*TorchringNodeDown|TorchringNodeDown.*HostDown/,
+    'alertmanager/api/v2/alerts': /This alert is a demonstration/,
+    'alertmanager/api/v2/silences': /"createdBy":"torchring local"/,
+    'alertmanager/api/v2/notifications': /Demonstration/,
+  };
+  for (const [path, pattern] of Object.entries(expected)) {
+    await until(`/${path} matches ${pattern}`, startMs, async () => {
+      const response = await fetch(`http://127.0.0.1:${basePort}/${path}`);
+      return pattern.test(await response.text()) || undefined;
+    });
+  }
+}
+
 for (const signal of ['SIGTERM', 'SIGKILL']) {
   test(`the nodes of a local cluster end with it after ${signal}`, async () => {
     const data = join(folder, signal);
@@ -51,6 +67,7 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
         );
         return (await response.text()).includes('"job":"node"') || undefined;
       });
+      if (signal === 'SIGTERM') await assertDemonstration();
       if (signal === 'SIGTERM') assert.equal(await local.stop(), 0);
       else await local.kill();
       await until('no node', endMs, async () => (pids.some(isRunning) ? undefined : true));

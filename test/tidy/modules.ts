@@ -16,6 +16,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/policy': ['src/config', 'src/promql'],
   'src/scrape': ['src/http'],
   'src/discovery': ['src/http'],
+  'src/dashboards': [],
   'src/operator': [],
   'src/staleness': ['src/model', 'src/runtime'],
   'src/template': ['src/model'],
@@ -57,11 +58,11 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/transfer',
   ],
   'src/api': ['src/config', 'src/model'],
-  'src/web': ['src/api', 'src/config'],
+  'src/web': ['src/api', 'src/config', 'src/dashboards'],
   'src/access': ['src/policy', 'src/web'],
   'src/exporters': ['src/http', 'src/web'],
   'src/drill': ['src/api', 'src/http', 'src/remote'],
-  'src/compare': ['src/http', 'src/promql', 'src/rules'],
+  'src/compare': ['src/dashboards', 'src/http', 'src/promql', 'src/rules'],
   'src/node': ['src/access', 'src/actors', 'src/operator', 'src/pushgateway', 'src/web'],
   'src/cli': [
     'src/migrate',
@@ -90,6 +91,7 @@ export const pureFolders: readonly string[] = [
   'src/cluster/ring',
   'src/cluster/raft',
   'src/cluster/control',
+  'src/dashboards',
 ];
 
 /** Folders where only `src/base` may touch the clock, timers and randomness directly. */

@@ -1,4 +1,4 @@
-/** `node test/ui/screenshots.ts` retakes the pictures in docs/images on the demo cluster. */
+/** `node test/ui/screenshots.ts` retakes the pictures in docs/images on the demo cluster; dashboard_picture.ts takes the README's. */
 import { fileURLToPath } from 'node:url';
 import { query, until } from '../scenario/api.ts';
 import { launchBrowser, openPage, waitUntilLoaded } from './browser.ts';

@@ -11,13 +11,19 @@ import { LoginGate } from './app/login.tsx';
 import { Shell } from './app/shell.tsx';
 import { cssVariables, theme } from './app/theme.ts';
 
+// A relative URL would break when the page moves between /query and /d/UID.
+const icon = document.querySelector<HTMLLinkElement>('link[rel=icon]');
+icon?.setAttribute('href', icon.href);
+
 function followLegacyLink() {
   const { pathname, search, hash } = location;
   const target = legacyRedirect(
     pathname.slice(basePath.length),
     search,
     hash,
-    isAlertmanagerOnly ? '/alerts' : '/query',
+    isAlertmanagerOnly
+      ? '/alerts'
+      : (!search.includes('g0.') && document.documentElement.dataset['home']) || '/query',
   );
   if (target !== undefined) history.replaceState(null, '', basePath + target);
 }

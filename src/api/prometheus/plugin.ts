@@ -13,6 +13,7 @@ import { type AdminOptions, registerAdminRoutes } from './admin_routes.ts';
 import { refuseServerRoutes } from './agent_mode.ts';
 import { registerClusterReloadRoute } from './cluster_reload_route.ts';
 import { registerClusterRoutes } from './cluster_routes.ts';
+import { type DashboardBackend, registerDashboardRoutes } from './dashboard_routes.ts';
 import { registerFederateRoute } from './federate_route.ts';
 import { type InspectionBackend, registerInspectionRoutes } from './inspection_routes.ts';
 import { type ManagementOptions, registerManagementRoutes } from './management_routes.ts';
@@ -30,6 +31,7 @@ const formBytesMax = 10 * 1024 * 1024;
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
   readonly inspection?: InspectionBackend;
+  readonly dashboards?: DashboardBackend;
   /** Adds `/` and the other pages of the web UI. */
   readonly registerPages?: (app: FastifyInstance) => void;
   readonly clock: Clock;
@@ -96,6 +98,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         registerQueryRoutes(readable, backend, clock);
         registerStatusRoutes(readable, backend);
         if (options.inspection !== undefined) registerInspectionRoutes(readable, options.inspection);
+        if (options.dashboards !== undefined) registerDashboardRoutes(readable, options.dashboards);
         registerAdminRoutes(readable, backend, options);
         registerClusterRoutes(readable, backend);
         registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseGoDuration } from '../../config/index.ts';
 import { type CheckKind, runCheck } from '../check.ts';
+import { checkDashboards } from '../check_dashboards.ts';
 import { checkDiscovery } from '../check_discovery.ts';
 import type { Cli } from '../command.ts';
 import { addNames } from '../options.ts';
@@ -50,6 +51,11 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
         cli.setExitCode(await run(kind, files, options, cli));
       });
   }
+  check
+    .command('dashboards')
+    .description('List the features of Grafana dashboards that the UI does not show')
+    .argument('<files...>', 'dashboard JSON files')
+    .action((files: readonly string[]) => cli.setExitCode(checkDashboards(files, cli)));
   check
     .command('service-discovery')
     .description("Run a job's service discovery, and print its targets before and after relabeling")

@@ -15,6 +15,7 @@ interface LocalValues {
   readonly data: string;
   readonly 'config.file'?: string;
   readonly 'alertmanager.config.file'?: string;
+  readonly shadow?: true;
   readonly drill?: true | readonly Fault[];
 }
 
@@ -40,6 +41,7 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
     .option('--data <dir>', 'Directory for data and logs.', 'data')
     .option('--config.file <path>', 'Prometheus configuration file; default: the cluster scrapes itself.')
     .option('--alertmanager.config.file <path>', 'Alertmanager configuration file.')
+    .option('--shadow', 'Start every node in shadow mode, in which it sends nothing out.')
     .option(
       '--drill [faults]',
       `Run a drill on a throwaway cluster, injecting these faults in turn; default: ${allFaults.join(',')}.`,
@@ -53,7 +55,7 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
         dataPath: values.data,
         configFile: values['config.file'],
         alertmanagerConfigFile: values['alertmanager.config.file'],
-        extraArguments,
+        extraArguments: values.shadow ? [...extraArguments, '--shadow'] : extraArguments,
       };
       if (values.drill === undefined) return cli.setExitCode(await run(options));
       const { runLocalDrill } = await import('../local/drill.ts');

@@ -35,6 +35,10 @@ export interface WebFlags {
   readonly webRoutePrefix: string;
   /** A pattern for the whole origin of pages that may read the API. */
   readonly webCorsOrigin: string;
+  /** Empty: only the built-in dashboards. */
+  readonly webDashboardsPath: string;
+  /** Empty: the UI opens on the query page. */
+  readonly webDashboardsHome: string;
   readonly alertmanagerListenAddress: string;
 }
 
@@ -150,6 +154,22 @@ export const webFlags: FlagsOf<WebFlags> = {
     value: 'regex',
     initial: '.*',
     parse: pattern,
+  },
+  webDashboardsPath: {
+    name: 'web.dashboards.path',
+    group: 'Web',
+    help: 'Directory of Grafana dashboard files for the UI, reloaded with the configuration.',
+    value: 'path',
+    initial: '',
+    parse: identity,
+  },
+  webDashboardsHome: {
+    name: 'web.dashboards.home',
+    group: 'Web',
+    help: 'UID of the dashboard that the UI opens on, instead of the query page.',
+    value: 'uid',
+    initial: '',
+    parse: identity,
   },
   alertmanagerListenAddress: {
     name: 'alertmanager.listen-address',

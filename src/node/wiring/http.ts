@@ -4,7 +4,14 @@ import { type AccessControl, accessRoutes, controlAccess } from '../../access/in
 import { alertmanagerApi, needs, prometheusApi, pushgatewayApi } from '../../api/index.ts';
 import { delay } from '../../base/index.ts';
 import { AnchoredRegex } from '../../model/index.ts';
-import { type HttpListener, listen, registerUi, routePrefix, type WebSettings } from '../../web/index.ts';
+import {
+  DashboardCatalog,
+  type HttpListener,
+  listen,
+  registerUi,
+  routePrefix,
+  type WebSettings,
+} from '../../web/index.ts';
 import type { Backends } from './backends.ts';
 import { reachableAddress } from './cluster_options.ts';
 import type { NodeContext } from './context.ts';
@@ -18,12 +25,14 @@ export class HttpServer {
   readonly #backends: Backends;
   readonly #control: AccessControl;
   readonly #listeners: HttpListener[] = [];
+  readonly dashboards: DashboardCatalog;
 
   constructor(context: NodeContext, web: WebSettings, backends: Backends, control: AccessControl) {
     this.#control = control;
     this.#context = context;
     this.#web = web;
     this.#backends = backends;
+    this.dashboards = new DashboardCatalog(context.flags.webDashboardsPath, context.log);
   }
 
   /** The address of the first listener. */
@@ -89,7 +98,8 @@ export class HttpServer {
     await app.register(prometheusApi, {
       backend: this.#backends.prometheus,
       inspection: this.#backends.inspection,
-      registerPages: (scope) => registerUi(scope, 'prometheus'),
+      dashboards: this.dashboards,
+      registerPages: (scope) => registerUi(scope, 'prometheus', { homeDashboard: flags.webDashboardsHome }),
       clock,
       registry,
       remoteWrite: {

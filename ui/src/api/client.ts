@@ -1,5 +1,8 @@
 /** Requests to the public HTTP API, relative to the path that the page was loaded from. */
-export const basePath = location.pathname.replace(/\/[^/]*$/, '');
+export const basePath = new URL(document.documentElement.dataset['root'] ?? '', location.href).pathname.slice(
+  0,
+  -1,
+);
 
 /** True on the Alertmanager port, which has no Prometheus API. */
 export const isAlertmanagerOnly = document.documentElement.dataset['api'] === 'alertmanager';

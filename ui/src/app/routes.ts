@@ -10,6 +10,7 @@ import {
   GitFork,
   Inbox,
   Info,
+  LayoutDashboard,
   ListChecks,
   type LucideIcon,
   Megaphone,
@@ -53,9 +54,19 @@ export interface PageRoute {
 
 // The editor and the graph are half of the code.
 const QueryPage = lazy(() => import('../pages/query/query_page.tsx'));
+const DashboardListPage = lazy(() => import('../pages/dashboards/list_page.tsx'));
+const DashboardPage = lazy(() => import('../pages/dashboards/dashboard_page.tsx'));
+
+const dashboards = {
+  path: '/dashboards',
+  title: 'Dashboards',
+  icon: LayoutDashboard,
+  page: DashboardListPage,
+};
 
 const routes: Record<string, PageRoute[]> = {
   Explore: [
+    dashboards,
     { path: '/query', title: 'Query', icon: ChartLine, page: QueryPage },
     { path: '/tsdb-status', title: 'Cardinality', icon: ChartBar, page: CardinalityPage },
     {
@@ -132,3 +143,9 @@ const routes: Record<string, PageRoute[]> = {
 export const sections = Object.entries(routes)
   .map(([name, pages]) => ({ name, pages: pages.filter((page) => page.alertmanager || !isAlertmanagerOnly) }))
   .filter(({ pages }) => pages.length > 0);
+
+/** A dashboard at /d/UID belongs to the navigation entry of the list. */
+export function routeOf(path: string): PageRoute | undefined {
+  if (path.startsWith('/d/') && !isAlertmanagerOnly) return { ...dashboards, page: DashboardPage };
+  return sections.flatMap(({ pages }) => pages).find((page) => page.path === path);
+}

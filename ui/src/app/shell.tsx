@@ -14,11 +14,11 @@ import { toneOf } from '../pages/cluster/health.ts';
 import { OtherNodes } from '../pages/cluster/other_nodes.tsx';
 import { CurrentUser } from './login.tsx';
 import logo from './logo.svg';
-import { sections } from './routes.ts';
+import { routeOf, sections } from './routes.ts';
 
 export function Shell() {
   const [path] = useLocation();
-  const route = sections.flatMap(({ pages }) => pages).find((page) => page.path === path);
+  const route = routeOf(path);
   useDocumentTitle(`${route?.title ?? 'Not found'} · Torchring`);
   const isAllowed = allows(useSession(), route?.needs);
   useHotkeys([
@@ -29,7 +29,7 @@ export function Shell() {
       <a className="skip-link" href="#content">
         Skip to content
       </a>
-      <Sidebar path={path} />
+      <Sidebar path={route?.path ?? path} />
       <main className="content" id="content" tabIndex={-1}>
         {!isAlertmanagerOnly && <NodeNotices />}
         <ClockNotice />

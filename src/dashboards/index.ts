@@ -1,0 +1,24 @@
+export { interpolate, layered, rawValue, referencesIn, type Value, type Values } from './interpolate.ts';
+export { builtIns, intervalMs, type Period, roundStepMs } from './intervals.ts';
+export { at, type Fields, fieldsOf, listOf, numberOf, regexOf, textOf, textsOf } from './json.ts';
+export { layOut, type PlacedPanel, type PlacedRow, repeatsMax, truncatedRepeats } from './layout.ts';
+export { currentMappings } from './legacy_panels.ts';
+export { type Dashboard, type Panel, panelsOf, type Variable } from './model.ts';
+export { isDashboard, parseDashboardJson, readDashboard } from './read.ts';
+export { type PanelRequest, requestsOf } from './requests.ts';
+export {
+  isOneOf,
+  matcherIds,
+  panelTypes,
+  transformationIds,
+  unsupportedInDashboard,
+  unsupportedInPanel,
+} from './support.ts';
+export {
+  allOption,
+  dependentsOf,
+  repeatValues,
+  type Selection,
+  VariableResolver,
+  type VariableSource,
+} from './variables.ts';

@@ -1,0 +1,28 @@
+/** The dashboards that the node offers, and the file that was opened in this tab. */
+import type { Fields } from '../../../../src/dashboards/index.ts';
+import { useApi } from '../../api/hooks.ts';
+
+export interface CatalogEntry {
+  uid: string;
+  title: string;
+  description: string;
+  tags: string[];
+  folder: string;
+  builtIn: boolean;
+}
+
+interface Catalog {
+  dashboards: CatalogEntry[];
+  /** Files that could not be loaded. */
+  problems: string[];
+  scrapeIntervalMs: number;
+}
+
+export const useCatalog = () => useApi<Catalog>('dashboards');
+
+export const dashboardPath = (uid: string) => `/d/${encodeURIComponent(uid)}`;
+
+/** Kept in memory only. No stored dashboard has this UID. */
+export const openedFile: { uid: string; json?: Fields } = { uid: '~file' };
+
+export const hasTags = (entry: CatalogEntry, tags: string[]) => tags.every((tag) => entry.tags.includes(tag));

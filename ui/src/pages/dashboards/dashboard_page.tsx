@@ -1,0 +1,171 @@
+import '@mantine/core/styles/Popover.layer.css';
+import './dashboard.css';
+import { Button } from '@mantine/core';
+import { useDocumentTitle } from '@mantine/hooks';
+import { ArrowLeft, ChevronDown, ChevronRight, FileUp } from 'lucide-react';
+import { useEffect, useMemo, useState } from 'react';
+import { Link, useLocation } from 'wouter';
+import {
+  type Dashboard,
+  type Fields,
+  layOut,
+  type PlacedRow,
+  readDashboard,
+  repeatsMax,
+  truncatedRepeats,
+  unsupportedInDashboard,
+} from '../../../../src/dashboards/index.ts';
+import { useApi } from '../../api/hooks.ts';
+import { Empty, Loaded, Loading, Notice } from '../../components/feedback.tsx';
+import { plural } from '../../lib/format.ts';
+import { useParam } from '../../lib/url_state.ts';
+import { AnnotationProvider } from './annotations.tsx';
+import { openedFile, useCatalog } from './catalog.ts';
+import { DashboardLinks } from './links.tsx';
+import { PanelFrame } from './panel_frame.tsx';
+import { TimePicker } from './time_picker.tsx';
+import { useTimeRange, useView, type View } from './use_view.ts';
+import { VariableBar } from './variable_bar.tsx';
+
+export default function DashboardPage() {
+  const uid = useLocation()[0].split('/')[2] ?? '';
+  const isOpenedFile = uid === openedFile.uid;
+  const catalog = useCatalog();
+  const stored = useApi<Fields>(`dashboards/${uid}`, {}, { enabled: !isOpenedFile });
+  if (!catalog.isFetched) return <Loading />;
+  const scrapeIntervalMs = catalog.data?.data.scrapeIntervalMs ?? 15_000;
+  const show = (json: Fields) => <DashboardView json={json} scrapeIntervalMs={scrapeIntervalMs} />;
+  if (!isOpenedFile)
+    return (
+      <Loaded query={stored} what="the dashboard">
+        {show}
+      </Loaded>
+    );
+  if (openedFile.json) return show(openedFile.json);
+  return (
+    <Empty icon={FileUp} title="The file was not stored">
+      Open it again from the <Link href="/dashboards">list of dashboards</Link>.
+    </Empty>
+  );
+}
+
+function DashboardView({ json, scrapeIntervalMs }: { json: Fields; scrapeIntervalMs: number }) {
+  const dashboard = useMemo(() => readDashboard(json), [json]);
+  const range = useTimeRange(dashboard, scrapeIntervalMs);
+  const view = useView(dashboard, range);
+  useDocumentTitle(`${dashboard.title} · Torchring`);
+  useEffect(() => {
+    scrollTo(0, 0);
+  }, []);
+  return (
+    <div className="dashboard">
+      <div className="dashboard-header">
+        <div className="dashboard-title">
+          <h1 title={dashboard.description}>{dashboard.title}</h1>
+          <TimePicker range={range} />
+        </div>
+        {view && (
+          <div className="toolbar">
+            <VariableBar variables={dashboard.variables} selections={view.selections} />
+            <div className="toolbar dashboard-links">
+              <DashboardLinks links={dashboard.links} uid={dashboard.uid} values={view.values} />
+            </div>
+          </div>
+        )}
+      </div>
+      {!range.isValid && (
+        <Notice tone="warn" title="Invalid time range; showing the last hour">
+          from={range.from}, to={range.to}
+        </Notice>
+      )}
+      {view ? (
+        <AnnotationProvider dashboard={dashboard} view={view}>
+          <VariableNotices dashboard={dashboard} view={view} />
+          <Rows dashboard={dashboard} view={view} />
+          <Footnote features={unsupportedInDashboard(dashboard)} />
+        </AnnotationProvider>
+      ) : (
+        <Loading />
+      )}
+    </div>
+  );
+}
+
+const Footnote = ({ features }: { features: string[] }) =>
+  features.length > 0 && <small className="muted">Not supported: {features.join('; ')}.</small>;
+
+function VariableNotices({ dashboard, view }: { dashboard: Dashboard; view: View }) {
+  return (
+    <>
+      {[...view.selections]
+        .filter(([, { error }]) => error)
+        .map(([name, { error }]) => (
+          <Notice key={name} tone="bad" title={`Failed to list the values of $${name}`}>
+            {error}
+          </Notice>
+        ))}
+      {truncatedRepeats(dashboard, view.values).map((name) => (
+        <Notice
+          key={name}
+          tone="warn"
+          title={`Panels repeat only for the first ${repeatsMax} values of $${name}`}
+        >
+          Select fewer values to see the others.
+        </Notice>
+      ))}
+    </>
+  );
+}
+
+function Rows({ dashboard, view }: { dashboard: Dashboard; view: View }) {
+  const rows = useMemo(() => layOut(dashboard, view.values), [dashboard, view]);
+  const [viewed, setViewed] = useParam('viewPanel', '', { push: true });
+  if (viewed === '') return rows.map((row) => <Row key={row.key} row={row} view={view} />);
+  const placed = rows
+    .flatMap(({ panels }) => panels)
+    .find(({ key }) => key === viewed.replace(/^panel-/, ''));
+  return (
+    <>
+      <div>
+        <Button size="xs" leftSection={<ArrowLeft />} onClick={() => setViewed('')}>
+          All panels
+        </Button>
+      </div>
+      {placed ? (
+        <PanelFrame placed={placed} view={view} isAlone />
+      ) : (
+        <Empty title={`This dashboard has no panel ${viewed}`} />
+      )}
+    </>
+  );
+}
+
+function Row({ row, view }: { row: PlacedRow; view: View }) {
+  const [isOpen, setOpen] = useState(!row.isCollapsed);
+  return (
+    <>
+      {row.title !== undefined && (
+        <h2>
+          <button
+            type="button"
+            className="plain row-title"
+            aria-expanded={isOpen}
+            aria-label={row.title ? undefined : 'Untitled row'}
+            onClick={() => setOpen(!isOpen)}
+          >
+            {isOpen ? <ChevronDown /> : <ChevronRight />}
+            {row.title}
+            {!isOpen && row.title && <small className="muted">{plural(row.panels.length, 'panel')}</small>}
+          </button>
+        </h2>
+      )}
+      {isOpen && row.panels.length > 0 && (
+        <div className="panel-grid">
+          {row.panels.map((placed) => (
+            <PanelFrame key={placed.key} placed={placed} view={view} />
+          ))}
+        </div>
+      )}
+    </>
+  );
+}

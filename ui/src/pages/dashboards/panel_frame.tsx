@@ -1,0 +1,200 @@
+/** A panel's title, actions and status. It queries while it is in view, and keeps its failures to itself. */
+import { ActionIcon, Tooltip } from '@mantine/core';
+import { useElementSize, useIntersection } from '@mantine/hooks';
+import { ChartLine, CircleAlert, Info, Maximize2, TriangleAlert } from 'lucide-react';
+import { Component, type CSSProperties, type ReactNode, Suspense, useMemo } from 'react';
+import { Link } from 'wouter';
+import {
+  interpolate,
+  type PanelRequest,
+  type Period,
+  type PlacedPanel,
+  requestsOf,
+  unsupportedInPanel,
+} from '../../../../src/dashboards/index.ts';
+import { IconButton } from '../../components/controls.tsx';
+import type { Tone } from '../../lib/colors.ts';
+import { updateUrl } from '../../lib/url_state.ts';
+import { emptyPanel, writePanels } from '../query/panel_state.ts';
+import { panelPeriod } from './data/time_range.ts';
+import { FileLink } from './links.tsx';
+import { PanelContent } from './panel_content.tsx';
+import { Markdown, Placeholder } from './panels/common.tsx';
+import { type Results, useResults } from './use_results.ts';
+import type { View } from './use_view.ts';
+
+function queryPageLink(requests: PanelRequest[], { startMs, endMs }: Period, isRelative: boolean): string {
+  const params = new URLSearchParams();
+  const common = { ...emptyPanel, rangeMs: endMs - startMs, endMs: isRelative ? undefined : endMs };
+  writePanels(
+    params,
+    requests.map(({ expr, stepMs }) => ({ ...common, expr, stepMs, tab: stepMs ? 'graph' : 'table' })),
+  );
+  return `/query?${params}`;
+}
+
+const compactTypes = ['stat', 'gauge'];
+
+export function PanelFrame({
+  placed,
+  view,
+  isAlone = false,
+}: {
+  placed: PlacedPanel;
+  view: View;
+  isAlone?: boolean;
+}) {
+  const { key, panel, grid, values } = placed;
+  const { ref, entry } = useIntersection({ rootMargin: '100px' });
+  const { ref: bodyRef, width, height } = useElementSize();
+  const { period, note } = panelPeriod(panel, values, view);
+  const requests = requestsOf(panel, values, period, width);
+  const isInView = entry?.isIntersecting === true && width > 0;
+  const { data, isFetching, isPlaceholderData } = useResults(requests, period, view.nowMs, isInView);
+  const unsupported = useMemo(() => unsupportedInPanel(panel), [panel]);
+  const title = interpolate(panel.title, values, 'text');
+  const position = { '--x': grid.x + 1, '--y': grid.y + 1, '--w': grid.w, '--h': grid.h } as CSSProperties;
+  return (
+    <section
+      ref={ref}
+      className="panel"
+      style={position}
+      aria-label={title || 'Untitled panel'}
+      aria-busy={isFetching || (isInView && !data)}
+      data-type={panel.type}
+      data-alone={isAlone}
+      data-compact={compactTypes.includes(panel.type) && grid.w <= 6}
+      data-narrow={grid.w <= 2 || grid.h <= 2}
+      data-transparent={panel.isTransparent}
+    >
+      <header data-untitled={title === ''}>
+        {title && <h3 title={title}>{title}</h3>}
+        {note && <small className="muted">{note}</small>}
+        <Marks results={data} unsupported={unsupported} />
+        <div className="panel-actions">
+          {panel.links.map((link, index) => (
+            <FileLink key={index} link={link} values={values} className="file-link" />
+          ))}
+          {panel.description && (
+            <Hint label="Description" icon={<Info />}>
+              <Suspense>
+                <Markdown text={interpolate(panel.description, values, 'html')} />
+              </Suspense>
+            </Hint>
+          )}
+          {requests.length > 0 && (
+            <Tooltip label="Open in Query" openDelay={300}>
+              <ActionIcon
+                component={Link}
+                href={queryPageLink(requests, period, view.isRelative && !note)}
+                aria-label="Open in Query"
+              >
+                <ChartLine />
+              </ActionIcon>
+            </Tooltip>
+          )}
+          {!isAlone && (
+            <IconButton
+              label="View alone"
+              icon={Maximize2}
+              onClick={() => updateUrl((params) => params.set('viewPanel', key), true)}
+            />
+          )}
+        </div>
+      </header>
+      <div ref={bodyRef} className="panel-body">
+        {data && (
+          <PanelBoundary results={data}>
+            <PanelContent
+              panel={panel}
+              results={data}
+              isOutdated={isPlaceholderData}
+              values={values}
+              zone={view.zone}
+              width={width}
+              height={height}
+            />
+          </PanelBoundary>
+        )}
+      </div>
+    </section>
+  );
+}
+
+function Hint({
+  label,
+  icon,
+  tone,
+  text,
+  children,
+}: {
+  label: string;
+  icon: ReactNode;
+  tone?: Tone;
+  text?: string;
+  children: ReactNode;
+}) {
+  return (
+    <Tooltip
+      label={children}
+      multiline
+      className="panel-hint"
+      events={{ hover: true, focus: true, touch: true }}
+    >
+      <button type="button" className="plain panel-mark" data-tone={tone} aria-label={label}>
+        {icon}
+        {text && <span>{text}</span>}
+      </button>
+    </Tooltip>
+  );
+}
+
+function Marks({ results, unsupported }: { results: Results | undefined; unsupported: string[] }) {
+  const { errors = [], warnings = [] } = results ?? {};
+  const isIncomplete = (text: string) => text.startsWith('incomplete');
+  const marks: [Tone, string, string[]][] = [
+    ['bad', 'Query failed', errors],
+    ['bad', 'Incomplete', warnings.filter(isIncomplete)],
+    ['warn', 'Warning', warnings.filter((text) => !isIncomplete(text))],
+    ['warn', 'Not supported', unsupported],
+  ];
+  return marks
+    .filter(([, , texts]) => texts.length > 0)
+    .map(([tone, text, texts]) => (
+      <Hint
+        key={text}
+        tone={tone}
+        text={text}
+        label={`${text}: ${texts.join('; ')}`}
+        icon={tone === 'bad' ? <CircleAlert /> : <TriangleAlert />}
+      >
+        {texts.map((line) => (
+          <p key={line}>{line}</p>
+        ))}
+      </Hint>
+    ));
+}
+
+interface BoundaryState {
+  error?: Error;
+  results?: Results;
+}
+
+/** Tries again with each new result. */
+class PanelBoundary extends Component<{ results: Results; children: ReactNode }, BoundaryState> {
+  override state: BoundaryState = {};
+
+  static getDerivedStateFromError = (error: Error) => ({ error });
+
+  static getDerivedStateFromProps = ({ results }: { results: Results }, state: BoundaryState) =>
+    results === state.results ? null : { results, error: undefined };
+
+  override render() {
+    const { error } = this.state;
+    return error ? (
+      <Placeholder tone="bad">Failed to draw this panel: {error.message}</Placeholder>
+    ) : (
+      this.props.children
+    );
+  }
+}

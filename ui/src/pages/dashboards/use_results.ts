@@ -1,0 +1,49 @@
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import type { PanelRequest, Period } from '../../../../src/dashboards/index.ts';
+import { post } from '../../api/client.ts';
+import type { QueryData } from '../../api/types.ts';
+import type { QueryResult } from './data/frames.ts';
+
+export interface Results {
+  results: QueryResult[];
+  /** The period that was queried, which differs from the dashboard's while newer results load. */
+  period: Period;
+  errors: string[];
+  warnings: string[];
+}
+
+const noData: QueryData = { resultType: 'vector', result: [] };
+
+async function run(requests: PanelRequest[], period: Period, signal: AbortSignal): Promise<Results> {
+  const [errors, warnings] = [new Set<string>(), new Set<string>()];
+  const results = await Promise.all(
+    requests.map(async (request) => {
+      const { expr: query, startMs, endMs, stepMs } = request;
+      const times = stepMs
+        ? { start: startMs / 1000, end: endMs / 1000, step: stepMs / 1000 }
+        : { time: endMs / 1000 };
+      try {
+        const response = await post<QueryData>(stepMs ? 'query_range' : 'query', { query, ...times }, signal);
+        for (const warning of response.warnings ?? []) warnings.add(warning);
+        return { request, data: response.data };
+      } catch (error) {
+        signal.throwIfAborted();
+        errors.add((error as Error).message);
+        return { request, data: noData };
+      }
+    }),
+  );
+  return { results, period, errors: [...errors], warnings: [...warnings] };
+}
+
+/** A query that fails does not hide the results of the others. */
+export function useResults(requests: PanelRequest[], period: Period, nowMs: number, enabled: boolean) {
+  return useQuery({
+    queryKey: ['dashboard', 'results', requests, period, nowMs],
+    queryFn: ({ signal }) => run(requests, period, signal),
+    placeholderData: keepPreviousData,
+    staleTime: Infinity,
+    gcTime: 1_000,
+    enabled,
+  });
+}
