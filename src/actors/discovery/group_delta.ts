@@ -6,12 +6,12 @@ import { compactGroup } from './group_messages.ts';
 /** A page ends once it has this many targets, so that encoding it does not delay gossip or Raft. */
 const pageTargets = 500;
 
-/** A list is the base of many pages and followers, and is indexed once. */
-const indexes = new WeakMap<readonly GroupMessage[], ReadonlyMap<GroupMessage, number>>();
+/** Only the latest base stays indexed: all pages of an update have the same one. */
+let indexes = new WeakMap<readonly GroupMessage[], ReadonlyMap<GroupMessage, number>>();
 
 function positionsOf(list: readonly GroupMessage[]): ReadonlyMap<GroupMessage, number> {
   const positions = indexes.get(list) ?? new Map(list.map((group, position) => [group, position]));
-  indexes.set(list, positions);
+  if (list.length > 0) indexes = new WeakMap([[list, positions]]);
   return positions;
 }
 

@@ -12,6 +12,8 @@ import {
 import { Labels } from '../../model/index.ts';
 import { NodeLink } from '../../runtime/index.ts';
 import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
+import type { GroupMessage } from '../worker/messages.ts';
+import { groupMessages } from './group_messages.ts';
 import { SharedDiscoveries } from './shared_discovery.ts';
 
 const section = { mechanism: 'http', url: 'http://targets' };
@@ -124,4 +126,39 @@ test('a node that gets no response runs discovery itself until it gets one', asy
   await world.run(30_000);
   assert.deepEqual([...world.asking.keys()], ['a']);
   assert.deepEqual([a.told.at(-1), b.told.at(-1)], ['y:1', 'y:1']);
+});
+
+test('the discovering node does the same work for an update, however many nodes follow it', async () => {
+  const reads: number[] = [];
+  for (const count of [2, 12]) {
+    const world = new World();
+    const nodes = Array.from({ length: count }, (_, i) => world.node(`n${i}`));
+    for (const { shared } of nodes) shared.setTable(tableOf(1, 'n0'));
+    await world.run(2_000);
+    const groups = Array.from({ length: 1_201 }, (_, i) => ({
+      source: `s${i}`,
+      labels: Labels.empty,
+      targets: [Labels.fromRecord({ __address__: `t:${i}` })],
+    }));
+    world.asking.get('n0')?.(groups.slice(1));
+    await world.run(2_000);
+    // Computing a page reads the targets of each new group. Encoding it for a follower does not, thanks to `toJSON`.
+    const [added] = groupMessages(groups.slice(0, 1)) as [GroupMessage];
+    const plain = { ...added };
+    let read = 0;
+    Object.defineProperties(added, {
+      targets: {
+        get() {
+          read++;
+          return plain.targets;
+        },
+      },
+      toJSON: { value: () => plain },
+    });
+    world.asking.get('n0')?.(groups);
+    await world.run(2_000);
+    for (const { told } of nodes) assert.equal(told.at(-1)?.split(' ').length, 1_201);
+    reads.push(read);
+  }
+  assert.equal(reads[0], reads[1]);
 });

@@ -61,6 +61,8 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   /** Unique to this start of the actor, across all nodes. */
   readonly #life: string;
   readonly #versions = new Map<string, readonly GroupMessage[]>();
+  /** Followers mostly request the same pages, which are computed once for each update. */
+  readonly #pages = new Map<string, FollowResponse>();
   #count = 0;
   #current: FollowResponse | undefined;
   #waiting: Waiting[] = [];
@@ -101,6 +103,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
     // Most refreshes return the previous result.
     if (this.#current !== undefined && sameGroups(this.#current.groups, groups)) return;
     this.#current = { version: `${this.#life}/${++this.#count}`, groups };
+    this.#pages.clear();
     this.#versions.set(this.#current.version, groups);
     this.#versions.delete(`${this.#life}/${this.#count - versionsKept}`);
     for (const follow of this.#waiting) follow.replyTo.ok(this.#answer(follow, this.#current));
@@ -108,11 +111,16 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
   }
 
   #answer({ known, cursor }: Follow, current: FollowResponse): FollowResponse {
-    const base = this.#versions.get(known) ?? [];
+    const base = this.#versions.get(known);
     const resumed = this.#versions.get(cursor.version);
-    return resumed === undefined
-      ? { version: current.version, groups: [], delta: deltaPage(base, current.groups, 0) }
-      : { version: cursor.version, groups: [], delta: deltaPage(base, resumed, cursor.offset) };
+    const [version, offset] = resumed === undefined ? [current.version, 0] : [cursor.version, cursor.offset];
+    const key = `${base === undefined ? '' : known} ${version} ${offset}`;
+    const page = this.#pages.get(key) ?? {
+      ...{ version, groups: [] },
+      delta: deltaPage(base ?? [], resumed ?? current.groups, offset),
+    };
+    this.#pages.set(key, page);
+    return page;
   }
 
   #follow(follow: Follow, context: ActorContext<SharedDiscoveryMessage>): void {
