@@ -39,7 +39,6 @@ function newHead(): HeadStore {
   return new HeadStore({
     symbols: new SymbolTable({ symbolsMax: 5_000_000, bytesMax: 2 ** 31 }),
     hashSeed: 12345,
-    seriesPerShardMax: 1_000_000,
     outOfOrderSamplesMax: 100_000,
   });
 }

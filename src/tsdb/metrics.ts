@@ -39,10 +39,7 @@ export function tsdbMetrics(registry: Registry): TsdbMetrics {
       'prometheus_tsdb_too_old_samples_total',
       'Samples refused because they are past retention.',
     ),
-    limited: counter(
-      'torchring_tsdb_limited_samples_total',
-      'Samples refused because the shard has too many series.',
-    ),
+    limited: counter('torchring_tsdb_limited_samples_total', 'Samples refused by a memory or storage limit.'),
     walBytes: gauge('torchring_tsdb_log_bytes', 'Size of the WAL before compression, in bytes.'),
     walRecords: counter('torchring_tsdb_log_records_total', 'Records appended to the WAL.'),
     logCorruptions: counter('prometheus_tsdb_wal_corruptions_total', 'WAL corruptions detected.'),

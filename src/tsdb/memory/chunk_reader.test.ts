@@ -21,7 +21,6 @@ function filled(targets: readonly { rounds: number; stepMs: number; gaps: number
   const head = new HeadStore({
     symbols: new SymbolTable({ symbolsMax: 10_000, bytesMax: 1e6 }),
     hashSeed: 3,
-    seriesPerShardMax: 1000,
     outOfOrderSamplesMax: 10,
   });
   const series: Plain[] = [];

@@ -10,7 +10,7 @@ const shard = 3;
 
 function newHead(): { head: HeadStore; symbols: SymbolTable } {
   const symbols = new SymbolTable({ symbolsMax: 100_000, bytesMax: 1e8 });
-  const limits = { seriesPerShardMax: 100_000, outOfOrderSamplesMax: 1000 };
+  const limits = { outOfOrderSamplesMax: 1000 };
   return { head: new HeadStore({ symbols, hashSeed: 3, ...limits }), symbols };
 }
 

@@ -28,15 +28,13 @@ export class HeadIndex {
   readonly pairs: PairTable;
   readonly postings: Postings;
   readonly table: ShardTable;
-  readonly #seriesPerShardMax: number;
   readonly #labelRun = new Uint32Array(labelsPerSeriesMax);
 
-  constructor(symbols: SymbolTable, hashSeed: number, seriesPerShardMax: number, blockRangeMs: number) {
+  constructor(symbols: SymbolTable, hashSeed: number, blockRangeMs: number) {
     this.series = new SeriesTable(hashSeed);
     this.pairs = new PairTable(symbols, hashSeed);
     this.postings = new Postings(this.series.keyOf, (slot) => this.series.isLive(slot));
     this.table = new ShardTable(blockRangeMs);
-    this.#seriesPerShardMax = seriesPerShardMax;
   }
 
   /** The slot of a series that is there, or -1. */
@@ -56,7 +54,7 @@ export class HeadIndex {
   create(shard: number, labels: Labels): number {
     const { flat } = labels;
     const count = flat.length / 2;
-    if (count > labelsPerSeriesMax || this.seriesCount(shard) >= this.#seriesPerShardMax) return -1;
+    if (count > labelsPerSeriesMax) return -1;
     let acquired = 0;
     while (acquired < count) {
       const pair = this.pairs.acquire(flat[acquired * 2] as string, flat[acquired * 2 + 1] as string);

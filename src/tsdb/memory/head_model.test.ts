@@ -135,7 +135,6 @@ class Pair {
   readonly head = new HeadStore({
     symbols: this.symbols,
     hashSeed: 5,
-    seriesPerShardMax: 100,
     outOfOrderSamplesMax: 1e6,
     blockRangeMs,
   });

@@ -11,7 +11,6 @@ function newHead(options: Partial<HeadOptions> = {}): HeadStore {
   return new HeadStore({
     symbols: new SymbolTable({ symbolsMax: 100_000, bytesMax: 1e8 }),
     hashSeed: 3,
-    seriesPerShardMax: 100_000,
     outOfOrderSamplesMax: 10,
     ...options,
   });
@@ -48,19 +47,25 @@ test('references are small positive integers through hundreds of generations', (
   }
 });
 
-test('limits of series, symbols and labels answer -1 and leave nothing after', () => {
+test('limits of symbols and labels answer -1 and leave nothing after', () => {
   const symbols = new SymbolTable({ symbolsMax: 6, bytesMax: 1e6 });
-  const head = newHead({ symbols, seriesPerShardMax: 2 });
+  const head = newHead({ symbols });
   assert.ok(head.ref(1, series(1)) >= 0);
   const used = symbols.size;
   const wide = Labels.fromRecord({ a: '1', b: '2', c: '3' });
   assert.equal(head.ref(1, wide), -1);
   assert.equal(symbols.size, used);
   assert.ok(head.ref(1, series(11)) >= 0);
-  assert.equal(head.ref(1, Labels.empty), -1);
   assert.ok(head.ref(2, Labels.empty) >= 0);
   const many = Array.from({ length: 2000 }, (_, k): [string, string] => [`l${k}`, 'v']);
   assert.equal(newHead().ref(1, Labels.fromPairs(many)), -1);
+});
+
+test('one shard holds more than a million series', () => {
+  const head = newHead();
+  for (let n = 0; n < 1_000_100; n++)
+    head.ref(1, Labels.fromSortedFlat(['a', `${n % 1000}`, 'b', `${Math.floor(n / 1000)}`]));
+  assert.equal(head.stats(1).series, 1_000_100);
 });
 
 test('the past of series that have newer samples does not stay aside, so that any amount of it is taken', () => {

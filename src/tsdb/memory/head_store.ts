@@ -45,7 +45,6 @@ export interface HeadOptions {
   readonly symbols: SymbolTable;
   /** A random number that senders of labels don't know. */
   readonly hashSeed: number;
-  readonly seriesPerShardMax: number;
   /** Samples kept aside because they came late, all shards together. */
   readonly outOfOrderSamplesMax: number;
   /** Length of the blocks that cuts are divided into; two hours if not given. */
@@ -108,8 +107,8 @@ export class HeadStore {
 
   constructor(options: HeadOptions) {
     this.#options = options;
-    const { symbols, hashSeed, seriesPerShardMax, blockRangeMs = defaultBlockRangeMs } = options;
-    this.#index = new HeadIndex(symbols, hashSeed, seriesPerShardMax, blockRangeMs);
+    const { symbols, hashSeed, blockRangeMs = defaultBlockRangeMs } = options;
+    this.#index = new HeadIndex(symbols, hashSeed, blockRangeMs);
     this.#samples = new HeadSamples(this.#index.series, this.#index.table);
     this.#outOfOrder = new OutOfOrderIntake(this.#samples, options.outOfOrderSamplesMax);
     this.#reader = new HeadReader(this.#index, this.#samples);

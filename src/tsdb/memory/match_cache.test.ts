@@ -7,7 +7,7 @@ const column = Float64Array.of(1);
 
 function newHead(): HeadStore {
   const symbols = new SymbolTable({ symbolsMax: 100_000, bytesMax: 1e8 });
-  return new HeadStore({ symbols, hashSeed: 3, seriesPerShardMax: 100_000, outOfOrderSamplesMax: 10 });
+  return new HeadStore({ symbols, hashSeed: 3, outOfOrderSamplesMax: 10 });
 }
 
 function append(head: HeadStore, shard: number, i: string, timeMs: number): void {

@@ -55,8 +55,6 @@ import { TsdbShard } from './tsdb_shard.ts';
 const storeFormatVersion = 2;
 /** Versions that this program reads, and marks as its own. */
 const olderVersions: readonly number[] = [1];
-/** Series that one shard takes unless configured otherwise. */
-const seriesMaxDefault = 1_000_000;
 /** WALs read at once: they keep the disk busy, and each gathers its samples in 3 MB. */
 const replaysMax = 4;
 const exemplarsMaxDefault = 100_000;
@@ -83,8 +81,6 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly log: Logger;
   readonly registry: Registry;
   readonly clock?: Clock;
-  /** Series per shard; samples of further ones are refused. */
-  readonly seriesMax?: number;
   readonly openEngine?: OpenEngine;
   /** Without it, damaged data is left in place and only kept out of results. */
   readonly integrity?: StoreIntegrity;
@@ -208,7 +204,7 @@ class EngineStoreDirectory implements StoreDirectory {
   #closed: Promise<void> | undefined;
 
   constructor(path: string, engine: ReopenableEngine, options: StoreOptions) {
-    const { fsync, log, registry, seriesMax = seriesMaxDefault } = options;
+    const { fsync, log, registry } = options;
     this.#engine = engine;
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
@@ -228,7 +224,6 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#head = new HeadStore({
       symbols: new SymbolTable(symbolLimits),
       hashSeed: systemRandom().below(2 ** 32),
-      seriesPerShardMax: seriesMax,
       outOfOrderSamplesMax,
     });
     this.#exemplars = new ExemplarRing(

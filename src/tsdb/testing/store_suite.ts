@@ -250,17 +250,6 @@ export function storeSuite(factory: StoreFactory): void {
     }),
   );
 
-  test(title('the series limit refuses new series only'), () =>
-    withShard(
-      async (shard) => {
-        const outcome = await shard.append(batchOf([up, 1000, 1], [{ a: 'b' }, 1000, 1], [up, 2000, 1]), now);
-        assert.equal(counts(outcome), 'appended=2 limited=1');
-        assert.match(outcome.firstError ?? '', /too many series/);
-      },
-      { seriesMax: 1 },
-    ),
-  );
-
   test(title('a batch that contradicts itself is refused whole'), () =>
     withShard(async (shard) => {
       const good = batchOf([up, 1000, 1]);
