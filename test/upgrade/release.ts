@@ -5,21 +5,25 @@ import { join } from 'node:path';
 
 export const release = { version: '0.2.0', commit: '4fbe1a3c8bb6585bcf9d6880ac066487e0c654ba' } as const;
 
+/** Its data still opens, but it cannot run beside this checkout. */
+export const firstRelease = { version: '0.1.0', commit: '870ef4f1bd9d07b572c9a513d16ecea348fd313f' } as const;
+
 const root = join(import.meta.dirname, '../..');
 
 /** Returns the path of the release's `torchring` command. The installation is cached under `.cache/`. */
-export function installRelease(): string {
-  const directory = join(root, '.cache/releases', release.version);
+export function installRelease({ version, commit }: { version: string; commit: string } = release): string {
+  const directory = join(root, '.cache/releases', version);
   const program = join(directory, 'bin/torchring');
   const marker = join(directory, '.installed');
   if (existsSync(marker)) return program;
   process.stdout.write(
-    `Installing release ${release.version} from commit ${release.commit}; this needs the full git history\n`,
+    `Installing release ${version} from commit ${commit}; this needs the full git history\n`,
   );
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  const paths = ['bin', 'build', 'src', 'proto', 'package.json', 'package-lock.json', 'tsconfig.json'];
-  const archive = execFileSync('git', ['archive', release.commit, ...paths], {
+  const paths = ['bin', 'src', 'proto', 'package.json', 'package-lock.json', 'tsconfig.json'];
+  if (commit !== firstRelease.commit) paths.push('build');
+  const archive = execFileSync('git', ['archive', commit, ...paths], {
     cwd: root,
     maxBuffer: 1 << 28,
   });

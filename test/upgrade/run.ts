@@ -8,11 +8,12 @@ import { checkForeignNodeStaysOut } from '../cluster/foreign_node.ts';
 import { currentProgram, memberFlags, type TestNode, TestNodes } from '../cluster/test_nodes.ts';
 import { freePorts } from '../scenario/child.ts';
 import { assertSilenceExists, createSilence, fireAlert, startReceiver } from './alerting.ts';
-import { installRelease, release } from './release.ts';
+import { firstRelease, installRelease, release } from './release.ts';
 import { Traffic } from './traffic.ts';
 
 const run = promisify(execFile);
 const program = installRelease();
+const firstProgram = installRelease(firstRelease);
 
 /** Each node leads in turn, so both versions send and receive Raft entries. */
 async function rotateLeader(members: readonly TestNode[], traffic: Traffic): Promise<void> {
@@ -109,4 +110,55 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
 
 test(`a separate ${release.version} node at a dead member's address stays out`, async (context) => {
   await checkForeignNodeStaysOut(context, program, 'c');
+});
+
+const refusalAt = async (node: TestNode): Promise<string> =>
+  (await node.view()).problems?.find(({ code }) => code === 'outdated_node')?.message ?? '';
+
+test(`a ${release.version} node cannot join an upgraded cluster, even one that has restarted without its quorum`, async (context) => {
+  const nodes = new TestNodes(context);
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const [a, b] = (await Promise.all(
+    ['a', 'b'].map((name, index) => nodes.start({ name, flags: memberFlags(addresses.slice(0, 2), index) })),
+  )) as [TestNode, TestNode];
+  await a.replicated(2);
+  await Promise.all([a.kill(), b.kill()]);
+  const alone = await nodes.start(a.spec);
+  await nodes.start({ name: 'old', program, flags: memberFlags(addresses, 2) });
+  await alone.waitFor('the refusal', async () => /old runs an older release/.test(await refusalAt(alone)));
+  assert.ok((await alone.view()).members.every(({ id }) => id !== 'old'));
+});
+
+test(`running ${firstRelease.version} nodes are refused, and upgrade all at once`, async (context) => {
+  const nodes = new TestNodes(context);
+  const { flag } = await startReceiver(context, nodes);
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const [a, b, c] = (await Promise.all(
+    ['a', 'b', 'c'].map((name, index) =>
+      nodes.start({ name, program: firstProgram, flags: [...memberFlags(addresses, index), flag] }),
+    ),
+  )) as [TestNode, TestNode, TestNode];
+  await a.replicated(3);
+  await createSilence(a);
+  const upgrade = (old: TestNode): Promise<TestNode> => nodes.start({ ...old.spec, program: currentProgram });
+
+  await a.stop();
+  const first = await upgrade(a);
+  await first.waitFor('the refusal', async () =>
+    /runs release 0\.1\.0.* to 0\.2\.0 first, or stop all nodes/.test(await refusalAt(first)),
+  );
+  await b.waitFor('the others go on without it', async () => {
+    const { members, leader } = await b.view();
+    return (
+      leader !== null &&
+      members.some(({ id, state, shards }) => id === 'a' && state !== 'alive' && shards === 0)
+    );
+  });
+
+  await Promise.all([first, b, c].map((node) => node.stop()));
+  for (const node of await Promise.all([a, b, c].map(upgrade))) {
+    await node.replicated(3);
+    await assertSilenceExists(node);
+    await node.waitFor('the new cluster version', async () => !(await node.hasProblem('upgrade_pending')));
+  }
 });

@@ -27,7 +27,7 @@ import type { Pipe } from '../channel/pipe.ts';
 export interface CallContext {
   /** Node id that the caller gave. */
   readonly from: string;
-  /** The caller's cluster ID; empty when it has not joined yet or runs release 0.1.0. */
+  /** The caller's cluster ID; empty when it has not joined yet. */
   readonly clusterId?: string;
   /** Aborted when the caller went away, cancelled, or its deadline passed. */
   readonly signal: AbortSignal;
