@@ -212,11 +212,10 @@ export class ClusterNode {
   hasVersion(version: ClusterVersion): boolean {
     return this.version >= clusterVersions[version];
   }
-  /** The replicated entries of one space. A node that has started without a quorum reads them from its own log. */
+  /** The replicated entries of one space. */
   keyed(space: EntrySpace): KeyedEntries {
-    // A deletion cannot be undone, so it waits for its commit.
-    const logged = space === 'deletion' || this.#isCurrent ? undefined : this.#provisional.loggedState;
-    const state = logged ?? this.#started().group.node.state;
+    const { node } = this.#started().group;
+    const state = node.isCurrent ? node.state : (this.#provisional.loggedState(space) ?? node.state);
     return { get: (key) => state.get(space, key), entries: () => state.entries(space) };
   }
 

@@ -4,6 +4,7 @@
  */
 import type { Clock, Logger } from '../base/index.ts';
 import type { Calls } from '../rpc/index.ts';
+import type { EntrySpace } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 import { withRoom } from './disk_state.ts';
 import type { Member } from './gossip/types.ts';
@@ -11,6 +12,18 @@ import { PartitionSide } from './partition_side.ts';
 import { provisionalTable } from './ring/provisional.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import { TakeOverTimer } from './take_over.ts';
+
+/**
+ * A node that has started without a quorum reads these from its own log, committed or not, so that it honors silences
+ * and repeats no notification. Other entries may delete data, so they wait for their commit.
+ */
+const alertingSpaces: ReadonlySet<EntrySpace> = new Set([
+  'silence',
+  'notification',
+  'alert',
+  'rule',
+  'history',
+]);
 
 interface Deps {
   readonly selfId: string;
@@ -53,9 +66,9 @@ export class ProvisionalMode {
     return this.#isActive ? this.#side[0] : undefined;
   }
 
-  /** For a node that has found no leader since its start: the state by its own log. */
-  get loggedState(): ControlState | undefined {
-    return this.#logged;
+  /** For a node that has found no leader since its start: the state to read this space from, if not the applied one. */
+  loggedState(space: EntrySpace): ControlState | undefined {
+    return alertingSpaces.has(space) ? this.#logged : undefined;
   }
 
   /** Whether another reachable node may own shards. */
