@@ -35,6 +35,7 @@ async function openHttp(config: TracingConfig): Promise<SpanExporter> {
           ...(isPacked ? { 'content-encoding': 'gzip' } : {}),
         },
         body: isPacked ? await promisify(gzip)(bytes) : bytes,
+        needsBody: true,
         signal: AbortSignal.timeout(config.timeoutMs || timeoutMsDefault),
         receive: () => response.take,
       } as const;
