@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { after, test } from 'node:test';
+import { after, type TestContext, test } from 'node:test';
 import { systemClock } from '../base/index.ts';
 import { type SigV4Config, sigv4 } from '../config/index.ts';
 import { createAwsSigner } from './sigv4.ts';
@@ -20,11 +20,9 @@ Object.assign(process.env, {
   AWS_CONFIG_FILE: join(directory, 'config'),
   AWS_SHARED_CREDENTIALS_FILE: join(directory, 'none'),
 });
-const issuedFile = join(directory, 'issued.json');
 writeFileSync(
   join(directory, 'config'),
-  `[profile ops]\nregion=eu-north-1\naws_access_key_id=PROFILE\naws_secret_access_key=s
-[profile process]\ncredential_process=cat ${issuedFile}\n`,
+  '[profile ops]\nregion=eu-north-1\naws_access_key_id=PROFILE\naws_secret_access_key=s\n',
 );
 
 const nowMs = Date.parse('2015-08-30T12:36:00Z');
@@ -57,39 +55,39 @@ test('takes the region and keys from a profile, and reports a missing region', a
   await assert.rejects(signer({}), /no AWS region/);
 });
 
-test('assumes a role once, and again before its credentials expire', async (context) => {
-  const calls: string[] = [];
-  const sts = createServer(async (request, response) => {
-    calls.push(await text(request));
-    const expiration = new Date(Date.now() + 3_600_000).toISOString();
+/** An STS that issues `token-N` for its Nth call, or fails while `lifetimeMs` is undefined. */
+async function startSts(context: TestContext) {
+  const sts = { calls: [] as string[], lifetimeMs: 3_600_000 as number | undefined };
+  const server = createServer(async (request, response) => {
+    sts.calls.push(await text(request));
+    if (sts.lifetimeMs === undefined) return void response.writeHead(500).end();
+    const expiration = new Date(Date.now() + sts.lifetimeMs).toISOString();
     response.end(`<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>ROLE</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
-      <SessionToken>token-${calls.length}</SessionToken><Expiration>${expiration}</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`);
+      <SessionToken>token-${sts.calls.length}</SessionToken><Expiration>${expiration}</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`);
   });
-  await once(sts.listen(0, '127.0.0.1'), 'listening');
-  context.after(() => sts.close());
-  process.env['AWS_ENDPOINT_URL_STS'] = `http://127.0.0.1:${(sts.address() as AddressInfo).port}`;
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => server.close());
+  process.env['AWS_ENDPOINT_URL_STS'] = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const sign = await signer({ profile: 'ops', roleArn: 'arn:aws:iam::1:role/r', externalId: 'outside' });
-  const token = async () => (await sign())['x-amz-security-token'];
+  return { sts, token: async () => (await sign())['x-amz-security-token'] };
+}
+
+test('assumes a role once, and again before its credentials expire', async (context) => {
+  const { sts, token } = await startSts(context);
   assert.deepEqual(await Promise.all([token(), token()]), ['token-1', 'token-1']);
-  assert.match(calls[0] ?? '', /ExternalId=outside/);
+  assert.match(sts.calls[0] ?? '', /ExternalId=outside/);
   context.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3_590_000 });
   assert.equal(await token(), 'token-2');
 });
 
 test('expired credentials are never used, and are renewed as soon as their source is back', async (context) => {
-  const issue = (SessionToken: string, lifetimeMs: number): void => {
-    const Expiration = new Date(Date.now() + lifetimeMs).toISOString();
-    const credentials = { Version: 1, AccessKeyId: 'ID', SecretAccessKey: 's', SessionToken, Expiration };
-    writeFileSync(issuedFile, JSON.stringify(credentials));
-  };
-  issue('first', 3_600_000);
-  const sign = await signer({ region: 'r', profile: 'process' });
-  assert.equal((await sign())['x-amz-security-token'], 'first');
+  const { sts, token } = await startSts(context);
+  assert.equal(await token(), 'token-1');
   context.mock.timers.enable({ apis: ['Date'], now: Date.now() + 3_601_000 });
-  rmSync(issuedFile);
-  await assert.rejects(sign(), /AWS credentials/);
-  issue('stale', -1000);
-  await assert.rejects(sign(), /AWS credentials/);
-  issue('second', 3_600_000);
-  assert.equal((await sign())['x-amz-security-token'], 'second');
+  sts.lifetimeMs = undefined;
+  await assert.rejects(token(), /no valid AWS credentials/);
+  sts.lifetimeMs = -1_000;
+  await assert.rejects(token(), /the newest ones expired/);
+  sts.lifetimeMs = 3_600_000;
+  assert.equal(await token(), `token-${sts.calls.length}`);
 });
