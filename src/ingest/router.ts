@@ -253,7 +253,9 @@ export class Router {
         ),
       );
     if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
-    return this.senders.append(store, own.batch, (chosen, isFill) => append(chosen, isFill, true));
+    return this.senders.append(store, own.batch, (chosen, kind) =>
+      append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated),
+    );
   }
 
   /**

@@ -13,29 +13,31 @@ import type { Sample } from './sender_choice.ts';
 export interface StoredSeries {
   /** The store's reference; -1 if unknown. */
   storeRef: number;
+  /** Its place in the last ChosenBatch that it was added to. */
+  place: number;
 }
 
 export class ChosenBatch {
-  readonly #places = new Map<StoredSeries, number>();
+  readonly #series: StoredSeries[] = [];
   /** Per series: its place in the received batch. */
   readonly #origins: number[] = [];
   readonly #refs: number[] = [];
   readonly #times: number[] = [];
   readonly #values: number[] = [];
-  readonly #startTimes: number[] = [];
-  readonly #histograms: (FloatHistogram | null)[] = [];
   readonly #staleAt: number[] = [];
   readonly #exemplars: BatchExemplar[] = [];
+  /** By sample; few have them. */
+  readonly #extras = new Map<number, Pick<Sample, 'histogram' | 'startMs'>>();
   /** Per sample: its position in the received batch, or -1 if it came with an earlier one. */
   readonly sources: number[] = [];
 
   add(series: StoredSeries, origin: number, sample: Sample, source: number): void {
+    const { histogram, startMs } = sample;
     if (sample.isStale) this.#staleAt.push(this.#refs.length);
+    if (histogram !== null || startMs !== 0) this.#extras.set(this.#refs.length, { histogram, startMs });
     this.#refs.push(this.#placeOf(series, origin));
     this.#times.push(sample.timeMs);
     this.#values.push(sample.value);
-    this.#startTimes.push(sample.startMs);
-    this.#histograms.push(sample.histogram);
     this.sources.push(source);
   }
 
@@ -45,31 +47,42 @@ export class ChosenBatch {
 
   /** `labelsAt` gives the stored labels of a series of the received batch. It is called only for new series. */
   finish(labelsAt: (origin: number) => Labels): WriteBatch {
-    const values = Float64Array.from(this.#values);
+    const values = new Float64Array(this.#values);
     for (const at of this.#staleAt) setStaleNaN(values, at);
     return {
-      series: new NumberedLabelSets(Uint32Array.from(this.#origins), labelsAt),
-      storeRefs: Int32Array.from(this.#places.keys(), ({ storeRef }) => storeRef),
-      refs: Uint32Array.from(this.#refs),
-      timestamps: Float64Array.from(this.#times),
+      series: new NumberedLabelSets(new Uint32Array(this.#origins), labelsAt),
+      storeRefs: new Int32Array(this.#series.map(({ storeRef }) => storeRef)),
+      refs: new Uint32Array(this.#refs),
+      timestamps: new Float64Array(this.#times),
       values,
-      ...(this.#histograms.some((one) => one !== null) && { histograms: this.#histograms }),
-      ...(this.#startTimes.some((one) => one !== 0) && { startTimes: Float64Array.from(this.#startTimes) }),
+      ...(this.#extras.size > 0 && this.#extraColumns()),
       ...(this.#exemplars.length > 0 && { exemplars: this.#exemplars }),
     };
   }
 
   /** Keeps the references that the store wrote into the finished batch. */
   noteStoreRefs({ storeRefs }: WriteBatch): void {
-    for (const [series, place] of this.#places) series.storeRef = storeRefs?.[place] ?? -1;
+    this.#series.forEach((series, place) => {
+      series.storeRef = storeRefs?.[place] ?? -1;
+    });
+  }
+
+  #extraColumns(): Pick<WriteBatch, 'histograms' | 'startTimes'> {
+    const histograms: (FloatHistogram | null)[] = this.#refs.map(
+      (_, at) => this.#extras.get(at)?.histogram ?? null,
+    );
+    const startTimes = new Float64Array(this.#refs.map((_, at) => this.#extras.get(at)?.startMs ?? 0));
+    return {
+      ...(histograms.some((one) => one !== null) && { histograms }),
+      ...(startTimes.some((one) => one !== 0) && { startTimes }),
+    };
   }
 
   #placeOf(series: StoredSeries, origin: number): number {
-    let place = this.#places.get(series);
-    if (place === undefined) {
-      place = this.#origins.push(origin) - 1;
-      this.#places.set(series, place);
+    if (this.#series[series.place] !== series) {
+      series.place = this.#series.push(series) - 1;
+      this.#origins.push(origin);
     }
-    return place;
+    return series.place;
   }
 }

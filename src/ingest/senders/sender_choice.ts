@@ -13,6 +13,8 @@ export interface Sample {
   startMs: number;
 }
 
+export const newSample = (): Sample => ({ timeMs: 0, value: 0, isStale: false, histogram: null, startMs: 0 });
+
 /** `next` follows the newest stored sample, `fill` goes into an earlier gap, and `repeat` may be stored already. */
 export type Store = (kind: 'next' | 'fill' | 'repeat', sample: Sample) => void;
 
@@ -43,7 +45,7 @@ class Feed {
   /** Its counter has been reset since it was last in use, so a lower value is real. */
   hasReset = false;
   /** The first `pendingCount` are newer than the newest stored sample. The objects are reused. */
-  readonly pending: Sample[] = [];
+  pending: Sample[] = [];
   pendingCount = 0;
 
   constructor(sender: string) {
@@ -52,13 +54,24 @@ class Feed {
 
   hold(sample: Sample): void {
     if (this.pendingCount === pendingMax) this.dropPending(1);
-    this.pending[this.pendingCount] = Object.assign(this.pending[this.pendingCount] ?? { ...sample }, sample);
-    this.pendingCount++;
+    // Unlike `push`, this reserves no spare room, which most of the many series never need.
+    if (this.pendingCount === this.pending.length) this.pending = this.pending.concat(newSample());
+    const held = this.pending[this.pendingCount++] as Sample;
+    held.timeMs = sample.timeMs;
+    held.value = sample.value;
+    held.isStale = sample.isStale;
+    held.histogram = sample.histogram;
+    held.startMs = sample.startMs;
   }
 
   dropPending(count: number): void {
-    for (let i = 0; i < count; i++) this.pending.push(this.pending.shift() as Sample);
+    const { pending } = this;
     this.pendingCount -= count;
+    for (let at = 0; at < this.pendingCount; at++) {
+      const dropped = pending[at] as Sample;
+      pending[at] = pending[at + count] as Sample;
+      pending[at + count] = dropped;
+    }
   }
 }
 

@@ -16,7 +16,7 @@ import {
   type ShardStore,
 } from '../../tsdb/index.ts';
 import { ChosenBatch, type StoredSeries } from './chosen_batch.ts';
-import { type Sample, SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
+import { newSample, type Sample, SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
 import type { SenderUse } from './sender_uses.ts';
 
 /** How far before a series' first received sample a new owner looks for stored ones. */
@@ -29,8 +29,8 @@ const futureMsMax = 10 * 60_000;
 const siteLabels = ['cluster', 'site', 'prometheus'];
 const senderLabels = new Set([senderLabel]);
 
-/** Appends to the shard. `isFill`: the samples are older than their series' newest. */
-export type Append = (batch: WriteBatch, isFill: boolean) => Promise<AppendOutcome>;
+/** Appends to the shard. With `fill` the samples are older than their series' newest; with `repeat` some may be stored. */
+export type Append = (batch: WriteBatch, kind: Parameters<Store>[0]) => Promise<AppendOutcome>;
 
 interface Target extends TargetChoice {
   readonly site: Readonly<Record<string, string>>;
@@ -51,13 +51,19 @@ interface Slot {
   readonly stored: StoredSeries;
 }
 
+/** By the series' place in the received batch. */
+type Slots = (Slot | undefined)[];
+
 export class ShardSenders {
   readonly #store: Pick<ShardStore, 'select'>;
   readonly #siteLabels: ReadonlySet<string>;
   readonly #series = new Map<string, Series>();
   readonly #targets = new Map<string, Target>();
   /** Senders repeat their list of series. */
-  readonly #slots = new WeakMap<LabelSets, Map<number, Slot>>();
+  readonly #slots = new WeakMap<LabelSets, Slots>();
+  #lastTargets:
+    | { readonly prefix: string; readonly find: (senders: readonly string[]) => Target }
+    | undefined;
   /** Batches are judged in order, although some must wait for the store. */
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -80,7 +86,7 @@ export class ShardSenders {
     const { slots, done } = await started;
     // The choice has moved past samples that were not stored, so the next batch starts again from the store.
     const forget = (ref: number): void => {
-      const series = slots.get(ref)?.series;
+      const series = slots[ref]?.series;
       if (series !== undefined) series.isForgotten = true;
     };
     const outcome = await done.catch((error: unknown) => {
@@ -123,24 +129,24 @@ export class ShardSenders {
     return [...byTarget.values()].flatMap((uses) => [...uses.values()]);
   }
 
-  async #slotsOf(batch: WriteBatch, nowMs: number): Promise<ReadonlyMap<number, Slot>> {
-    const slots = this.#slots.get(batch.series) ?? new Map<number, Slot>();
+  async #slotsOf(batch: WriteBatch, nowMs: number): Promise<Slots> {
+    const slots = this.#slots.get(batch.series) ?? [];
     this.#slots.set(batch.series, slots);
     const { refs, timestamps, exemplars = [] } = batch;
     for (let at = 0; at < refs.length + exemplars.length; at++) {
       const ref = refs[at] ?? (exemplars[at - refs.length]?.ref as number);
-      const known = slots.get(ref);
+      const known = slots[ref];
       if (known !== undefined && known.series?.isForgotten !== true) continue;
       const sent = batch.series.at(ref) as Labels;
       const sender = sent.get(senderLabel);
       if (sender === '') {
-        slots.set(ref, { sender, series: undefined, stored: { storeRef: -1 } });
+        slots[ref] = { sender, series: undefined, stored: { storeRef: -1, place: 0 } };
         continue;
       }
       const labels = sent.without(senderLabels);
       let series = this.#series.get(labels.key());
       if (series?.isForgotten !== false) series = await this.#resume(labels, timestamps[at] ?? nowMs, nowMs);
-      slots.set(ref, { sender, series, stored: series });
+      slots[ref] = { sender, series, stored: series };
     }
     return slots;
   }
@@ -158,10 +164,13 @@ export class ShardSenders {
     );
     const site = labels.keeping(this.#siteLabels);
     const prefix = JSON.stringify([labels.get('job'), labels.get('instance'), site.key()]);
-    const choice = new SenderChoice(labels.metricName === 'up', this.#targetsAt(prefix, site));
+    // Adjacent series usually come from one target, and share the function.
+    if (this.#lastTargets?.prefix !== prefix)
+      this.#lastTargets = { prefix, find: this.#targetsAt(prefix, site) };
+    const choice = new SenderChoice(labels.metricName === 'up', this.#lastTargets.find);
     choice.resume(stored);
     const storedTimes = stored.length === 0 ? undefined : new Set(stored.map(({ timeMs }) => timeMs));
-    const series = { choice, storeRef: -1, usedMs: nowMs, isForgotten: false, storedTimes };
+    const series = { choice, storeRef: -1, place: 0, usedMs: nowMs, isForgotten: false, storedTimes };
     this.#series.set(labels.key(), series);
     return series;
   }
@@ -177,49 +186,42 @@ export class ShardSenders {
   }
 
   /** Judges all samples and starts the appends before it first waits. */
-  async #choose(
-    batch: WriteBatch,
-    slots: ReadonlyMap<number, Slot>,
-    nowMs: number,
-    append: Append,
-  ): Promise<AppendOutcome> {
+  async #choose(batch: WriteBatch, slots: Slots, nowMs: number, append: Append): Promise<AppendOutcome> {
     const [next, fills] = [new ChosenBatch(), new ChosenBatch()];
     const sample = newSample();
     let [at, ref] = [0, 0];
     let slot: Slot;
+    let hasRepeats = false;
     const store: Store = (kind, chosen) => {
+      hasRepeats ||= kind === 'repeat';
       const isOffered = chosen.timeMs === sample.timeMs;
       (kind === 'fill' ? fills : next).add(slot.stored, ref, chosen, isOffered ? at : -1);
     };
     for (; at < batch.refs.length; at++) {
       ref = batch.refs[at] as number;
-      slot = slots.get(ref) as Slot;
+      slot = slots[ref] as Slot;
       readSample(batch, at, sample);
       const { series } = slot;
-      if (
-        series === undefined ||
-        sample.timeMs > nowMs + futureMsMax ||
-        series.storedTimes?.has(sample.timeMs)
-      )
-        store('repeat', sample);
+      if (series === undefined || sample.timeMs > nowMs + futureMsMax) store('next', sample);
+      else if (series.storedTimes?.has(sample.timeMs)) store('repeat', sample);
       else series.choice.offer(slot.sender, sample, store);
     }
-    for (const one of batch.refs) {
-      const series = slots.get(one)?.series;
+    for (let i = 0; i < batch.refs.length; i++) {
+      const series = slots[batch.refs[i] as number]?.series;
       if (series === undefined) continue;
       series.usedMs = nowMs;
       series.storedTimes = undefined;
     }
     for (const exemplar of batch.exemplars ?? []) {
-      const { series, sender, stored } = slots.get(exemplar.ref) as Slot;
+      const { series, sender, stored } = slots[exemplar.ref] as Slot;
       if (series === undefined || series.choice.activeSender === sender) next.addExemplar(stored, exemplar);
     }
     const labelsAt = (origin: number): Labels => (batch.series.at(origin) as Labels).without(senderLabels);
     const chosen = { ...next.finish(labelsAt), ...(batch.metadata && { metadata: batch.metadata }) };
     const isEmpty = chosen.series.length === 0 && chosen.metadata === undefined;
     const [outcome] = await Promise.all([
-      isEmpty ? emptyOutcome() : append(chosen, false),
-      fills.sources.length === 0 ? undefined : append(fills.finish(labelsAt), true),
+      isEmpty ? emptyOutcome() : append(chosen, hasRepeats ? 'repeat' : 'next'),
+      fills.sources.length === 0 ? undefined : append(fills.finish(labelsAt), 'fill'),
     ]);
     next.noteStoreRefs(chosen);
     return outcomeOf(batch, slots, next.sources, outcome);
@@ -227,8 +229,6 @@ export class ShardSenders {
 }
 
 type WriteColumns = Pick<WriteBatch, 'timestamps' | 'values' | 'histograms' | 'startTimes'>;
-
-const newSample = (): Sample => ({ timeMs: 0, value: 0, isStale: false, histogram: null, startMs: 0 });
 
 function readSample(
   { timestamps, values, histograms, startTimes }: WriteColumns,
@@ -246,16 +246,20 @@ function readSample(
 /** The outcome by the samples of the received batch. Losing to the other sender's sample is no error. */
 function outcomeOf(
   batch: WriteBatch,
-  slots: ReadonlyMap<number, Slot>,
+  slots: Slots,
   sources: readonly number[],
   stored: AppendOutcome,
 ): AppendOutcome {
+  if (stored.verdicts === undefined) {
+    const appended = sources.reduce((count, source) => count + Number(source >= 0), 0);
+    return { ...stored, appended, duplicates: batch.refs.length - appended, exemplarsOutOfOrder: 0 };
+  }
   const verdicts = new Uint8Array(batch.refs.length).fill(SampleVerdict.duplicate);
   let hasRefusal = false;
   for (const [at, source] of sources.entries()) {
-    const verdict = stored.verdicts?.[at] ?? SampleVerdict.ok;
+    const verdict = stored.verdicts[at] ?? SampleVerdict.ok;
     const hasLost = verdict === SampleVerdict.conflict || verdict === SampleVerdict.outOfOrder;
-    if (source < 0 || (hasLost && slots.get(batch.refs[source] as number)?.series !== undefined)) continue;
+    if (source < 0 || (hasLost && slots[batch.refs[source] as number]?.series !== undefined)) continue;
     verdicts[source] = verdict;
     hasRefusal ||= verdict > SampleVerdict.duplicate;
   }
