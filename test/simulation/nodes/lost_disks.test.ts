@@ -226,24 +226,27 @@ test('voters that are down must be named; if they return, they rejoin with their
   }));
 
 test('voters that were only cut off give up their group for the recovered one, and keep their samples', () =>
-  Scene.run({ flags: { 'cluster.on-quorum-loss': 'hold' } }, async (scene, [survivor, ...others]) => {
-    assert.ok(survivor && others[0]);
-    // After a restart it knows no peer, so only the new Raft log tells them to declare their data.
-    survivor.kill();
-    scene.cluster.network.cut(survivor.id);
-    await survivor.start();
-    await scene.cluster.pause(60_000);
-    await scene.recover(survivor, ['node-2', 'node-3']);
-    await scene.write('during', others[0]);
-    await survivor.services?.silences.put({ ...silence(scene.nowMs), comment: 'Second' });
-    scene.cluster.network.mend(survivor.id);
-    await scene.cluster.pause(30_000);
-    await scene.cluster.whole();
-    for (const node of scene.cluster.nodes) {
-      assert.deepEqual(
-        [await scene.stored('before', node), await scene.stored('during', node)],
-        [instances, instances],
-      );
-      assert.equal(node.services?.silences.all().length, 2);
-    }
-  }));
+  Scene.run(
+    { copies: 1, flags: { 'cluster.on-quorum-loss': 'hold' } },
+    async (scene, [survivor, ...others]) => {
+      assert.ok(survivor && others[0]);
+      // After a restart it knows no peer, so only the new Raft log tells them to declare their data.
+      survivor.kill();
+      scene.cluster.network.cut(survivor.id);
+      await survivor.start();
+      await scene.cluster.pause(60_000);
+      await scene.recover(survivor, ['node-2', 'node-3']);
+      await scene.write('during', others[0]);
+      await survivor.services?.silences.put({ ...silence(scene.nowMs), comment: 'Second' });
+      scene.cluster.network.mend(survivor.id);
+      await scene.cluster.pause(30_000);
+      await scene.cluster.whole();
+      for (const node of scene.cluster.nodes) {
+        assert.deepEqual(
+          [await scene.stored('before', node), await scene.stored('during', node)],
+          [instances, instances],
+        );
+        assert.equal(node.services?.silences.all().length, 2);
+      }
+    },
+  ));
