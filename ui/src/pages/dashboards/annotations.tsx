@@ -73,6 +73,9 @@ export function AnnotationProvider({
           {error}
         </Notice>
       ))}
+      {annotations.length === annotationsMax && (
+        <Notice tone="warn" title={`Only the first ${annotationsMax} annotation events are drawn`} />
+      )}
       {children}
     </AnnotationContext>
   );

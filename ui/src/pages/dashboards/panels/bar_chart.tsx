@@ -7,7 +7,7 @@ import { formatValue } from '../../../lib/format.ts';
 import { displayOf, formatted, nameOf } from '../data/field_config.ts';
 import { type PanelProps, Placeholder } from './common.tsx';
 import { useIsolation, WithLegend } from './legend.tsx';
-import { lineColor } from './line_chart.ts';
+import { isBinaryUnit, lineColor } from './line_chart.ts';
 import { TimeSeries } from './time_series.tsx';
 
 interface BarSeries {
@@ -22,6 +22,7 @@ interface Bars {
   series: BarSeries[];
   isStacked: boolean;
   isHorizontal: boolean;
+  isBinary?: boolean;
 }
 
 const categoriesMax = 500;
@@ -41,11 +42,13 @@ function extents({ series, isStacked }: Bars): [number, number][][] {
   );
 }
 
-function ticksOf(ends: number[], count: number): number[] {
+function ticksOf(ends: number[], count: number, isBinary = false): number[] {
   const [low, high] = [ends.reduce((a, b) => Math.min(a, b), 0), ends.reduce((a, b) => Math.max(a, b), 0)];
   const exact = (high - low || 1) / Math.max(1, count);
   const power = 10 ** Math.floor(Math.log10(exact));
-  const step = power * ([1, 2, 5].find((factor) => factor * power >= exact) ?? 10);
+  const step = isBinary
+    ? 2 ** Math.ceil(Math.log2(exact))
+    : power * ([1, 2, 5].find((factor) => factor * power >= exact) ?? 10);
   const first = Math.floor(low / step);
   return Array.from(
     { length: Math.max(2, Math.ceil(high / step) - first + 1) },
@@ -59,7 +62,7 @@ function BarPlot({ bars, width, height }: { bars: Bars; width: number; height: n
     .slice(0, categoriesMax)
     .map((name) => (name.length > 24 ? `${name.slice(0, 23)}…` : name));
   const all = extents(bars);
-  const ticks = ticksOf(all.flat(2), isHorizontal ? width / 120 : height / 45);
+  const ticks = ticksOf(all.flat(2), isHorizontal ? width / 120 : height / 45, bars.isBinary);
   const tickText = (tick: number) => series[0]?.text(tick) ?? '';
   const widest = (texts: string[]) => 10 + charWidth * Math.max(0, ...texts.map(({ length }) => length));
   const [left, bottom] = [widest(isHorizontal ? categories : ticks.map(tickText)), height - 20];
@@ -181,6 +184,7 @@ export function BarChart(props: PanelProps) {
         categories,
         series,
         isStacked: stacking !== 'none',
+        isBinary: stacking !== 'percent' && isBinaryUnit(shown[0]?.config.unit),
         isHorizontal: orientation === 'horizontal',
       }}
     />

@@ -101,6 +101,9 @@ function scaleOptions(field: Field): uPlot.Scale {
   return { range };
 }
 
+export const isBinaryUnit = (unit = '') =>
+  /^(bytes|bits|[kmgtp]bytes|bin[Bb]ps|[KMGTP]i[Bb]s|Kibits|Mibits)$/.test(unit);
+
 const binaryIncrements = Array.from({ length: 64 }, (_, power) => 2 ** (power - 4));
 const timeIncrements = [
   ...[1e-9, 1e-8, 1e-7, 1e-6, 1e-5, 1e-4, 1e-3, 0.01, 0.1].flatMap((power) =>
@@ -118,8 +121,7 @@ function axisOf(field: Field, isRight: boolean, isFirst: boolean): uPlot.Axis {
     if (stackingOf(field) === 'percent') return `${Math.round(100 * tick)}%`;
     return formatted(field, tick, Math.min(6, Math.max(2, guessDecimals(isLog ? tick : increment))));
   };
-  const isBinary = /^(bytes|bits|[kmgtp]bytes|bin[Bb]ps|[KMGTP]i[Bb]s|Kibits|Mibits)$/.test(unit);
-  const incrs = isBinary ? binaryIncrements : unit === 's' ? timeIncrements : undefined;
+  const incrs = isBinaryUnit(unit) ? binaryIncrements : unit === 's' ? timeIncrements : undefined;
   return {
     scale: scaleOf(field),
     show: placementOf(field) !== 'hidden',

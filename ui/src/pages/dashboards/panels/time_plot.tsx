@@ -133,7 +133,7 @@ function plotOptions(
       {
         ...axis,
         size: 22,
-        space: 70,
+        space: (_plot, _axis, min, max) => (max - min < 240_000 ? 64 : 48),
         values: (_, ticks, _axis, _space, step) => ticks.map((tick) => timeLabel(tick, step, zone)),
       },
       ...chart.axes.map((one) => ({ ...axis, size: axisSize, space: 28, ...one })),
