@@ -61,7 +61,7 @@ async function main(): Promise<number> {
     allowPositionals: true,
   });
   const all = listBenches();
-  const [wanted] = positionals;
+  const wanted = positionals[0]?.replaceAll('-', '_');
   if (wanted === undefined) {
     for (const name of all) print(name);
     return 0;

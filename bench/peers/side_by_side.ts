@@ -12,6 +12,7 @@ export interface Server {
   readonly name: string;
   /** One for each process. */
   readonly urls: readonly string[];
+  readonly processes: readonly PeerProcess[];
   readonly writePath: string;
   /** Summed over all its processes since they started. */
   readonly cpuSeconds: () => number;
@@ -69,6 +70,7 @@ function serverOf(name: string, processes: readonly PeerProcess[], writePath: st
   return {
     name,
     urls: processes.map(({ url }) => url),
+    processes,
     writePath,
     cpuSeconds: () => processes.reduce((sum, one) => sum + one.usage().cpuSeconds, 0),
     residentBytes: () => processes.reduce((sum, one) => sum + one.usage().residentBytes, 0),
@@ -84,4 +86,16 @@ export async function ownMetric({ urls }: Server, name: string): Promise<number>
       sum += Number(value);
   }
   return sum;
+}
+
+/** Rule evaluations that have neither failed nor been held. */
+export async function ruleEvaluations(server: Server): Promise<number> {
+  const [all = 0, ...others] = await Promise.all(
+    [
+      'prometheus_rule_evaluations_total',
+      'prometheus_rule_evaluation_failures_total',
+      'torchring_rule_evaluations_held_total',
+    ].map((name) => ownMetric(server, name)),
+  );
+  return others.reduce((left, count) => left - count, all);
 }

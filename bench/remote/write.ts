@@ -22,8 +22,7 @@ const seriesDefault = 50_000;
 const samplesPerRun = 4_000_000;
 /** Rounds that are sent before the measured ones: every series is new in the first, and code is compiled. */
 const warmUpRounds = 8;
-/** The data begin so long ago: servers refuse what is older than their retention, or yet to come. */
-const agoMs = 3_600_000;
+const intervalMs = 15_000;
 const goalOfPrometheus = 0.4;
 
 interface Load {
@@ -57,7 +56,9 @@ export default async function* bench(): AsyncGenerator<Figure> {
   const root = await mkdtemp(join(tmpdir(), 'torchring-bench-write-'));
   try {
     const series = chosenSeries(seriesDefault);
-    const set = new DataSet({ series, startMs: systemClock.nowMs() - agoMs });
+    // Servers refuse samples from the future.
+    const agoMs = (warmUpRounds + Math.ceil(samplesPerRun / series)) * intervalMs * 1.1;
+    const set = new DataSet({ series, intervalMs, startMs: systemClock.nowMs() - Math.ceil(agoMs) });
     const warmUp = join(root, 'warm-up');
     await recordRequests(warmUp, set, warmUpRounds);
     const path = join(root, 'requests');

@@ -1,6 +1,7 @@
 /**
  * Any number of small exporters behind one port, each at its own loopback address, so that a scraper needs a connection for each.
- * A target has 40 series: 10 gauges, 2 counters of 10 series each and a histogram. Responses are prepared, and take turns.
+ * A target has 40 series: 10 gauges, 2 counters of 10 series each and a histogram. Larger targets have more such counters.
+ * Responses are prepared, and take turns.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,19 +13,24 @@ export const seriesPerTarget = 40;
 const variants = 32;
 
 export interface SmallExporters {
+  readonly addresses: readonly string[];
   /** A `scrape_configs` section for all of them. */
   readonly scrapeConfigs: string;
   close(): void;
 }
 
-function render(round: number): string {
+function render(round: number, series: number): string {
   const family = (name: string, type: string, lines: readonly string[]): string =>
     `# HELP ${name} What it measures.\n# TYPE ${name} ${type}\n${lines.map((line) => `${name}${line}\n`).join('')}`;
   const ten = Array.from({ length: 10 }, (_, i) => i);
+  const moreCounters = Array.from(
+    { length: (series - seriesPerTarget) / 10 },
+    (_, i) => `app_events_${i}_total`,
+  );
   const bounds = ['0.01', '0.05', '0.1', '0.5', '1', '2.5', '5', '+Inf'];
   return [
     ...ten.map((i) => family(`app_gauge_${i}`, 'gauge', [` ${(round * 37 + i * 11) % 100}`])),
-    ...['app_requests_total', 'app_errors_total'].map((name) =>
+    ...['app_requests_total', 'app_errors_total', ...moreCounters].map((name) =>
       family(
         name,
         'counter',
@@ -39,8 +45,11 @@ function render(round: number): string {
   ].join('');
 }
 
-export async function serveSmallExporters(count: number): Promise<SmallExporters> {
-  const bodies = Array.from({ length: variants }, (_, round) => gzipSync(render(round)));
+export async function serveSmallExporters(
+  count: number,
+  series: number = seriesPerTarget,
+): Promise<SmallExporters> {
+  const bodies = Array.from({ length: variants }, (_, round) => gzipSync(render(round, series)));
   const rounds = new WeakMap<object, number>();
   const server = createServer({ keepAliveTimeout: 120_000 }, ({ socket }, response) => {
     const round = rounds.get(socket) ?? 0;
@@ -61,13 +70,14 @@ export async function serveSmallExporters(count: number): Promise<SmallExporters
     (_, i) => `127.1.${Math.floor(i / 250)}.${(i % 250) + 1}:${port}`,
   );
   return {
+    addresses,
     scrapeConfigs: `scrape_configs:\n  - job_name: app\n    static_configs: [{ targets: ${JSON.stringify(addresses)} }]\n`,
     close: () => void server.close().closeAllConnections(),
   };
 }
 
 /** The same in a process of its own, since the connections of two scrapers can exceed one process's limit on open files. */
-export async function forkSmallExporters(count: number): Promise<SmallExporters> {
+export async function forkSmallExporters(count: number): Promise<Omit<SmallExporters, 'addresses'>> {
   const child = fork(import.meta.filename, [`${count}`], { execArgv: [] });
   const [scrapeConfigs] = await once(child, 'message', { signal: AbortSignal.timeout(60_000) });
   return { scrapeConfigs, close: () => void child.kill() };
