@@ -49,7 +49,7 @@ export const problemKinds = {
   too_few_shards: {
     title: 'Too few shards',
     remedy:
-      'Start a new cluster with a higher --cluster.shards, and move the data with "torchring backup" and "torchring restore".',
+      'Move to a new cluster with a higher --cluster.shards, by the steps under "More shards" in docs/status.md. Until then, adding nodes helps little.',
   },
 
   // Membership.

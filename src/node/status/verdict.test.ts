@@ -121,7 +121,7 @@ test('a cluster has outgrown its shards when most workers own none', () => {
   };
   const [problem] = problemsOf(50, 128);
   assert.match(problem?.reason ?? '', /outgrown its 128 shards: 272 of its 400 workers own none/);
-  assert.match(problem?.remedy ?? '', /higher --cluster\.shards.*torchring restore/);
+  assert.match(problem?.remedy ?? '', /higher --cluster\.shards.*"More shards"/);
   assert.deepEqual(problemsOf(20, 128), []);
   assert.deepEqual(problemsOf(50, 1024), []);
   assert.deepEqual(problemsOf(5, 128, 1), [], 'four nodes have just joined');
