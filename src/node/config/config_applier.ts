@@ -190,8 +190,10 @@ export class ConfigApplier {
     const intervals = prometheus.scrapeConfigs.map(({ scrapeIntervalMs }) => scrapeIntervalMs);
     const slowestMs = Math.max(prometheus.global.evaluationIntervalMs, ...intervals);
     const { scrapeAdjustTimestamps, scrapeTimestampToleranceMs } = this.#flags;
+    // `static_configs` would give every worker a copy of all targets.
+    const jobs = prometheus.scrapeConfigs.map((job) => ({ ...job, serviceDiscoveryConfigs: [] }));
     const settings = {
-      configs: withScrapeFeatures(prometheus.scrapeConfigs, this.#flags.enableFeatures),
+      configs: withScrapeFeatures(jobs, this.#flags.enableFeatures),
       isPartial: config.isPartial === true,
       settleMs: settleIntervals * slowestMs,
       evaluationIntervalMs: prometheus.global.evaluationIntervalMs,

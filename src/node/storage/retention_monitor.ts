@@ -5,7 +5,7 @@ import type { ClusterNode } from '../../cluster/index.ts';
 import { type RetentionReport, unevenRetention } from '../../shards/index.ts';
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'table'>;
+  readonly cluster: Pick<ClusterNode, 'nodeId' | 'table' | 'member'>;
   readonly workers: LocalWorkers;
   readonly clock: NodeClock;
   readonly peers: () => readonly string[];
@@ -19,6 +19,8 @@ const intervalPerPeerMs = 1_000;
 export class RetentionMonitor {
   readonly #deps: Deps;
   readonly #reports = new Map<string, readonly RetentionReport[]>();
+  /** The start time of the process that each report came from. */
+  readonly #reportedBy = new Map<string, number | undefined>();
   readonly #pending = new Set<string>();
   #timer: Timer | undefined;
 
@@ -31,23 +33,39 @@ export class RetentionMonitor {
     this.#timer = clock.after(Math.max(intervalMinMs, peers().length * intervalPerPeerMs), () =>
       this.start(),
     );
-    this.poll();
+    this.#poll(() => true);
   }
 
   stop(): void {
     this.#timer?.cancel();
   }
 
-  poll(): void {
+  /** Polls the peers that have joined or restarted. Polling all would cost N² requests for each change of one member. */
+  followMembers(): void {
+    const { cluster } = this.#deps;
+    this.#poll((id) => id === cluster.nodeId || this.#reportedBy.get(id) !== this.#startOf(id));
+  }
+
+  #startOf(nodeId: string): number | undefined {
+    return this.#deps.cluster.member(nodeId)?.meta.startedAtMs;
+  }
+
+  #poll(isDue: (nodeId: string) => boolean): void {
     const { cluster, peers, read } = this.#deps;
     const nodeIds = [cluster.nodeId, ...peers()];
     const polls = nodeIds
-      .filter((nodeId) => !this.#pending.has(nodeId))
+      .filter((nodeId) => isDue(nodeId) && !this.#pending.has(nodeId))
       .map(async (nodeId) => {
+        const startedAtMs = this.#startOf(nodeId);
         this.#pending.add(nodeId);
         this.#reports.set(nodeId, await read(nodeId).finally(() => this.#pending.delete(nodeId)));
+        this.#reportedBy.set(nodeId, startedAtMs);
       });
-    for (const nodeId of this.#reports.keys()) if (!nodeIds.includes(nodeId)) this.#reports.delete(nodeId);
+    for (const nodeId of this.#reports.keys()) {
+      if (nodeIds.includes(nodeId)) continue;
+      this.#reports.delete(nodeId);
+      this.#reportedBy.delete(nodeId);
+    }
     // The last report of a node that does not respond stays valid.
     void Promise.allSettled(polls).then(() => this.publish());
   }

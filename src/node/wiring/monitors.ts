@@ -38,7 +38,7 @@ export function wireMonitors(context: ClusterContext, reports: Reports): void {
   }
   const onMembers = (): void => {
     clocks.check();
-    retention.poll();
+    retention.followMembers();
   };
   onStop(cluster.subscribe({ onMembers, onTable: () => retention.publish() }));
 }

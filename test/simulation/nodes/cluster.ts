@@ -6,7 +6,7 @@ import { type NodeParts, type NodeShape, VirtualNode } from './node.ts';
 import { VirtualStreams } from './streams.ts';
 import { scrapeIntervalMs, VirtualTargets } from './targets.ts';
 import { VirtualTransports } from './transport.ts';
-import { World } from './world.ts';
+import { type Pace, World } from './world.ts';
 
 export interface ClusterShape extends NodeShape {
   readonly seed: number;
@@ -19,6 +19,8 @@ export interface ClusterShape extends NodeShape {
   /** Default none. */
   readonly targets?: number;
   readonly scrapeIntervalMs?: number;
+  /** Default: drawn from the seed. */
+  readonly pace?: Pace;
 }
 
 const untilMs = 300_000;
@@ -43,7 +45,7 @@ export class VirtualCluster {
 
   constructor(shape: ClusterShape) {
     this.shape = shape;
-    const world = new World(shape.seed);
+    const world = new World(shape.seed, shape.pace);
     this.world = world;
     this.network = new VirtualNetwork(world);
     this.targets = new VirtualTargets(shape.targets ?? 0, shape.scrapeIntervalMs ?? scrapeIntervalMs, {

@@ -2,6 +2,7 @@
  * Messages between nodes are delayed, sometimes for long. As with TCP, nothing is lost while both ends live: a
  * message held up by a partition arrives when it heals.
  */
+import type { Traffic } from './traffic.ts';
 import type { VirtualProcess, World } from './world.ts';
 
 /** A process of a node: where something is sent from, or to. */
@@ -16,6 +17,8 @@ export class VirtualNetwork {
   readonly #cut = new Map<string, readonly string[]>();
   readonly #deaf = new Set<string>();
   #held: (() => void)[] = [];
+  /** Set by a test that counts messages. */
+  traffic: Traffic | undefined;
 
   constructor(world: World) {
     this.#world = world;

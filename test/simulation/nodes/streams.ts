@@ -12,6 +12,7 @@ import {
   type WorkerListener,
 } from '../../../src/rpc/index.ts';
 import type { Host, VirtualNetwork } from './network.ts';
+import type { StreamKind } from './traffic.ts';
 
 interface Listening extends Host {
   readonly onCaller: ListenerDeps['onCaller'];
@@ -26,18 +27,22 @@ const connectMs = 3_000;
 export function openStream(
   network: VirtualNetwork,
   [from, to]: readonly [Host, Host],
+  kind: StreamKind,
   accept: (pipe: Pipe) => void,
   isReplaced: () => boolean = () => false,
 ): TransportPipe {
+  const onClosed = network.traffic?.opened(from.id, to.id, kind);
   const end = (host: Host, send: (arrive: () => void) => void, other: () => TransportPipe): TransportPipe => {
     const close = (error: CodedError = closedError('the peer closed the stream')): void => {
       forget();
+      onClosed?.();
       if (!host.process.hasLostPower) send(() => other().lost(error));
     };
     const forget = host.process.onEnd(close);
     return new TransportPipe({
       send: (packet) => {
         if (host.process.hasEnded) return;
+        network.traffic?.sent(host.id, kind, packet.length);
         if (isReplaced()) network.inOrder(to, from)(() => ours.lost(closedError('read ECONNRESET')));
         else send(() => other().received(packet));
       },
@@ -88,7 +93,7 @@ export class VirtualStreams {
         pipe?.close(closedError('connection timed out'));
       });
       if (this.isBlocked) return;
-      const opened = openStream(this.#network, [host, listener], (theirs) => {
+      const opened = openStream(this.#network, [host, listener], 'worker stream', (theirs) => {
         listener.onCaller(host.id, theirs);
         this.#network.inOrder(
           listener,

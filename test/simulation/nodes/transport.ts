@@ -3,6 +3,8 @@
  * under way; one without power says nothing.
  */
 
+import { type DescMessage, type Message, toBinary } from '@bufbuild/protobuf';
+import { NodeService } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import { CodedError, errorText } from '../../../src/base/index.ts';
 import type { Transport } from '../../../src/cluster/wire/transport.ts';
 import { type ChannelClient, ChannelClients } from '../../../src/rpc/channel/client.ts';
@@ -38,6 +40,7 @@ type Serve<T> = (handlers: NodeHandlers, context: CallContext) => Promise<T>;
 
 const { cancelled, deadline, failed, unavailable } = transportErrorCodes;
 const neverAborted = new AbortController().signal;
+const sizeOf = (schema: DescMessage, message: Message): number => toBinary(schema, message).length;
 
 export class VirtualTransports {
   readonly #network: VirtualNetwork;
@@ -94,9 +97,20 @@ class VirtualCalls implements Calls {
     request: UnaryCalls[N][0],
     options: CallOptions,
   ): Promise<UnaryCalls[N][1]> {
-    return this.#call(address, options, (handlers: UnaryHandlers, context) =>
-      handlers[name](request, context),
-    );
+    const { traffic } = this.#network;
+    const peer = this.#listeners.get(address);
+    if (traffic === undefined || peer === undefined)
+      return this.#call(address, options, (handlers: UnaryHandlers, context) =>
+        handlers[name](request, context),
+      );
+    const { input, output } = NodeService.method[name as UnaryName];
+    traffic.called(this.#host.id, peer.id);
+    traffic.sent(this.#host.id, name, sizeOf(input, request));
+    return this.#call(address, options, async (handlers: UnaryHandlers, context) => {
+      const response = await handlers[name](request, context);
+      traffic.sent(peer.id, name, sizeOf(output, response));
+      return response;
+    });
   }
 
   controlChannel(peer: PeerAddress): ChannelClient {
@@ -136,7 +150,13 @@ class VirtualCalls implements Calls {
       peer.serving.add(stop);
       peer.handlers.channel(served, { from: host.id, signal: neverAborted, shard });
     };
-    return openStream(this.#network, [host, peer], accept, () => this.#listeners.get(address) !== peer);
+    return openStream(
+      this.#network,
+      [host, peer],
+      'cluster stream',
+      accept,
+      () => this.#listeners.get(address) !== peer,
+    );
   }
 
   /** A machine without power or address does not even refuse. */

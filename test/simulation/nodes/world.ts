@@ -9,7 +9,7 @@ export const never = (): Promise<never> => new Promise(() => undefined);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** How slow things are in a run, in milliseconds at most. */
-interface Pace {
+export interface Pace {
   /** One message in fifty. */
   readonly lateMs: number;
   /** Each piece of a shard that is copied. */
@@ -27,10 +27,10 @@ export class World {
   /** Messages between threads so far: while there are new ones time stands still. */
   #messages = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, pace?: Pace) {
     this.random = seededRandom(seed);
     this.clock = new VirtualClock(undefined, this.random);
-    this.pace = {
+    this.pace = pace ?? {
       lateMs: this.oneOf([20, 200, 600]),
       copyMs: this.oneOf([0, 100, 1_000]),
       diskMs: this.oneOf([0, 0, 20, 100]),
