@@ -5,11 +5,11 @@
 import type { Message } from '@bufbuild/protobuf';
 import { type ChannelCredentials, type Client, connectivityState, Metadata } from '@grpc/grpc-js';
 import { NodeService } from '../../../proto/gen/torchring/v1/node_pb.ts';
-import { type Clock, type Logger, systemClock } from '../../base/index.ts';
+import { type Clock, errorText, type Logger, systemClock } from '../../base/index.ts';
 import { type ChannelClient, ChannelClients } from '../channel/client.ts';
 import { closedError, type Pipe } from '../channel/pipe.ts';
 import { legacyPipe } from '../compat/legacy_client.ts';
-import { TransportError, transportErrorCodes } from '../errors.ts';
+import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, identityHeaders } from '../identity.ts';
 import { channelsMax, connectMsMin, deadlineMsMax, keepaliveOptions } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
@@ -17,6 +17,7 @@ import { type ClientStream, channelMethod, clientPipe, openStream, shardHeader }
 import { type GrpcMethod, grpcMethod, type UnaryCalls, type UnaryName } from './grpc_service.ts';
 import { newClient } from './new_client.ts';
 import { fromServiceError } from './status.ts';
+import { CallStream, callsHeader } from './streamed_calls.ts';
 
 export interface ClientPoolOptions {
   readonly identity: ClusterIdentity;
@@ -56,6 +57,7 @@ export class ClientPool {
   readonly #underWay = new Map<string, Set<Cancellable>>();
   readonly #streams = new Set<Cancellable>();
   readonly #controlChannels: ChannelClients;
+  readonly #callStreams = new Map<string, CallStream>();
   #onDisconnect: (address: string) => void = () => undefined;
   #closed = false;
 
@@ -68,15 +70,59 @@ export class ClientPool {
     this.#controlChannels = new ChannelClients(deps.clock);
   }
 
-  /** One unary call. Rejects with TransportError. */
-  call<N extends UnaryName>(
+  /** One unary call, over a stream if one is open. Rejects with TransportError. */
+  async call<N extends UnaryName>(
+    address: string,
+    name: N,
+    request: UnaryCalls[N][0],
+    options: CallOptions,
+  ): Promise<UnaryCalls[N][1]> {
+    this.#followClusterId();
+    const deadlineMs = Math.min(options.deadlineMs, deadlineMsMax);
+    const streamed = this.#callStreams
+      .get(address)
+      ?.call(name, request, Math.max(1, deadlineMs), options.signal);
+    if (streamed === undefined) {
+      const response = await this.#plainCall(address, name, request, options);
+      this.#openCallStream(address);
+      return response;
+    }
+    try {
+      // The method's own codec made the response.
+      return (await streamed) as UnaryCalls[N][1];
+    } catch (error) {
+      const code = options.signal?.aborted ? transportErrorCodes.cancelled : codedError(error).code;
+      const prefix = `call to ${address}: `;
+      throw this.#noted(
+        new TransportError(code, prefix + errorText(error).replace(prefix, ''), { cause: error }),
+        address,
+      );
+    }
+  }
+
+  /** Not before the node has joined, because all streams start over then. */
+  #openCallStream(address: string): void {
+    if (this.#clusterId === '' || this.#closed || !this.#channels.has(address)) return;
+    const calls = this.#callStreams.get(address) ?? new CallStream(address, this.#clock);
+    this.#callStreams.set(address, calls);
+    calls.open((onAccepted) => {
+      const stream = this.#openStream(address, channelMethod, { [callsHeader]: '1' });
+      stream.once('metadata', onAccepted);
+      return clientPipe(
+        stream,
+        (error) => fromServiceError(error, address),
+        () => this.#ended(address, stream),
+      );
+    });
+  }
+
+  #plainCall<N extends UnaryName>(
     address: string,
     name: N,
     request: UnaryCalls[N][0],
     options: CallOptions,
   ): Promise<UnaryCalls[N][1]> {
     const method = grpcMethod(NodeService.method[name]);
-    this.#followClusterId();
     return new Promise((resolve, reject) => {
       if (options.signal?.aborted) {
         reject(new TransportError(transportErrorCodes.cancelled, `call to ${address}: cancelled`));
@@ -120,14 +166,18 @@ export class ClientPool {
         this.#openStream(address, grpcMethod(NodeService.method[name]));
       return legacyPipe((name) => ({ ...deps, begin: () => begin(name) }));
     }
-    const stream = this.#openStream(address, channelMethod, shard);
+    const stream = this.#openStream(
+      address,
+      channelMethod,
+      shard === undefined ? {} : { [shardHeader]: String(shard) },
+    );
     return clientPipe(stream, failureOf, () => ended(stream));
   }
 
-  #openStream(address: string, method: GrpcMethod, shard?: number): ClientStream {
+  #openStream(address: string, method: GrpcMethod, headers: Record<string, string> = {}): ClientStream {
     this.#followClusterId();
     const metadata = this.#metadata.clone();
-    if (shard !== undefined) metadata.set(shardHeader, String(shard));
+    for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
     const stream = openStream(this.#channel(address), method, metadata);
     this.#begun(address, stream);
     this.#streams.add(stream);
@@ -140,6 +190,7 @@ export class ClientPool {
     this.#channels.get(address)?.close();
     this.#channels.delete(address);
     this.#openedMs.delete(address);
+    this.#callStreams.delete(address);
   }
 
   /**
@@ -204,6 +255,7 @@ export class ClientPool {
 
   #endStreams(): void {
     this.#controlChannels.close(closedError('this node has closed the stream'));
+    this.#callStreams.clear();
     for (const stream of this.#streams) stream.cancel();
   }
 
@@ -222,7 +274,10 @@ export class ClientPool {
   }
 
   #failure(error: unknown, address: string): TransportError {
-    const failure = fromServiceError(error, address);
+    return this.#noted(fromServiceError(error, address), address);
+  }
+
+  #noted(failure: TransportError, address: string): TransportError {
     if (failure.code === transportErrorCodes.deadline) this.#giveUpConnecting(address);
     if (failure.code === transportErrorCodes.refused && this.#throttle.allows(address)) {
       this.#log.warn({ peer: address, reason: failure.message }, 'a peer refused this node');

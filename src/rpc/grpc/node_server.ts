@@ -8,6 +8,7 @@ import { keepaliveOptions } from '../limits.ts';
 import { type CallContext, type NodeHandlers, type UnaryName, unaryNames } from './grpc_service.ts';
 import { RpcServer, type ServerOptions } from './server.ts';
 import { toServiceError } from './status.ts';
+import { serveCalls } from './streamed_calls.ts';
 
 export class NodeServer extends RpcServer {
   constructor(
@@ -15,7 +16,15 @@ export class NodeServer extends RpcServer {
     deps: { clock: Clock; log: Logger },
   ) {
     const channel = handlers.channel.bind(handlers);
-    super({ ...options, channel, grpcOptions: keepaliveOptions }, deps);
+    super(
+      {
+        ...options,
+        channel,
+        calls: (pipe, caller) => serveCalls(pipe, handlers, caller, deps.clock),
+        grpcOptions: keepaliveOptions,
+      },
+      deps,
+    );
     const implementation: UntypedServiceImplementation = {
       store: this.streaming((stream, caller) => serveStore(stream, caller, channel, deps.clock)),
       execute: this.streaming((stream, caller) => serveExecute(stream, caller, channel, deps.clock)),

@@ -14,6 +14,7 @@ import {
 import { ChannelService } from '../../../proto/gen/torchring/v1/channel_pb.ts';
 import type { Clock, Logger } from '../../base/index.ts';
 import { wildcardHost } from '../address.ts';
+import type { Pipe } from '../channel/pipe.ts';
 import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, clusterIdHeader, fromHeader, refusalOf, secretProof } from '../identity.ts';
 import { flowWindowBytes, messageBytesMax } from '../limits.ts';
@@ -21,6 +22,7 @@ import { LogThrottle } from '../throttled_log.ts';
 import { type ServerStream, serverPipe, shardHeader } from './channel_pipes.ts';
 import { type CallContext, grpcServiceDefinition, type NodeHandlers } from './grpc_service.ts';
 import { refusedStatus } from './status.ts';
+import { callsHeader } from './streamed_calls.ts';
 import type { TransportCredentials } from './tls.ts';
 
 export interface ServerOptions {
@@ -28,6 +30,8 @@ export interface ServerOptions {
   /** Released when the server stops. */
   readonly credentials: TransportCredentials;
   readonly channel: NodeHandlers['channel'];
+  /** Takes the streams that carry unary calls. */
+  readonly calls?: (pipe: Pipe, caller: CallContext) => void;
   readonly grpcOptions?: GrpcOptions;
 }
 
@@ -150,7 +154,9 @@ export class RpcServer {
     const pipe = serverPipe(stream);
     const [shard] = stream.metadata.get(shardHeader);
     try {
-      this.#options.channel(pipe, { ...caller, shard: shard === undefined ? undefined : Number(shard) });
+      const { calls, channel } = this.#options;
+      if (calls !== undefined && stream.metadata.get(callsHeader).length > 0) calls(pipe, caller);
+      else channel(pipe, { ...caller, shard: shard === undefined ? undefined : Number(shard) });
       stream.sendMetadata(new Metadata());
     } catch (error) {
       pipe.close(codedError(error));
