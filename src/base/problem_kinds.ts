@@ -124,6 +124,10 @@ export const problemKinds = {
     title: 'Memory pressure',
     remedy: 'Add memory or nodes, or drop series.',
   },
+  series_refused: {
+    title: 'New series refused',
+    remedy: 'Drop the metric or label that the message names, or add memory or nodes.',
+  },
   clock_offset: {
     title: 'Wrong clock',
     remedy: 'Check NTP on the machine.',

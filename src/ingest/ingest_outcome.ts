@@ -7,6 +7,8 @@ export function emptyOutcome(): IngestOutcome {
 
 /** Adds all but the verdicts, whose places only the caller knows. */
 export function addOutcome(sum: IngestOutcome, one: AppendOutcome & Partial<IngestOutcome>): void {
+  // The message of a limit names its remedy, so it goes before other errors.
+  if (one.limited > 0 && sum.limited === 0 && one.firstError !== undefined) sum.firstError = one.firstError;
   sum.appended += one.appended;
   sum.duplicates += one.duplicates;
   sum.outOfOrder += one.outOfOrder;

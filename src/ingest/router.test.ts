@@ -31,9 +31,9 @@ class World {
     this.view,
     {
       isMine: () => true,
-      host: async () => {
+      host: async (shard: number) => {
         this.onHost();
-        return { actor: this.shard };
+        return { actor: this.shard, store: { shard } };
       },
     } as unknown as HostedShards,
     inboxPeers(this.peers),

@@ -52,10 +52,13 @@ export interface RouteOptions {
   readonly mayWait?: boolean;
   /** Series may have the sender label, so the owner chooses between redundant senders. */
   readonly hasSenders?: boolean;
+  /** See AppendOptions. */
+  readonly isRuleResult?: boolean;
 }
 
 /** An append to a shard that this worker owns. */
-export interface OwnAppend extends Pick<RouteOptions, 'isPromised' | 'mayWait' | 'hasSenders'> {
+export interface OwnAppend
+  extends Pick<RouteOptions, 'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult'> {
   readonly batch: WriteBatch;
   readonly epoch: number;
   readonly bypassOutOfOrder: boolean;
@@ -240,7 +243,7 @@ export class Router {
     { actor, store }: Awaited<ReturnType<HostedShards['host']>>,
     own: OwnAppend,
   ): Promise<AppendOutcome> {
-    const { epoch, mayWait = false, isPromised = false } = own;
+    const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
     const append = (
       batch: WriteBatch,
       bypassOutOfOrder: boolean,
@@ -248,7 +251,16 @@ export class Router {
     ): Promise<AppendOutcome> =>
       this.withReplicas(store.shard, isPromised, () =>
         actor.ask<AppendOutcome>(
-          (replyTo) => ({ type: 'append', batch, epoch, bypassOutOfOrder, mayWait, isRepeated, replyTo }),
+          (replyTo) => ({
+            type: 'append',
+            batch,
+            epoch,
+            bypassOutOfOrder,
+            mayWait,
+            isRepeated,
+            isRuleResult,
+            replyTo,
+          }),
           attemptDeadlineMs,
         ),
       );
@@ -276,11 +288,11 @@ export class Router {
   async #writeRemote(
     shard: number,
     batch: WriteBatch,
-    { handOverEpoch, isPromised = false, hasSenders }: RouteOptions,
+    { handOverEpoch, isPromised = false, hasSenders, isRuleResult }: RouteOptions,
     { mayBeStored }: Attempts,
   ): Promise<AppendOutcome> {
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
-    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, hasSenders);
+    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, hasSenders, isRuleResult);
     const write = {
       shard,
       batch: bytes,

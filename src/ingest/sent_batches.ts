@@ -19,6 +19,8 @@ const beginsFlag = 1;
 const repeatedFlag = 2;
 /** Set only under a policy, which needs cluster version 0.3. */
 const sendersFlag = 4;
+/** Release 0.2.0 ignores it. */
+const ruleResultFlag = 8;
 /** After this long a stream begins anew, without the series that have ended. */
 const streamMs = 2 * 3_600_000;
 /** A sender that is silent this long has moved or is gone. */
@@ -53,6 +55,7 @@ export class SentBatches {
     batch: WriteBatch,
     isRepeated = false,
     hasSenders = false,
+    isRuleResult = false,
   ): { readonly bytes: Uint8Array<ArrayBuffer>; readonly stream: number } {
     const nowMs = this.#clock.monotonicMs();
     let stream = this.#streams.get(shard);
@@ -66,7 +69,8 @@ export class SentBatches {
     writer.u8(referringVersion);
     writer.u32(this.#sender);
     writer.varint(stream.number);
-    writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0) | (hasSenders ? sendersFlag : 0));
+    const origin = (hasSenders ? sendersFlag : 0) | (isRuleResult ? ruleResultFlag : 0);
+    writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0) | origin);
     try {
       this.#records.write(writer, batch, stream.number);
     } catch (error) {
@@ -88,6 +92,7 @@ export interface ReceivedBatch {
   readonly isRepeated: boolean;
   /** See RouteOptions. */
   readonly hasSenders?: true;
+  readonly isRuleResult?: true;
 }
 
 interface IncomingStream {
@@ -134,6 +139,7 @@ export class ReceivedBatches {
         batch,
         isRepeated: (flags & repeatedFlag) !== 0,
         ...((flags & sendersFlag) !== 0 && { hasSenders: true }),
+        ...((flags & ruleResultFlag) !== 0 && { isRuleResult: true }),
       };
     } catch (cause) {
       if (!(cause instanceof CodedError) && !(cause instanceof ByteFormatError)) throw cause;

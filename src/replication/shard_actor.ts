@@ -104,7 +104,15 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     switch (change.type) {
       case 'append': {
         const { batch, epoch, bypassOutOfOrder, mayWait = false, isRepeated = false } = change;
-        return this.#store.append(batch, { epoch, bypassOutOfOrder, mayWait, isRepeated, nowMs });
+        const isRuleResult = change.isRuleResult === true;
+        return this.#store.append(batch, {
+          epoch,
+          bypassOutOfOrder,
+          mayWait,
+          isRepeated,
+          isRuleResult,
+          nowMs,
+        });
       }
       case 'frames':
         return this.#receiver.take(change.frames);

@@ -27,6 +27,14 @@ export class RuleLimitError extends CodedError {
   }
 }
 
+/** Storage refused some of the rule's results because of a limit, and stored the others. */
+export class ResultsRefusedError extends CodedError {
+  override readonly name = 'ResultsRefusedError';
+  constructor(reason: string) {
+    super('results_refused', reason);
+  }
+}
+
 /** The rule's query could not see all data; the rule keeps its state. */
 export class PartialDataError extends CodedError {
   override readonly name = 'PartialDataError';

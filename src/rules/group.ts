@@ -9,7 +9,7 @@ import { type Labels, setStaleNaN, WriteBatchBuilder } from '../model/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
-import { PartialDataError, RuleSuspendedError } from './errors.ts';
+import { PartialDataError, ResultsRefusedError, RuleSuspendedError } from './errors.ts';
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
@@ -392,7 +392,13 @@ export class RuleGroup {
     await forEachPaced(this.#seriesBefore[index] ?? [], pacing, ([key, labels]) => {
       if (!series.has(key)) builder.addFrom(labels, timestampMs, staleValue, 0);
     });
-    if (builder.sampleCount > 0) await this.#deps.append(builder.finish());
+    try {
+      if (builder.sampleCount > 0) await this.#deps.append(builder.finish());
+    } catch (error) {
+      // The other results are stored, and need staleness markers when they end.
+      if (error instanceof ResultsRefusedError) this.#seriesBefore[index] = series;
+      throw error;
+    }
     this.#seriesBefore[index] = series;
   }
 

@@ -6,6 +6,7 @@ export {
   DuplicateAlertLabelsError,
   DuplicateRecordingLabelsError,
   PartialDataError,
+  ResultsRefusedError,
   RuleLimitError,
 } from './errors.ts';
 export {

@@ -14,6 +14,7 @@ import {
   type FsyncPolicy,
   type OpenEngine,
   openStoreDirectory,
+  type SeriesReserve,
   type ShardReader,
   type ShardStore,
   type StoreDirectory,
@@ -40,8 +41,8 @@ export interface HostedShardsOptions {
   readonly storeFiles?: (path: string) => StoreFiles;
   /** The node's cache of block pages and indexes. */
   readonly blockCacheBytes?: number | undefined;
-  /** While this returns true, new series are refused. */
-  readonly isMemoryLow?: () => boolean;
+  /** Decides on new series near the memory limit. */
+  readonly reserve?: SeriesReserve | undefined;
 }
 
 interface Deps {
@@ -126,7 +127,7 @@ export class HostedShards {
     const directory = await openStoreDirectory(join(dataPath, storeFolder(store)), {
       ...shareOf(storage, layout),
       distrustsClock: true,
-      isMemoryLow: this.#options.isMemoryLow ?? (() => false),
+      reserve: this.#options.reserve,
       pastChanges: this.#pastChanges,
       ...(integrity && { integrity }),
       cacheBytes: Math.ceil((this.#options.blockCacheBytes ?? cacheBytesOfNode) / layout.stores),

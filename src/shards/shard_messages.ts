@@ -28,6 +28,7 @@ export type ShardMessage =
       readonly bypassOutOfOrder: boolean;
       readonly mayWait?: boolean;
       readonly isRepeated?: boolean;
+      readonly isRuleResult?: boolean;
       readonly replyTo: ReplyTo<AppendOutcome>;
     }
   | (ShardChange & { readonly replyTo: ReplyTo<void> });

@@ -43,7 +43,7 @@ test('operators stop near --query.max-memory', options, async (context) => {
 });
 
 test(
-  'near its memory limit a node refuses new series and heavy queries, and keeps recording',
+  'near its memory limit a node refuses a flood of new series and heavy queries, and keeps recording',
   options,
   async (context) => {
     const [node] = await createNodes(context, 1);

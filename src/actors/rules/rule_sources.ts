@@ -10,7 +10,13 @@ import {
   type QuerySpec,
   type VectorResult,
 } from '../../reads/index.ts';
-import type { BatchQueryFunc, PlannedRead, QueryResponse, RuleGroupDeps } from '../../rules/index.ts';
+import {
+  type BatchQueryFunc,
+  type PlannedRead,
+  type QueryResponse,
+  ResultsRefusedError,
+  type RuleGroupDeps,
+} from '../../rules/index.ts';
 import type { ActorRef } from '../../runtime/index.ts';
 import type { ClusterView } from '../../shards/index.ts';
 import type { Tracer } from '../../tracing/index.ts';
@@ -155,9 +161,11 @@ export class RuleSources {
     };
   }
 
-  /** Rejects if some samples could not be stored. Rejected samples are the rule's own mistake, and are only logged. */
+  /** Rejects if some samples could not be stored or met a limit. Other rejected samples are the rule's own mistake, and are only logged. */
   async #append(batch: WriteBatch): Promise<void> {
-    const { unavailable, unavailableReason, firstError } = await this.#deps.router.ingest(batch);
+    const outcome = await this.#deps.router.ingest(batch, { isRuleResult: true });
+    const { unavailable, unavailableReason, limited, firstError } = outcome;
+    if (limited > 0 && unavailable === 0) throw new ResultsRefusedError(firstError ?? 'new series refused');
     if (firstError !== undefined)
       this.#deps.log.warn({ reason: firstError }, 'Some rule results were rejected by storage');
     if (unavailable > 0) {

@@ -67,6 +67,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
   readonly #life: TargetLife;
   #unstoredSamples = 0;
   #isCatchingUp = false;
+  /** Why a limit refused series of the last stored scrape. Shown until the next one is stored. */
+  #limitError = '';
   /** A scheduled scrape that waits for the end of the one out of turn. */
   #deferredMs: number | undefined;
 
@@ -148,7 +150,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
     this.#deps.status.isScraping = false;
     const { status } = this.#deps;
     status.health = result.health;
-    status.lastError = result.lastError;
+    status.lastError = result.lastError || this.#limitError;
     status.lastScrapeMs = result.timestampMs;
     status.lastDurationMs = result.durationMs;
     this.#store(result, context);
@@ -179,14 +181,21 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   /** One line per kind and scrape, as Prometheus has it. */
   #noteRefused(result: ScrapeResult, outcome: IngestOutcome, context: ActorContext<TargetMessage>): void {
-    const { loop } = this.#deps;
+    const { loop, status } = this.#deps;
+    this.#limitError =
+      outcome.limited > 0 ? `${outcome.firstError} (${outcome.limited} samples were refused)` : '';
+    if (status.health === 'up') status.lastError = this.#limitError;
     const refused = refusedSamples(result, outcome);
     loop().noteRefused(refused);
     const target = loop().target.url;
     const warn = (samples: number, text: string): void => {
       if (samples > 0) context.log.warn({ target, samples }, text);
     };
-    warn(outcome.limited, 'Samples were dropped because the node is at its memory or series limit');
+    if (outcome.limited > 0)
+      context.log.warn(
+        { target, samples: outcome.limited, reason: outcome.firstError },
+        'Samples were refused by a limit',
+      );
     warn(refused.outOfOrder, 'Error on ingesting out-of-order samples');
     warn(
       refused.duplicates + result.counts.duplicates,

@@ -8,21 +8,30 @@ import {
   Problems,
   type Registry,
 } from '../../base/index.ts';
+import { SeriesReserve } from '../../tsdb/index.ts';
 import { MemoryPressure } from './memory_pressure.ts';
 
 interface MemoryGuard {
   readonly hasRoom: (moreBytes: number) => boolean;
-  readonly isMemoryLow: () => boolean;
+  readonly reserve?: SeriesReserve;
 }
 
+interface MemorySettings {
+  readonly memoryLimitBytes?: number;
+  readonly layout: { readonly workers: number };
+}
+
+/** The share of the limit that new series may still take once memory is low, and what a series costs. */
+const reserveShare = 0.1;
+const seriesBytes = 600;
 const logIntervalMs = 60_000;
 
 export function guardMemory(
   workerIndex: number,
-  limitBytes: number | undefined,
+  { memoryLimitBytes: limitBytes, layout }: MemorySettings,
   { clock, log, registry }: { readonly clock: Clock; readonly log: Logger; readonly registry: Registry },
 ): MemoryGuard {
-  if (limitBytes === undefined) return { hasRoom: () => true, isMemoryLow: () => false };
+  if (limitBytes === undefined) return { hasRoom: () => true };
   const pressure = new MemoryPressure(limitBytes, clock);
   const refusedQueries = new Counter({
     name: 'torchring_memory_refused_queries_total',
@@ -34,7 +43,7 @@ export function guardMemory(
     severity,
     message: `The node is close to its memory limit of ${Math.round(limitBytes / 2 ** 20)} MiB and refuses ${refused}`,
   });
-  const full = problem('error', 'new series and heavy queries');
+  const full = problem('error', 'heavy queries, and new series from sources that grow fast');
   // Memory belongs to the process, so one worker reports for all.
   if (workerIndex === 0) {
     new Gauge({
@@ -43,24 +52,33 @@ export function guardMemory(
       registers: [registry],
     }).set(limitBytes);
     Problems.of(registry).watch(() => {
-      if (pressure.refusesNewSeries()) return [full];
+      if (pressure.isLow()) return [full];
       return pressure.hasRoomForQuery(0) ? [] : [problem('warning', 'heavy queries')];
     });
   }
   let logAgainMs = Number.NEGATIVE_INFINITY;
-  return {
-    hasRoom: (moreBytes) => {
-      const hasRoom = pressure.hasRoomForQuery(moreBytes);
-      if (!hasRoom) refusedQueries.inc();
-      return hasRoom;
-    },
+  const reserve = new SeriesReserve({
+    clock,
+    series: Math.ceil((limitBytes * reserveShare) / seriesBytes / layout.workers),
     isMemoryLow: () => {
-      const isLow = pressure.refusesNewSeries();
+      const isLow = pressure.isLow();
       if (isLow && clock.monotonicMs() >= logAgainMs) {
         logAgainMs = clock.monotonicMs() + logIntervalMs;
         log.warn({}, full.message);
       }
       return isLow;
     },
+  });
+  Problems.of(registry).watch(() => {
+    const message = reserve.recentRefusal;
+    return message === undefined ? [] : [{ code: 'series_refused', severity: 'error', message }];
+  });
+  return {
+    hasRoom: (moreBytes) => {
+      const hasRoom = pressure.hasRoomForQuery(moreBytes);
+      if (!hasRoom) refusedQueries.inc();
+      return hasRoom;
+    },
+    reserve,
   };
 }

@@ -17,7 +17,7 @@ function refusals(...readings: (readonly [used: number, buffers: number])[]): st
     [used, buffers] = reading;
     clock.advance(1000);
     const queries = pressure.hasRoomForQuery(1) ? 'nothing' : 'queries';
-    return pressure.refusesNewSeries() ? `${queries} and series` : queries;
+    return pressure.isLow() ? `${queries} and series` : queries;
   });
 }
 

@@ -39,7 +39,7 @@ export class MemoryPressure {
   readonly #process: ProcessMemory;
   /** The last reading. Its buffers include the freed ones that were still resident. */
   #last = { usedBytes: 0, bufferBytes: 0 };
-  #refusesSeries = false;
+  #isLow = false;
   #readAgainMs = Number.NEGATIVE_INFINITY;
   #collectAgainMs = Number.NEGATIVE_INFINITY;
 
@@ -65,13 +65,14 @@ export class MemoryPressure {
     return bytes;
   }
 
-  refusesNewSeries(): boolean {
+  /** Whether new series come out of the reserve. */
+  isLow(): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#readAgainMs) {
       this.#readAgainMs = nowMs + readingMs;
-      this.#refusesSeries = !this.#holds((usedBytes) => usedBytes < this.limitBytes * seriesShare);
+      this.#isLow = !this.#holds((usedBytes) => usedBytes < this.limitBytes * seriesShare);
     }
-    return this.#refusesSeries;
+    return this.#isLow;
   }
 
   /** Collects garbage before it gives up. */

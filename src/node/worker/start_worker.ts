@@ -131,9 +131,9 @@ export async function startWorker(
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
   const disk = thread.remoteRef<DiskMessage>(`/${diskName}`);
   const { layout, nodeId, version, limits, features } = settings;
-  const { hasRoom, isMemoryLow } = guardMemory(index, settings.memoryLimitBytes, { clock, log, registry });
+  const { hasRoom, reserve } = guardMemory(index, settings, { clock, log, registry });
   const hosted = await HostedShards.open(
-    { ...settings, workerIndex: index, isMemoryLow, ...diskAccess(settings, deps) },
+    { ...settings, workerIndex: index, reserve, ...diskAccess(settings, deps) },
     { clock, log, registry },
   );
   const tracer = new Tracing({ nodeId, version, log, registry });

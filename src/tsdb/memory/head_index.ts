@@ -28,6 +28,8 @@ export class HeadIndex {
   readonly pairs: PairTable;
   readonly postings: Postings;
   readonly table: ShardTable;
+  /** Called before a series is taken out. */
+  onRemove: ((shard: number, slot: number) => void) | undefined;
   readonly #labelRun = new Uint32Array(labelsPerSeriesMax);
 
   constructor(symbols: SymbolTable, hashSeed: number, blockRangeMs: number) {
@@ -134,7 +136,9 @@ export class HeadIndex {
 
   /** Takes a series out, whose samples are gone; `sweep` does the rest. */
   remove(slot: number): void {
-    const state = this.table.open(this.series.page(slot).shard[slot & pageMask] as number);
+    const shard = this.series.page(slot).shard[slot & pageMask] as number;
+    const state = this.table.open(shard);
+    this.onRemove?.(shard, slot);
     this.series.remove(slot);
     state.gone.push(slot);
     state.goneCount++;

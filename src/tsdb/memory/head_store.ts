@@ -26,6 +26,7 @@ import type { TimeRange } from '../integrity/incident.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import type { NewSeries } from '../wal/definitions.ts';
 import { headCardinality } from './head_cardinality.ts';
+import { HeadChurn } from './head_churn.ts';
 import type { HeadCut } from './head_cut.ts';
 import { exportSeries, type HeadExport, scanSeries, seriesSince } from './head_export.ts';
 import { HeadFlush } from './head_flush.ts';
@@ -91,6 +92,7 @@ const zeroWords = new Uint32Array(2);
 
 export class HeadStore {
   readonly snapshots: HeadSnapshots;
+  readonly churn: HeadChurn;
   readonly #options: HeadOptions;
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
@@ -113,6 +115,7 @@ export class HeadStore {
     this.#outOfOrder = new OutOfOrderIntake(this.#samples, options.outOfOrderSamplesMax);
     this.#reader = new HeadReader(this.#index, this.#samples);
     this.#flushing = new HeadFlush(this.#index, this.#samples);
+    this.churn = new HeadChurn(this.#index);
     this.snapshots = new HeadSnapshots(this.#index, this.#samples);
   }
 

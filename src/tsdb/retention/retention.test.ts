@@ -125,15 +125,6 @@ test('the retention size counts the WAL', async (context) => {
   }
 });
 
-test('when memory is low, only known series, alerts and replicated samples are accepted', async (context) => {
-  const store = await withMonth(context);
-  await store.restart(0, { isMemoryLow: () => true });
-  assert.match((await store.append(0, 'new')).firstError ?? '', /close to its memory limit/);
-  assert.equal((await store.append()).appended, 1);
-  assert.equal((await store.append(0, 'ALERTS')).appended, 1);
-  assert.equal((await store.append(0, 'new', true)).appended, 1);
-});
-
 test('a selection over its memory limit ends before all blocks are read', async (context) => {
   const { shard, clock } = await withMonth(context);
   let held = 0;

@@ -9,6 +9,7 @@ import {
   type BatchMetadata,
   deltaStartTime,
   type FloatHistogram,
+  isStaleNaN,
   type Labels,
   type WriteBatch,
 } from '../../model/index.ts';
@@ -18,6 +19,7 @@ import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
 import type { NewSeries, SampleParts } from '../wal/record.ts';
 import { setMetadata } from './observer.ts';
+import type { Refusal, SeriesReserve } from './series_reserve.ts';
 import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from './verdicts.ts';
 
 /** How far ahead of this node's clock a sample may be. */
@@ -33,8 +35,10 @@ export interface AdmitRules {
   readonly ceilingMs: number;
   /** Ages are counted from no later than this, even if the shard has newer samples. */
   readonly presentMs: number;
-  /** The node is close to its memory limit. */
-  readonly refusesNewSeries: boolean;
+  /** See AppendOptions. */
+  readonly isRuleResult: boolean;
+  /** See AppendOptions. */
+  readonly isReplica: boolean;
   /** How much older than the shard's newest a sample may be that comes after newer ones of its series; 0: none may. */
   readonly outOfOrderWindowMs: number;
   /** Already accepted by another node: merged at any age, never out of order. */
@@ -58,9 +62,6 @@ export interface Admitted {
   readonly newestMs: number;
 }
 
-/** Alerting depends on these, so their series are created even when memory is low. */
-const essentialMetrics: ReadonlySet<string | undefined> = new Set(['up', 'ALERTS', 'ALERTS_FOR_STATE']);
-
 const verdictOf: readonly SampleVerdict[] = (() => {
   const table: SampleVerdict[] = [];
   table[Verdict.ok] = SampleVerdict.ok;
@@ -77,6 +78,9 @@ const verdictOf: readonly SampleVerdict[] = (() => {
 export class Admission {
   readonly #head: HeadStore;
   readonly #exemplars: ExemplarRing;
+  readonly #reserve: SeriesReserve | undefined;
+  /** Of the first new series of the batch at hand that was refused. */
+  #refusal: Refusal | undefined;
   #ids = new Uint32Array(1024);
   #times = new Float64Array(1024);
   #words = new Uint32Array(2048);
@@ -90,7 +94,9 @@ export class Admission {
   /** The batch at hand. */
   #batchWords = new Uint32Array(0);
 
-  constructor(head: HeadStore, exemplars: ExemplarRing) {
+  constructor(head: HeadStore, exemplars: ExemplarRing, reserve?: SeriesReserve) {
+    this.#reserve = reserve;
+    if (reserve !== undefined) head.churn.listen(reserve);
     this.#head = head;
     this.#exemplars = exemplars;
   }
@@ -101,6 +107,7 @@ export class Admission {
     this.#begin(batch);
     const refs = this.#seriesRefs(batch);
     const outcome = emptyOutcome();
+    if (rules.isReplica || !rules.merge) this.#reserve?.setOwned(place.shard, !rules.isReplica);
     this.#head.setEpoch(rules.epoch);
     const bounds = this.#boundsOf(place.shard, batch, rules);
     const count = batch.refs.length;
@@ -126,6 +133,7 @@ export class Admission {
     }
     this.#head.endAppends();
     if (verdicts !== undefined) outcome.verdicts = verdicts;
+    if (this.#refusal !== undefined) outcome.firstError = this.#refusal();
     const exemplars = this.#takeExemplars(place, batch, refs, rules, outcome);
     const parts = this.#parts(place, batch, exemplars, rules.epoch);
     return { outcome, parts, newestMs: this.#newestMs };
@@ -135,6 +143,7 @@ export class Admission {
     const { values } = batch;
     if (batch.refs.length > this.#ids.length) this.#grow(batch.refs.length);
     this.#count = 0;
+    this.#refusal = undefined;
     this.#newestMs = Number.NEGATIVE_INFINITY;
     this.#newSeries = [];
     this.#histograms = [];
@@ -202,8 +211,16 @@ export class Admission {
     const isCurrent = timeMs >= bounds.minValidMs;
     const mayBeOutOfOrder = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
     if (!isCurrent && !mayBeOutOfOrder) return SampleVerdict.tooOld;
-    const ref = this.#resolve(place.shard, batch, refs, batch.refs[i] as number, rules.refusesNewSeries);
-    if (ref < 0) return SampleVerdict.limited;
+    const series = batch.refs[i] as number;
+    let ref = refs[series] as number;
+    if (ref < 0 || !this.#head.isOf(ref, place.shard)) {
+      const labels = batch.series.at(series) as Labels;
+      ref = merge ? -1 : this.#head.find(place.shard, labels);
+      const verdict = ref < 0 && !merge ? this.#judgeNewSeries(labels, batch, i, rules) : SampleVerdict.ok;
+      if (ref < 0 && verdict === SampleVerdict.ok) ref = this.#head.ref(place.shard, labels);
+      refs[series] = ref;
+      if (ref < 0) return verdict === SampleVerdict.ok ? SampleVerdict.limited : verdict;
+    }
     const histogram = batch.histograms?.[i] ?? null;
     if (isCurrent) {
       const verdict =
@@ -232,21 +249,27 @@ export class Admission {
     return verdictOf[verdict] as SampleVerdict;
   }
 
+  #judgeNewSeries(labels: Labels, batch: WriteBatch, i: number, { isRuleResult }: AdmitRules): SampleVerdict {
+    const { freeSlots } = this.#head.churn;
+    if (this.#reserve?.isUnderPressure(freeSlots) !== true) return SampleVerdict.ok;
+    // The series was refused, or has long ended: its staleness marker would hide nothing.
+    if (isStaleNaN(batch.values, i)) return SampleVerdict.duplicate;
+    const refusal = this.#reserve.take({ labels, isRuleResult, freeSlots });
+    this.#refusal ??= refusal;
+    return refusal === undefined ? SampleVerdict.ok : SampleVerdict.limited;
+  }
+
   #isThere({ shard }: AdmitPlace, batch: WriteBatch, i: number): boolean {
     const ref = this.#head.find(shard, batch.series.at(batch.refs[i] as number) as Labels);
     const histogram = batch.histograms?.[i] ?? null;
     return ref >= 0 && this.#head.holds(ref, batch.timestamps[i] as number, batch.values, i, histogram);
   }
 
-  /** The head's reference of a series of the batch, which is created if need be; -1 when there is no room for it. */
-  #resolve(shard: number, batch: WriteBatch, refs: Int32Array, series: number, refusesNew = false): number {
+  /** Creates a series of the batch if need be. */
+  #resolve(shard: number, batch: WriteBatch, refs: Int32Array, series: number): void {
     const known = refs[series] as number;
-    if (known >= 0 && this.#head.isOf(known, shard)) return known;
-    const labels = batch.series.at(series) as Labels;
-    const mayCreate = !refusesNew || essentialMetrics.has(labels.get('__name__'));
-    const ref = mayCreate ? this.#head.ref(shard, labels) : this.#head.find(shard, labels);
-    refs[series] = ref;
-    return ref;
+    if (known < 0 || !this.#head.isOf(known, shard))
+      refs[series] = this.#head.ref(shard, batch.series.at(series) as Labels);
   }
 
   /** Puts an accepted sample into the columns for the WAL. */
@@ -388,8 +411,7 @@ function reasonOf(verdict: SampleVerdict, rules: AdmitRules): string {
     case SampleVerdict.conflict:
       return 'duplicate sample for timestamp';
     case SampleVerdict.limited:
-      if (rules.refusesNewSeries) return 'new series refused because the node is close to its memory limit';
-      return 'too many series or out-of-order samples in the shard';
+      return 'too many series, labels or out-of-order samples in the store';
     default:
       return 'out of bounds';
   }

@@ -42,6 +42,8 @@ export interface AppendOptions {
    * its series has.
    */
   readonly isRepeated?: boolean;
+  /** Near the memory limit, new series are refused only if their own rule has grown too much. */
+  readonly isRuleResult?: boolean;
   /** No client waits: the append may take up to 250 ms longer, so that the WAL is written less often. */
   readonly mayWait?: boolean;
 }

@@ -22,7 +22,6 @@ export interface ShardTimeDeps {
   readonly rules: ShardRules;
   /** Undefined: the clock is trusted. */
   readonly time: StoreTime | undefined;
-  readonly isMemoryLow: () => boolean;
 }
 
 /** With so many blocks in memory, appends wait for the flushing. */
@@ -50,7 +49,7 @@ export class ShardTime {
   }
 
   admitRules(options: AppendOptions): AdmitRules {
-    const { rules, time, isMemoryLow } = this.#deps;
+    const { rules, time } = this.#deps;
     const { epoch, nowMs } = options;
     const merge = options.isReplica === true || options.bypassOutOfOrder === true;
     const isAhead = !merge && this.#isAheadOf(nowMs);
@@ -64,7 +63,8 @@ export class ShardTime {
       outOfOrderWindowMs: Math.max(rules.outOfOrderWindowMs, isAhead ? lagMaxMs : 0),
       // Merged samples are never out of order, and may carry a higher epoch.
       isRepeated: !merge && options.isRepeated === true,
-      refusesNewSeries: !merge && isMemoryLow(),
+      isRuleResult: options.isRuleResult === true,
+      isReplica: options.isReplica === true,
     };
   }
 

@@ -46,6 +46,7 @@ import { ShardWal } from '../wal/shard_wal.ts';
 import { Admission } from './admission.ts';
 import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
+import type { SeriesReserve } from './series_reserve.ts';
 import type { ShardStore } from './shard_store.ts';
 import type { ShardRules } from './shard_time.ts';
 import { HeadSnapshotter, SnapshotPace } from './snapshotter.ts';
@@ -90,8 +91,8 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly snapshotSamplesMin?: number;
   /** Whether jumps of the clock need confirmation before data is deleted or flushed. Requires `confirmTime`. */
   readonly distrustsClock?: boolean;
-  /** While this returns true, new series are refused. */
-  readonly isMemoryLow?: () => boolean;
+  /** Shared by the stores of a worker. Without it, no new series is refused for lack of memory. */
+  readonly reserve?: SeriesReserve | undefined;
   /** Told what is written late, or deleted. */
   readonly pastChanges?: PastChanges;
 }
@@ -231,7 +232,7 @@ class EngineStoreDirectory implements StoreDirectory {
       exemplarMetrics(registry),
     );
     this.#exemplars.outOfOrderWindowMs = options.outOfOrderWindowMs ?? 0;
-    this.#admission = new Admission(this.#head, this.#exemplars);
+    this.#admission = new Admission(this.#head, this.#exemplars, options.reserve);
     this.#rules = {
       retentionMs: options.retentionMs,
       outOfOrderWindowMs: options.outOfOrderWindowMs ?? 0,
@@ -465,7 +466,6 @@ class EngineStoreDirectory implements StoreDirectory {
       pastChanges: this.#pastChanges,
       rules: this.#rules,
       time: this.#time,
-      isMemoryLow: this.#options.isMemoryLow ?? (() => false),
       clock: this.#clock,
       breathe: this.#blockDeps.breathe,
       snapshotter: new HeadSnapshotter(this.#snapshotPace, this.#options.snapshotSamplesMin),

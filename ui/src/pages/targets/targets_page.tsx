@@ -12,6 +12,7 @@ import { LabelChips, MaybeLink, RelativeTime } from '../../components/values.tsx
 import { formatCount, formatSeconds } from '../../lib/format.ts';
 import { compileFilter, withMatcher } from '../../lib/matchers.ts';
 import { updateUrl, useParam } from '../../lib/url_state.ts';
+import { DropRule } from './drop_rule.tsx';
 import { PoolSelect } from './pool_select.tsx';
 import { RelabelingButton, RelabelingDrawer } from './relabeling.tsx';
 
@@ -34,6 +35,7 @@ const columns: Column<Target>[] = [
         <MaybeLink text={globalUrl} />
         <LabelChips labels={labels} onPick={filterByLabel} />
         <ErrorText>{lastError}</ErrorText>
+        <DropRule error={lastError} />
       </div>
     ),
   },

@@ -1,0 +1,132 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { Labels, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
+import { ManualClock, storeOptions } from '../testing/fixtures.ts';
+import { MemoryDisk } from '../testing/memory_engine.ts';
+import { SeriesReserve } from './series_reserve.ts';
+import type { AppendOptions, ShardStore } from './shard_store.ts';
+import { openStoreDirectory, type StoreDirectory } from './store_directory.ts';
+import type { AppendOutcome } from './verdicts.ts';
+
+type LabelsAt = (i: number) => Record<string, string>;
+const minuteMs = 60_000;
+
+/** One shard with a reserve of 900 series. */
+class World {
+  isMemoryLow = true;
+  readonly clock = new ManualClock();
+  readonly reserve = new SeriesReserve({
+    clock: this.clock,
+    series: 900,
+    isMemoryLow: () => this.isMemoryLow,
+  });
+  readonly #disk = new MemoryDisk();
+  directory!: StoreDirectory;
+  shard!: ShardStore;
+
+  static async open(context: TestContext): Promise<World> {
+    const world = new World();
+    world.clock.advance(1200 * minuteMs);
+    await world.restart();
+    context.after(() => world.directory.close());
+    return world;
+  }
+
+  async restart(): Promise<void> {
+    await this.directory?.close();
+    const { clock, reserve } = this;
+    const options = storeOptions({ clock, reserve, openEngine: this.#disk.openEngine, retentionMs: 0 });
+    this.directory = await openStoreDirectory('store', options);
+    this.shard = await this.directory.openShard(0);
+  }
+
+  write(
+    count: number,
+    labelsAt: LabelsAt,
+    options: Partial<AppendOptions> = {},
+    ageMs = 0,
+  ): Promise<AppendOutcome> {
+    this.clock.advance(1);
+    const nowMs = this.clock.nowMs();
+    const builder = new WriteBatchBuilder();
+    for (let i = 0; i < count; i++) builder.add(Labels.fromRecord(labelsAt(i)), nowMs - ageMs, 1);
+    return this.shard.append(builder.finish(), { epoch: 1, nowMs, ...options });
+  }
+}
+
+const requests: LabelsAt = (i) => ({ __name__: 'requests', job: 'shop', code: `${i % 3}`, id: `${i}` });
+const pod: LabelsAt = (i) => ({ __name__: `m${i}`, job: 'api', pod: 'new' });
+const isRuleResult = true;
+
+test('an exploding metric is refused and named, and the rest of its job and other jobs are not', async (context) => {
+  const world = await World.open(context);
+  const outcome = await world.write(5000, requests);
+  assert.deepEqual([outcome.appended, outcome.limited], [100, 4900]);
+  const cause =
+    /memory limit: metric "requests" of job "shop" grew most, .* label "id"\. .*metric_relabel_configs/;
+  assert.match(outcome.firstError ?? '', cause);
+  assert.match(world.reserve.recentRefusal ?? '', cause);
+  assert.equal((await world.write(5000, requests)).appended, 100, 'known series are still written');
+  assert.equal((await world.write(1, () => ({ __name__: 'errors', job: 'shop', code: '500' }))).appended, 1);
+  assert.equal((await world.write(200, pod)).appended, 200);
+  world.clock.advance(3 * minuteMs);
+  assert.equal(world.reserve.recentRefusal, undefined);
+});
+
+test('a job that explodes in many metrics leaves half of the reserve, and a second one half of the rest', async (context) => {
+  const world = await World.open(context);
+  const outcome = await world.write(5000, (i) => ({ __name__: `m${i}`, job: 'names' }));
+  assert.equal(outcome.appended, 450);
+  assert.match(outcome.firstError ?? '', /job "names" grew most, .* label "__name__", led by metric "m0"/);
+  const second = await world.write(5000, (i) => ({ __name__: `m${i % 50}`, pod: `${Math.floor(i / 5)}` }));
+  assert.equal(second.appended, 225);
+  assert.match(second.firstError ?? '', /a sender without a job label grew most, .* label "pod"/);
+  assert.equal((await world.write(100, pod)).appended, 100);
+});
+
+test('with the reserve used up, report series, rule results and replicated series are stored', async (context) => {
+  const world = await World.open(context);
+  const outcome = await world.write(2000, (i) => ({ __name__: 'm', job: `${i}` }));
+  assert.equal(outcome.appended, 900);
+  assert.match(outcome.firstError ?? '', /no room is left for metric "m" of job "900"/);
+  for (const __name__ of ['up', 'scrape_duration_seconds', 'scrape_body_size_bytes'])
+    assert.equal((await world.write(500, (i) => ({ __name__, instance: `${i}` }))).appended, 500);
+  assert.equal((await world.write(50, (i) => ({ __name__: 'r', i: `${i}` }), { isRuleResult })).appended, 50);
+  assert.equal((await world.write(3000, requests, { isReplica: true })).appended, 3000);
+  assert.equal((await world.write(3000, pod, { bypassOutOfOrder: true })).appended, 3000);
+});
+
+test('a rule that explodes is refused, and other rules are not', async (context) => {
+  const world = await World.open(context);
+  const alerts = (alertname: string, count: number): Promise<AppendOutcome> =>
+    world.write(count, (i) => ({ __name__: 'ALERTS', alertname, id: `${i}` }), { isRuleResult });
+  const outcome = await alerts('PerRequest', 1000);
+  assert.equal(outcome.appended, 225);
+  assert.match(outcome.firstError ?? '', /rule "PerRequest" grew most, .* label "id"/);
+  assert.equal((await alerts('Down', 10)).appended, 10);
+});
+
+test('the staleness marker of a refused series creates no series and is no error', async (context) => {
+  const { shard, clock } = await World.open(context);
+  const builder = new WriteBatchBuilder();
+  builder.add(Labels.fromRecord(requests(0)), clock.nowMs(), 0);
+  const batch = builder.finish();
+  setStaleNaN(batch.values, 0);
+  const outcome = await shard.append(batch, { epoch: 1, nowMs: clock.nowMs() });
+  assert.deepEqual([outcome.firstError, shard.stats().series], [undefined, 0]);
+});
+
+test('growth is remembered over a short relief, and forgotten after a long one', async (context) => {
+  const world = await World.open(context);
+  await world.write(200, requests);
+  for (const [calmMs, appended] of [
+    [minuteMs, 100],
+    [11 * minuteMs, 200],
+  ] as const) {
+    world.isMemoryLow = false;
+    world.clock.advance(calmMs);
+    assert.equal((await world.write(2000, (i) => ({ ...pod(i), pod: `${calmMs}` }))).limited, 0);
+    world.isMemoryLow = true;
+    assert.equal((await world.write(200, requests)).appended, appended);
+  }
+});
