@@ -10,24 +10,46 @@ import {
   scopeText,
 } from '../../model/index.ts';
 import type { Permit } from '../access.ts';
-import type { AlertmanagerBackend } from '../backend.ts';
+import type { AlertmanagerBackend, AlertsQuery } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 
 export type PermittedAlertmanager = Omit<AlertmanagerBackend, 'status' | 'receivers' | 'reload'>;
 
 interface Alert {
   readonly labels: Readonly<Record<string, string>>;
+  readonly fingerprint?: string;
   readonly status?: unknown;
 }
 
-interface WithAlerts {
+interface Attempt {
+  readonly error?: string;
+  readonly message?: string;
+}
+
+interface WithDeliveries extends Alert {
+  readonly deliveries: readonly Attempt[];
+}
+
+/** An alert group, or a record of the notification history. */
+interface WithAlerts extends Attempt {
   readonly alerts: readonly Alert[];
+  readonly routeLabels?: unknown;
 }
 
 interface Silence {
   readonly id?: unknown;
   readonly matchers: readonly Readonly<Record<string, unknown>>[];
 }
+
+const everyAlert: AlertsQuery = {
+  active: true,
+  silenced: true,
+  inhibited: true,
+  unprocessed: true,
+  muted: true,
+  filter: [],
+  receiverMatchers: [],
+};
 
 const forbidden = (message: string): ApiError => new ApiError('bad_data', message, { status: 403 });
 
@@ -64,25 +86,48 @@ function admitAlerts(alerts: readonly Alert[], { scope, tenant }: Permit): reado
 
 function scopedAlerts(all: PermittedAlertmanager, scope: SeriesScope): Partial<PermittedAlertmanager> {
   const isInScope = scopeTest(scope);
-  const visible = (alerts: unknown): Alert[] =>
-    (alerts as Alert[]).filter(({ labels }) => isInScope(Labels.fromRecord(labels)));
+  const visible = <T extends Alert>(alerts: unknown): T[] =>
+    (alerts as T[]).filter(({ labels }) => isInScope(Labels.fromRecord(labels)));
   const withVisible = (groups: unknown): WithAlerts[] =>
     (groups as WithAlerts[])
       .map((group) => ({ ...group, alerts: visible(group.alerts) }))
       .filter(({ alerts }) => alerts.length > 0);
+  // A fingerprint can be computed from guessed labels, so a search for another's alert must find nothing.
+  const isOwn = async (fingerprint: string, records: readonly WithAlerts[]): Promise<boolean> => {
+    const isIt = (alert: Alert): boolean => alert.fingerprint === fingerprint;
+    return (
+      records.some(({ alerts }) => alerts.some(isIt)) || visible(await all.alerts(everyAlert)).some(isIt)
+    );
+  };
   return {
     alerts: async (query) => visible(await all.alerts(query)),
-    alertGroups: async (query) => withVisible(await all.alertGroups(query)),
-    alertDelivery: async (query) => visible(await all.alertDelivery(query)),
-    notifications: async (query) =>
-      withVisible(await all.notifications({ ...query, limit: Number.POSITIVE_INFINITY }))
-        .slice(0, query.limit)
-        .map((record) => {
-          const firing = record.alerts.filter(({ status }) => status === 'firing').length;
-          const status = firing > 0 ? 'firing' : 'resolved';
-          return { ...record, status, firing, resolved: record.alerts.length - firing };
-        }),
+    // Route labels are templates over all alerts of the group.
+    alertGroups: async (query) =>
+      withVisible(await all.alertGroups(query)).map(({ routeLabels: _, ...group }) => group),
+    alertDelivery: async (query) =>
+      visible<WithDeliveries>(await all.alertDelivery(query)).map((alert) => ({
+        ...alert,
+        deliveries: alert.deliveries.map(withoutError),
+      })),
+    async notifications(query) {
+      const records = withVisible(await all.notifications({ ...query, limit: Number.POSITIVE_INFINITY }));
+      if (query.fingerprint !== undefined && !(await isOwn(query.fingerprint, records))) return [];
+      return records.slice(0, query.limit).map((record) => {
+        const firing = record.alerts.filter(({ status }) => status === 'firing').length;
+        const status = firing > 0 ? 'firing' : 'resolved';
+        return { ...withoutError(record), status, firing, resolved: record.alerts.length - firing };
+      });
+    },
   };
+}
+
+/** A receiver's or template's error may quote any alert of the group. */
+function withoutError<T extends Attempt>(attempt: T): T {
+  const { error, message } = attempt;
+  if (error === undefined) return attempt;
+  const hidden = 'the reason is shown only to users who may read all series';
+  const shown = message?.endsWith(error) ? message.slice(0, message.length - error.length) + hidden : hidden;
+  return { ...attempt, error: hidden, ...(message !== undefined && { message: shown }) };
 }
 
 function scopedSilences(all: PermittedAlertmanager, scope: SeriesScope): Partial<PermittedAlertmanager> {
