@@ -77,7 +77,7 @@ export {
   TimestampError,
 } from './timestamps.ts';
 export { unescapeGo } from './unquote.ts';
-export { deltaStartTime, type WriteBatch, WriteBatchBuilder } from './write_batch.ts';
+export { deltaStartTime, notePrefix, type WriteBatch, WriteBatchBuilder } from './write_batch.ts';
 export {
   decodeWriteBatch,
   encodeWriteBatch,

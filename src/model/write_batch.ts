@@ -13,6 +13,9 @@ import type { Labels } from './labels.ts';
  */
 export const deltaStartTime: number = Number.MIN_SAFE_INTEGER;
 
+/** Metadata under a name with this prefix is a shard's internal state, such as a remote write position. */
+export const notePrefix = '\0';
+
 export interface WriteBatch {
   readonly series: LabelSets;
   /** Index into `series`, one per sample. */

@@ -396,6 +396,17 @@ test('labels count wherever they stand in a series, known or not', () => {
   assert.deepEqual(Array.from(decoder.decodeRequest(named('x')).batch.series, String), ['x']);
 });
 
+test("a sender cannot overwrite a shard's notes with metadata", () => {
+  const metadata = ['\0remote_write', 'a'].map((metricFamilyName) => ({ metricFamilyName, help: 'h' }));
+  const { batch } = decodeWriteRequest(
+    toBinary(WriteRequestSchema, create(WriteRequestSchema, { metadata })),
+  );
+  assert.deepEqual(
+    batch.metadata?.map(({ metric }) => metric),
+    ['a'],
+  );
+});
+
 test('exemplars and metadata come with the batch; what is no exemplar costs nothing else', () => {
   const message = create(WriteRequestSchema, {
     timeseries: [

@@ -16,6 +16,7 @@ import {
   isValidMetricName,
   type Labels,
   metricNameLabel,
+  notePrefix,
   noteStoreRefs,
   RosterBuilder,
   type WriteBatch,
@@ -266,7 +267,7 @@ export class WriteAssembly {
   }
 
   addMetadata(metadata: BatchMetadata): void {
-    this.#metadata.push(metadata);
+    if (!metadata.metric.startsWith(notePrefix)) this.#metadata.push(metadata);
   }
 
   /** Throws RemoteRequestError: `request_too_large`. */

@@ -41,7 +41,7 @@ export type { LabelQuery } from './label_query.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';
-export { notePrefix, type ShardObserver } from './shard/observer.ts';
+export type { ShardObserver } from './shard/observer.ts';
 export { ReplicaBatches } from './shard/replica_batches.ts';
 export { SentRecords } from './shard/sent_records.ts';
 export { SeriesReserve } from './shard/series_reserve.ts';

@@ -1,10 +1,10 @@
 /** A worker's `remote_write`, `remote_read` and agent mode. Their module is loaded when a configuration first uses them. */
 import type { Clock, Logger, Registry, Timer } from '../../base/index.ts';
-import type { BatchMetadata } from '../../model/index.ts';
+import { type BatchMetadata, notePrefix } from '../../model/index.ts';
 import type { ExternalSources } from '../../query/index.ts';
 import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote_storage/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
-import { notePrefix, type ShardReader } from '../../tsdb/index.ts';
+import type { ShardReader } from '../../tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 
 interface Deps {

@@ -7,6 +7,7 @@ import {
   type Matcher,
   matchesAll,
   metricNameLabel,
+  notePrefix,
   type SeriesScope,
   scopeTest,
 } from '../../model/index.ts';
@@ -14,7 +15,6 @@ import { parseSelector } from '../../promql/index.ts';
 import type { Moves, Repair } from '../../replication/index.ts';
 import type { MetricMetadata } from '../../scrape/index.ts';
 import { type ClusterView, type HostedShards, retentionReport } from '../../shards/index.ts';
-import { notePrefix } from '../../tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
 

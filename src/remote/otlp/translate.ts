@@ -9,6 +9,7 @@ import {
   formatFloat,
   HistogramError,
   type Labels,
+  notePrefix,
   setStaleNaN,
   type WriteBatch,
   WriteBatchBuilder,
@@ -124,7 +125,8 @@ class Translator {
     this.#startMs = isSummed ? deltaStartTime : 0;
     const name = metricName(metric, this.#rules);
     const { description: help, unit } = metric;
-    if (name !== '') this.#builder.addMetadata({ metric: name, type: typeOf(data), help, unit });
+    if (name !== '' && !name.startsWith(notePrefix))
+      this.#builder.addMetadata({ metric: name, type: typeOf(data), help, unit });
     const labelsOf = ({ attributes }: { readonly attributes: Attributes }): Map<string, string> =>
       resource.ofPoint(attributes, scope);
     switch (data.kind) {

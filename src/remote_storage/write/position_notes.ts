@@ -3,8 +3,7 @@
  * note, because an edit changes an entry's derived name, and only the list of the previous names shows which position
  * it continues. See docs/design/remote-write.md.
  */
-import type { BatchMetadata } from '../../model/index.ts';
-import { notePrefix } from '../../tsdb/index.ts';
+import { type BatchMetadata, notePrefix } from '../../model/index.ts';
 import { joinPositions, type Position, parsePosition, positionJson } from './position.ts';
 
 type Notes = ReadonlyMap<string, BatchMetadata>;

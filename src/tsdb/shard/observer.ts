@@ -2,11 +2,9 @@
  * Lets remote write see what a shard accepts, and keep its position in the shard. A note is a metadata entry under a
  * reserved name: it is logged, replicated and replayed in order with the samples, and needs no format of its own.
  */
-import type { BatchMetadata, Labels, WriteBatch } from '../../model/index.ts';
+import { type BatchMetadata, type Labels, notePrefix, type WriteBatch } from '../../model/index.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 import { type NewSeries, noSamples, type SampleParts } from '../wal/record.ts';
-
-export const notePrefix = '\0';
 
 /** Stores the entry. A note with the empty text removes the note. */
 export function setMetadata(metadata: Map<string, BatchMetadata>, entry: BatchMetadata): void {
