@@ -104,7 +104,7 @@ function auditRequest(
   const given = ['id', 'match[]', 'start', 'end', 'gone'].flatMap((key) =>
     params.all(key).map((value) => `${key}=${value}`),
   );
-  const outcome = status < 400 ? 'done' : status === 403 ? 'denied' : 'failed';
+  const outcome = status < 400 && note?.hasFailed !== true ? 'done' : status === 403 ? 'denied' : 'failed';
   const clientIP = (request.ip ?? '').replace(/^::ffff:/, '');
   audit.record(
     { user: name, action, subject: note?.subject ?? given.join(' '), outcome, status, clientIP },

@@ -15,6 +15,7 @@ import {
 import type { SeriesScope } from '../model/index.ts';
 import { selectorField } from '../policy/index.ts';
 import { tenantProblem } from './tenants.ts';
+import { sha256 } from './tokens.ts';
 
 const { checked, field, filePath, list, object, oneOf, optional, string } = decode;
 
@@ -80,6 +81,7 @@ const tokenSha256 = decode.fromText('', (text) => {
   // The value is not quoted, since it may be a token that was pasted by mistake.
   if (!/^[0-9a-f]{64}$/i.test(text))
     throw new Error('expected 64 hexadecimal digits, as `torchring access token` prints');
+  if (text.toLowerCase() === sha256('')) throw new Error('this is the hash of an empty token');
   return text.toLowerCase();
 });
 

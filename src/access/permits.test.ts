@@ -87,3 +87,8 @@ test('a mistake in the access file is an error with its line, and never wider ac
   await assert.rejects(load('users: [{name: a, role: viewer}, {name: a, role: admin}]'), /same credential/);
   await assert.rejects(load('oidc: {issuer: "http://login.example", client_id: a}'), /https URL/);
 });
+
+test('the hash of an empty token is refused, since it would admit an empty password', async () => {
+  const hash = 'E3B0C44298FC1C149AFBF4C8996FB92427AE41E4649B934CA495991B7852B855';
+  await assert.rejects(load(`users: [{name: a, role: admin, token_sha256: ${hash}}]`), /an empty token/);
+});

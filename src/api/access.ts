@@ -68,6 +68,8 @@ export interface AuditNote {
   /** Replaces the route's action. */
   readonly action?: string;
   readonly subject?: string;
+  /** The change failed, although the response has a successful status. */
+  readonly hasFailed?: boolean;
   /** One of many requests of the same job, which share an entry. */
   readonly isRepeated?: boolean;
 }

@@ -125,6 +125,7 @@ async function change(client: ApiClient, action: ClusterAction, nodeId: string):
 export function refusal({ status, json, line }: NodeResponse): Error {
   const { error } = (json ?? {}) as { error?: string };
   if (status === 401) return new Error('authentication failed: see --http.config.file');
+  if (status === 403) return new Error(error ?? `permission denied: ${line}`);
   return new Error(
     error ??
       `unexpected response ${httpStatusText(status)} ${JSON.stringify(line)}; is this a Torchring node?`,

@@ -132,6 +132,8 @@ describe('cluster drill', { concurrency: true }, () => {
     assert.equal(writes.code, 1);
     assert.match(writes.error, /start every node with --web.enable-remote-write-receiver/);
     assert.match((await refusing('/api/v1/cluster', 404, '')).error, /is this a Torchring node\?/);
+    const denied = await refusing('/api/v1/cluster', 403, 'user pat lacks the role viewer');
+    assert.match(denied.error, /lacks the role viewer.* \(HTTP 403\)\n$/);
     const alerts = await refusing('/alertmanager/api/v2/alerts/canary', 501, 'no --alertmanager.config.file');
     assert.match(
       alerts.out,

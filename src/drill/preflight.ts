@@ -21,7 +21,7 @@ export async function findCluster(endpoints: readonly Endpoint[]): Promise<Clust
       endpoint.isUp = false;
       endpoint.error = `${endpoint.name} is not ready: ${failureText(response)}`;
     } else if (view?.members === undefined) {
-      const hint = response.status === 401 ? '' : '; is this a Torchring node?';
+      const hint = response.status === 401 || response.status === 403 ? '' : '; is this a Torchring node?';
       throw new Error(`failed to read the cluster at ${endpoint.name}: ${failureText(response)}${hint}`);
     } else if (view.version === 0)
       throw new Error(`the cluster at ${endpoint.name} has not bootstrapped yet`);

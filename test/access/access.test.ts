@@ -282,6 +282,9 @@ function checkCommands(nodes: TestNodes, node: TestNode): void {
       },
     );
   assert.match(run('query', 'explain', 'visits'), /visits/);
+  nodes.file('client.yml', `authorization: {credentials: ${tokenOf('reader')}}`);
+  assert.throws(() => run('cluster', 'drain', 'n1'), /permission denied: user reader lacks the role admin\n/);
+  nodes.file('client.yml', `authorization: {credentials: ${tokenOf('root')}}`);
   run('backup', join(nodes.directory, 'backup'));
   run('restore', join(nodes.directory, 'backup'));
 }
@@ -291,6 +294,7 @@ async function checkReload(nodes: TestNodes, node: TestNode): Promise<void> {
     Promise.all([as('reader'), {}].map(async (user) => (await send(node, '/api/v1/labels', user)).status));
   nodes.file('access.yml', 'anonymous: admin\nusers: [{name: x}]');
   assert.equal((await node.post('/-/reload')).status, 500);
+  assert.equal((await node.post('/api/v1/cluster/reload')).status, 200);
   assert.deepEqual(await statuses(), [200, 401]);
   nodes.file('access.yml', accessFile({ root: users.root }));
   assert.equal((await node.post('/-/reload')).status, 200);
@@ -298,6 +302,8 @@ async function checkReload(nodes: TestNodes, node: TestNode): Promise<void> {
 }
 
 async function checkAudit([first, second]: [TestNode, TestNode]): Promise<void> {
+  for (const confirm of [false, true])
+    assert.equal((await first.post(`/api/v1/cluster/recover?confirm=${confirm}`)).status, 400);
   assert.equal((await first.post('/api/v1/admin/tsdb/delete_series?match[]=secrets')).status, 204);
   let entries: string[] = [];
   await second.waitFor('the entry of the deletion', async () => {
@@ -309,6 +315,9 @@ async function checkAudit([first, second]: [TestNode, TestNode]): Promise<void> 
     'root delete_series done',
     'root reload done',
     'root reload failed',
+    'root reload_cluster failed',
+    'root plan_recovery failed',
+    'root recover failed',
     'root restore_or_import done',
     'shop set_silence done',
     'shop expire_silence done',

@@ -1,7 +1,7 @@
 /** `POST /api/v1/cluster/reload`: reloads every node. The status is 200 even if some fail; the body reports on each. */
 
 import type { FastifyInstance } from 'fastify';
-import { needs } from '../access.ts';
+import { auditNotes, needs } from '../access.ts';
 import type { PrometheusBackend } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 import { sendData } from '../respond.ts';
@@ -11,7 +11,7 @@ export function registerClusterReloadRoute(
   backend: PrometheusBackend,
   isLifecycleEnabled: boolean,
 ): void {
-  app.post('/cluster/reload', needs.admin('reload_cluster'), async (_request, reply) => {
+  app.post('/cluster/reload', needs.admin('reload_cluster'), async (request, reply) => {
     if (!isLifecycleEnabled) {
       throw new ApiError(
         'unavailable',
@@ -19,6 +19,10 @@ export function registerClusterReloadRoute(
         { status: 403 },
       );
     }
-    return sendData(reply, { nodes: await backend.reloadCluster() });
+    const nodes = await backend.reloadCluster();
+    const missed = nodes.filter(({ status }) => status !== 'reloaded');
+    const subject = missed.map(({ node, status }) => `${node}: ${status}`).join(', ');
+    auditNotes.set(request, { subject, hasFailed: missed.length > 0 });
+    return sendData(reply, { nodes });
   });
 }

@@ -1,7 +1,7 @@
 /** /api/v1/cluster: one node's view of the cluster, and operator actions, which any node accepts. */
 
 import type { FastifyInstance } from 'fastify';
-import { needs } from '../access.ts';
+import { auditNotes, needs } from '../access.ts';
 import { clusterActions, type PrometheusBackend } from '../backend.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
@@ -24,6 +24,7 @@ export function registerClusterRoutes(app: FastifyInstance, backend: PrometheusB
     const params = Params.of(request);
     params.checkForm();
     const isConfirmed = params.flag('confirm');
+    if (!isConfirmed) auditNotes.set(request, { action: 'plan_recovery' });
     const plan = await backend.recoverCluster(params.all('gone'), isConfirmed);
     return sendData(reply, { recovered: isConfirmed, ...plan });
   });

@@ -1,5 +1,6 @@
 import { Drawer, Stack } from '@mantine/core';
 import { useApi } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
 import type { DiscoveredTarget, Labels } from '../../api/types.ts';
 import { Empty, Loaded, Notice, Status } from '../../components/feedback.tsx';
 import { Card, Facts } from '../../components/layout.tsx';
@@ -31,6 +32,8 @@ function targetId({ scrapePool, discoveredLabels }: DiscoveredTarget): string {
 
 export function RelabelingButton({ target }: { target: DiscoveredTarget }) {
   const [, open] = useParam('target');
+  // Relabeling rules are part of the configuration.
+  if (!useMay('unrestricted')) return null;
   return (
     <button type="button" className="link" onClick={() => open(targetId(target))}>
       {target.labels ? 'Relabeling' : 'Why dropped?'}
