@@ -65,7 +65,7 @@ test('a sort starts anew when slots change hands under it', () => {
     const steps = head.block(cut, 0, blockRangeMs, 0);
     for (let k = 0; k < 1 + chunk / 4; k++) assert.equal(steps.next().value, undefined);
     head.delete(shard, [Matcher.create(MatchType.Regexp, 'k', '.*5')], 0, 2 * blockRangeMs);
-    assert.equal(head.collectEmpty(shard).length, 300);
+    assert.equal([...head.dropEmpty(shard)].flat().length, 300);
     for (let n = 4000; n < 4500; n++) head.append(head.ref(shard + 1, series(n)), 1000, values, 0);
     const seen = [...steps].flatMap((part) => (part === undefined ? [] : [part.labels]));
     assert.equal(seen.length, 2700);

@@ -82,15 +82,22 @@ export class HeadFlush {
     yield* this.#sweep(shard);
   }
 
-  /** Takes out the series without samples; their WAL numbers. */
-  collectEmpty(shard: number): number[] {
-    const gone: number[] = [];
-    const state = this.#index.table.find(shard);
-    if (state === undefined) return gone;
-    for (const slot of state.slots.copy())
+  /** Takes out the series without samples. Each step gives their WAL numbers. */
+  *dropEmpty(shard: number): Generator<number[], void> {
+    const { table } = this.#index;
+    const state = table.find(shard);
+    if (state === undefined) return;
+    let gone: number[] = [];
+    for (const [k, slot] of state.slots.copy().entries()) {
+      if (k % passPerStep === passPerStep - 1) {
+        yield gone;
+        gone = [];
+        if (table.find(shard) !== state) return;
+      }
       if (this.#isOf(slot, shard) && this.#samples.isEmpty(slot)) this.#remove(slot, gone);
-    for (const _ of this.#sweep(shard));
-    return gone;
+    }
+    yield gone;
+    yield* this.#sweep(shard);
   }
 
   /** Looks at every series for the shard's oldest and newest sample if those may have gone. */

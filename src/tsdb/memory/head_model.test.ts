@@ -114,7 +114,7 @@ const removal = fc.record({
   t: time,
   meanwhile: one,
 });
-const rare = fc.record({ kind: fc.constantFrom('dropShard' as const, 'collectEmpty' as const), ...target });
+const rare = fc.record({ kind: fc.constantFrom('dropShard' as const, 'dropEmpty' as const), ...target });
 const command = fc.oneof(
   { weight: 12, arbitrary: one },
   { weight: 8, arbitrary: burst },
@@ -267,8 +267,8 @@ class Pair {
       this.model.dropBefore(shard, Number.POSITIVE_INFINITY);
       this.model.floors.delete(shard);
       this.cuts.delete(shard);
-    } else if (step.kind === 'collectEmpty')
-      assert.deepEqual(sorted(this.head.collectEmpty(shard)), sorted(this.model.collect(shard)));
+    } else if (step.kind === 'dropEmpty')
+      assert.deepEqual(sorted([...this.head.dropEmpty(shard)].flat()), sorted(this.model.collect(shard)));
     else if (step.kind === 'delete') {
       const matchers = matcherSets[step.matchers] as Matcher[];
       const from = this.timeOf(step.from, step);

@@ -441,7 +441,7 @@ export class HeadStore {
 
   /**
    * Deletes the samples in `[fromMs, toMs]` of the series that pass all matchers; returns how many. Series left without
-   * samples go with the next drop, or `collectEmpty`.
+   * samples go with the next drop, or `dropEmpty`.
    */
   delete(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): number {
     let deleted = 0;
@@ -451,9 +451,9 @@ export class HeadStore {
     return deleted;
   }
 
-  /** Takes out the shard's series without samples; their WAL numbers. */
-  collectEmpty(shard: number): number[] {
-    return this.#flushing.collectEmpty(shard);
+  /** Takes out the shard's series without samples. Each step gives their WAL numbers. */
+  dropEmpty(shard: number): Generator<number[], void> {
+    return this.#flushing.dropEmpty(shard);
   }
 
   /** Which labels make the series of some shards, or of all, many; the result is at the end of the steps. */

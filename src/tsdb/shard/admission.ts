@@ -13,6 +13,7 @@ import {
   type Labels,
   type WriteBatch,
 } from '../../model/index.ts';
+import { blockRangeMs } from '../block/limits.ts';
 import { StoreError, storeErrorCodes } from '../errors.ts';
 import { type ExemplarRing, ExemplarVerdict } from '../memory/exemplar_ring.ts';
 import type { HeadStore } from '../memory/head_store.ts';
@@ -61,6 +62,21 @@ export interface Admitted {
   /** Time of the newest sample in `parts`. */
   readonly newestMs: number;
 }
+
+interface Bounds {
+  /** The oldest sample that is appended in order. */
+  readonly minValidMs: number;
+  /** The oldest sample in the out-of-order window. */
+  readonly lateMs: number;
+  /** Samples from here to `minValidMs` would be in order if the head had not been flushed early, so they are accepted. */
+  readonly flushedEarlyMs: number;
+}
+
+const unbounded: Bounds = {
+  minValidMs: Number.NEGATIVE_INFINITY,
+  lateMs: Number.NEGATIVE_INFINITY,
+  flushedEarlyMs: Number.POSITIVE_INFINITY,
+};
 
 const verdictOf: readonly SampleVerdict[] = (() => {
   const table: SampleVerdict[] = [];
@@ -158,15 +174,18 @@ export class Admission {
   }
 
   /** Ages are counted from the newest sample that the shard had when the batch came, or from the batch's first valid one. */
-  #boundsOf(shard: number, batch: WriteBatch, rules: AdmitRules): { minValidMs: number; lateMs: number } {
-    if (rules.merge) return { minValidMs: Number.NEGATIVE_INFINITY, lateMs: Number.NEGATIVE_INFINITY };
+  #boundsOf(shard: number, batch: WriteBatch, rules: AdmitRules): Bounds {
+    if (rules.merge) return unbounded;
     const known = this.#head.maxTimeMs(shard);
     const newestMs = Math.min(
       known === Number.NEGATIVE_INFINITY ? firstValidMs(batch, rules) : known,
       rules.presentMs,
     );
+    const floorMs = this.#head.floorMs(shard);
+    const isEarly = floorMs % blockRangeMs > 0 && floorMs > rules.floorMs;
     return {
-      minValidMs: Math.max(this.#head.floorMs(shard), newestMs - lagMaxMs),
+      minValidMs: Math.max(floorMs, newestMs - lagMaxMs),
+      flushedEarlyMs: isEarly ? Math.max(floorMs, newestMs) - lagMaxMs : Number.POSITIVE_INFINITY,
       lateMs: newestMs - rules.outOfOrderWindowMs,
     };
   }
@@ -199,7 +218,7 @@ export class Admission {
     refs: Int32Array,
     i: number,
     rules: AdmitRules,
-    bounds: { minValidMs: number; lateMs: number },
+    bounds: Bounds,
   ): SampleVerdict {
     const timeMs = batch.timestamps[i] as number;
     if (timeMs < rules.floorMs) return SampleVerdict.tooOld;
@@ -210,7 +229,7 @@ export class Admission {
     const { merge, outOfOrderWindowMs } = rules;
     const isCurrent = timeMs >= bounds.minValidMs;
     const mayBeOutOfOrder = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
-    if (!isCurrent && !mayBeOutOfOrder) return SampleVerdict.tooOld;
+    if (!isCurrent && !mayBeOutOfOrder && timeMs < bounds.flushedEarlyMs) return SampleVerdict.tooOld;
     const series = batch.refs[i] as number;
     let ref = refs[series] as number;
     if (ref < 0 || !this.#head.isOf(ref, place.shard)) {

@@ -35,7 +35,8 @@ export class HeadReplay implements RecordSink {
   #hasStartTimes = false;
   #skipped = 0;
   #replayed = 0;
-  #hasSnapshot = false;
+  /** A head snapshot may hold flushed samples only, and a deletion may leave a series none. */
+  #mayHaveEmptySeries = false;
   /** IDs of series with only flushed samples. */
   #emptied: number[] = [];
 
@@ -72,12 +73,11 @@ export class HeadReplay implements RecordSink {
   /** To be called after the last record: moves the remaining samples to the head. */
   finish(): void {
     this.#drain();
-    // What was in a head snapshot may be flushed.
-    if (this.#hasSnapshot) this.#emptied = this.#head.collectEmpty(this.#shard);
+    if (this.#mayHaveEmptySeries) this.#emptied = [...this.#head.dropEmpty(this.#shard)].flat();
   }
 
   snapshot(part: Uint8Array, fromMs: number): void {
-    this.#hasSnapshot = true;
+    this.#mayHaveEmptySeries = true;
     const refOf = (id: number): number => this.#refOf(this.#numbers.get(id));
     if (this.#head.snapshots.take(part, { shard: this.#shard, fromMs, refOf })) this.#hasStartTimes = true;
   }
@@ -167,6 +167,7 @@ export class HeadReplay implements RecordSink {
 
   deletion(matchers: readonly Matcher[], fromMs: number, toMs: number): void {
     this.#drain();
+    this.#mayHaveEmptySeries = true;
     this.#head.delete(this.#shard, matchers, fromMs, toMs);
   }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Labels, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
+import { Labels, Matcher, MatchType, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
 import { ManualClock, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { SeriesReserve } from './series_reserve.ts';
@@ -35,9 +35,16 @@ class World {
   async restart(): Promise<void> {
     await this.directory?.close();
     const { clock, reserve } = this;
-    const options = storeOptions({ clock, reserve, openEngine: this.#disk.openEngine, retentionMs: 0 });
+    const options = storeOptions({
+      clock,
+      reserve,
+      openEngine: this.#disk.openEngine,
+      retentionMs: 0,
+      distrustsClock: true,
+    });
     this.directory = await openStoreDirectory('store', options);
     this.shard = await this.directory.openShard(0);
+    await this.directory.confirmTime();
   }
 
   write(
@@ -57,6 +64,12 @@ class World {
 const requests: LabelsAt = (i) => ({ __name__: 'requests', job: 'shop', code: `${i % 3}`, id: `${i}` });
 const pod: LabelsAt = (i) => ({ __name__: `m${i}`, job: 'api', pod: 'new' });
 const isRuleResult = true;
+const ofShop = [Matcher.create(MatchType.Equal, 'job', 'shop')];
+
+async function sampleCount({ shard, clock }: World, matchers: Matcher[]): Promise<number> {
+  const series = await shard.select(matchers, 0, clock.nowMs());
+  return series.reduce((sum, { timestamps }) => sum + timestamps.length, 0);
+}
 
 test('an exploding metric is refused and named, and the rest of its job and other jobs are not', async (context) => {
   const world = await World.open(context);
@@ -129,4 +142,70 @@ test('growth is remembered over a short relief, and forgotten after a long one',
     world.isMemoryLow = true;
     assert.equal((await world.write(200, requests)).appended, appended);
   }
+});
+
+test('deleted series leave the head at once and after a restart, and make room', async (context) => {
+  const world = await World.open(context);
+  world.isMemoryLow = false;
+  await world.write(8000, requests);
+  await world.write(10, pod);
+  world.isMemoryLow = true;
+  assert.equal((await world.write(9000, requests)).limited, 900);
+  await world.shard.delete(ofShop, 0, world.clock.nowMs());
+  assert.equal(world.shard.stats().series, 10);
+  assert.equal((await world.write(900, requests)).appended, 900);
+  await world.restart();
+  assert.deepEqual([world.shard.stats().series, await sampleCount(world, ofShop)], [910, 900]);
+});
+
+test('under pressure ended series leave the head within minutes, and keep their samples', async (context) => {
+  const world = await World.open(context);
+  world.isMemoryLow = false;
+  await world.write(1000, requests);
+  const seriesAfter = async (minutes: number): Promise<number> => {
+    for (let minute = 0; minute < minutes; minute++) {
+      world.clock.advance(minuteMs);
+      await world.write(10, pod);
+      await world.directory.maintain();
+    }
+    return world.shard.stats().series;
+  };
+  assert.equal(await seriesAfter(10), 1010, 'not while there is enough memory');
+  await world.write(1000, requests);
+  world.isMemoryLow = true;
+  assert.equal(await seriesAfter(4), 1010);
+  assert.equal(await seriesAfter(2), 10);
+  const ofApi = [Matcher.create(MatchType.Equal, 'job', 'api')];
+  for (const lagMinutes of [20, 19]) {
+    assert.equal(await sampleCount(world, ofShop), 2000);
+    assert.equal(await sampleCount(world, ofApi), 160);
+    const lagging: LabelsAt = () => ({ __name__: 'lagging' });
+    assert.equal(
+      (await world.write(1, lagging, {}, lagMinutes * minuteMs)).appended,
+      1,
+      'a sender that lags',
+    );
+    assert.equal((await world.write(1, lagging, {}, 70 * minuteMs)).tooOld, 1);
+    await world.restart();
+  }
+  assert.equal(world.shard.stats().series, 11);
+  // The regular flush writes the rest of the same range.
+  await seriesAfter(200);
+  assert.deepEqual([await sampleCount(world, ofShop), await sampleCount(world, ofApi)], [2000, 2160]);
+});
+
+test('a replica that receives an early block after its range has ended still accepts the rest of that range', async (context) => {
+  const [owner, replica] = [await World.open(context), await World.open(context)];
+  await owner.write(1000, requests, { isReplica: true });
+  owner.clock.advance(6 * minuteMs);
+  await owner.directory.maintain();
+  assert.equal(owner.shard.stats().series, 0);
+  replica.clock.advance(125 * minuteMs);
+  for await (const copy of owner.shard.copyBlocks(0, replica.clock.nowMs())) {
+    const intake = await replica.shard.receiveBlock(copy.head);
+    for await (const piece of copy.pieces()) await intake?.put(piece);
+    await intake?.end();
+  }
+  assert.equal(await sampleCount(replica, ofShop), 1000);
+  assert.equal((await replica.write(1, pod, {}, 10 * minuteMs)).appended, 1);
 });

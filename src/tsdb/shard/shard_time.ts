@@ -8,6 +8,7 @@ import type { HeadStore } from '../memory/head_store.ts';
 import type { StoreTime } from '../retention/store_time.ts';
 import { type AdmitRules, futureToleranceMs, lagMaxMs } from './admission.ts';
 import { dueFloorMs, outOfOrderFlushCount } from './block_flush.ts';
+import type { SeriesReserve } from './series_reserve.ts';
 import type { AppendOptions } from './shard_store.ts';
 
 /** What the configuration may change while the store is open; shared by the shards of a store. */
@@ -22,6 +23,7 @@ export interface ShardTimeDeps {
   readonly rules: ShardRules;
   /** Undefined: the clock is trusted. */
   readonly time: StoreTime | undefined;
+  readonly reserve: SeriesReserve | undefined;
 }
 
 /** With so many blocks in memory, appends wait for the flushing. */
@@ -32,6 +34,11 @@ const skewMs = 1_000;
 const heldPerSeriesMax = 20_000;
 /** While the floor is in the future every sample is out of order, in all shards at once, and they share one limit. */
 const outOfOrderFlushCountAhead = 20_000;
+/** A series without a sample for this long has ended. Also the least time between two early flushes. */
+const endedMs = 5 * 60_000;
+/** An early flush writes all of a shard's series, so it must free at least this many, and this share of them. */
+const endedSeriesMin = 500;
+const endedShareMin = 1 / 8;
 
 export class ShardTime {
   readonly #shard: number;
@@ -123,6 +130,18 @@ export class ShardTime {
       return true;
     const dueMs = this.dueMs(nowMs);
     return dueMs > floorMs && head.minTimeMs(this.#shard) < dueMs;
+  }
+
+  /** Under memory pressure, the floor of a flush that takes many ended series out of the head; otherwise undefined. */
+  earlyFloorMs(nowMs: number): number | undefined {
+    const { head, reserve } = this.#deps;
+    if (reserve?.isUnderPressure(head.churn.freeSlots) !== true) return undefined;
+    const floorMs = Math.floor(Math.min(nowMs, this.horizonMs)) - endedMs;
+    if (!Number.isFinite(floorMs) || floorMs < head.floorMs(this.#shard) + endedMs) return undefined;
+    const ended = head.churn.endedCount(this.#shard, floorMs);
+    if (ended < Math.max(endedSeriesMin, head.stats(this.#shard).series * endedShareMin)) return undefined;
+    // Admission knows an early floor by its place inside a block's range.
+    return floorMs % blockRangeMs === 0 ? floorMs - 1 : floorMs;
   }
 
   /** Flushing has fallen behind. */

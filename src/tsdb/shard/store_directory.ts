@@ -466,6 +466,7 @@ class EngineStoreDirectory implements StoreDirectory {
       pastChanges: this.#pastChanges,
       rules: this.#rules,
       time: this.#time,
+      reserve: this.#options.reserve,
       clock: this.#clock,
       breathe: this.#blockDeps.breathe,
       snapshotter: new HeadSnapshotter(this.#snapshotPace, this.#options.snapshotSamplesMin),

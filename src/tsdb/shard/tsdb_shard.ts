@@ -35,7 +35,7 @@ import { encodeDeletion, encodeSamples } from '../wal/record.ts';
 import type { RecordPage } from '../wal/record_pages.ts';
 import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
 import type { Flushed } from '../wal/state.ts';
-import { type Admission, assertEpoch, oldestOf } from './admission.ts';
+import { type Admission, assertEpoch, lagMaxMs, oldestOf } from './admission.ts';
 import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
 import { hasDeltas, withTotals } from './delta_totals.ts';
@@ -318,6 +318,8 @@ export class TsdbShard implements ShardStore {
         const encode = (): void => encodeDeletion(this.#deps.payload, { matchers, fromMs, toMs });
         return this.#write(0, newestMs, encode, { alongside, sync: true });
       });
+      for (const id of await dropped(head.dropEmpty(this.shard), this.#pace())) this.#gone.push(id);
+      this.#countSeries();
     });
   }
 
@@ -352,14 +354,16 @@ export class TsdbShard implements ShardStore {
     this.#deps.commit.assertHasRoom();
     const { blocks, pastChanges, clock, log } = this.#deps;
     return blocks.receive(head, {
-      before: async ({ startMs, lengthMs, epoch }, copy) => {
+      before: async ({ startMs, lengthMs, maxTimeMs, epoch }, copy) => {
         await passOn?.(copy);
         // It loses to every sample in the head anyway, and writers may still be sending samples of its range.
         if (epoch === importedEpoch) return;
         // A block from a replica whose clock is ahead must not raise the floor above the present.
         if (this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs()) return;
+        // Writers may still be sending samples for the rest of a block that was flushed early.
+        const isEarly = this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs() - lagMaxMs;
         // In-order head samples would win over a block's value for the same timestamp.
-        await this.#changes.make(() => this.#raiseFloor(startMs + lengthMs));
+        await this.#changes.make(() => this.#raiseFloor(isEarly ? maxTimeMs + 1 : startMs + lengthMs));
       },
       after: ({ minTimeMs, maxTimeMs, epoch }) => {
         // A replica that has all records still lacks this block.
@@ -437,6 +441,8 @@ export class TsdbShard implements ShardStore {
     return this.#changes.make(async () => {
       if (this.#isEraseDue) await this.#erase();
       if (this.#isFlushDue(nowMs)) await this.#flush(this.#time.dueMs(nowMs));
+      const earlyMs = this.#time.earlyFloorMs(nowMs);
+      if (earlyMs !== undefined) await this.#flush(earlyMs);
       // A deletion that the disk has refused must not reach it in part, through a compacted block.
       for (let round = 0; round < compactionsMax && !commit.isInTrouble; round++)
         if (!(await blocks.compact(Math.min(nowMs, this.#time.horizonMs)))) break;
