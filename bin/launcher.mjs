@@ -28,10 +28,10 @@ export const nodeFlags = [
 
 /**
  * An exporter is mostly idle, so it trades speed for memory. The blackbox exporter keeps the optimizing compilers, which RE2
- * needs to match large bodies.
+ * needs to match large bodies. The kube-state exporter writes tens of megabytes per scrape, so it runs like a node.
  */
 function flagsFor([command, name]) {
-  if (command !== 'exporter') return nodeFlags;
+  if (command !== 'exporter' || name === 'kube-state') return nodeFlags;
   const compilers = name === 'blackbox' ? [] : ['--no-turbofan', '--no-maglev'];
   return ['--max-semi-space-size=1', '--optimize-for-size', '--no-parallel-scavenge', ...compilers];
 }

@@ -14,4 +14,8 @@ export const exporters: Readonly<Record<string, { summary: string; load: () => P
     summary: 'Export the metrics of MySQL and MariaDB servers, like mysqld_exporter',
     load: async () => (await import('./mysqld/exporter.ts')).mysqldExporter,
   },
+  'kube-state': {
+    summary: 'Export the state of Kubernetes objects, like kube-state-metrics',
+    load: async () => (await import('./kube_state/exporter.ts')).kubeStateExporter,
+  },
 };

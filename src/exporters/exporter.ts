@@ -10,7 +10,8 @@ export interface ExporterRequest {
   readonly headers: IncomingHttpHeaders;
 }
 
-export type Route = (request: ExporterRequest) => Promise<Exposition | string> | string;
+/** A generator yields an exposition in pieces. */
+export type Route = (request: ExporterRequest) => Promise<Exposition | Generator<string> | string> | string;
 
 export interface Exporter {
   /** The original's name, which prefixes the metrics about the exporter itself. */
@@ -18,12 +19,15 @@ export interface Exporter {
   readonly port: number;
   readonly flags: FlagSpecs;
   /** Throws if the flags or the configuration are invalid. */
-  create(flags: Flags, log: Logger): ExporterInstance;
+  create(flags: Flags, log: Logger, version: string): ExporterInstance;
 }
 
 export interface ExporterInstance {
   /** Serves the telemetry path. */
   readonly collect?: (request: ExporterRequest) => Promise<Exposition>;
+  /** Further families, too large to hold in memory as one text. They follow those of `collect`. */
+  readonly stream?: () => Iterable<string>;
+  readonly close?: () => void;
   readonly routes?: Readonly<Record<string, Route>>;
   /** Throws, and keeps the previous configuration, if the new one is invalid. */
   readonly reload?: () => void;

@@ -15,11 +15,13 @@ interface Family {
 const escapes: LabelValues = { '\\': '\\\\', '\n': '\\n', '"': '\\"' };
 const escapeOne = (character: string): string => escapes[character] ?? character;
 
+export const escapeLabelValue = (value: string): string => value.replace(/[\\\n"]/g, escapeOne);
+
 export function seriesText(name: string, labels: LabelValues | undefined): string {
   if (labels === undefined) return name;
   let text = '';
   for (const label of Object.keys(labels).sort()) {
-    text += `${text === '' ? '' : ','}${label}="${labels[label]?.replace(/[\\\n"]/g, escapeOne)}"`;
+    text += `${text === '' ? '' : ','}${label}="${escapeLabelValue(labels[label] ?? '')}"`;
   }
   return text === '' ? name : `${name}{${text}}`;
 }

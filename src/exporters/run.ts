@@ -77,8 +77,13 @@ function createRoutes(name: string, instance: ExporterInstance, flags: Flags, ve
     out.merge(status, log);
     if (!flags.isOn('web.disable-exporter-metrics')) addProcessMetrics(out);
     if (collected !== undefined) out.merge(collected, log);
-    return out;
+    return instance.stream === undefined ? out : followedBy(out, instance.stream());
   });
+}
+
+function* followedBy(first: Exposition, rest: Iterable<string>): Generator<string> {
+  yield first.toString();
+  yield* rest;
 }
 
 /** Serves until SIGINT or SIGTERM. Rejects if the exporter cannot start. */
@@ -88,11 +93,11 @@ export async function runExporter(exporter: Exporter, given: GivenFlags, version
     level: flags.choice('log.level', logLevels),
     format: flags.choice('log.format', ['logfmt', 'json']),
   });
-  const instance = exporter.create(flags, log);
+  const instance = exporter.create(flags, log, version);
   if (flags.isOn('config.check')) return log.info('The configuration is valid');
-  const routes = createRoutes(exporter.name, instance, flags, version, log);
   const servers: Server[] = [];
   try {
+    const routes = createRoutes(exporter.name, instance, flags, version, log);
     for (const address of flags.list('web.listen-address')) {
       servers.push(await serve(address, routes, flags.text('web.config.file'), log));
       log.info({ exporter: exporter.name, address }, 'Listening');
@@ -100,6 +105,7 @@ export async function runExporter(exporter: Exporter, given: GivenFlags, version
     await new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
   } finally {
     for (const server of servers) server.close();
+    instance.close?.();
   }
   // process.exit() would wait for a thread that is blocked on a hung mount.
   setTimeout(() => process.removeAllListeners('SIGTERM').kill(process.pid), shutdownTimeoutMs).unref();

@@ -1,10 +1,13 @@
 /** The HTTP listener of an exporter. */
 import { once } from 'node:events';
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
-import { gzipSync } from 'node:zlib';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { createGzip, gzipSync } from 'node:zlib';
 import { errorText, type Logger } from '../base/index.ts';
 import { splitHostPort } from './address.ts';
 import { HttpError, type Route } from './exporter.ts';
+import { Exposition } from './exposition.ts';
 
 const plainType = 'text/plain; charset=utf-8';
 const expositionType = 'text/plain; version=0.0.4; charset=utf-8';
@@ -23,7 +26,7 @@ async function respond(routes: Routes, { url = '', method = '', headers }: Incom
     return {
       status: 200,
       type: typeof result === 'string' ? plainType : expositionType,
-      text: result.toString(),
+      text: result instanceof Exposition ? result.toString() : result,
     };
   } catch (error) {
     return {
@@ -43,13 +46,18 @@ export async function serve(
   const handle: RequestListener = async (request, response) => {
     const { status, type, text } = await respond(routes, request);
     const compress =
-      text.length >= gzipLengthMin &&
+      (typeof text !== 'string' || text.length >= gzipLengthMin) &&
       /\bgzip\b(?!;\s*q=0(?![.\d]*[1-9]))/.test(request.headers['accept-encoding'] ?? '');
     response.statusCode = status;
     response.setHeader('content-type', type);
     response.setHeader('x-content-type-options', 'nosniff');
     if (compress) response.setHeader('content-encoding', 'gzip');
-    response.end(compress ? gzipSync(text, { level: 1 }) : text);
+    if (typeof text === 'string') return void response.end(compress ? gzipSync(text, { level: 1 }) : text);
+    await pipeline([
+      Readable.from(text, { highWaterMark: 1 }),
+      ...(compress ? [createGzip({ level: 1 })] : []),
+      response,
+    ]).catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to send the metrics'));
   };
   const server =
     webConfigFile === ''

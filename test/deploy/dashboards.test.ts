@@ -13,7 +13,7 @@ import { readDashboard, replayDashboard, replayDataSource } from './grafana.ts';
 
 const path = (relative: string) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 
-/** Series as a kubelet and its cAdvisor name and label them. */
+/** Series as a kubelet, its cAdvisor and kube-state-metrics name and label them. */
 function kubeletMetrics(): string {
   const counter = Date.now() / 1000;
   const pod = 'namespace="shop",pod="web-0"';
@@ -32,6 +32,10 @@ container_network_receive_bytes_total{container="",interface="eth0",${pod}} ${co
 container_network_transmit_bytes_total{container="",interface="eth0",${pod}} ${counter}
 kubelet_volume_stats_used_bytes${claim} 1e9
 kubelet_volume_stats_capacity_bytes${claim} 4e9
+kube_pod_info{created_by_kind="StatefulSet",created_by_name="web",${pod}} 1
+kube_pod_status_phase{phase="Running",${pod}} 1
+kube_pod_status_ready{condition="true",${pod}} 0
+kube_pod_container_status_restarts_total{container="web",${pod}} ${counter}
 `;
 }
 

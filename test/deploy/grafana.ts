@@ -68,7 +68,8 @@ function lastHour(): { start: string; end: string } {
 
 function interpolate(text: string, values: ReadonlyMap<string, string>): string {
   return text.replace(
-    /\$(\w+)/g,
+    // `$1` belongs to label_replace().
+    /\$(?!\d)(\w+)/g,
     (_, name: string) => values.get(name) ?? assert.fail(`$${name} is not defined: ${text}`),
   );
 }

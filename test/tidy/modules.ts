@@ -60,7 +60,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/api': ['src/config', 'src/model'],
   'src/web': ['src/api', 'src/config', 'src/dashboards'],
   'src/access': ['src/policy', 'src/web'],
-  'src/exporters': ['src/http', 'src/web'],
+  'src/exporters': ['src/discovery', 'src/web'],
   'src/drill': ['src/api', 'src/http', 'src/remote'],
   'src/compare': ['src/dashboards', 'src/http', 'src/promql', 'src/rules'],
   'src/node': ['src/access', 'src/actors', 'src/operator', 'src/pushgateway', 'src/web'],

@@ -55,6 +55,7 @@ defaultRules:
   # Names of alerts to leave out.
   disabled: []
   downFor: 2m
+  workloadFor: 5m
   usageFor: 15m
   usagePercent: 90
 # Your own rule groups, as under `groups` in a rule file.
@@ -78,6 +79,16 @@ operatorResources:
   namespaces: []
   # Grants `get` on Secrets and ConfigMaps, for objects that refer to them.
   readSecrets: true
+
+# The state of pods, workloads and other objects, as the job kube-state-metrics.
+kubeState:
+  enabled: true
+  # HOST:PORT of a kube-state-metrics to scrape, instead of running `torchring exporter kube-state`.
+  existingAddress: ""
+  extraArgs: []
+  resources:
+    requests: { cpu: 20m, memory: 100Mi }
+    limits: { memory: 400Mi }
 
 nodeExporter:
   enabled: false

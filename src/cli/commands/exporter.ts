@@ -1,4 +1,4 @@
-/** `torchring exporter node|blackbox|mysqld`. */
+/** `torchring exporter node|blackbox|mysqld|kube-state`. */
 import { type Command, Option } from 'commander';
 import { errorText } from '../../base/index.ts';
 import { allFlags, exporters, type FlagSpec, runExporter } from '../../exporters/index.ts';
@@ -29,7 +29,7 @@ function addFlag(command: Command, name: string, [initial, help]: FlagSpec, give
 export function register(program: Command, cli: Cli): void {
   const parent = program
     .command('exporter')
-    .description('Run a built-in exporter: node, blackbox or mysqld')
+    .description('Run a built-in exporter: node, blackbox, mysqld or kube-state')
     .helpCommand(false);
   for (const [name, { summary, load }] of Object.entries(exporters)) {
     const given: Given = new Map();

@@ -45,12 +45,20 @@ async function inCluster(defaults: HttpClientConfig): Promise<ServerConnection> 
   };
 }
 
+function metadataTypes(path: string): string {
+  const kind = /[?&]watch=true/.test(path) ? 'PartialObjectMetadata' : 'PartialObjectMetadataList';
+  return `application/json;as=${kind};g=meta.k8s.io;v=v1,application/json`;
+}
+
 export class KubernetesClient {
   readonly #access: KubernetesAccess;
   readonly #deps: DiscoveryDeps;
+  readonly #isMetadataOnly: boolean;
   #current: { readonly http: HttpClientConfig; readonly api: ApiClient } | undefined;
 
-  constructor(access: KubernetesAccess, deps: DiscoveryDeps) {
+  /** With `isMetadataOnly`, lists and watches return nothing but the metadata of each object. */
+  constructor(access: KubernetesAccess, deps: DiscoveryDeps, isMetadataOnly = false) {
+    this.#isMetadataOnly = isMetadataOnly;
     this.#access = access;
     this.#deps = deps;
   }
@@ -103,7 +111,7 @@ export class KubernetesClient {
       api: current.api,
       discardCredentials,
       url: server.replace(/\/+$/, '') + path,
-      headers: { accept: 'application/json', ...headers },
+      headers: { accept: this.#isMetadataOnly ? metadataTypes(path) : 'application/json', ...headers },
     };
   }
 

@@ -28,6 +28,7 @@ export interface KubernetesResource {
   readonly fieldSelector?: string | undefined;
   /** The collection counts as empty while the server does not know the resource. */
   readonly optional?: boolean;
+  readonly isMetadataOnly?: boolean;
   /** The `role` label of the event counter. Watches with different roles are not shared. */
   readonly role?: string;
   /** Reduces an object to the fields that `role` reads. */
@@ -41,6 +42,7 @@ export interface WatchedObjects<T> {
   readonly isSynced: boolean;
   readonly error: string | undefined;
   readonly isForbidden: boolean;
+  readonly requests: Readonly<Record<'list' | 'watch', { readonly success: number; readonly error: number }>>;
 }
 
 /** `key` is undefined after a list, a failure or a recovery. */
@@ -75,8 +77,11 @@ export function watchKubernetes<T extends KubernetesObject>(
     pathOf(resource, {}),
     resource.optional,
     resource.role,
+    resource.isMetadataOnly,
   ]);
-  const watch = watches.get(id) ?? new SharedWatch(new KubernetesClient(access, deps), resource, deps);
+  const watch =
+    watches.get(id) ??
+    new SharedWatch(new KubernetesClient(access, deps, resource.isMetadataOnly), resource, deps);
   watches.set(id, watch);
   const listener: Listener = (key) => {
     if (!signal.aborted) onChange(key);
@@ -104,6 +109,7 @@ const keyOf = ({ metadata }: KubernetesObject): string => objectKey(metadata.nam
 class SharedWatch implements WatchedObjects<KubernetesObject> {
   readonly objects = new Map<string, KubernetesObject>();
   readonly listeners = new Set<Listener>();
+  readonly requests = { list: { success: 0, error: 0 }, watch: { success: 0, error: 0 } };
   isSynced = false;
   isForbidden = false;
   error: string | undefined;
@@ -141,6 +147,8 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
         }
       } catch (error) {
         if (signal.aborted) break;
+        const verb = this.#resourceVersion === undefined ? 'list' : 'watch';
+        if (!hasStatus(error, 410)) this.requests[verb].error++;
         if (needsList(error)) this.#resourceVersion = undefined;
         if (this.#resource.optional && hasStatus(error, 404)) {
           this.#recovered();
@@ -163,6 +171,7 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
       return { items: (items ?? []).map((item) => this.#compact(item)), next: metadata?.continue };
     });
     this.#resourceVersion = resourceVersion;
+    this.requests.list.success++;
     this.#count(this.isSynced ? 'update' : 'add', objects.length);
     this.#replace(objects);
   }
@@ -185,6 +194,7 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
     let hasBegun = false;
     const receive = (): TakeChunk => {
       hasBegun = true;
+      this.requests.watch.success++;
       this.#recovered();
       return lineReader((line) => this.#applyLine(line));
     };

@@ -52,3 +52,16 @@ scrape_configs:
     {{- include "torchring.ownPods" (list . "node-exporter") | nindent 4 }}
       - {target_label: instance, source_labels: [__meta_kubernetes_pod_node_name]}
 {{- end }}
+{{- $kubeState := .Values.kubeState | default dict }}
+{{- if $kubeState.enabled }}
+  - job_name: kube-state-metrics
+    honor_labels: true
+    {{- with $kubeState.existingAddress }}
+    static_configs: [{targets: [{{ quote . }}]}]
+    {{- else }}
+    {{- include "torchring.ownPods" (list . "kube-state") | nindent 4 }}
+      # The series describe other objects, and stay the same when the exporter's pod is replaced.
+      - {action: labeldrop, regex: namespace|pod|node}
+      - {target_label: instance, replacement: kube-state}
+    {{- end }}
+{{- end }}
