@@ -58,6 +58,8 @@ services:
       - --cluster.expect=3
       - --cluster.secret-file=/cluster/secret
       - --web.external-url=${TORCHRING_EXTERNAL_URL:-http://localhost:9090}
+      - --web.access.file=${TORCHRING_ACCESS_FILE:-}
+      - --policy.file=${TORCHRING_POLICY_FILE:-}
       - --web.enable-lifecycle
       - --web.enable-remote-write-receiver
       - --web.enable-pushgateway
@@ -80,6 +82,8 @@ services:
   drainer:
     <<: *node
     entrypoint: [node, /app/docker/drainer/main.ts, /cluster, "http://node:9090"]
+    environment:
+      DRAINER_TOKEN: ${TORCHRING_DRAINER_TOKEN:-}
     depends_on: [node]
     healthcheck: { disable: true }
     stop_grace_period: 45s

@@ -10,6 +10,8 @@ rule_files:
 scrape_configs:
   # The name "node" resolves to the addresses of all running nodes.
   - job_name: torchring
+    # With an access file, this job needs the token of a viewer:
+    # authorization: { credentials_file: scrape-token }
     dns_sd_configs:
       - names: [node]
         type: A

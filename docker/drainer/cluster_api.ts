@@ -5,8 +5,11 @@ const deadlineMs = 10_000;
 
 export class ClusterApi {
   readonly #url: string;
+  readonly #credentials: Readonly<Record<string, string>>;
 
-  constructor(url: string) {
+  /** `token` is that of an admin, if the nodes have an access file. */
+  constructor(url: string, token = '') {
+    this.#credentials = token === '' ? {} : { authorization: `Bearer ${token}` };
     this.#url = `${url}/api/v1/cluster`;
   }
 
@@ -20,7 +23,8 @@ export class ClusterApi {
 
   async #request(method: string, url: string): Promise<string> {
     // A connection per request, so that the proxy can choose another node.
-    const options = { method, headers: { connection: 'close' }, signal: AbortSignal.timeout(deadlineMs) };
+    const headers = { connection: 'close', ...this.#credentials };
+    const options = { method, headers, signal: AbortSignal.timeout(deadlineMs) };
     const response = await fetch(url, options).catch((error: Error) => {
       throw new Error(
         `${method} ${url}: ${error.cause instanceof Error ? error.cause.message : error.message}`,

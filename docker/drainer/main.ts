@@ -21,7 +21,7 @@ const drainer = new Drainer({
   program,
   firstPort: 19_000,
   monotonicMs: () => performance.now(),
-  api: new ClusterApi(url),
+  api: new ClusterApi(url, process.env['DRAINER_TOKEN']),
   log,
 });
 

@@ -21,6 +21,7 @@ import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
 import { nodeZone } from './kubernetes/node_zone.ts';
 import type { OperatorResources } from './kubernetes/operator_resources.ts';
+import type { StatefulSetFollower } from './kubernetes/stateful_set.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
 import { StallWatch } from './status/stall_watch.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
@@ -61,6 +62,7 @@ export class TorchringNode {
   #agreement: ConfigAgreement | undefined;
   #usage: UsageHistory | undefined;
   #operator: OperatorResources | undefined;
+  #statefulSet: StatefulSetFollower | undefined;
   #stalls: StallWatch | undefined;
   #stopping: Promise<void> | undefined;
   #onQuit: () => void = () => undefined;
@@ -190,6 +192,7 @@ export class TorchringNode {
     this.#operator?.share(this.#services.peerLists);
     await this.#reloader.start(config);
     if (autoReloads(flags.enableFeatures)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
+    if (flags.kubernetesStatefulSet !== '') await this.#followStatefulSet(cluster);
     this.#notifications.remove(notificationTexts.starting);
     this.#stalls = new StallWatch(clock);
     log.info({ node: settings.nodeId, version }, 'Node started');
@@ -199,6 +202,12 @@ export class TorchringNode {
     const { OperatorResources } = await import('./kubernetes/operator_resources.ts');
     this.#operator = new OperatorResources(this.#context, (config) => this.#apply(config));
     await this.#operator.waitForObjects();
+  }
+
+  async #followStatefulSet(cluster: ClusterNode): Promise<void> {
+    const { StatefulSetFollower } = await import('./kubernetes/stateful_set.ts');
+    this.#statefulSet = new StatefulSetFollower(this.#context, cluster, () => this.#onQuit());
+    await this.#statefulSet.start();
   }
 
   async #startThreads(early: EarlyWorkers): Promise<void> {
@@ -244,6 +253,11 @@ export class TorchringNode {
       });
   }
 
+  /** Resolves at once, unless the node's StatefulSet has scaled it away. */
+  async untilDrained(): Promise<void> {
+    await this.#statefulSet?.untilDrained();
+  }
+
   /** Leaves the cluster cleanly and closes everything. Further calls have no effect. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stopInOrder();
@@ -253,6 +267,7 @@ export class TorchringNode {
   async #stopInOrder(): Promise<void> {
     this.#notifications.add(notificationTexts.stopping);
     this.#reloader.stop();
+    this.#statefulSet?.stop();
     this.#stalls?.stop();
     this.#agreement?.stop();
     this.#usage?.stop();

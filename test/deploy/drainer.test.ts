@@ -28,7 +28,8 @@ async function setUp(context: TestContext, how: 'stopped' | 'killed') {
 
   const cluster = { status: 'active', voters: ['node-1', 'node-2'], isInSync: true, changes: [] as string[] };
   const [port = 0] = await freePorts(1);
-  const server = createServer(({ method, url = '' }, response) => {
+  const server = createServer(({ method, url = '', headers }, response) => {
+    if (url.startsWith('/api/') && headers.authorization !== 'Bearer admin-token') response.statusCode = 401;
     if (method === 'POST') cluster.changes.push(url.replace('/api/v1/cluster/', ''));
     if (url === '/-/in-sync' && !cluster.isInSync) response.statusCode = 503;
     const members = [{ id: 'node-2', status: cluster.status }];
@@ -45,7 +46,7 @@ async function setUp(context: TestContext, how: 'stopped' | 'killed') {
   context.after(() => server.close().closeAllConnections());
 
   let nowMs = 0;
-  const api = new ClusterApi(`http://127.0.0.1:${port}`);
+  const api = new ClusterApi(`http://127.0.0.1:${port}`, 'admin-token');
   const drainer = new Drainer({
     volume,
     program,

@@ -1,5 +1,6 @@
-# Changing this with `helm upgrade` drains the nodes that are removed. See docs/kubernetes.md.
+# Nodes that are removed drain before they stop, for at most drainTimeoutSeconds. See docs/kubernetes.md.
 replicas: 3
+drainTimeoutSeconds: 7200
 replicationFactor: 2
 retention: 15d
 # The URL for links in notifications.
@@ -38,6 +39,10 @@ config:
     scrape_interval: 30s
     evaluation_interval: 30s
 reloadInterval: 10s
+# The policy file. See docs/policy.md.
+policy: {}
+# The access file, stored in a Secret. See docs/access.md. Without it, the Service has no authentication.
+access: {}
 
 scrape:
   apiServer: true

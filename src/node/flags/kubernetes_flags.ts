@@ -5,6 +5,7 @@ export interface KubernetesFlags {
   /** Empty for in-cluster access. */
   readonly kubernetesKubeconfig: string;
   readonly kubernetesNodeName: string;
+  readonly kubernetesStatefulSet: string;
   readonly operatorEnable: boolean;
   readonly operatorSelector: string;
   readonly operatorNamespaceSelector: string;
@@ -32,6 +33,14 @@ export const kubernetesFlags: FlagsOf<KubernetesFlags> = {
     name: 'kubernetes.node-name',
     group: 'Kubernetes',
     help: 'Kubernetes node whose topology.kubernetes.io/zone label is the default of --node.zone.',
+    value: 'name',
+    initial: '',
+    parse: identity,
+  },
+  kubernetesStatefulSet: {
+    name: 'kubernetes.statefulset',
+    group: 'Kubernetes',
+    help: 'StatefulSet of this pod, whose name must be the node ID. Nodes beyond its replicas drain before they stop.',
     value: 'name',
     initial: '',
     parse: identity,

@@ -20,6 +20,11 @@ interface StartState {
 }
 
 export function clusterOptions({ flags, settings }: NodeContext, state: StartState): ClusterOptions {
+  // All pods of a StatefulSet have the same seeds. With one replica, the first has to bootstrap and later ones to join.
+  const isOnlyPod =
+    flags.kubernetesStatefulSet !== '' &&
+    flags.clusterExpect <= 1 &&
+    settings.nodeId === `${flags.kubernetesStatefulSet}-0`;
   return {
     nodeId: settings.nodeId,
     clusterName: flags.clusterName,
@@ -34,7 +39,7 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     copies: flags.clusterReplicationFactor,
     version,
     configHash: state.configHash,
-    join: seedAddresses(flags),
+    join: isOnlyPod ? [] : seedAddresses(flags),
     expect: flags.clusterExpect,
     shards: settings.layout.shards,
     dataPath: join(settings.dataPath, 'control'),

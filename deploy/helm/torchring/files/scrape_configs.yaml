@@ -44,6 +44,9 @@ scrape_configs:
 {{- end }}
 {{- if .Values.scrape.self }}
   - job_name: torchring
+    {{- if .Values.access }}
+    authorization: {credentials_file: /etc/torchring/access/scrape-token}
+    {{- end }}
     {{- include "torchring.ownPods" (list . "server") | nindent 4 }}
       - {target_label: instance, source_labels: [__meta_kubernetes_pod_name]}
 {{- end }}

@@ -1,36 +1,9 @@
-{{- $jobs := tpl (.Files.Get "files/scrape_configs.yaml") . | fromYaml }}
-{{- with $jobs.Error }}{{ fail . }}{{ end }}
-{{- $config := deepCopy (.Values.config | default dict) }}
-{{- $_ := set $config "scrape_configs" (concat ($jobs.scrape_configs | default list) ($config.scrape_configs | default list)) }}
-{{- $_ = set $config "rule_files" (prepend ($config.rule_files | default list) "rules.yml") }}
-
-{{- $groups := .Values.ruleGroups }}
-{{- $defaults := .Values.defaultRules }}
-{{- if $defaults.enabled }}
-  {{- $text := .Files.Get "files/alerts.yaml" | replace "DOWN_FOR" $defaults.downFor | replace "WORKLOAD_FOR" ($defaults.workloadFor | default "5m") | replace "USAGE_FOR" $defaults.usageFor | replace "USAGE_PERCENT" (toString $defaults.usagePercent) }}
-  {{- $rules := list }}
-  {{- range (fromYaml $text).rules }}
-    {{- $_ = set .annotations "runbook" (printf "docs/kubernetes-alerts.md#%s" (lower .alert)) }}
-    {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
-  {{- end }}
-  {{- /* files/torchring.yml is a symbolic link to deploy/rules/torchring.yml. TorchringProblem is a former name. */}}
-  {{- $own := (.Files.Get "files/torchring.yml" | fromYaml).groups | required "files/torchring.yml is not a rule file: check out the repository with symbolic links" }}
-  {{- $disabled := ternary (append $defaults.disabled "TorchringError") $defaults.disabled (has "TorchringProblem" $defaults.disabled) }}
-  {{- range (first $own).rules }}
-    {{- if has .alert (list "TorchringNodeDown" "TorchringReloadFailed" "TorchringError") }}{{ $_ = set . "for" $defaults.downFor }}{{ end }}
-    {{- if not (has .alert $disabled) }}{{ $rules = append $rules . }}{{ end }}
-  {{- end }}
-  {{- $groups = prepend $groups (dict "name" "torchring-defaults" "rules" $rules) }}
-{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "torchring.metadata" (list . "") | nindent 2 }}
 data:
-  prometheus.yml: |
-    {{- toYaml $config | nindent 4 }}
-  rules.yml: |
-    {{- toYaml (dict "groups" $groups) | nindent 4 }}
+  {{- include "torchring.files" . | nindent 2 }}
 ---
 # These depend on the number of replicas. They are outside the pod template so that scaling restarts no pod.
 apiVersion: v1
@@ -40,6 +13,4 @@ metadata:
 data:
   # All replicas, so that pods added later can never bootstrap a cluster of their own.
   TORCHRING_CLUSTER_EXPECT: {{ quote .Values.replicas }}
-  {{- if gt (int .Values.replicas) 1 }}
   TORCHRING_CLUSTER_JOIN: {{ include "torchring.name" . }}-headless.{{ .Release.Namespace }}.svc:{{ .Values.ports.cluster }}
-  {{- end }}

@@ -21,3 +21,16 @@ data:
 {{- else if .Values.alertmanager.config }}
 {{- fail "Set only one of alertmanager.config and alertmanager.existingSecret" }}
 {{- end }}
+{{- with .Values.access }}
+{{- $existing := lookup "v1" "Secret" $.Release.Namespace (printf "%s-access" (include "torchring.name" $)) }}
+{{- $token := dig "data" "scrape-token" (randAlphaNum 48 | b64enc) $existing | b64dec }}
+{{- $scraper := dict "name" "torchring-self-scrape" "role" "viewer" "token_sha256" (sha256sum $token) }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "torchring.metadata" (list $ "-access") | nindent 2 }}
+data:
+  access.yml: {{ set (deepCopy .) "users" (append (.users | default list) $scraper) | toYaml | b64enc | quote }}
+  scrape-token: {{ b64enc $token | quote }}
+{{- end }}

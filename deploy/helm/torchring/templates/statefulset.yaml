@@ -1,6 +1,11 @@
 {{- $name := include "torchring.name" . }}
 {{- $selector := include "torchring.selector" (list . "server") | fromYaml }}
 {{- $ports := .Values.ports }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and (gt (int .spec.replicas) (int $.Values.replicas)) (not (contains "--kubernetes.statefulset" (toJson .spec.template))) }}
+{{- fail (printf "The running pods cannot drain themselves: upgrade with replicas=%v first, then scale down" .spec.replicas) }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -20,7 +25,8 @@ spec:
     spec:
       {{- include "torchring.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}
-      terminationGracePeriodSeconds: 60
+      # Only a pod that is scaled away needs this long, to drain.
+      terminationGracePeriodSeconds: {{ .Values.drainTimeoutSeconds | default 7200 | int }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       affinity: {{ toJson .Values.affinity }}
       tolerations: {{ toJson .Values.tolerations }}
@@ -43,18 +49,27 @@ spec:
             - --config.auto-reload-interval={{ .Values.reloadInterval }}
             - --storage.tsdb.path=/data/torchring
             - --storage.tsdb.retention.time={{ .Values.retention }}
-            - --web.listen-address=0.0.0.0:{{ $ports.http }}
+            {{- /* Other nodes show the first address, and a pod's host name does not resolve. Port forwarding uses the second. */}}
+            - --web.listen-address=[$(POD_IP)]:{{ $ports.http }}
+            - --web.listen-address=127.0.0.1:{{ $ports.http }}
             - --alertmanager.listen-address=0.0.0.0:{{ $ports.alertmanager }}
             - {{ printf "--web.external-url=%s" (.Values.externalUrl | default (printf "http://%s.%s.svc:%v" $name .Release.Namespace $ports.http)) | quote }}
             - --web.route-prefix=/
             - --node.id=$(POD_NAME)
             - --kubernetes.node-name=$(NODE_NAME)
+            - --kubernetes.statefulset={{ $name }}
             - --cluster.name={{ $name }}
             - --cluster.listen-address=[$(POD_IP)]:{{ $ports.cluster }}
             - --cluster.advertise-address=[$(POD_IP)]:{{ $ports.cluster }}
             - --cluster.worker-ports={{ add $ports.cluster 1 }}-{{ add $ports.cluster 8 }}
             - --cluster.replication-factor={{ .Values.replicationFactor }}
             - --cluster.secret-file=/etc/torchring/cluster/secret
+            {{- if .Values.policy }}
+            - --policy.file=/etc/torchring/config/policy.yml
+            {{- end }}
+            {{- if .Values.access }}
+            - --web.access.file=/etc/torchring/access/access.yml
+            {{- end }}
             {{- if .Values.operatorResources.enabled }}
             - --operator.enable
             {{- with .Values.operatorResources.selector }}
@@ -88,11 +103,13 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 180
+            terminationGracePeriodSeconds: 60
           livenessProbe:
             httpGet: {path: /-/healthy, port: http}
             periodSeconds: 15
             timeoutSeconds: 10
             failureThreshold: 8
+            terminationGracePeriodSeconds: 60
           readinessProbe:
             httpGet: {path: /-/in-sync, port: http}
             periodSeconds: 5
@@ -108,6 +125,9 @@ spec:
             - {name: config, mountPath: /etc/torchring/config, readOnly: true}
             - {name: alertmanager, mountPath: /etc/torchring/alertmanager, readOnly: true}
             - {name: cluster, mountPath: /etc/torchring/cluster, readOnly: true}
+            {{- if .Values.access }}
+            - {name: access, mountPath: /etc/torchring/access, readOnly: true}
+            {{- end }}
             {{- range .Values.extraVolumeMounts }}
             - {{ toJson . }}
             {{- end }}
@@ -119,6 +139,10 @@ spec:
           secret: {secretName: {{ .Values.alertmanager.existingSecret | default (printf "%s-alertmanager" $name) | quote }}}
         - name: cluster
           secret: {secretName: {{ .Values.existingClusterSecret | default (printf "%s-cluster" $name) | quote }}}
+        {{- if .Values.access }}
+        - name: access
+          secret: {secretName: {{ $name }}-access}
+        {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
         {{- end }}

@@ -1,0 +1,81 @@
+/** Watches the node's StatefulSet, runs `Scaling` on it, and delays the stop of a node that is scaled away. */
+import { delay, type Timer } from '../../base/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import {
+  type KubernetesObject,
+  kubernetesAccess,
+  ownNamespace,
+  type WatchedObjects,
+  watchKubernetes,
+} from '../../discovery/index.ts';
+import type { NodeContext } from '../wiring/context.ts';
+import { Scaling, type StatefulSetSpec } from './scaling.ts';
+
+const stepMs = 1_000;
+/** A drain cannot progress without a leader. The node's data then stays on its volume. */
+const leaderlessMsMax = 60_000;
+
+export class StatefulSetFollower {
+  readonly #context: NodeContext;
+  readonly #cluster: ClusterNode;
+  readonly #scaling: Scaling;
+  readonly #stop = new AbortController();
+  #watch: WatchedObjects<KubernetesObject & { readonly spec: StatefulSetSpec }> | undefined;
+  #timer: Timer | undefined;
+
+  constructor(context: NodeContext, cluster: ClusterNode, restart: () => void) {
+    this.#context = context;
+    this.#cluster = cluster;
+    this.#scaling = new Scaling({
+      name: context.flags.kubernetesStatefulSet,
+      cluster,
+      log: context.log,
+      restart,
+    });
+  }
+
+  async start(): Promise<void> {
+    const { flags, discoveryDeps } = this.#context;
+    const resource = {
+      apiVersion: 'apps/v1',
+      plural: 'statefulsets',
+      namespace: await ownNamespace(),
+      fieldSelector: `metadata.name=${flags.kubernetesStatefulSet}`,
+    };
+    const access = kubernetesAccess(flags.kubernetesKubeconfig);
+    this.#watch = watchKubernetes(access, resource, discoveryDeps, () => undefined, this.#stop.signal);
+    this.#schedule();
+  }
+
+  get #spec(): StatefulSetSpec | undefined {
+    return this.#watch?.objects.values().next().value?.spec;
+  }
+
+  #schedule(): void {
+    if (this.#stop.signal.aborted) return;
+    this.#timer = this.#context.clock.after(stepMs, () => {
+      const spec = this.#watch?.error === undefined ? this.#spec : undefined;
+      void this.#scaling.step(spec).then(() => this.#schedule());
+    });
+  }
+
+  /** The pod's termination grace period is the deadline. */
+  async untilDrained(): Promise<void> {
+    const { clock, log } = this.#context;
+    if (!this.#scaling.mustStay(this.#spec)) return;
+    log.info({}, 'Waiting for the drain to finish before stopping');
+    for (let ledAtMs = clock.monotonicMs(); this.#scaling.mustStay(this.#spec); await delay(clock, stepMs)) {
+      if (this.#cluster.leader() !== undefined) ledAtMs = clock.monotonicMs();
+      else if (clock.monotonicMs() - ledAtMs > leaderlessMsMax)
+        return log.warn(
+          {},
+          'No leader: stopping without a drain. Scale up again to restore the data of this node',
+        );
+    }
+  }
+
+  stop(): void {
+    this.#stop.abort();
+    this.#timer?.cancel();
+  }
+}
