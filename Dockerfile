@@ -5,9 +5,8 @@ COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
 
 FROM dependencies AS runtime-dependencies
-# The base image has Node 24, so the packaged copy is not needed.
-RUN npm prune --omit=dev --ignore-scripts --no-audit --no-fund \
-  && rm -rf node_modules/node-linux-* node_modules/.bin/node
+COPY build/trim_packages.sh ./
+RUN npm prune --omit=dev --ignore-scripts --no-audit --no-fund && sh trim_packages.sh
 
 FROM dependencies AS build
 COPY tsconfig.json ./
