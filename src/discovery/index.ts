@@ -7,6 +7,7 @@ export {
   KubernetesClient,
   kubernetesAccess,
   ownNamespace,
+  serviceAccountDirectory,
 } from './kubernetes/client.ts';
 export type { KubernetesObject } from './kubernetes/objects.ts';
 export { type WatchedObjects, watchKubernetes } from './kubernetes/watch.ts';

@@ -200,7 +200,11 @@ export class TorchringNode {
 
   async #startOperator(): Promise<void> {
     const { OperatorResources } = await import('./kubernetes/operator_resources.ts');
-    this.#operator = new OperatorResources(this.#context, (config) => this.#apply(config));
+    this.#operator = new OperatorResources(
+      this.#context,
+      (config) => this.#apply(config),
+      this.#http.dashboards,
+    );
     await this.#operator.waitForObjects();
   }
 

@@ -1,4 +1,4 @@
-/** Translates authentication, TLS and proxy settings. No setting of the result names a file. */
+/** Translates authentication, TLS and proxy settings. The result names no file but those of the service account, where allowed. */
 import { isObjectName, type Json, type Spec } from './spec.ts';
 
 export type ReferenceKind = 'Secret' | 'ConfigMap';
@@ -38,9 +38,26 @@ function refuseFiles(spec: Spec, ...fields: string[]): void {
   if (field !== undefined) throw spec.error(field, "objects cannot read the node's files; use a Secret");
 }
 
-async function tlsSettings(tls: Spec, read: ReadReference): Promise<Json> {
-  refuseFiles(tls, 'caFile', 'certFile', 'keyFile');
+/** `directory` has the node's service account, and is undefined if the object may not use it. */
+function serviceAccountFile(
+  spec: Spec,
+  field: string,
+  name: string,
+  directory: string | undefined,
+): string | undefined {
+  if (spec.value(field) !== `/var/run/secrets/kubernetes.io/serviceaccount/${name}`)
+    return void refuseFiles(spec, field);
+  if (directory !== undefined) return `${directory}/${name}`;
+  throw spec.error(
+    field,
+    "objects cannot read the node's files; use a Secret, or allow this namespace with --operator.service-account-namespace",
+  );
+}
+
+export async function tlsSettings(tls: Spec, read: ReadReference, serviceAccount?: string): Promise<Json> {
+  refuseFiles(tls, 'certFile', 'keyFile');
   return {
+    ca_file: serviceAccountFile(tls, 'caFile', 'ca.crt', serviceAccount),
     ...tls.snakeCased('serverName', 'insecureSkipVerify', 'minVersion', 'maxVersion'),
     ca: await secretOrConfigMap(tls.object('ca'), read),
     cert: await secretOrConfigMap(tls.object('cert'), read),
@@ -68,13 +85,16 @@ async function basicAuth(spec: Spec, read: ReadReference): Promise<Json> {
 }
 
 /** Secrets that were created from a file often end with a newline, which no header may contain. */
-async function token(selector: Spec, read: ReadReference): Promise<string | undefined> {
+export async function token(selector: Spec, read: ReadReference): Promise<string | undefined> {
   return (await referenced(selector, read))?.trim();
 }
 
-async function authorization(spec: Spec, read: ReadReference): Promise<Json> {
-  refuseFiles(spec, 'credentialsFile');
-  return { type: spec.string('type'), credentials: await token(spec.object('credentials'), read) };
+async function authorization(spec: Spec, read: ReadReference, serviceAccount?: string): Promise<Json> {
+  return {
+    credentials_file: serviceAccountFile(spec, 'credentialsFile', 'token', serviceAccount),
+    type: spec.string('type'),
+    credentials: await token(spec.object('credentials'), read),
+  };
 }
 
 async function oauth2(spec: Spec, read: ReadReference): Promise<Json> {
@@ -87,12 +107,13 @@ async function oauth2(spec: Spec, read: ReadReference): Promise<Json> {
   };
 }
 
-export async function httpSettings(spec: Spec, read: ReadReference): Promise<Json> {
-  refuseFiles(spec, 'bearerTokenFile');
-  const section = async (field: string, translate: typeof oauth2): Promise<Json | undefined> =>
-    spec.object(field).fields().length > 0 ? translate(spec.object(field), read) : undefined;
+export async function httpSettings(spec: Spec, read: ReadReference, serviceAccount?: string): Promise<Json> {
+  const section = async (field: string, translate: typeof tlsSettings): Promise<Json | undefined> =>
+    spec.object(field).fields().length > 0 ? translate(spec.object(field), read, serviceAccount) : undefined;
   return {
-    ...spec.snakeCased('followRedirects', 'enableHttp2'),
+    ...spec.snakeCased('followRedirects'),
+    enable_http2: spec.value('enableHttp2') ?? spec.value('enableHTTP2'),
+    bearer_token_file: serviceAccountFile(spec, 'bearerTokenFile', 'token', serviceAccount),
     bearer_token: await token(spec.object('bearerTokenSecret'), read),
     basic_auth: await section('basicAuth', basicAuth),
     authorization: await section('authorization', authorization),

@@ -1,2 +1,8 @@
 export type { ReferenceKind } from './http_settings.ts';
-export { type OperatorKind, operatorKinds, type Translation, translate } from './translate.ts';
+export {
+  extraOperatorKinds,
+  type OperatorKind,
+  operatorKinds,
+  type Translation,
+  translate,
+} from './translate.ts';

@@ -1,4 +1,4 @@
-/** The parts of a scrape config that ServiceMonitor, PodMonitor and Probe have in common. */
+/** The parts of a scrape config that all kinds of objects have in common. */
 import { httpSettings, type ReadReference } from './http_settings.ts';
 import { copy, relabelings } from './relabeling.ts';
 import { isObjectName, type Json, type Spec } from './spec.ts';
@@ -9,13 +9,15 @@ export interface ObjectContext {
   /** Empty for in-cluster access. */
   readonly kubeconfigFile: string;
   readonly read: ReadReference;
+  /** Set if the object may use the token and CA of the node's service account. */
+  readonly serviceAccountDirectory?: string | undefined;
 }
 
 /** The operator offers this label to an object's own relabeling rules. */
 export const saveJobName: Json = copy('job', '__tmp_prometheus_job_name');
 
-/** A Probe is its own `endpoint`. */
-export async function jobSettings(spec: Spec, endpoint: Spec, read: ReadReference): Promise<Json> {
+/** A Probe or ScrapeConfig is its own `endpoint`. */
+export async function jobSettings(spec: Spec, endpoint: Spec, context: ObjectContext): Promise<Json> {
   return {
     scrape_interval: endpoint.string('interval'),
     scrape_timeout: endpoint.string('scrapeTimeout'),
@@ -35,7 +37,7 @@ export async function jobSettings(spec: Spec, endpoint: Spec, read: ReadReferenc
     ),
     always_scrape_classic_histograms: spec.boolean('scrapeClassicHistograms'),
     native_histogram_min_bucket_factor: quantity(spec, 'nativeHistogramMinBucketFactor'),
-    ...(await httpSettings(endpoint, read)),
+    ...(await httpSettings(endpoint, context.read, context.serviceAccountDirectory)),
     metric_relabel_configs: relabelings(endpoint, 'metricRelabelings'),
   };
 }

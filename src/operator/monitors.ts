@@ -85,7 +85,7 @@ function monitorJobs(spec: Spec, context: ObjectContext, kind: MonitorKind): Pro
     metrics_path: endpoint.string('path'),
     scheme: endpoint.string('scheme')?.toLowerCase(),
     ...endpoint.snakeCased('params', 'honorLabels', 'honorTimestamps', 'trackTimestampsStaleness'),
-    ...(await jobSettings(spec, endpoint, context.read)),
+    ...(await jobSettings(spec, endpoint, context)),
     ...(await proxySettings(endpoint, context.read)),
     kubernetes_sd_configs: [discovery],
     relabel_configs: [

@@ -56,7 +56,7 @@ export async function probeJobs(spec: Spec, context: ObjectContext): Promise<Jso
     metrics_path: prober.string('path') ?? '/probe',
     scheme: prober.string('scheme')?.toLowerCase(),
     params: parameters(spec),
-    ...(await jobSettings(spec, spec, context.read)),
+    ...(await jobSettings(spec, spec, context)),
     ...(await proxySettings(prober, context.read)),
     ...discovery,
     relabel_configs: [

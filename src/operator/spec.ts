@@ -2,8 +2,10 @@
 
 export type Json = Record<string, unknown>;
 
-const isObject = (value: unknown): value is Json =>
+export const isObject = (value: unknown): value is Json =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
+
+export const snakeCase = (field: string): string => field.replaceAll(/[A-Z]+/g, '_$&').toLowerCase();
 
 /** One JSON object. Accessors throw an error with the field's path, and record which fields were read. */
 export class Spec {
@@ -82,7 +84,6 @@ export class Spec {
 
   /** The fields under their snake_case names, unchecked: the configuration decoders validate them. */
   snakeCased(...fields: string[]): Json {
-    const snakeCase = (field: string): string => field.replaceAll(/[A-Z]+/g, '_$&').toLowerCase();
     return Object.fromEntries(fields.map((field) => [snakeCase(field), this.value(field)]));
   }
 

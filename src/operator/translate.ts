@@ -1,20 +1,30 @@
 /** Translates a Prometheus Operator object into the contents of Prometheus' configuration files. */
+import { alertmanagerConfig } from './alertmanager_config.ts';
 import type { ObjectContext } from './job_settings.ts';
 import { podMonitorJobs, serviceMonitorJobs } from './monitors.ts';
 import { probeJobs } from './probe.ts';
+import { scrapeConfigJobs } from './scrape_config.ts';
 import { type Json, Spec } from './spec.ts';
 
 export const operatorKinds = ['ServiceMonitor', 'PodMonitor', 'Probe', 'PrometheusRule'] as const;
-export type OperatorKind = (typeof operatorKinds)[number];
+/** Read only on request, because they need further permissions. Their API version is v1alpha1. */
+export const extraOperatorKinds = ['ScrapeConfig', 'AlertmanagerConfig'] as const;
+export type OperatorKind = (typeof operatorKinds | typeof extraOperatorKinds)[number];
 
 export interface Translation {
   readonly scrapeConfigs: readonly Json[];
   readonly ruleGroups: readonly Json[];
+  readonly alertmanager?: Json | undefined;
   /** The paths of the fields that have no effect. */
   readonly ignoredFields: readonly string[];
 }
 
-const jobTranslators = { ServiceMonitor: serviceMonitorJobs, PodMonitor: podMonitorJobs, Probe: probeJobs };
+const jobTranslators = {
+  ServiceMonitor: serviceMonitorJobs,
+  PodMonitor: podMonitorJobs,
+  Probe: probeJobs,
+  ScrapeConfig: scrapeConfigJobs,
+};
 
 const setFields = (spec: Spec): Json =>
   Object.fromEntries(spec.fields().map((field) => [field, spec.value(field)]));
@@ -36,8 +46,10 @@ export async function translate(
 ): Promise<Translation> {
   const spec = new Spec(json, 'spec');
   const isRule = kind === 'PrometheusRule';
+  const isRouting = kind === 'AlertmanagerConfig';
   return {
-    scrapeConfigs: isRule ? [] : await jobTranslators[kind](spec, context),
+    alertmanager: isRouting ? await alertmanagerConfig(spec, context) : undefined,
+    scrapeConfigs: isRule || isRouting ? [] : await jobTranslators[kind](spec, context),
     ruleGroups: isRule ? spec.objects('groups').map(ruleGroup) : [],
     ignoredFields: spec.unread(),
   };

@@ -32,9 +32,9 @@ interface Contents {
 
 const uidFrom = (text: string): string => text.replace(/[^\w-]+/g, '-').slice(-100);
 
-async function readDashboardFile(root: string, names: readonly string[], contents: Contents): Promise<void> {
+function addDashboard(root: string, names: readonly string[], text: string, contents: Contents): void {
   const path = join(root, ...names);
-  const given = parseDashboardJson(decodeFileText(await readFile(path)));
+  const given = parseDashboardJson(text);
   const name = names.join('/').replace(/\.json$/i, '');
   const builtIn = root === builtInDirectory;
   let uid = uidFrom(textOf(given['uid']) || name);
@@ -67,7 +67,7 @@ async function readTree(root: string, names: readonly string[], contents: Conten
     } else if (names.length === 0) throw new Error('not a directory');
     else if (stats.isFile() && /\.json$/i.test(path)) {
       if (stats.size > fileBytesMax) throw new Error(`larger than ${fileBytesMax / mebibyte} MiB`);
-      await readDashboardFile(root, names, contents);
+      addDashboard(root, names, decodeFileText(await readFile(path)), contents);
     }
   } catch (error) {
     contents.problems.push(`${path}: ${errorText(error)}`);
@@ -78,6 +78,7 @@ export class DashboardCatalog {
   readonly #directory: string;
   readonly #log: Logger;
   #contents: Promise<Contents> | undefined;
+  #documents: ReadonlyMap<string, string> = new Map();
   #scrapeIntervalMs = 15_000;
 
   /** An empty `directory` leaves only the built-in dashboards, which are read at the first request. */
@@ -92,10 +93,24 @@ export class DashboardCatalog {
     if (this.#directory !== '') this.#contents = this.#read();
   }
 
+  /** Dashboards that are not files, by `NAMESPACE/CONFIGMAP/KEY`. They are parsed at the next request. */
+  setDocuments(documents: ReadonlyMap<string, string>): void {
+    this.#documents = documents;
+    this.#contents = undefined;
+  }
+
   async #read(): Promise<Contents> {
     const contents: Contents = { byUid: new Map(), problems: [], bytes: 0 };
-    for (const root of [this.#directory, builtInDirectory])
-      if (root !== '') await readTree(root, [], contents);
+    if (this.#directory !== '') await readTree(this.#directory, [], contents);
+    for (const path of [...this.#documents.keys()].sort()) {
+      const [namespace = '', ...rest] = path.split('/');
+      try {
+        addDashboard('ConfigMap', [namespace, rest.join('-')], this.#documents.get(path) ?? '', contents);
+      } catch (error) {
+        contents.problems.push(`ConfigMap/${path}: ${errorText(error)}`);
+      }
+    }
+    await readTree(builtInDirectory, [], contents);
     for (const err of contents.problems) this.#log.warn({ err }, 'Failed to load a dashboard; skipping it');
     return contents;
   }

@@ -84,6 +84,16 @@ operatorResources:
   namespaces: []
   # Grants `get` on Secrets and ConfigMaps, for objects that refer to them.
   readSecrets: true
+  # ScrapeConfig, AlertmanagerConfig or both.
+  extraKinds: []
+  # Objects in these namespaces may name the service account's token and CA, as kube-prometheus' do.
+  serviceAccountNamespaces: []
+  enforcedNamespaceLabel: ""
+  unenforcedNamespaces: []
+  # Such as {sampleLimit: 10000}.
+  enforcedLimits: {}
+  # ConfigMaps with dashboards. Grants `list` and `watch` on ConfigMaps unless it is empty.
+  dashboardSelector: grafana_dashboard
 
 # The state of pods, workloads and other objects, as the job kube-state-metrics.
 kubeState:

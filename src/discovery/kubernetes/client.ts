@@ -19,8 +19,9 @@ export function kubernetesAccess(kubeconfigFile = ''): KubernetesAccess {
   return { apiServer: '', kubeconfigFile, httpClientConfig: httpClient().initial() };
 }
 
-const serviceAccountFile = (name: string): string =>
-  join(process.env['TORCHRING_SERVICE_ACCOUNT_DIR'] || '/var/run/secrets/kubernetes.io/serviceaccount', name);
+export const serviceAccountDirectory = (): string =>
+  process.env['TORCHRING_SERVICE_ACCOUNT_DIR'] || '/var/run/secrets/kubernetes.io/serviceaccount';
+const serviceAccountFile = (name: string): string => join(serviceAccountDirectory(), name);
 
 export async function ownNamespace(): Promise<string> {
   const file = serviceAccountFile('namespace');

@@ -1,5 +1,17 @@
+import { extraOperatorKinds } from '../../operator/index.ts';
 import { identity, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
+
+type ExtraKind = (typeof extraOperatorKinds)[number];
+const limitNames = [
+  'sampleLimit',
+  'targetLimit',
+  'labelLimit',
+  'labelNameLengthLimit',
+  'labelValueLengthLimit',
+  'keepDroppedTargets',
+  'bodySizeLimit',
+] as const;
 
 export interface KubernetesFlags {
   /** Empty for in-cluster access. */
@@ -11,6 +23,12 @@ export interface KubernetesFlags {
   readonly operatorNamespaceSelector: string;
   /** Empty for all namespaces. */
   readonly operatorNamespaces: readonly string[];
+  readonly operatorExtraKinds: readonly ExtraKind[];
+  readonly operatorServiceAccountNamespaces: readonly string[];
+  readonly operatorEnforcedNamespaceLabel: string;
+  readonly operatorUnenforcedNamespaces: readonly string[];
+  readonly operatorEnforcedLimits: readonly string[];
+  readonly operatorDashboardSelector: string;
 }
 
 function namespaces(text: string): string[] {
@@ -18,6 +36,30 @@ function namespaces(text: string): string[] {
   if (names.every((name) => /^[a-z0-9][a-z0-9-]{0,62}$/.test(name))) return names;
   throw new Error('not a valid namespace name');
 }
+
+function extraKinds(text: string): ExtraKind[] {
+  return text.split(',').map((name) => {
+    const kind = extraOperatorKinds.find((each) => each === name);
+    if (kind === undefined) throw new Error(`expected ${extraOperatorKinds.join(' or ')}`);
+    return kind;
+  });
+}
+
+function labelName(text: string): string {
+  if (/^([a-zA-Z]\w*)?$/.test(text)) return text;
+  throw new Error('not a valid label name');
+}
+
+export function parseLimit(text: string): { name: (typeof limitNames)[number]; value: number } {
+  const [, given, digits] = /^(\w+)=([1-9]\d*)$/.exec(text) ?? [];
+  const name = limitNames.find((each) => each === given);
+  if (name !== undefined) return { name, value: Number(digits) };
+  throw new Error(
+    `expected NAME=NUMBER, with a number above 0 and one of the names ${limitNames.join(', ')}`,
+  );
+}
+
+const limits = (text: string): string[] => text.split(',').filter(parseLimit);
 
 export const kubernetesFlags: FlagsOf<KubernetesFlags> = {
   kubernetesKubeconfig: {
@@ -77,11 +119,75 @@ export const kubernetesFlags: FlagsOf<KubernetesFlags> = {
     parse: namespaces,
     repeatable: true,
   },
+  operatorExtraKinds: {
+    name: 'operator.extra-kind',
+    group: 'Kubernetes',
+    help: 'Also read ScrapeConfig or AlertmanagerConfig objects. Repeatable.',
+    value: 'kind',
+    initial: [],
+    parse: extraKinds,
+    repeatable: true,
+  },
+  operatorServiceAccountNamespaces: {
+    name: 'operator.service-account-namespace',
+    group: 'Kubernetes',
+    help: "Let the objects in this namespace send the node's service account token to their targets. Repeatable.",
+    value: 'name',
+    initial: [],
+    parse: namespaces,
+    repeatable: true,
+  },
+  operatorEnforcedNamespaceLabel: {
+    name: 'operator.enforced-namespace-label',
+    group: 'Kubernetes',
+    help: "Set this label to the object's namespace on its series and alerts, and confine its rules to it.",
+    value: 'label',
+    initial: '',
+    parse: labelName,
+  },
+  operatorUnenforcedNamespaces: {
+    name: 'operator.unenforced-namespace',
+    group: 'Kubernetes',
+    help: 'Exempt the objects in this namespace from the enforced label. Repeatable.',
+    value: 'name',
+    initial: [],
+    parse: namespaces,
+    repeatable: true,
+  },
+  operatorEnforcedLimits: {
+    name: 'operator.enforced-limit',
+    group: 'Kubernetes',
+    help: "Upper bound for a limit of the objects' jobs, such as sampleLimit=10000. Repeatable.",
+    value: 'name=value',
+    initial: [],
+    parse: limits,
+    repeatable: true,
+  },
+  operatorDashboardSelector: {
+    name: 'operator.dashboard-selector',
+    group: 'Kubernetes',
+    help: 'Show the dashboards in ConfigMaps that match this label selector, such as grafana_dashboard.',
+    value: 'selector',
+    initial: '',
+    parse: identity,
+  },
 };
 
 export function ineffectiveOperatorFlags(flags: KubernetesFlags): string[] {
   if (flags.operatorEnable) return [];
-  return (['operatorSelector', 'operatorNamespaceSelector', 'operatorNamespaces'] as const)
+  return (
+    [
+      'operatorSelector',
+      'operatorNamespaceSelector',
+      'operatorNamespaces',
+      'operatorExtraKinds',
+      'operatorServiceAccountNamespaces',
+      'operatorEnforcedNamespaceLabel',
+      'operatorUnenforcedNamespaces',
+      'operatorEnforcedLimits',
+      'operatorDashboardSelector',
+    ] as const
+  )
     .filter((key) => flags[key].length > 0)
     .map((key) => `--${kubernetesFlags[key].name} has no effect without --operator.enable`);
 }

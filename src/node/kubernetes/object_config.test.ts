@@ -5,6 +5,7 @@ import { type OperatorKind, translate } from '../../operator/index.ts';
 import { populateTarget } from '../../scrape/settings.ts';
 import { parsePrometheusConfig } from '../config/config.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
+import { withLimits, withNamespaceLabel } from './enforcement.ts';
 import { decodeObject, rejectionReason } from './object_config.ts';
 
 const files = parsePrometheusConfig('', { file: 'prometheus.yml' });
@@ -174,4 +175,95 @@ test('a PrometheusRule is checked like a rule file', async () => {
   const [group] = (await load('PrometheusRule', spec(1))).ruleGroups;
   assert.deepEqual([group?.file, group?.rules[0]?.expr], ['PrometheusRule/shop/web', '1']);
   await assert.rejects(load('PrometheusRule', spec('up ==')), /could not parse expression/);
+});
+
+test("only the service account's token can be named, and only where it is allowed", async () => {
+  const token = '/var/run/secrets/kubernetes.io/serviceaccount/token';
+  const spec = (bearerTokenFile: string) => ({ selector: {}, endpoints: [{ bearerTokenFile }] });
+  const allowed = {
+    namespace: 'a',
+    name: 'b',
+    kubeconfigFile: '',
+    read: async () => new Map(),
+    serviceAccountDirectory: '/account',
+  };
+  await assert.rejects(load('ServiceMonitor', spec(token)), /--operator.service-account-namespace/);
+  await assert.rejects(translate('ServiceMonitor', spec(`${token}/../namespace`), allowed), /cannot read/);
+  const [job] = (await translate('ServiceMonitor', spec(token), allowed)).scrapeConfigs;
+  assert.equal(job?.['bearer_token_file'], '/account/token');
+});
+
+test('a ScrapeConfig becomes one job, whose limits can be capped', async () => {
+  const config = await load('ScrapeConfig', {
+    scrapeInterval: '20s',
+    sampleLimit: 500,
+    labelLimit: 5,
+    staticConfigs: [{ targets: ['127.0.0.1:1'] }],
+    dnsSDConfigs: [{ names: ['localhost'], type: 'A', port: 1 }],
+    httpSDConfigs: [{ url: 'http://127.0.0.1:1', authorization: { credentials: secret } }],
+    kubernetesSDConfigs: [{ role: 'Pod', selectors: [{ role: 'Pod', label: 'a=b' }] }],
+    consulSDConfigs: [{ server: '127.0.0.1:1', tokenRef: secret }],
+  });
+  const [job] = withLimits(config, ['sampleLimit=100', 'labelLimit=100', 'targetLimit=100']).scrapeConfigs;
+  assert.deepEqual(
+    [
+      job?.jobName,
+      job?.scrapeIntervalMs,
+      job?.sampleLimit,
+      job?.labelLimit,
+      job?.targetLimit,
+      config.ignoredFields,
+    ],
+    ['scrapeConfig/shop/web', 20_000, 100, 5, 100, []],
+  );
+  await assert.rejects(load('ScrapeConfig', { fileSDConfigs: [{ files: ['a.json'] }] }), /not supported/);
+});
+
+test('an AlertmanagerConfig is confined to its namespace and names no file', async () => {
+  const other = [{ name: 'namespace', value: 'bank' }];
+  const key = {
+    apiKey: secret,
+    details: [{ key: 'a', value: 'b' }],
+    httpConfig: { bearerTokenSecret: secret },
+  };
+  const { alertmanager, ignoredFields } = await load('AlertmanagerConfig', {
+    route: { receiver: 'r', matchers: other, routes: [{ muteTimeIntervals: ['night'] }] },
+    receivers: [{ name: 'r', opsgenieConfigs: [{ apiURL: 'http://127.0.0.1:1/', ...key }] }],
+    inhibitRules: [{ targetMatch: other }],
+    muteTimeIntervals: [
+      {
+        name: 'night',
+        timeIntervals: [
+          { times: [{ startTime: '00:00', endTime: '06:00' }], daysOfMonth: [{ start: 1, end: 5 }] },
+        ],
+      },
+    ],
+  });
+  const [route] = alertmanager?.route.routes ?? [];
+  const [rule] = alertmanager?.inhibitRules ?? [];
+  assert.deepEqual([route?.receiver, route?.continue, ignoredFields], ['shop/web/r', true, []]);
+  for (const matchers of [route?.matchers, rule?.sourceMatchers, rule?.targetMatchers])
+    assert.deepEqual(
+      matchers?.map(({ name, value }) => `${name}=${value}`),
+      ['namespace=shop'],
+    );
+  for (const settings of [{ urlFile: 'a' }, { url_file: 'a' }, { httpCONFIG: { bearerTokenFile: 'a' } }]) {
+    const receivers = [{ name: 'r', webhookConfigs: [settings] }];
+    await assert.rejects(load('AlertmanagerConfig', { receivers }), /cannot read|unknown field/);
+  }
+});
+
+test('the enforced label reaches every selector, the results of rules, and scraped series', () => {
+  const rule = {
+    record: 'r',
+    expr: 'a{team="bank"} / rate(b[5m]) + max_over_time(c[1h:])',
+    labels: { team: 'bank' },
+  };
+  const job = { relabel_configs: [], metric_relabel_configs: [] };
+  const given = { scrapeConfigs: [job], ruleGroups: [{ rules: [rule] }], ignoredFields: [] };
+  const { scrapeConfigs, ruleGroups } = withNamespaceLabel(given, 'team', 'shop', {});
+  const expr = 'a{team="shop"} / rate(b{team="shop"}[5m]) + max_over_time(c{team="shop"}[1h:])';
+  assert.deepEqual(ruleGroups, [{ rules: [{ record: 'r', expr, labels: { team: 'shop' } }] }]);
+  const set = [{ target_label: 'team', replacement: 'shop' }];
+  assert.deepEqual(scrapeConfigs, [{ relabel_configs: set, metric_relabel_configs: set }]);
 });

@@ -1,5 +1,6 @@
 /** Validates one translated object like a configuration file, and adds valid ones to the node's configuration. */
 import { createSecureContext } from 'node:tls';
+import { type AlertmanagerConfig, parseAlertmanagerConfig } from '../../alertmanager/index.ts';
 import { errorText } from '../../base/index.ts';
 import { ConfigError, type TlsConfig } from '../../config/index.ts';
 import { openDispatcher } from '../../http/index.ts';
@@ -7,10 +8,12 @@ import type { Translation } from '../../operator/index.ts';
 import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../rules/index.ts';
 import { Relabeler } from '../../scrape/settings.ts';
 import { type PrometheusConfig, parseExtraJobs, placesOf } from '../config/config.ts';
+import { validateNotificationTemplate } from '../config/config_files.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 
 export interface ObjectConfig extends Pick<PrometheusConfig, 'scrapeConfigs' | 'jobPlaces'> {
   readonly ruleGroups: readonly RuleGroupConfig[];
+  readonly alertmanager: AlertmanagerConfig | undefined;
 }
 
 const unusedLimits = { perOriginMax: 1, idleMs: 1, connectTimeoutMs: 1 };
@@ -18,7 +21,7 @@ const unusedLimits = { perOriginMax: 1, idleMs: 1, connectTimeoutMs: 1 };
 /** `id` stands in for the file name. Rejects if the object is invalid. */
 export async function decodeObject(
   id: string,
-  { scrapeConfigs, ruleGroups }: Translation,
+  { scrapeConfigs, ruleGroups, alertmanager }: Translation,
   { global, jobPlaces }: PrometheusConfig,
   checks: RuleFileChecks,
 ): Promise<ObjectConfig> {
@@ -32,6 +35,12 @@ export async function decodeObject(
     checkKeyPair(job.httpClientConfig.tlsConfig);
   }
   return {
+    alertmanager:
+      alertmanager &&
+      parseAlertmanagerConfig(JSON.stringify(alertmanager), {
+        file: id,
+        validateTemplate: validateNotificationTemplate,
+      }),
     scrapeConfigs: jobs.value,
     jobPlaces: placesOf(jobs.value, id, jobs.shownYaml),
     ruleGroups: parseRuleFile(JSON.stringify({ groups: ruleGroups }), id, checks).map((group) => ({
@@ -56,11 +65,28 @@ export function rejectionReason(error: unknown): string {
   return `${error.field}: ${error.problems[0]?.message}${more}`;
 }
 
+/** The objects' routes come first, so that a route of the file that does not continue cannot hide an alert from them. */
+function withRouting(
+  file: LoadedConfig['alertmanager'],
+  objects: readonly ObjectConfig[],
+): LoadedConfig['alertmanager'] {
+  const added = objects.flatMap(({ alertmanager }) => alertmanager ?? []);
+  if (file === undefined || added.length === 0) return file;
+  return {
+    ...file,
+    route: { ...file.route, routes: [...added, file].flatMap(({ route }) => route.routes) },
+    receivers: [...file.receivers, ...added.flatMap(({ receivers }) => receivers.slice(1))],
+    inhibitRules: [file, ...added].flatMap(({ inhibitRules }) => inhibitRules),
+    timeIntervals: [file, ...added].flatMap(({ timeIntervals }) => timeIntervals),
+  };
+}
+
 /** The hash stays that of the files: nodes see a changed object at slightly different times, which is no mismatch. */
 export function withObjects(files: LoadedConfig, objects: readonly ObjectConfig[]): LoadedConfig {
   const sources = [files.prometheus, ...objects];
   return {
     ...files,
+    alertmanager: withRouting(files.alertmanager, objects),
     prometheus: {
       ...files.prometheus,
       scrapeConfigs: sources.flatMap(({ scrapeConfigs }) => scrapeConfigs),

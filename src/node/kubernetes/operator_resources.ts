@@ -4,12 +4,16 @@
  */
 import type { PeerLists } from '../../actors/index.ts';
 import { delay, errorText, Gauge, type Problem, Problems, type Timer } from '../../base/index.ts';
-import { KubernetesClient, kubernetesAccess } from '../../discovery/index.ts';
+import { KubernetesClient, kubernetesAccess, serviceAccountDirectory } from '../../discovery/index.ts';
 import { type OperatorKind, operatorKinds, type Translation, translate } from '../../operator/index.ts';
+import type { DashboardCatalog } from '../../web/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { digestOf } from '../config/config_summary.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
+import { engineFeatures } from '../flags/features.ts';
 import type { NodeContext } from '../wiring/context.ts';
+import { watchDashboards } from './dashboard_config_maps.ts';
+import { withLimits, withNamespaceLabel } from './enforcement.ts';
 import { decodeObject, type ObjectConfig, rejectionReason, withObjects } from './object_config.ts';
 import { References } from './references.ts';
 import { type SelectedObject, type SelectedObjects, watchSelectedObjects } from './selected_objects.ts';
@@ -48,7 +52,7 @@ export class OperatorResources {
   #accepted: readonly SelectedObject[] | undefined;
   #fromPeer: readonly SelectedObject[] | undefined;
 
-  constructor(context: NodeContext, apply: Apply) {
+  constructor(context: NodeContext, apply: Apply, dashboards: DashboardCatalog) {
     const { flags, discoveryDeps, registry } = context;
     const { signal } = this.#stop;
     this.#context = context;
@@ -58,6 +62,7 @@ export class OperatorResources {
       this.#client.get(path, AbortSignal.any([signal, AbortSignal.timeout(deadlineMs)])),
     );
     this.#objects = watchSelectedObjects(flags, discoveryDeps, () => this.#onChange(), signal);
+    if (flags.operatorDashboardSelector !== '') watchDashboards(flags, discoveryDeps, dashboards, signal);
     this.#gauge = new Gauge({
       name: 'torchring_operator_resources',
       help: 'Selected Prometheus Operator objects, by kind and whether they were accepted or rejected.',
@@ -88,8 +93,9 @@ export class OperatorResources {
 
   /** Offers the objects to the other nodes, and takes theirs if the API server has not responded. */
   share(lists: PeerLists): void {
-    const { operatorNamespaces, operatorSelector, operatorNamespaceSelector } = this.#context.flags;
-    const key = `operator/${digestOf([operatorNamespaces, operatorSelector, operatorNamespaceSelector])}`;
+    const { operatorNamespaces, operatorSelector, operatorNamespaceSelector, operatorExtraKinds } =
+      this.#context.flags;
+    const key = `operator/${digestOf([operatorNamespaces, operatorSelector, operatorNamespaceSelector, ...operatorExtraKinds])}`;
     const isWanted = (): boolean => this.#fromPeer === undefined && !this.#objects.isSynced();
     const take = (objects: SelectedObject[]): void => {
       this.#fromPeer = objects;
@@ -171,12 +177,26 @@ export class OperatorResources {
     this.#accepted = isSynced ? objects.filter(({ id }) => outcomes.get(id)?.config !== undefined) : fromPeer;
   }
 
-  #translate(object: SelectedObject): Promise<Translation | Outcome> {
-    return translate(object.kind, object.spec, {
-      ...object,
-      kubeconfigFile: this.#context.flags.kubernetesKubeconfig,
-      read: (kind, name) => this.#references.read(kind, object.namespace, name),
-    }).catch((error: unknown) => rejected(object, error));
+  async #translate(object: SelectedObject): Promise<Translation | Outcome> {
+    const { flags } = this.#context;
+    const { namespace } = object;
+    try {
+      if (object.kind === 'AlertmanagerConfig' && flags.alertmanagerConfigFile === '')
+        throw new Error('the built-in Alertmanager is off; set --alertmanager.config.file');
+      const translation = await translate(object.kind, object.spec, {
+        ...object,
+        kubeconfigFile: flags.kubernetesKubeconfig,
+        serviceAccountDirectory: flags.operatorServiceAccountNamespaces.includes(namespace)
+          ? serviceAccountDirectory()
+          : undefined,
+        read: (kind, name) => this.#references.read(kind, namespace, name),
+      });
+      const label = flags.operatorEnforcedNamespaceLabel;
+      if (label === '' || flags.operatorUnenforcedNamespaces.includes(namespace)) return translation;
+      return withNamespaceLabel(translation, label, namespace, engineFeatures(flags.enableFeatures));
+    } catch (error) {
+      return rejected(object, error);
+    }
   }
 
   async #decode(object: SelectedObject, translation: Translation, files: LoadedConfig): Promise<Outcome> {
@@ -189,12 +209,13 @@ export class OperatorResources {
       if (known?.digest === digest && files === this.#files) return known;
       // Lets gossip and Raft run between objects.
       await delay(clock, 0);
-      const config = await decodeObject(
+      const decoded = await decodeObject(
         id,
         translation,
         files.prometheus,
         ruleFileChecks(flags.enableFeatures),
       );
+      const config = withLimits(decoded, flags.operatorEnforcedLimits);
       if (translation.ignoredFields.length === 0) return { kind, digest, config };
       const message = `${id} has fields without effect: ${translation.ignoredFields.join(', ')}`;
       return {
@@ -209,7 +230,7 @@ export class OperatorResources {
   }
 
   #report(outcomes: ReadonlyMap<string, Outcome>): void {
-    for (const kind of operatorKinds) {
+    for (const kind of [...operatorKinds, ...this.#context.flags.operatorExtraKinds]) {
       for (const state of ['accepted', 'rejected']) this.#gauge.set({ kind, state }, 0);
     }
     for (const [id, { kind, config, problem }] of outcomes) {

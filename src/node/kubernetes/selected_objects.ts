@@ -6,7 +6,7 @@ import {
   watchKubernetes,
 } from '../../discovery/index.ts';
 import { compareBytes } from '../../model/index.ts';
-import { type OperatorKind, operatorKinds } from '../../operator/index.ts';
+import { extraOperatorKinds, type OperatorKind, operatorKinds } from '../../operator/index.ts';
 import type { KubernetesFlags } from '../flags/kubernetes_flags.ts';
 
 export interface SelectedObject {
@@ -26,6 +26,9 @@ export interface SelectedObjects {
 
 type CustomResource = KubernetesObject & { readonly spec?: unknown };
 
+const apiVersionOf = (kind: OperatorKind): string =>
+  `monitoring.coreos.com/${extraOperatorKinds.some((extra) => extra === kind) ? 'v1alpha1' : 'v1'}`;
+
 export function watchSelectedObjects(
   flags: KubernetesFlags,
   deps: DiscoveryDeps,
@@ -37,14 +40,13 @@ export function watchSelectedObjects(
     watchKubernetes<CustomResource>(access, resource, deps, onChange, signal);
   const scopes = flags.operatorNamespaces.length > 0 ? [...new Set(flags.operatorNamespaces)] : [''];
   const common = {
-    apiVersion: 'monitoring.coreos.com/v1',
     labelSelector: flags.operatorSelector,
     optional: true,
   };
-  const watches = operatorKinds.flatMap((kind) =>
+  const watches = [...operatorKinds, ...new Set(flags.operatorExtraKinds)].flatMap((kind) =>
     scopes.map((namespace) => ({
       kind,
-      view: watch({ ...common, namespace, plural: `${kind.toLowerCase()}s` }),
+      view: watch({ ...common, apiVersion: apiVersionOf(kind), namespace, plural: `${kind.toLowerCase()}s` }),
     })),
   );
   const labelSelector = flags.operatorNamespaceSelector;

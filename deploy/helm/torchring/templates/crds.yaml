@@ -1,5 +1,6 @@
 {{- if .Values.operatorResources.installCRDs }}
-{{- range list "ServiceMonitor" "PodMonitor" "Probe" "PrometheusRule" }}
+{{- $extra := .Values.operatorResources.extraKinds | default list }}
+{{- range concat (list "ServiceMonitor" "PodMonitor" "Probe" "PrometheusRule") $extra }}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -12,7 +13,7 @@ spec:
   scope: Namespaced
   names: {kind: {{ . }}, singular: {{ lower . }}, plural: {{ lower . }}s}
   versions:
-    - name: v1
+    - name: {{ has . $extra | ternary "v1alpha1" "v1" }}
       served: true
       storage: true
       schema:

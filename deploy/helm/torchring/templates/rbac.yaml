@@ -16,10 +16,12 @@ rules:
   - {apiGroups: [""], resources: [pods, services, endpoints, namespaces], verbs: [list, watch]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
   - {apiGroups: [networking.k8s.io], resources: [ingresses], verbs: [list, watch]}
-  {{- if or .Values.scrape.kubelet .Values.scrape.cadvisor }}
+  {{- if or .Values.scrape.kubelet .Values.scrape.cadvisor $operator.serviceAccountNamespaces }}
   - {apiGroups: [""], resources: [nodes/metrics], verbs: [get]}
   {{- end }}
-  {{- if .Values.scrape.apiServer }}
+  {{- if $operator.serviceAccountNamespaces }}
+  - {nonResourceURLs: [/metrics, /metrics/slis], verbs: [get]}
+  {{- else if .Values.scrape.apiServer }}
   - {nonResourceURLs: [/metrics], verbs: [get]}
   {{- end }}
 ---
@@ -49,8 +51,11 @@ kind: ClusterRole
 metadata: {name: {{ $role }}-monitors}
 rules:
   - apiGroups: [monitoring.coreos.com]
-    resources: [servicemonitors, podmonitors, probes, prometheusrules]
+    resources: [servicemonitors, podmonitors, probes, prometheusrules{{ range $operator.extraKinds }}, {{ lower . }}s{{ end }}]
     verbs: [list, watch]
+  {{- if $operator.dashboardSelector }}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list, watch]}
+  {{- end }}
   {{- if $operator.readSecrets }}
   - {apiGroups: [""], resources: [secrets, configmaps], verbs: [get]}
   {{- end }}

@@ -81,6 +81,24 @@ spec:
             {{- range .Values.operatorResources.namespaces }}
             - --operator.namespace={{ . }}
             {{- end }}
+            {{- range .Values.operatorResources.extraKinds }}
+            - --operator.extra-kind={{ . }}
+            {{- end }}
+            {{- range .Values.operatorResources.serviceAccountNamespaces }}
+            - --operator.service-account-namespace={{ . }}
+            {{- end }}
+            {{- with .Values.operatorResources.enforcedNamespaceLabel }}
+            - --operator.enforced-namespace-label={{ . }}
+            {{- end }}
+            {{- range .Values.operatorResources.unenforcedNamespaces }}
+            - --operator.unenforced-namespace={{ . }}
+            {{- end }}
+            {{- range $limit, $value := .Values.operatorResources.enforcedLimits }}
+            - --operator.enforced-limit={{ $limit }}={{ int64 $value }}
+            {{- end }}
+            {{- with .Values.operatorResources.dashboardSelector }}
+            - {{ printf "--operator.dashboard-selector=%s" . | quote }}
+            {{- end }}
             {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
