@@ -90,72 +90,62 @@ async function cut(
   return left;
 }
 
-/** Each series of any layer once. */
+/** Each series of any layer once, in time linear in the number of parts. */
 async function mergeAll(
   layers: readonly Layer[],
   pace: Pace,
   memory: PartMemory | undefined,
 ): Promise<SeriesPart[]> {
+  const series = new PartsBySeries();
   // Overlays of one epoch stay in their order.
-  const ordered = [...layers].sort(comparePrecedence).map(({ parts }) => new LayerParts(parts));
-  const merged: SeriesPart[] = [];
-  const arena = new ColumnArena(memory);
-  for (const [i, layer] of ordered.entries()) {
-    const others = ordered.slice(i + 1);
-    for (const part of layer.left) {
-      const same = [part];
-      for (const other of others) {
-        const one = other.takeNext(part.labels) ?? (await other.take(part.labels, pace));
-        if (one !== undefined) same.push(one);
-      }
-      merged.push(mergeParts(same, arena));
+  for (const { parts } of [...layers].sort(comparePrecedence)) {
+    series.beginLayer();
+    for (const part of parts) {
+      series.add(part);
       // Mostly there is nothing to wait for, and waiting for that costs, too.
       const rest = pace.pause();
       if (rest !== undefined) await rest;
     }
   }
-  return merged;
+  const arena = new ColumnArena(memory);
+  return mapPaced(series.all, (same) => mergeParts(same, arena), pace);
 }
 
 /**
- * The series of a layer, each to be taken once. Layers have mostly the same series, and those in one order: the one that is
- * looked for is the next, or else found by its key.
+ * Layers have mostly the same series, and those in one order: a part belongs to the series after that of the previous part,
+ * or else is found by its key. Keys are computed only once a layer differs.
  */
-class LayerParts {
-  readonly #parts: readonly SeriesPart[];
-  readonly #isTaken: Uint8Array;
+class PartsBySeries {
+  readonly all: SeriesPart[][] = [];
+  readonly #places = new Map<string, number>();
+  #isFirstLayer = true;
   #next = 0;
-  #places: ReadonlyMap<string, number> | undefined;
 
-  constructor(parts: readonly SeriesPart[]) {
-    this.#parts = parts;
-    this.#isTaken = new Uint8Array(parts.length);
+  beginLayer(): void {
+    this.#isFirstLayer = this.all.length === 0;
+    this.#next = 0;
   }
 
-  /** The next part, if it is that series'. */
-  takeNext(labels: Labels): SeriesPart | undefined {
-    if (this.#parts[this.#next]?.labels.equals(labels) !== true) return undefined;
-    this.#isTaken[this.#next] = 1;
-    return this.#parts[this.#next++];
+  add(part: SeriesPart): void {
+    const place = this.#placeOf(part.labels);
+    const same = this.all[place];
+    if (same === undefined) this.all.push([part]);
+    else same.push(part);
+    this.#next = place + 1;
   }
 
-  /** The part of that series, wherever it is. */
-  async take(labels: Labels, pace: Pace): Promise<SeriesPart | undefined> {
-    this.#places ??= new Map(await mapPaced([...this.#parts.entries()], placeOf, pace));
-    const place = this.#places.get(labels.key());
-    if (place === undefined) return undefined;
-    this.#next = place;
-    return this.takeNext(labels);
+  /** The end of the list for a new series. */
+  #placeOf(labels: Labels): number {
+    if (this.#isFirstLayer || this.#labelsAt(this.#next)?.equals(labels) === true) return this.#next;
+    for (let place = this.#places.size; place < this.all.length; place++) {
+      this.#places.set((this.#labelsAt(place) as Labels).key(), place);
+    }
+    return this.#places.get(labels.key()) ?? this.all.length;
   }
 
-  /** Those that nobody has taken. */
-  get left(): readonly SeriesPart[] {
-    return this.#parts.filter((_, at) => this.#isTaken[at] === 0);
+  #labelsAt(place: number): Labels | undefined {
+    return this.all[place]?.[0]?.labels;
   }
-}
-
-function placeOf([at, { labels }]: [at: number, part: SeriesPart]): [key: string, at: number] {
-  return [labels.key(), at];
 }
 
 function isFilled({ timestamps }: SeriesColumns): boolean {
