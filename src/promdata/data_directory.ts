@@ -17,6 +17,8 @@ export class DataDirectory {
   readonly blocks: readonly Block[];
   /** Blocks of Thanos that hold aggregates and no samples. */
   readonly downsampled: string[] = [];
+  /** Blocks that Thanos or Mimir is about to delete, because a compaction or the retention has replaced them. */
+  readonly markedForDeletion: string[] = [];
   /** The last checkpoint's segments, then the WAL's. */
   readonly wal: readonly SourceFile[];
   /** The log of out-of-order samples. */
@@ -63,7 +65,10 @@ export class DataDirectory {
   }
 
   get isEmpty(): boolean {
-    return this.#opened.length + this.#damage.length + this.downsampled.length === 0;
+    return (
+      this.#opened.length + this.#damage.length + this.downsampled.length + this.markedForDeletion.length ===
+      0
+    );
   }
 
   /** How messages name one of the files. */
@@ -82,8 +87,12 @@ export class DataDirectory {
       : readdirSync(path)
           .filter((name) => ulidPattern.test(name))
           .map((name) => join(path, name));
+    const { marked = [], kept = [] } = Object.groupBy(directories, (directory) =>
+      existsSync(join(directory, 'deletion-mark.json')) ? 'marked' : 'kept',
+    );
+    this.markedForDeletion.push(...marked.map(Block.nameOf));
     return new Map(
-      directories.flatMap((directory) =>
+      kept.flatMap((directory) =>
         this.#unlessDamaged(Block.nameOf(directory), () => [[directory, Block.readMeta(directory)] as const]),
       ),
     );

@@ -47,6 +47,13 @@ export class Samples {
     this.addFloat(timeMs, 0, 0, startMs);
   }
 
+  addFrom({ timestamps, words, histograms, startTimes }: Samples, index: number): void {
+    const histogram = histograms[index];
+    if (histogram !== undefined) this.histograms[this.length] = histogram;
+    const [low, high] = [words[2 * index] as number, words[2 * index + 1] as number];
+    this.addFloat(timestamps[index] as number, high, low, startTimes[index] ?? 0);
+  }
+
   /** Of the samples from index `from` on, keeps those within `range` and outside all of `deleted`. */
   restrict(from: number, range: TimeRange, deleted: readonly TimeRange[]): void {
     const { timestamps } = this;

@@ -46,6 +46,7 @@ test('an interrupted import resumes, and its verification finds samples that are
       selectors: ['requests_total', 'latency_seconds'],
       range: { minMs: 0, maxMs: Infinity },
       labels: [],
+      replicaLabels: [],
       normalizes: false,
     };
     const result = await importSamples(

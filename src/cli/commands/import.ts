@@ -11,6 +11,7 @@ type Pairs = readonly (readonly [string, string])[];
 
 interface ImportValues extends SelectionValues {
   readonly label?: Pairs;
+  readonly replicaLabel?: readonly string[];
   readonly normalizeLeQuantile?: boolean;
   readonly dryRun?: boolean;
 }
@@ -18,7 +19,7 @@ interface ImportValues extends SelectionValues {
 const sources = [
   [
     'prometheus',
-    'Import the blocks and the WAL of Prometheus 2.x or 3.x',
+    'Import the blocks and the WAL of Prometheus 2.x or 3.x, or the blocks of Thanos or Mimir',
     '<dir>',
     'a data directory, a snapshot or a block; it is only read',
   ],
@@ -33,7 +34,16 @@ const sources = [
 export function register(program: Command, cli: Cli): void {
   const parent = program.command('import').description('Import history into a running cluster');
   for (const [format, description, argument, meaning] of sources) {
-    addSelectionOptions(parent.command(format).description(description).argument(argument, meaning))
+    const command = parent.command(format).description(description).argument(argument, meaning);
+    addSelectionOptions(command);
+    if (format === 'prometheus') {
+      command.option(
+        '--replica-label <name>',
+        'Merge the series that differ only in this label into one without it. Repeatable.',
+        addReplicaLabel,
+      );
+    }
+    command
       .option(
         '--label <name=value>',
         'Set this label on every series; an empty value removes it. Repeatable.',
@@ -48,6 +58,7 @@ export function register(program: Command, cli: Cli): void {
         withCluster(values, cli, (client, progress) => {
           const {
             label: labels = [],
+            replicaLabel: replicaLabels = [],
             normalizeLeQuantile: normalizes = false,
             dryRun: isDryRun = false,
           } = values;
@@ -61,6 +72,7 @@ export function register(program: Command, cli: Cli): void {
               format,
               path,
               labels,
+              replicaLabels,
               normalizes,
               isDryRun,
               stateDirectory: stateDirectory(),
@@ -75,6 +87,12 @@ export function register(program: Command, cli: Cli): void {
 function stateDirectory(): string {
   const { XDG_STATE_HOME: stateHome } = process.env;
   return join(stateHome || join(homedir(), '.local', 'state'), 'torchring');
+}
+
+function addReplicaLabel(name: string, before: readonly string[] = []): readonly string[] {
+  if (name === '' || name === '__name__' || name.includes('='))
+    throw new InvalidArgumentError('It must be the name of a label, such as replica.');
+  return [...before, name];
 }
 
 function addLabel(text: string, before: Pairs = []): Pairs {

@@ -1,7 +1,8 @@
 /** The blocks of a Prometheus directory as days. Overlapping blocks are merged, so a day has each sample once. */
 import { ByteReader } from '../../base/index.ts';
 import type { SeriesColumns } from '../../model/index.ts';
-import { type Block, damageText, Samples, type SeriesEntry, type TimeRange } from '../../promdata/index.ts';
+import { type Block, damageText, type SeriesEntry, type TimeRange } from '../../promdata/index.ts';
+import { DayReader } from './day_reader.ts';
 import { type Scope, shareOf } from './scope.ts';
 import { dayMs, dayName, groupCount, type Part } from './source.ts';
 import type { Spill } from './spill.ts';
@@ -12,12 +13,8 @@ interface Day {
   samples: number;
 }
 
-/** One block's selected series of one group, ordered by labels. */
-interface Run {
-  readonly block: Block;
-  readonly entries: Iterator<SeriesEntry, undefined>;
-  entry: SeriesEntry | undefined;
-}
+/** How much of the adjacent days is read to merge replicas. */
+const replicaMarginMs = 3_600_000;
 
 export class BlockParts {
   readonly #blocks: readonly Block[];
@@ -25,7 +22,8 @@ export class BlockParts {
   /** For each block and group, the offset and length of its series' index entries. */
   readonly #lists: Spill;
   readonly #days = new Map<number, Day>();
-  readonly #samples = new Samples();
+  readonly #reader: DayReader;
+  readonly #marginMs: number;
   #cached: readonly Block[] = [];
 
   /** Scans the indexes. `onProgress` receives the bytes of the blocks scanned so far. */
@@ -33,11 +31,13 @@ export class BlockParts {
     this.#blocks = blocks;
     this.#scope = scope;
     this.#lists = lists;
+    this.#reader = new DayReader(scope);
+    this.#marginMs = scope.replicaLabels.length > 0 ? replicaMarginMs : 0;
     let bytes = 0;
     for (const [position, block] of blocks.entries()) {
       const onDamage = (reason: string): void => scope.findings.onDamage(block.name, `index: ${reason}`);
       for (const entry of block.index.scan(scope.selected, onDamage)) {
-        this.#add(position, entry, block.meta.samplesPerChunk);
+        this.#add(position, block, entry);
         onProgress(bytes + block.bytes * block.index.fractionAt(entry));
       }
       block.index.symbols.dropCache();
@@ -48,6 +48,7 @@ export class BlockParts {
   get parts(): Part[] {
     const { stored } = this.#scope;
     return [...this.#days]
+      .filter(([, { samples }]) => samples > 0)
       .sort(([a], [b]) => b - a)
       .map(([day, { blocks, samples }]) => {
         const positions = [...blocks];
@@ -60,27 +61,38 @@ export class BlockParts {
       });
   }
 
-  #add(position: number, entry: SeriesEntry, samplesPerChunk: number): void {
+  #add(position: number, block: Block, entry: SeriesEntry): void {
     const scope = this.#scope;
-    const labels = scope.admit(entry.labels);
-    if (labels === undefined) return;
+    const { samplesPerChunk } = block.meta;
+    const given = block.labelsOf(entry);
+    if (scope.admit(given) === undefined) return;
+    const single = scope.withoutReplica(given);
+    if (single !== given) scope.findings.hasReplicas = true;
     let isWanted = false;
     for (const chunk of entry.chunks) {
       if (!scope.admitChunk(chunk, samplesPerChunk)) continue;
       isWanted = true;
       const minMs = Math.max(chunk.minMs, scope.stored.minMs);
       const maxMs = Math.min(chunk.maxMs, scope.stored.maxMs);
-      for (let number = Math.floor(minMs / dayMs); number * dayMs <= maxMs; number++) {
+      const marginMs = this.#marginMs;
+      for (
+        let number = Math.floor((minMs - marginMs) / dayMs);
+        number * dayMs <= maxMs + marginMs;
+        number++
+      ) {
         const day = this.#days.get(number) ?? { blocks: new Set(), samples: 0 };
         this.#days.set(number, day);
         day.blocks.add(position);
-        day.samples +=
-          samplesPerChunk *
-          shareOf(chunk, Math.max(minMs, number * dayMs), Math.min(maxMs, (number + 1) * dayMs - 1));
+        const share = shareOf(
+          chunk,
+          Math.max(minMs, number * dayMs),
+          Math.min(maxMs, (number + 1) * dayMs - 1),
+        );
+        day.samples += samplesPerChunk * Math.max(0, share);
       }
     }
     if (!isWanted) return;
-    const list = this.#lists.writer(position * groupCount + scope.groupOf(labels));
+    const list = this.#lists.writer(position * groupCount + scope.groupOf(scope.rewrite(single)));
     list.varint(entry.offset);
     list.varint(entry.length);
   }
@@ -89,28 +101,14 @@ export class BlockParts {
     const blocks = positions.map((position) => this.#blocks[position] as Block);
     for (const block of this.#cached) if (!blocks.includes(block)) block.index.symbols.dropCache();
     this.#cached = blocks;
-    let runs = positions.map((position): Run => {
-      const entries = this.#entries(position, group, range);
-      return { block: this.#blocks[position] as Block, entries, entry: entries.next().value };
-    });
-    // Oldest first, so that the samples of blocks that do not overlap need no sorting.
-    runs.sort((a, b) => a.block.meta.minTimeMs - b.block.meta.minTimeMs);
-    const samples = this.#samples;
-    for (;;) {
-      runs = runs.filter(({ entry }) => entry !== undefined);
-      if (runs.length === 0) return;
-      const labels = runs
-        .map(({ entry }) => (entry as SeriesEntry).labels)
-        .reduce((a, b) => (b.compare(a) < 0 ? b : a));
-      samples.truncate(0);
-      for (const run of runs) {
-        if (run.entry?.labels.compare(labels) !== 0) continue;
-        run.block.read(run.entry, range, samples, this.#scope.findings.onDamage);
-        run.entry = run.entries.next().value;
-      }
-      samples.sort();
-      if (samples.length > 0) yield samples.columns(this.#scope.rewrite(labels));
-    }
+    const marginMs = this.#marginMs;
+    const margined =
+      marginMs === 0 ? range : { minMs: range.minMs - marginMs, maxMs: range.maxMs + marginMs };
+    const runs = positions.map((position) => ({
+      block: this.#blocks[position] as Block,
+      entries: this.#entries(position, group, margined),
+    }));
+    yield* this.#reader.read(runs, range, margined);
   }
 
   *#entries(position: number, group: number, range: TimeRange): Generator<SeriesEntry, undefined> {

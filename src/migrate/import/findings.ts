@@ -16,6 +16,8 @@ export class Findings {
   future = 0;
   /** A series with `le` or `quantile` in the spelling of Prometheus 2. */
   unnormalized: Labels | undefined;
+  /** Some series of a block has one of the replica labels. */
+  hasReplicas = false;
   readonly #onNewDamage: OnDamage;
 
   constructor(onNewDamage: OnDamage) {

@@ -72,7 +72,7 @@ async function copyAndVerify(
 ): Promise<boolean> {
   const { clock, progress, print } = context;
   const { path, selectors, range, labels, normalizes, saveIntervalMs = saveIntervalMsDefault } = options;
-  const command = [resolve(path), selectors, range, labels, normalizes];
+  const command = [resolve(path), selectors, range, labels, normalizes, options.replicaLabels];
   const resume = new ResumeFile(options.stateDirectory, command, (text) => progress.say(`Warning: ${text}`));
   const copy = new Copy({ ...context, parts, selectors, findings, resume, saveIntervalMs });
   const resumed = copy.samples;

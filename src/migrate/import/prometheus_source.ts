@@ -1,7 +1,6 @@
 /** A Prometheus data directory, snapshot or block as the source of an import. */
 import { errorText } from '../../base/index.ts';
-import { Labels } from '../../model/index.ts';
-import { DataDirectory } from '../../promdata/index.ts';
+import { type Block, DataDirectory } from '../../promdata/index.ts';
 import { counted, type Progress } from '../progress.ts';
 import { BlockParts } from './block_parts.ts';
 import { headBytes, readHead } from './head_part.ts';
@@ -30,8 +29,11 @@ export function openPrometheus(
     const head = readHead(directory, scope, sorter, (done) => progress.update(done));
     progress.begin('Reading the indexes', bytes);
     const { parts } = new BlockParts(blocks, scope, lists, (done) => progress.update(done));
-    warnAboutThanos(directory, scope);
-    const description = `${counted(blocks.length, 'block')}${head === undefined ? '' : ' and the WAL'}`;
+    const external = externalNames(blocks);
+    warnAboutSkipped(directory, scope);
+    warnAboutReplicas(external, head !== undefined, scope);
+    const labelled = external.length === 0 ? '' : ` with the external labels ${external.join(', ')}`;
+    const description = `${counted(blocks.length, 'block')}${labelled}${head === undefined ? '' : ' and the WAL'}`;
     return { description, bytes, parts: head === undefined ? parts : [head, ...parts], close };
   } catch (error) {
     close();
@@ -52,17 +54,41 @@ function openDirectory(path: string, { findings }: Scope): DataDirectory {
   );
 }
 
-function warnAboutThanos({ blocks, downsampled }: DataDirectory, { findings }: Scope): void {
+function warnAboutSkipped({ downsampled, markedForDeletion }: DataDirectory, { findings }: Scope): void {
   if (downsampled.length > 0) {
     findings.warnings.add(
       `Skipping ${counted(downsampled.length, 'downsampled block')}, such as ${downsampled[0]}: only raw samples are imported.`,
     );
   }
-  const external = new Set(blocks.map(({ meta }) => String(Labels.fromRecord(meta.externalLabels))));
-  external.delete(String(Labels.empty));
-  if (external.size > 0) {
+  if (markedForDeletion.length > 0) {
     findings.warnings.add(
-      `The external labels in meta.json are not added to the series: ${[...external].slice(0, 5).join(', ')}. Use --label to add them.`,
+      `Skipping ${counted(markedForDeletion.length, 'block')} marked for deletion, such as ${markedForDeletion[0]}.`,
     );
   }
+}
+
+function warnAboutReplicas(
+  external: readonly string[],
+  hasWal: boolean,
+  { findings, replicaLabels }: Scope,
+): void {
+  for (const name of external.filter((name) => /replica/i.test(name) && !replicaLabels.includes(name))) {
+    findings.warnings.add(
+      `Each value of the external label ${name} gets its own series. If they are replicas of one server, import with --replica-label=${name}.`,
+    );
+  }
+  if (replicaLabels.length === 0) return;
+  if (!findings.hasReplicas)
+    findings.warnings.add(
+      `--replica-label has no effect: no series in a block has ${replicaLabels.join(' or ')}.`,
+    );
+  if (hasWal)
+    findings.warnings.add(
+      '--replica-label does not apply to the samples in the WAL. Import a snapshot to merge those too.',
+    );
+}
+
+function externalNames(blocks: readonly Block[]): string[] {
+  const names = blocks.flatMap(({ meta }) => meta.externalLabels.flat.filter((_, at) => at % 2 === 0));
+  return [...new Set(names)].sort();
 }

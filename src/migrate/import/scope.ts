@@ -19,6 +19,8 @@ export interface ImportSelection {
   readonly range: TimeRange;
   /** Set on every series. */
   readonly labels: readonly (readonly [string, string])[];
+  /** Series of blocks that differ only in these labels are merged into one without them. */
+  readonly replicaLabels: readonly string[];
   /** Rewrites `le` and `quantile` as Prometheus 3 does when it scrapes. */
   readonly normalizes: boolean;
 }
@@ -38,6 +40,7 @@ export class Scope {
   readonly selected: TimeRange;
   /** The part of it that the cluster would keep. */
   readonly stored: TimeRange;
+  readonly replicaLabels: readonly string[];
   readonly #selection: ImportSelection;
   readonly #matchers: readonly (readonly Matcher[])[];
   readonly #destination: Destination;
@@ -50,6 +53,7 @@ export class Scope {
       minMs: Math.max(selection.range.minMs, 0, retentionMs > 0 ? nowMs - retentionMs : 0),
       maxMs: Math.min(selection.range.maxMs, nowMs + futureMs),
     };
+    this.replicaLabels = selection.replicaLabels;
     this.#selection = selection;
     this.#matchers = selection.selectors.map((selector) => parseSelector(selector));
     this.#destination = destination;
@@ -83,6 +87,14 @@ export class Scope {
     if (added.length === 0) return result;
     const builder = new LabelsBuilder(result);
     for (const [name, value] of added) builder.set(name, value);
+    return builder.labels();
+  }
+
+  /** The same object if it has no replica label. */
+  withoutReplica(labels: Labels): Labels {
+    if (!this.replicaLabels.some((name) => labels.get(name) !== '')) return labels;
+    const builder = new LabelsBuilder(labels);
+    for (const name of this.replicaLabels) builder.set(name, '');
     return builder.labels();
   }
 

@@ -39,6 +39,7 @@ export function testScope(
       selectors: [],
       range: { minMs: -Infinity, maxMs: Infinity },
       labels: [],
+      replicaLabels: [],
       normalizes: false,
       ...selection,
     },

@@ -1,6 +1,7 @@
 /** A block directory: meta.json, index, chunks and tombstones. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { type Labels, LabelsBuilder } from '../../model/index.ts';
 import { checked } from '../checksum.ts';
 import { readChunk } from '../chunks/chunk.ts';
 import { DamageError, damageText, type OnDamage } from '../errors.ts';
@@ -60,6 +61,15 @@ export class Block {
 
   static readMeta(directory: string): BlockMeta {
     return inFile('meta.json', () => parseMeta(readFileSync(join(directory, 'meta.json'), 'utf8')));
+  }
+
+  /** As Thanos returns the series: an external label replaces one of the same name. */
+  labelsOf({ labels }: SeriesEntry): Labels {
+    const { flat } = this.meta.externalLabels;
+    if (flat.length === 0) return labels;
+    const builder = new LabelsBuilder(labels);
+    for (let i = 0; i < flat.length; i += 2) builder.set(flat[i] as string, flat[i + 1] as string);
+    return builder.labels();
   }
 
   /** Appends the series' samples within `range`, without deleted ones. A damaged chunk is reported and skipped. */

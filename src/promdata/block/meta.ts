@@ -1,4 +1,5 @@
 /** A block's meta.json. */
+import { Labels } from '../../model/index.ts';
 import { DamageError } from '../errors.ts';
 
 export interface BlockMeta {
@@ -15,8 +16,8 @@ export interface BlockMeta {
   /** It holds all in-order samples of its time range, so that the WAL's samples before its end are obsolete. */
   readonly endsHead: boolean;
   readonly isDownsampled: boolean;
-  /** Thanos keeps the external labels here and not in the series. */
-  readonly externalLabels: Readonly<Record<string, string>>;
+  /** Thanos keeps them here and not in the series. Without those that Mimir and Cortex use for their own bookkeeping. */
+  readonly externalLabels: Labels;
 }
 
 interface MetaJson {
@@ -31,12 +32,19 @@ interface MetaJson {
     readonly deletable?: unknown;
   };
   readonly thanos?: {
-    readonly labels?: Record<string, string>;
+    readonly labels?: Record<string, unknown>;
     readonly downsample?: { readonly resolution?: unknown };
   };
 }
 
 const partialHints: readonly unknown[] = ['from-out-of-order', 'from-stale-series', 'from-selected-series'];
+const internalLabels = [
+  '__org_id__',
+  '__ingester_id__',
+  '__shard_id__',
+  '__compactor_shard_id__',
+  '__out_of_order__',
+];
 const usualSamplesPerChunk = 120;
 
 export function parseMeta(text: string): BlockMeta {
@@ -56,8 +64,17 @@ export function parseMeta(text: string): BlockMeta {
     isDeletable: compaction?.deletable === true,
     endsHead: !listOf(compaction?.hints).some((hint) => partialHints.includes(hint)),
     isDownsampled: Number(thanos?.downsample?.resolution) > 0,
-    externalLabels: thanos?.labels ?? {},
+    externalLabels: externalLabelsOf(thanos?.labels ?? {}),
   };
+}
+
+function externalLabelsOf(record: Record<string, unknown>): Labels {
+  const pairs: [string, string][] = [];
+  for (const [name, value] of Object.entries(record)) {
+    if (typeof value !== 'string') throw new DamageError(`the external label ${name} is not a string`);
+    if (!internalLabels.includes(name)) pairs.push([name, value]);
+  }
+  return Labels.fromRecord(Object.fromEntries(pairs));
 }
 
 function parseJson(text: string): MetaJson | null {
