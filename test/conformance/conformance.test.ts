@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import test from 'node:test';
@@ -32,12 +33,12 @@ test('all of our own cases pass: in the engine, at one node, and at five while o
 });
 
 test("of Prometheus' scripts at least as many cases pass as ever before", async (t) => {
-  const directory = process.env['TORCHRING_PROMQLTEST_DIR'];
-  if (directory === undefined) return t.skip('TORCHRING_PROMQLTEST_DIR is not set');
+  const given = process.env['TORCHRING_PROMQLTEST_DIR'];
+  if (given === undefined) return t.skip('set TORCHRING_PROMQLTEST_DIR to a checkout of Prometheus');
+  const inCheckout = path.join(given, 'promql/promqltest/testdata');
+  const directory = existsSync(inCheckout) ? inCheckout : given;
   const floors = JSON.parse(await readFile(path.join(here, 'floors.json'), 'utf8')) as Record<string, number>;
-  for (const name of await scriptsOf(directory)) {
-    const floor = floors[name];
-    if (floor === undefined) continue;
+  for (const [name, floor] of Object.entries(floors)) {
     const { total, failures } = await failuresOf(directory, name);
     const passed = total - failures.length;
     assert.ok(passed >= floor, `${name}: ${passed} pass, but ${floor} did`);

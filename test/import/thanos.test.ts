@@ -32,10 +32,11 @@ test('two clusters with two replicas each become two counters with the right rat
     writeFileSync(meta, JSON.stringify({ ...JSON.parse(readFileSync(meta, 'utf8')), thanos: { labels } }));
   }
   writeFileSync(join(work, 'prometheus.yml'), '{}');
-  const [{ url }] = await startCluster(context, 1, join(work, 'prometheus.yml'), [
+  const [node] = await startCluster(context, 1, join(work, 'prometheus.yml'), [
     '--web.enable-admin-api',
     '--cluster.shards=8',
   ]);
+  const url = node?.url;
 
   const { stdout, stderr } = await promisify(execFile)(
     process.execPath,
@@ -48,14 +49,13 @@ test('two clusters with two replicas each become two counters with the right rat
     query: 'round(rate(requests_total[50m]), 0.0001)',
     time: String(startMs / 1000 + 3300),
   });
-  const { data } = await (await fetch(`${url}/api/v1/query?${parameters}`)).json();
+  const { data } = JSON.parse(await (await fetch(`${url}/api/v1/query?${parameters}`)).text());
+  const value = [startMs / 1000 + 3300, '1'];
   assert.deepEqual(
-    data.result
-      .map(({ metric, value }) => [metric, value[1]])
-      .sort(([a], [b]) => a.cluster.localeCompare(b.cluster)),
-    [
-      [{ cluster: 'eu' }, '1'],
-      [{ cluster: 'us' }, '1'],
-    ],
+    new Set(data.result),
+    new Set([
+      { metric: { cluster: 'eu' }, value },
+      { metric: { cluster: 'us' }, value },
+    ]),
   );
 });

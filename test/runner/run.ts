@@ -1,86 +1,56 @@
 /**
- * Runs a tier of the tests, or the given files, several at a time, and lists the slowest files.
- * Usage: node test/runner/run.ts [--tier quick|slow|all] [--cores N] [--no-skips] [FILE...]
+ * `npm test -- [--list] [--suite NAME] [--fresh-seeds] [OPTION...]`: runs a suite, and passes the other options to it.
+ * `--fresh-seeds` starts a seeded suite at a random seed, which it prints.
  */
-import { availableParallelism } from 'node:os';
-import { resolve } from 'node:path';
+import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { parseArgs } from 'node:util';
-import { type FileResult, runFile } from './run_file.ts';
-import { coresFor, runsInBackground, testFiles } from './tiers.ts';
+import { longSuites, suiteList, tiers } from './suites.ts';
 
-const slowestShown = 15;
-/** `--no-skips` tolerates what no installation can provide: a privilege, or IPv6. */
-const isUnavoidable = ({ test, reason }: FileResult['skips'][number]): boolean =>
-  /\b(mount|mounted|cgroup|namespaces?|root)\b/.test(reason) || test.includes('IPv6');
-
-const print = (line: string): void => void process.stdout.write(`${line}\n`);
-
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    tier: { type: 'string', default: 'quick' },
-    // Slightly more than there are: even a busy test waits at times.
-    cores: { type: 'string', default: String(Math.min(8, availableParallelism()) + 0.5) },
-    'no-skips': { type: 'boolean', default: false },
-  },
+const own = {
+  list: { type: 'boolean' },
+  suite: { type: 'string' },
+  'fresh-seeds': { type: 'boolean' },
+} as const;
+const { values, tokens } = parseArgs({ options: own, strict: false, tokens: true });
+const used = tokens.flatMap((token) => {
+  if (token.kind !== 'option' || !Object.hasOwn(own, token.name)) return [];
+  return token.inlineValue === false ? [token.index, token.index + 1] : [token.index];
 });
-const { tier } = values;
-if (tier !== 'quick' && tier !== 'slow' && tier !== 'all')
-  throw new Error('--tier must be quick, slow or all');
-const cores = Math.floor(Number(values.cores) * 4) / 4;
-if (!(cores >= 1)) throw new Error('--cores must be at least 1');
+const options = process.argv.slice(2).filter((_, index) => !used.includes(index));
 
-// Without it, every test process strips the types of the same modules again.
-process.env['NODE_COMPILE_CACHE'] ??= resolve('node_modules/.cache/tests');
-
-async function runAll(files: readonly string[]): Promise<FileResult[]> {
-  const results: FileResult[] = [];
-  const run = async (file: string, isInBackground: boolean): Promise<void> => {
-    const result = await runFile(file, isInBackground);
-    results.push(result);
-    print(`[${results.length}/${files.length}] ${file}\n${result.report}`);
-  };
-  const background = files.filter(runsInBackground);
-  const runBackground = async (): Promise<void> => {
-    for (let file = background.shift(); file !== undefined; file = background.shift()) await run(file, true);
-  };
-  const firstLane = runBackground();
-  const running = new Set<Promise<void>>();
-  let freeCores = cores;
-  for (const file of files.filter((one) => !runsInBackground(one))) {
-    const needed = Math.min(cores, coresFor(file));
-    while (needed > freeCores) await Promise.race(running);
-    freeCores -= needed;
-    const done = run(file, false).then(() => {
-      freeCores += needed;
-      running.delete(done);
-    });
-    running.add(done);
-  }
-  const moreLanes = Array.from({ length: Math.floor(cores) - 1 }, runBackground);
-  await Promise.all([...running, firstLane, ...moreLanes]);
-  return results;
+function argumentsOf(name: string): string[] {
+  const suite = longSuites[name];
+  if (suite === undefined) return [`${import.meta.dirname}/run_files.ts`, `--tier=${name}`, ...options];
+  if (values['fresh-seeds'] !== true || suite.seedOption === undefined) return [...suite.program, ...options];
+  const seed = `${suite.seedOption}=${randomInt(1e9)}`;
+  process.stdout.write(`To repeat this run: npm test -- ${['--suite', name, seed, ...options].join(' ')}\n`);
+  return [...suite.program, seed, ...options];
 }
 
-const results = await runAll(positionals.length > 0 ? positionals : testFiles(tier));
-const skips = results.flatMap((result) => result.skips);
-const forbidden = skips.filter((skip) => values['no-skips'] && !isUnavoidable(skip));
-const failures = [
-  ...results.flatMap((result) => result.failures),
-  ...forbidden.map(({ test, reason }) => `${test} was skipped: ${reason}`),
-];
-const passed = results.reduce((sum, result) => sum + result.passed, 0);
-const skipped = skips.length - forbidden.length;
-
-print('Slowest files:');
-for (const { file, durationMs } of results
-  .sort((a, b) => b.durationMs - a.durationMs)
-  .slice(0, slowestShown)) {
-  print(`${(durationMs / 1000).toFixed(1).padStart(8)} s  ${file}`);
+async function run(name: string): Promise<number> {
+  const child = spawn(process.execPath, argumentsOf(name), { stdio: 'inherit' });
+  const stop = (): void => {
+    child.kill();
+    process.exit(143);
+  };
+  process.on('SIGTERM', stop);
+  const [code] = await once(child, 'exit');
+  process.off('SIGTERM', stop);
+  return code ?? 1;
 }
-print('');
-for (const failure of failures) print(`✖ ${failure}`);
-const totals = { tests: passed + failures.length + skipped, pass: passed, fail: failures.length, skipped };
-for (const [name, count] of Object.entries(totals)) print(`ℹ ${name} ${count}`);
-print(`ℹ duration_ms ${Math.round(performance.now())}`);
-process.exitCode = failures.length > 0 || totals.tests === 0 ? 1 : 0;
+
+const names = [...Object.keys(tiers), ...Object.keys(longSuites)];
+const wanted = String(values.suite ?? 'quick');
+if (values.list === true) process.stdout.write(suiteList());
+else if (names.includes(wanted)) process.exitCode = await run(wanted);
+else if (wanted === 'all') {
+  const failed: string[] = [];
+  for (const name of names) if ((await run(name)) !== 0) failed.push(name);
+  process.stdout.write(`Failed suites: ${failed.join(', ') || 'none'}\n`);
+  process.exitCode = failed.length > 0 ? 1 : 0;
+} else {
+  process.stderr.write(`There is no suite "${wanted}". The suites are:\n${suiteList()}`);
+  process.exitCode = 2;
+}

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { longSuites } from './suites.ts';
 import { testFiles, tierOf } from './tiers.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'torchring-runner-'));
@@ -47,6 +48,25 @@ test('a skip fails the run only with --no-skips', () => {
   const bodies = ["test('a', () => {}); test('b', { skip: 'no peers' }, () => {});"];
   const { status, stdout } = run(bodies);
   assert.equal(status, 0);
-  assert.match(stdout, /Slowest files:\n.*0\.mjs\n\nℹ tests 2\nℹ pass 1\nℹ fail 0\nℹ skipped 1\n/);
+  assert.match(
+    stdout,
+    /Slowest files:\n.*0\.mjs\n\nSkipped 1 in .*0\.mjs\n {4}no peers\n.*\n\nℹ tests 2\nℹ pass 1\nℹ fail 0\nℹ skipped 1\n/,
+  );
   assert.equal(run(bodies, '--no-skips').status, 1);
+});
+
+test('suites are listed, exist, get their options and a fresh seed, and run every night', () => {
+  const nightly = readFileSync('.github/workflows/nightly.yml', 'utf8');
+  const { stdout: list } = run([], '--list');
+  for (const [name, { program }] of Object.entries(longSuites)) {
+    assert.match(list, new RegExp(`^${name} +\\w`, 'm'));
+    assert.notDeepEqual(globSync(program.slice(-1)), [], name);
+    // .ci/run has the upgrade, and the chart needs a Kubernetes node.
+    if (name !== 'upgrade' && name !== 'chart') assert.match(nightly, new RegExp(` ${name}\\n`));
+  }
+  const { status, stdout } = run([], '--suite', 'fuzz-promql', '--texts', '10', '--fresh-seeds');
+  assert.equal(status, 0);
+  assert.match(stdout, /^To repeat this run: npm test -- --suite fuzz-promql --seed=\d+ --texts 10\n/);
+  assert.equal(run([], '--suite', 'fuzz-promql', '--no-such-option').status, 1);
+  assert.equal(run([], '--suite', 'absent').status, 2);
 });

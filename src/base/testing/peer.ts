@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,12 +13,15 @@ import { freePorts } from './ports.ts';
 
 export { freePorts };
 
+/** Where `npm run peers` unpacks the packages. */
+export const unpackedPeers: string = join(import.meta.dirname, '../../../.cache/peers');
 /** Empty without peers. */
-export const peersDirectory: string = process.env['TORCHRING_PEERS_DIR'] ?? '';
+export const peersDirectory: string =
+  process.env['TORCHRING_PEERS_DIR'] ?? (existsSync(unpackedPeers) ? join(unpackedPeers, 'usr/bin') : '');
 /** For node:test: why nothing is compared with real programs, or false when it can be. */
 export const skipWithoutPeers: string | false =
   peersDirectory === ''
-    ? 'SKIPPED: TORCHRING_PEERS_DIR is not set, nothing is compared with the real programs'
+    ? 'the real programs are missing: run npm run peers, or set TORCHRING_PEERS_DIR'
     : false;
 
 const stopDeadlineMs = 10_000;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { isStaleNaN, Labels, setStaleNaN } from '../../model/index.ts';
 import { BlockWriter } from '../../promdata/index.ts';
 import { metaOf } from '../testing/directories.ts';
@@ -12,14 +12,17 @@ import { groupCount } from './source.ts';
 const midnight = Date.UTC(2026, 0, 2) / 1000;
 let created = 0;
 
-/** Samples as seconds from midnight and value. */
-function scrapes(from, to, value = (second) => 10_000 + second) {
-  const samples = [];
+/** Seconds from midnight, and values. */
+type Points = [number, number | 'stale'][];
+type Series = [Points, Record<string, string>?];
+
+function scrapes(from: number, to: number, value = (second: number) => 10_000 + second) {
+  const samples: Points = [];
   for (let second = from; second <= to; second += 15) samples.push([second, value(second)]);
   return samples;
 }
 
-function writeBlock(directory, external, ...series) {
+function writeBlock(directory: string, external: object, ...series: Series[]) {
   const writer = new BlockWriter(directory, ++created);
   for (const [samples, labels = {}] of series) {
     const values = Float64Array.from(samples, ([, value]) => (value === 'stale' ? 0 : value));
@@ -32,20 +35,18 @@ function writeBlock(directory, external, ...series) {
   return block;
 }
 
-function imported(directory, selection = {}) {
+function imported(directory: string, selection = {}) {
   const scope = testScope(selection);
   const source = openPrometheus(directory, scope, noProgress);
-  const series = {};
+  const series: Record<string, Points> = {};
   for (const part of source.parts.toReversed()) {
     for (let group = 0; group < groupCount; group++) {
       for (const { labels, timestamps, values } of part.read(group)) {
         assert.equal(scope.groupOf(labels), group);
-        series[String(labels)] ??= [];
+        const points = series[String(labels)] ?? [];
+        series[String(labels)] = points;
         for (const [at, timeMs] of timestamps.entries())
-          series[String(labels)].push([
-            timeMs / 1000 - midnight,
-            isStaleNaN(values, at) ? 'stale' : values[at],
-          ]);
+          points.push([timeMs / 1000 - midnight, isStaleNaN(values, at) ? 'stale' : Number(values[at])]);
       }
     }
   }
@@ -53,18 +54,18 @@ function imported(directory, selection = {}) {
   return { series, warnings: [...scope.findings.warnings].join('\n') };
 }
 
-function merged(context, a, b) {
+function merged(context: TestContext, a: Points, b: Points) {
   const directory = temporaryDirectory(context);
   writeBlock(directory, { replica: 'b' }, [b]);
   writeBlock(directory, { replica: 'a' }, [a]);
   const { series, warnings } = imported(directory, { replicaLabels: ['replica'] });
   assert.equal(warnings, '');
   assert.deepEqual(Object.keys(series), ['x']);
-  return series.x;
+  return series['x'] ?? [];
 }
 
-const falls = (samples) =>
-  samples.filter(([, value], at) => value < samples[at - 1]?.[1]).map(([second]) => second);
+const falls = (samples: Points) =>
+  samples.filter(([, value], at) => Number(value) < Number(samples[at - 1]?.[1])).map(([second]) => second);
 
 test('each block has its own external labels, which can be selected, and internal ones are dropped', (context) => {
   const directory = temporaryDirectory(context);
@@ -104,9 +105,9 @@ test('replicas stay apart unless their label is named, and both mistakes get a w
 });
 
 test('the second replica only fills the gaps of the first', (context) => {
-  const gauge = (second) => second % 7;
-  const a = [...scrapes(60, 300, gauge), [315, 'stale'], ...scrapes(600, 900, gauge)];
-  const b = [...scrapes(10, 1000, gauge), [1015, 'stale']];
+  const gauge = (second: number) => second % 7;
+  const a: Points = [...scrapes(60, 300, gauge), [315, 'stale'], ...scrapes(600, 900, gauge)];
+  const b: Points = [...scrapes(10, 1000, gauge), [1015, 'stale']];
   assert.deepEqual(merged(context, a, b), [
     ...scrapes(10, 40, gauge),
     ...scrapes(60, 300, gauge),
@@ -118,7 +119,7 @@ test('the second replica only fills the gaps of the first', (context) => {
 });
 
 test('a series that ended in both replicas stays ended', (context) => {
-  const a = [...scrapes(0, 300), [315, 'stale'], ...scrapes(900, 960)];
+  const a: Points = [...scrapes(0, 300), [315, 'stale'], ...scrapes(900, 960)];
   assert.deepEqual(merged(context, a, [...scrapes(5, 305), [320, 'stale'], ...scrapes(905, 965)]), a);
 });
 
@@ -138,14 +139,14 @@ for (const offset of [-100, -20, 20, 100]) {
 }
 
 test('a real reset in a gap is kept, once', (context) => {
-  const counter = (second) => (second < 400 ? 10_000 + second : second - 400);
+  const counter = (second: number) => (second < 400 ? 10_000 + second : second - 400);
   const a = [...scrapes(0, 300, counter), ...scrapes(600, 900, counter)];
   assert.deepEqual(falls(merged(context, a, scrapes(10, 900, counter))), [400]);
 });
 
 test('replicas are merged when their label is part of the series', (context) => {
   const directory = temporaryDirectory(context);
-  const series = (pod, samples) => ['1', '2'].map((zone) => [samples, { pod, zone }]);
+  const series = (pod: string, samples: Points) => ['1', '2'].map((zone): Series => [samples, { pod, zone }]);
   writeBlock(directory, { receiver: '0' }, ...series('a', scrapes(0, 60)), ...series('b', scrapes(10, 100)));
   writeBlock(directory, { receiver: '1' }, ...series('a', scrapes(0, 60)));
   const samples = [...scrapes(0, 60), ...scrapes(70, 100)];

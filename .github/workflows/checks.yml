@@ -1,0 +1,32 @@
+name: Checks
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+concurrency:
+  group: checks-${{ github.ref }}
+  cancel-in-progress: true
+jobs:
+  checks:
+    runs-on: ubuntu-latest
+    # As root in Debian, where the script can install the browser and the real programs.
+    container:
+      image: node:24-bookworm
+      options: --init --privileged
+    timeout-minutes: 70
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - run: git config --global safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          repository: prometheus/prometheus
+          ref: d15adb9ad7e5d9fbde3a9a8f30200593a5a14d86
+          path: .cache/prometheus
+          sparse-checkout: promql/promqltest/testdata
+      - run: .ci/run
+        env:
+          TORCHRING_PROMQLTEST_DIR: .cache/prometheus

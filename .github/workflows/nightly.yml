@@ -1,0 +1,46 @@
+name: Nightly
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  suite:
+    strategy:
+      fail-fast: false
+      matrix:
+        suite:
+          - simulation
+          - nodes
+          - alerting-simulation
+          - mutations
+          - cluster
+          - kill
+          - replication
+          - alerting
+          - pushgateway
+          - remote
+          - scale
+          - week
+          - fuzz-promql
+          - fuzz-http
+    runs-on: ubuntu-latest
+    container:
+      image: node:24-bookworm
+      options: --init --privileged
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/install
+      - run: npm test -- --suite ${{ matrix.suite }} --fresh-seeds
+  integration:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm test -- --suite integration

@@ -1,0 +1,103 @@
+/** The named suites. Those that are not a tier of test files are a program with its own options. */
+
+export interface LongSuite {
+  readonly description: string;
+  /** Node.js' arguments. */
+  readonly program: readonly string[];
+  /** The option that takes the first seed. */
+  readonly seedOption?: string;
+}
+
+export const tiers = {
+  quick: 'Unit tests and a real three-node cluster; the default',
+  slow: 'Every other test file: simulators, browsers, real processes and the real programs',
+} as const;
+
+export const longSuites: Readonly<Record<string, LongSuite>> = {
+  upgrade: {
+    description: 'A rolling upgrade from the last release; needs the git history',
+    program: ['test/upgrade/run.ts'],
+  },
+  simulation: {
+    description:
+      'Gossip, Raft, placement and storage in the simulator (--seeds, --seed, --minutes, --storage)',
+    program: ['test/simulation/run.ts'],
+    seedOption: '--first',
+  },
+  nodes: {
+    description: 'Whole nodes in the simulator (--seeds, --seed, --rounds)',
+    program: ['test/simulation/nodes/run.ts'],
+    seedOption: '--first',
+  },
+  'alerting-simulation': {
+    description: 'Notifications under faults in the simulator (--seeds, --first, --trace)',
+    program: ['test/simulation/nodes/alerting_run.ts'],
+    seedOption: '--first',
+  },
+  mutations: {
+    description: 'That the simulators detect broken protocol rules (--only)',
+    program: ['test/simulation/mutations/run.ts'],
+  },
+  cluster: {
+    description: 'Repeated leader kills (--rounds, --nodes)',
+    program: ['test/cluster/run.ts'],
+  },
+  kill: {
+    description: 'A store under repeated SIGKILL (--rounds, --engine)',
+    program: ['test/kill/run.ts'],
+    seedOption: '--seed',
+  },
+  replication: {
+    description: 'Real nodes under faults and load (--rounds, --nodes, --witness)',
+    program: ['test/replication/run.ts'],
+    seedOption: '--seed',
+  },
+  alerting: {
+    description: 'Notifications of five real nodes under faults (--rounds, --seed)',
+    program: ['test/alerting/run.ts'],
+    seedOption: '--seed',
+  },
+  pushgateway: {
+    description: 'Pushes and deletions during node kills',
+    program: ['test/pushgateway/run.ts'],
+  },
+  remote: {
+    description: 'Sending to Prometheus and VictoriaMetrics under faults (--kills)',
+    program: ['test/remote_storage/run.ts'],
+  },
+  scale: {
+    description: 'Three nodes to six and back, under load (--samples, --kills)',
+    program: ['test/scale/run.ts'],
+  },
+  week: {
+    description: 'A week of samples (--days, --series)',
+    program: ['test/week/run.ts'],
+  },
+  'fuzz-promql': {
+    description: 'Random query texts (--texts, --seed)',
+    program: ['test/fuzz/promql/run.ts'],
+    seedOption: '--seed',
+  },
+  'fuzz-http': {
+    description: 'Malformed requests and targets (--minutes, --seed)',
+    program: ['test/fuzz/http/run.ts'],
+    seedOption: '--seed',
+  },
+  integration: {
+    description: 'The compose cluster under faults; needs Docker, and TORCHRING_IMAGE=NAME skips the build',
+    program: ['--test', 'test/integration/**/*.it.ts'],
+  },
+  chart: {
+    description: 'The Helm chart on a Kubernetes node; needs Docker and TORCHRING_KUBE_UP',
+    program: ['test/kubernetes/cluster.ts'],
+  },
+};
+
+export function suiteList(): string {
+  const rows = [
+    ...Object.entries(tiers),
+    ...Object.entries(longSuites).map(([name, { description }]) => [name, description] as const),
+    ['all', 'Each of the above in turn, which takes hours'] as const,
+  ];
+  return rows.map(([name, description]) => `${name.padEnd(21)}${description}\n`).join('');
+}
