@@ -34,6 +34,7 @@ export { ApiError } from './errors.ts';
 export { parseForm } from './form.ts';
 export { Params } from './params.ts';
 export type { InspectionBackend } from './prometheus/inspection_routes.ts';
+export type { MetricUseBackend, MetricUseRecord } from './prometheus/metric_use_routes.ts';
 export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts';
 export { type PushgatewayApiOptions, pushgatewayApi } from './pushgateway/plugin.ts';
 export { plainError, plainErrorHandler } from './refusals.ts';

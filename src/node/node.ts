@@ -22,6 +22,7 @@ import type { ParsedNodeFlags } from './flags/flags.ts';
 import { nodeZone } from './kubernetes/node_zone.ts';
 import type { OperatorResources } from './kubernetes/operator_resources.ts';
 import type { StatefulSetFollower } from './kubernetes/stateful_set.ts';
+import { UseCounts } from './metric_use/use_counts.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
 import { StallWatch } from './status/stall_watch.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
@@ -56,6 +57,7 @@ export class TorchringNode {
   readonly #web: WebSettings;
   readonly #access: NodeAccess;
   readonly #http: HttpServer;
+  readonly #useCounts: UseCounts;
   #threads: ThreadGroup<WorkerData> | undefined;
   #cluster: ClusterNode | undefined;
   #services: NodeServices | undefined;
@@ -95,7 +97,10 @@ export class TorchringNode {
     if (flags.isShadow) this.#notifications.add(notificationTexts.shadow);
     const config = (): LoadedConfig => this.#services?.applier.config ?? initial;
     const inSync = new InSyncProbe(clock);
+    this.#useCounts = new UseCounts(flags.storagePath, this.#context);
     const backends = createBackends(this.#context, {
+      useCounts: this.#useCounts,
+      dashboards: () => this.#http.dashboards,
       services: () => this.#services,
       config,
       configStatus,
@@ -164,6 +169,7 @@ export class TorchringNode {
     const threadsStarted = this.#startThreads(early);
     // Awaited below, unless a listener fails first.
     threadsStarted.catch(() => undefined);
+    await this.#useCounts.load();
     await this.#http.start();
     if (flags.operatorEnable) await this.#startOperator();
     const options = clusterOptions(this.#context, {
@@ -187,6 +193,7 @@ export class TorchringNode {
     const usage = new UsageHistory(this.#context, flags.storagePath);
     this.#usage = usage;
     reports.provide('usage', () => usage.report(settings.nodeId));
+    reports.provide('metricUse', async () => this.#useCounts.report());
     const own = { config: () => applier.config ?? config, reload: () => this.reload() };
     this.#agreement = new ConfigAgreement({ ...this.#context, cluster, link, ...own });
     this.#operator?.share(this.#services.peerLists);
@@ -276,6 +283,7 @@ export class TorchringNode {
     this.#agreement?.stop();
     this.#usage?.stop();
     await this.#http.close();
+    await this.#useCounts.save();
     await this.#operator?.stop();
     await this.#services?.stop();
     this.#access.stop();

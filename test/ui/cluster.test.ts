@@ -75,7 +75,12 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
 
   test('drills into cardinality, and lists rules and queries', async () => {
     await open('/tsdb-status');
-    await page.getByRole('link', { name: 'shop', exact: true }).click();
+    await page.getByText('The last day').click();
+    const card = (title: string) => page.locator('section', { hasText: title });
+    await card('Growth by job').getByRole('row', { name: 'shop +16' }).waitFor();
+    await card('Growth by label of').getByRole('row').nth(1).waitFor();
+    await card('Metrics that no query').getByRole('link').first().waitFor();
+    await card('Top jobs').getByRole('link', { name: 'shop', exact: true }).click();
     await see('16 active series');
     await page.getByRole('row', { name: 'handler 5' }).getByRole('link').click();
     await page.getByRole('row', { name: '/login 3' }).getByRole('link').click();
@@ -280,7 +285,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await see('Working directory');
     const findings: string[] = [];
     const links = await page.locator('nav a').all();
-    assert.equal(links.length, 16);
+    assert.equal(links.length, 17);
     for (const link of links) {
       await link.click();
       assert.equal((await fetch(page.url())).status, 200);

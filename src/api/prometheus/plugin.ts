@@ -17,6 +17,7 @@ import { type DashboardBackend, registerDashboardRoutes } from './dashboard_rout
 import { registerFederateRoute } from './federate_route.ts';
 import { type InspectionBackend, registerInspectionRoutes } from './inspection_routes.ts';
 import { type ManagementOptions, registerManagementRoutes } from './management_routes.ts';
+import { countMetricUse, type MetricUseBackend, registerMetricUseRoute } from './metric_use_routes.ts';
 import { registerNotificationRoutes } from './notification_routes.ts';
 import { type OtlpOptions, registerOtlpRoute } from './otlp_route.ts';
 import { registerQueryRoutes } from './query_routes.ts';
@@ -31,6 +32,7 @@ const formBytesMax = 10 * 1024 * 1024;
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
   readonly inspection?: InspectionBackend;
+  readonly metricUse?: MetricUseBackend;
   readonly dashboards?: DashboardBackend;
   /** Adds `/` and the other pages of the web UI. */
   readonly registerPages?: (app: FastifyInstance) => void;
@@ -80,6 +82,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
   const { backend, clock, remoteWrite, otlp, corsOrigin, registry } = options;
   registerBodyParsers(app);
   countRequests(app, registry);
+  if (options.metricUse !== undefined) countMetricUse(app, options.metricUse);
   if (options.isAgent === true) refuseServerRoutes(app);
   const refuseTheRest = refuseOtherMethods(app, plainRefusal);
   app.setNotFoundHandler((_request, reply) => plainError(reply, 404, '404 page not found'));
@@ -98,6 +101,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
         registerQueryRoutes(readable, backend, clock);
         registerStatusRoutes(readable, backend);
         if (options.inspection !== undefined) registerInspectionRoutes(readable, options.inspection);
+        if (options.metricUse !== undefined) registerMetricUseRoute(readable, options.metricUse);
         if (options.dashboards !== undefined) registerDashboardRoutes(readable, options.dashboards);
         registerAdminRoutes(readable, backend, options);
         registerClusterRoutes(readable, backend);

@@ -16,7 +16,15 @@ const silentWorker: Problem = {
 };
 
 /** Reports of the workers, and those of the control thread. */
-export type NodeReport = ReportKind | 'droppedTargets' | 'clock' | 'rules' | 'queries' | 'shadow' | 'usage';
+export type NodeReport =
+  | ReportKind
+  | 'droppedTargets'
+  | 'clock'
+  | 'rules'
+  | 'queries'
+  | 'metricUse'
+  | 'shadow'
+  | 'usage';
 
 export interface JoinedReport {
   readonly items: readonly unknown[];

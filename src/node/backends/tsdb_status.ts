@@ -49,7 +49,7 @@ const reuseMs = 30_000;
 export const askedEntries = (limit: number): number => Math.min(1_000_000, Math.max(200, limit * 10));
 
 /** A series lies in one store, so that counts of series add up. */
-function summed(lists: readonly (readonly Count[])[]): Map<string, number> {
+export function summed(lists: readonly (readonly Count[])[]): Map<string, number> {
   const sums = new Map<string, number>();
   for (const { name, count } of lists.flat()) sums.set(name, (sums.get(name) ?? 0) + count);
   return sums;

@@ -3,6 +3,7 @@
 import { ruleGroupKey } from '../../rules/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
 import { inspectionBackend } from '../backends/inspection_backend.ts';
+import { metricUseBackend, type UsedNode } from '../backends/metric_use_backend.ts';
 import type { Notifications } from '../backends/notifications.ts';
 import { type ClusterParts, NodeBackend } from '../backends/prometheus_backend.ts';
 import { pushgatewayBackend } from '../backends/pushgateway_backend.ts';
@@ -18,7 +19,7 @@ import type { NodeContext } from './context.ts';
 import type { NodeServices } from './services.ts';
 
 /** The node's state and lifecycle, as the APIs see them. */
-export interface NodeControl {
+export interface NodeControl extends Pick<UsedNode, 'useCounts' | 'dashboards'> {
   /** Undefined while the node starts. */
   readonly services: () => NodeServices | undefined;
   readonly config: () => LoadedConfig;
@@ -35,6 +36,7 @@ export interface NodeControl {
 export interface Backends {
   readonly pendingSync: NodeControl['pendingSync'];
   readonly inspection: ReturnType<typeof inspectionBackend>;
+  readonly metricUse: ReturnType<typeof metricUseBackend>;
   readonly prometheus: NodeBackend;
   readonly alertmanager: NodeAlertmanagerBackend;
   readonly transfer: ReturnType<typeof transferBackend>;
@@ -71,6 +73,7 @@ export function createBackends(context: NodeContext, node: NodeControl): Backend
     prometheus,
     pendingSync: node.pendingSync,
     inspection: inspectionBackend(node),
+    metricUse: metricUseBackend(node),
     alertmanager: new NodeAlertmanagerBackend(common),
     transfer: transferBackend(context, node),
     pushgateway: pushgatewayBackend(context, node),

@@ -98,6 +98,7 @@ export class HttpServer {
     await app.register(prometheusApi, {
       backend: this.#backends.prometheus,
       inspection: this.#backends.inspection,
+      metricUse: this.#backends.metricUse,
       dashboards: this.dashboards,
       registerPages: (scope) => registerUi(scope, 'prometheus', { homeDashboard: flags.webDashboardsHome }),
       clock,

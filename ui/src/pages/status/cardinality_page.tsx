@@ -2,6 +2,7 @@ import { Button, CloseButton } from '@mantine/core';
 import { Search } from 'lucide-react';
 import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
 import { CommitInput } from '../../components/controls.tsx';
 import { Loaded } from '../../components/feedback.tsx';
 import { PageHeader, Stats } from '../../components/layout.tsx';
@@ -10,7 +11,9 @@ import { formatBytes, formatCount } from '../../lib/format.ts';
 import { selectorOf } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { Drilldown, labelLink, valueLink } from './drilldown.tsx';
+import { Growth } from './growth.tsx';
 import { type Count, Ranking } from './ranking.tsx';
+import { UnusedMetrics } from './unused_metrics.tsx';
 
 interface TsdbStatus {
   headStats: { numSeries: number; numLabelPairs: number; minTime: number; maxTime: number };
@@ -68,6 +71,7 @@ const jobsOf = (pairs: Count[]) =>
 
 function Overview() {
   const query = useApi<TsdbStatus>('status/tsdb', { limit: 500 });
+  const maySeeUse = useMay('unrestricted');
   return (
     <Loaded query={query} what="cardinality statistics">
       {({ headStats: head, ...top }) => (
@@ -82,6 +86,7 @@ function Overview() {
               }),
             }}
           />
+          <Growth />
           <div className="columns">
             <Ranking
               title="Top metrics"
@@ -108,6 +113,7 @@ function Overview() {
               link={pairLink}
             />
           </div>
+          {maySeeUse && <UnusedMetrics />}
           <Ranking
             title="Labels by size of their values"
             unit="Size"

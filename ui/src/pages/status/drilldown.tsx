@@ -1,51 +1,25 @@
 import { Stack } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
-import { type Envelope, get, post } from '../../api/client.ts';
+import { post } from '../../api/client.ts';
 import { useApi, useFlags } from '../../api/hooks.ts';
-import type { Series } from '../../api/types.ts';
 import { ConfirmButton } from '../../components/controls.tsx';
 import { Loaded } from '../../components/feedback.tsx';
 import { ExpressionLink } from '../../components/values.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { labelValue, quoteName, withMatcher } from '../../lib/matchers.ts';
 import { pageLink } from '../../lib/url_state.ts';
-import { type Count, Ranking } from './ranking.tsx';
-
-type Vector = { result: Series[] };
+import { Ranking } from './ranking.tsx';
+import { countLabelValues, numberOf, uncounted, type Vector } from './series_counts.ts';
 
 export const valueLink = (match: string, name: string, value: string) =>
   pageLink('/tsdb-status', { match: withMatcher(match, name, value) });
 export const labelLink = (match: string, label: string) => pageLink('/tsdb-status', { match, label });
 
-const numberOf = (series?: Series) => Number(series?.value?.[1] ?? 0);
-
-/** Counts one label at a time, to leave the server's query slots to others. */
-async function countLabelValues(selector: string, signal: AbortSignal): Promise<Envelope<Count[]>> {
-  const names = await get<string[]>(
-    'labels',
-    { 'match[]': selector, start: Date.now() / 1000 - 300 },
-    signal,
-  );
-  const warnings = new Set(names.warnings);
-  const counts: Count[] = [];
-  for (const name of names.data) {
-    const label = quoteName(name);
-    const response = await post<Vector>(
-      'query',
-      { query: `count(group by (${label}) (${selector.slice(0, -1)}, ${label}!=""}))` },
-      signal,
-    );
-    for (const warning of response.warnings ?? []) warnings.add(warning);
-    counts.push({ name, value: numberOf(response.data.result[0]) });
-  }
-  return { data: counts.filter(({ value }) => value > 0), warnings: [...warnings] };
-}
-
 export function Drilldown({ selector, match, label }: { selector: string; match: string; label: string }) {
-  const total = useApi<Vector>('query', { query: `count(${selector})` });
+  const total = useApi<Vector>('query', { query: `count(${selector})`, ...uncounted });
   const labels = useQuery({
     queryKey: ['label counts', selector],
-    queryFn: ({ signal }) => countLabelValues(selector, signal),
+    queryFn: ({ signal }) => countLabelValues(selector, Date.now() / 1000, signal),
   });
   const canDelete = useFlags().data?.data['web.enable-admin-api'] === 'true';
   return (
@@ -92,7 +66,10 @@ export function Drilldown({ selector, match, label }: { selector: string; match:
 }
 
 function SeriesByLabel({ selector, match, label }: { selector: string; match: string; label: string }) {
-  const query = useApi<Vector>('query', { query: `topk(500, count by (${quoteName(label)}) (${selector}))` });
+  const query = useApi<Vector>('query', {
+    query: `topk(500, count by (${quoteName(label)}) (${selector}))`,
+    ...uncounted,
+  });
   return (
     <Stack>
       <Loaded query={query} what={`the values of ${label}`}>

@@ -1,5 +1,6 @@
 import { Progress } from '@mantine/core';
 import { ChartBar } from 'lucide-react';
+import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { type Column, DataTable, numberColumn } from '../../components/data_table.tsx';
 import { Empty } from '../../components/feedback.tsx';
@@ -13,14 +14,24 @@ export interface Count {
 
 interface Props {
   title: string;
+  aside?: ReactNode;
   unit: string;
+  empty?: string;
   counts: Count[];
   link: (name: string) => string;
   format?: (value: number) => string;
 }
 
 /** The largest counts first, each with a bar and a link that drills down. */
-export function Ranking({ title, unit, counts, link, format = formatCount }: Props) {
+export function Ranking({
+  title,
+  aside,
+  unit,
+  empty = 'No active series',
+  counts,
+  link,
+  format = formatCount,
+}: Props) {
   const rows = counts.toSorted((a, b) => b.value - a.value || a.name.localeCompare(b.name));
   const columns: Column<Count>[] = [
     {
@@ -44,13 +55,13 @@ export function Ranking({ title, unit, counts, link, format = formatCount }: Pro
     numberColumn(unit, ({ value }) => value, format),
   ];
   return (
-    <Card title={title}>
+    <Card title={title} aside={aside}>
       <DataTable
         label={title}
         rows={rows}
         columns={columns}
         maxHeight={345}
-        empty={<Empty icon={ChartBar} title="No active series" />}
+        empty={<Empty icon={ChartBar} title={empty} />}
       />
     </Card>
   );

@@ -1,0 +1,56 @@
+/** Serves /api/v1/status/metric_names_stats from the reports of all nodes, and from this node's rules and dashboards. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { MetricUseBackend } from '../../api/index.ts';
+import { CodedError } from '../../base/index.ts';
+import type { DashboardCatalog } from '../../web/index.ts';
+import type { LoadedConfig } from '../config/load_config.ts';
+import { dashboardMetrics, type MetricKey, namedMetrics } from '../metric_use/named_metrics.ts';
+import type { UseCounts, UseReport } from '../metric_use/use_counts.ts';
+import { useRecords } from '../metric_use/use_records.ts';
+import type { Reports } from './reports.ts';
+import { summed, type WorkerCardinality } from './tsdb_status.ts';
+
+/** Each worker reports this many of its largest metrics. */
+const metricsMax = 20_000;
+
+export interface UsedNode {
+  readonly config: () => LoadedConfig;
+  /** Undefined while the node starts. */
+  readonly services: () => { readonly reports: Pick<Reports, 'everywhere'> } | undefined;
+  readonly useCounts: UseCounts;
+  readonly dashboards: () => DashboardCatalog;
+}
+
+async function metricsOfCatalog(catalog: DashboardCatalog): Promise<MetricKey[]> {
+  const keys: Set<MetricKey>[] = [];
+  for (const { uid } of (await catalog.list()).dashboards) {
+    keys.push(dashboardMetrics(String((await catalog.json(uid)) ?? '{}')));
+    await nextTurn();
+  }
+  return keys.flatMap((ofOne) => [...ofOne]);
+}
+
+export function metricUseBackend(node: UsedNode): MetricUseBackend {
+  return {
+    note: (texts) => node.useCounts.note(texts),
+    async stats(signal) {
+      const reports = node.services()?.reports;
+      if (reports === undefined) throw new CodedError('unavailable', 'this node is starting');
+      const [sizes, uses] = await Promise.all([
+        reports.everywhere('cardinality', signal, { limit: metricsMax }),
+        reports.everywhere('metricUse', signal),
+      ]);
+      const ofNodes = uses.items as UseReport[];
+      const seriesByMetric = summed((sizes.items as WorkerCardinality[]).map((part) => part.seriesByMetric));
+      const records = await useRecords(seriesByMetric, {
+        counts: ofNodes.flatMap(({ counts }) => counts),
+        rules: node
+          .config()
+          .ruleGroups.flatMap(({ rules }) => rules.flatMap(({ expr }) => [...namedMetrics(expr)])),
+        dashboards: await metricsOfCatalog(node.dashboards()),
+      });
+      const sinceMs = Math.min(node.useCounts.report().sinceMs, ...ofNodes.map((report) => report.sinceMs));
+      return { records, sinceMs, warnings: [...new Set([...sizes.warnings, ...uses.warnings])] };
+    },
+  };
+}
