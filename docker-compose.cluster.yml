@@ -1,4 +1,4 @@
-# A Torchring cluster at http://localhost:9090. See docs/compose.md.
+# A Torchring cluster at http://localhost:9090. See docs/setup/compose.md.
 #   docker compose -f docker-compose.cluster.yml up --build -d               three nodes
 #   docker compose -f docker-compose.cluster.yml --profile demo up -d        and something to monitor
 #   docker compose -f docker-compose.cluster.yml up -d --scale node=5        two more nodes

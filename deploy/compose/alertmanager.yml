@@ -8,7 +8,7 @@ route:
       group_interval: 15s
 
 receivers:
-  # This receiver notifies nobody until you add an integration: see docs/receivers.md.
+  # This receiver notifies nobody until you add an integration: see docs/use/receivers.md.
   - name: on-call
     # webhook_configs:
     #   - url: https://pager.example.com/hook

@@ -1,4 +1,4 @@
-# Alerts about Torchring itself, for nodes that are scraped as job "torchring". docs/runbooks.md has an entry for each.
+# Alerts about Torchring itself, for nodes that are scraped as job "torchring". docs/troubleshoot/alerts.md has an entry for each.
 # The compose cluster and the Helm chart both load this file.
 groups:
   - name: torchring
@@ -12,28 +12,28 @@ groups:
           summary: Torchring node {{ $labels.member }} is down.
           description: &remedy >-
             {{ with printf "torchring_problem_info{code=%q}" $labels.code | query }}{{ . | first | label "remedy" }}{{ end }}
-          runbook: docs/runbooks.md#torchringnodedown
+          runbook: docs/troubleshoot/nodes.md#a-node-is-down
       - alert: TorchringNoLeader
         expr: count by (job) (torchring_raft_has_leader == 0)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Torchring nodes that cannot reach a Raft leader: {{ $value }}."
-          runbook: docs/runbooks.md#torchringnoleader
+          runbook: docs/troubleshoot/nodes.md#no-leader
       - alert: TorchringTwoNodes
         expr: max by (job) (torchring_cluster_members{state="alive"}) == 2
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: Torchring runs on two nodes, and loses its quorum if either crashes.
-          runbook: docs/runbooks.md#torchringtwonodes
+          runbook: docs/troubleshoot/nodes.md#only-two-nodes-are-running
       - alert: TorchringReplicasOutOfSync
         expr: sum by (job) (torchring_replication_late_replicas) > 0
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: "Shard replicas that are not in sync: {{ $value }}."
-          runbook: docs/runbooks.md#torchringreplicasoutofsync
+          runbook: docs/troubleshoot/nodes.md#replicas-are-out-of-sync
       - alert: TorchringError
         # Codes that have an alert of their own are left out, here and in TorchringWarning.
         expr: |
@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: Torchring reports {{ $labels.code }}{{ with or $labels.instance $labels.member }} for node {{ . }}{{ end }}.
           description: *remedy
-          runbook: docs/runbooks.md#torchringerror
+          runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
       - alert: TorchringWarning
         expr: |
           max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing"})
@@ -54,14 +54,14 @@ groups:
         annotations:
           summary: Torchring reports {{ $labels.code }}.
           description: *remedy
-          runbook: docs/runbooks.md#torchringwarning
+          runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
       - alert: TorchringReloadFailed
         expr: count by (job) (prometheus_config_last_reload_successful{job="torchring"} == 0)
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "Torchring nodes that rejected their configuration and cannot restart with it: {{ $value }}."
-          runbook: docs/runbooks.md#torchringreloadfailed
+          runbook: docs/troubleshoot/alerts.md#a-reload-failed
       - alert: TorchringDiskFillingUp
         # The WAL grows for hours before it is compressed, so the trend needs six hours of history.
         expr: |
@@ -71,26 +71,26 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The disk of node {{ $labels.instance }} is almost full, or will be within a day.
-          runbook: docs/runbooks.md#torchringdiskfillingup
+          runbook: docs/troubleshoot/disks.md#a-disk-is-filling-up
       - alert: TorchringMemoryHigh
         expr: process_resident_memory_bytes / torchring_memory_limit_bytes > 0.65
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.
-          runbook: docs/runbooks.md#torchringmemoryhigh
+          runbook: docs/troubleshoot/samples.md#memory-is-short
       - alert: TorchringWorkerCrashed
         expr: sum by (job, instance) (increase(torchring_thread_restarts_total[15m])) > 0
         labels: { severity: warning }
         annotations:
           summary: A shard worker of node {{ $labels.instance }} crashed.
-          runbook: docs/runbooks.md#torchringworkercrashed
+          runbook: docs/troubleshoot/nodes.md#a-worker-crashed
       - alert: TorchringCompactionFailing
         expr: increase(prometheus_tsdb_compactions_failed_total{job="torchring"}[3h]) > 0
         labels: { severity: warning }
         annotations:
           summary: Node {{ $labels.instance }} failed to write a block.
-          runbook: docs/runbooks.md#torchringcompactionfailing
+          runbook: docs/troubleshoot/disks.md#compaction-fails
       - alert: TorchringSamplesRefused
         expr: |
           sum by (job) (rate(torchring_remote_write_refused_samples_total[5m])) > 0
@@ -102,7 +102,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Torchring keeps refusing samples.
-          runbook: docs/runbooks.md#torchringsamplesrefused
+          runbook: docs/troubleshoot/samples.md#samples-are-refused
       - alert: TorchringRulesFailing
         expr: |
           sum by (job) (rate(prometheus_rule_evaluation_failures_total{job="torchring"}[5m])) > 0
@@ -111,10 +111,10 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Rules fail or lack data, so their alerts cannot fire.
-          runbook: docs/runbooks.md#torchringrulesfailing
+          runbook: docs/troubleshoot/alerts.md#rules-fail
       - alert: TorchringNotificationsFailing
         expr: sum by (job, integration) (increase(alertmanager_notifications_failed_total{job="torchring"}[15m])) > 0
         labels: { severity: critical }
         annotations:
           summary: Notifications through {{ $labels.integration }} failed.
-          runbook: docs/runbooks.md#torchringnotificationsfailing
+          runbook: docs/troubleshoot/alerts.md#notifications-fail

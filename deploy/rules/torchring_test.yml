@@ -22,7 +22,7 @@ tests:
             exp_annotations:
               summary: "Torchring node c is down."
               description: "Start it."
-              runbook: docs/runbooks.md#torchringnodedown
+              runbook: docs/troubleshoot/nodes.md#a-node-is-down
 
   - name: a lasting loss of the leader, but not an election
     input_series:
@@ -38,7 +38,7 @@ tests:
           - exp_labels: { job: torchring, severity: critical }
             exp_annotations:
               summary: "Torchring nodes that cannot reach a Raft leader: 1."
-              runbook: docs/runbooks.md#torchringnoleader
+              runbook: docs/troubleshoot/nodes.md#no-leader
 
   - name: two nodes, but not one or three
     input_series:
@@ -53,7 +53,7 @@ tests:
           - exp_labels: { job: torchring, severity: warning }
             exp_annotations:
               summary: "Torchring runs on two nodes, and loses its quorum if either crashes."
-              runbook: docs/runbooks.md#torchringtwonodes
+              runbook: docs/troubleshoot/nodes.md#only-two-nodes-are-running
 
   - name: replicas that do not catch up
     input_series:
@@ -69,7 +69,7 @@ tests:
           - exp_labels: { job: torchring, severity: warning }
             exp_annotations:
               summary: "Shard replicas that are not in sync: 5."
-              runbook: docs/runbooks.md#torchringreplicasoutofsync
+              runbook: docs/troubleshoot/nodes.md#replicas-are-out-of-sync
 
   - name: an error names its node
     input_series:
@@ -90,12 +90,12 @@ tests:
             exp_annotations:
               summary: "Torchring reports disk_full for node a."
               description: "Free up space."
-              runbook: docs/runbooks.md#torchringerror
+              runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
           - exp_labels: { job: torchring, member: b, code: data_unavailable, severity: critical }
             exp_annotations:
               summary: "Torchring reports data_unavailable for node b."
               description: ""
-              runbook: docs/runbooks.md#torchringerror
+              runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
 
   - name: one alert for a warning of several nodes
     input_series:
@@ -114,12 +114,12 @@ tests:
             exp_annotations:
               summary: "Torchring reports config_mismatch."
               description: ""
-              runbook: docs/runbooks.md#torchringwarning
+              runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
           - exp_labels: { job: torchring, code: node_drained, severity: warning }
             exp_annotations:
               summary: "Torchring reports node_drained."
               description: ""
-              runbook: docs/runbooks.md#torchringwarning
+              runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
 
   - name: a failed reload of Torchring, but not of a Prometheus
     input_series:
@@ -135,7 +135,7 @@ tests:
           - exp_labels: { job: torchring, severity: warning }
             exp_annotations:
               summary: "Torchring nodes that rejected their configuration and cannot restart with it: 1."
-              runbook: docs/runbooks.md#torchringreloadfailed
+              runbook: docs/troubleshoot/alerts.md#a-reload-failed
 
   - name: a steady trend, once it has lasted six hours
     input_series:
@@ -151,7 +151,7 @@ tests:
           - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "The disk of node a is almost full, or will be within a day."
-              runbook: docs/runbooks.md#torchringdiskfillingup
+              runbook: docs/troubleshoot/disks.md#a-disk-is-filling-up
 
   - name: less than 1 GiB
     input_series:
@@ -165,7 +165,7 @@ tests:
           - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "The disk of node a is almost full, or will be within a day."
-              runbook: docs/runbooks.md#torchringdiskfillingup
+              runbook: docs/troubleshoot/disks.md#a-disk-is-filling-up
 
   - name: memory close to the first refusals
     input_series:
@@ -181,7 +181,7 @@ tests:
           - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "Node a uses 68% of its memory limit."
-              runbook: docs/runbooks.md#torchringmemoryhigh
+              runbook: docs/troubleshoot/samples.md#memory-is-short
 
   - name: a worker crash, for fifteen minutes
     input_series:
@@ -196,7 +196,7 @@ tests:
           - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "A shard worker of node a crashed."
-              runbook: docs/runbooks.md#torchringworkercrashed
+              runbook: docs/troubleshoot/nodes.md#a-worker-crashed
 
   - name: a failed compaction
     input_series:
@@ -210,7 +210,7 @@ tests:
           - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
               summary: "Node a failed to write a block."
-              runbook: docs/runbooks.md#torchringcompactionfailing
+              runbook: docs/troubleshoot/disks.md#compaction-fails
 
   - name: lasting refusals, but not a burst
     input_series:
@@ -226,7 +226,7 @@ tests:
           - exp_labels: { job: torchring, severity: warning }
             exp_annotations:
               summary: "Torchring keeps refusing samples."
-              runbook: docs/runbooks.md#torchringsamplesrefused
+              runbook: docs/troubleshoot/samples.md#samples-are-refused
 
   - name: rules that hold their state
     input_series:
@@ -242,7 +242,7 @@ tests:
           - exp_labels: { job: torchring, severity: critical }
             exp_annotations:
               summary: "Rules fail or lack data, so their alerts cannot fire."
-              runbook: docs/runbooks.md#torchringrulesfailing
+              runbook: docs/troubleshoot/alerts.md#rules-fail
 
   - name: a failed notification
     input_series:
@@ -256,4 +256,4 @@ tests:
           - exp_labels: { job: torchring, integration: email, severity: critical }
             exp_annotations:
               summary: "Notifications through email failed."
-              runbook: docs/runbooks.md#torchringnotificationsfailing
+              runbook: docs/troubleshoot/alerts.md#notifications-fail

@@ -1,4 +1,4 @@
-/** Every condition that the status can show, with its title and remedy. docs/status.md has the same table. */
+/** Every condition that the status can show, with its title and remedy. docs/troubleshoot/status.md has the same table. */
 export const problemKinds = {
   // The cluster as a whole.
   awaiting_bootstrap: {
@@ -49,7 +49,7 @@ export const problemKinds = {
   too_few_shards: {
     title: 'Too few shards',
     remedy:
-      'Move to a new cluster with a higher --cluster.shards, by the steps under "More shards" in docs/status.md. Until then, adding nodes helps little.',
+      'Move to a new cluster with a higher --cluster.shards, by the steps under "More shards" in docs/troubleshoot/status.md. Until then, adding nodes helps little.',
   },
 
   // Membership.

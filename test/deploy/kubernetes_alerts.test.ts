@@ -18,7 +18,7 @@ const { rules }: { rules: { alert: string }[] } = parse(
 
 test('every alert has a runbook entry', () => {
   assert.deepEqual(
-    read('docs/kubernetes-alerts.md').match(/(?<=^## ).*/gm),
+    read('docs/use/kubernetes-alerts.md').match(/(?<=^## ).*/gm),
     rules.map(({ alert }) => alert),
   );
 });

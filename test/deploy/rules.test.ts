@@ -37,16 +37,14 @@ test('every alert has a runbook entry, and is tested both silent and firing', ()
   const rules: { alert: string; annotations: { runbook: string } }[] = parse(
     read('deploy/rules/torchring.yml'),
   ).groups[0].rules;
-  const entries = Array.from(read('docs/runbooks.md').matchAll(/^## (.*)$/gm), ([, name]) => name);
-  assert.deepEqual(
-    entries,
-    rules.map(({ alert }) => alert),
-  );
   const tests: { alert_rule_test: { alertname: string; exp_alerts?: unknown[] }[] }[] = parse(
     read(testFile),
   ).tests;
   for (const { alert, annotations } of rules) {
-    assert.equal(annotations.runbook, `docs/runbooks.md#${alert.toLowerCase()}`);
+    const [page = '', anchor] = annotations.runbook.split('#');
+    const anchorOf = (section: string) => section.split('\n', 1)[0]?.toLowerCase().replaceAll(' ', '-');
+    const sections = read(page).split('\n## ');
+    assert.match(sections.find((section) => anchorOf(section) === anchor) ?? '', new RegExp(alert));
     const cases = tests
       .flatMap(({ alert_rule_test }) => alert_rule_test)
       .filter(({ alertname }) => alertname === alert);

@@ -47,8 +47,8 @@ function section(page: string, heading: string): string {
   return page.slice(from, to < 0 ? undefined : to);
 }
 
-test('docs/flags.md has every flag with its environment variable, and no other', () => {
-  const page = read('docs/flags.md');
+test('docs/reference/flags.md has every flag with its environment variable, and no other', () => {
+  const page = read('docs/reference/flags.md');
   const nodePage = page.slice(0, page.indexOf('## torchring local'));
   const known = Object.values(flagTable).map(({ name }) => name);
   const documented = firstColumn(nodePage).map((span) => span.replace(/^--/, '').replace(/ .*$/, ''));
@@ -61,8 +61,8 @@ test('docs/flags.md has every flag with its environment variable, and no other',
   assert.deepEqual(sorted(ignored), sorted(Object.keys(ignoredFlags)));
 });
 
-test('docs/flags.md marks what the flag table says is not done yet', () => {
-  const page = read('docs/flags.md');
+test('docs/reference/flags.md marks what the flag table says is not done yet', () => {
+  const page = read('docs/reference/flags.md');
   for (const { name, notYet } of Object.values(flagTable)) {
     if (notYet === undefined) continue;
     const row = page.split('\n').find((line) => line.startsWith(`| \`--${name}`)) ?? '';
@@ -70,11 +70,11 @@ test('docs/flags.md marks what the flag table says is not done yet', () => {
   }
 });
 
-test('docs/metrics.md has every metric that the code makes, and no other', () => {
+test('docs/reference/metrics.md has every metric that the code makes, and no other', () => {
   const made = [...sources.values()]
     .filter((text) => /^import [^;]*\b(?:Counter|Gauge|Histogram|Summary|Registry)\b/m.test(text))
     .flatMap((text) => all(text, /'((?:torchring|prometheus|alertmanager)_[a-z0-9_]+)'/g));
-  const page = read('docs/metrics.md');
+  const page = read('docs/reference/metrics.md');
   const documented = all(page, /`((?:torchring|prometheus|alertmanager)_[a-z0-9_]+)`/g);
   assert.deepEqual(sorted(documented), sorted(made));
 });
@@ -90,9 +90,9 @@ function codesOf(path: string, text: string): string[] {
   return [...made, ...all(text, /super\(\s*'([A-Za-z_]+)'/g), ...listed, ...unions];
 }
 
-test('docs/errors.md has every error code of the modules, and no other', () => {
+test('docs/reference/errors.md has every error code of the modules, and no other', () => {
   const codes = [...sources].flatMap(([path, text]) => codesOf(path, text));
-  const page = read('docs/errors.md');
+  const page = read('docs/reference/errors.md');
   const errorTypes = firstColumn(section(page, 'What HTTP clients see'));
   const documented = firstColumn(page);
   const missing = sorted(codes).filter((code) => !documented.includes(code));
@@ -104,11 +104,11 @@ test('docs/errors.md has every error code of the modules, and no other', () => {
   assert.deepEqual(sorted(unknown), [], 'lines without a code');
 });
 
-test('docs/status.md has every problem in the words of the code, and no other', () => {
+test('docs/troubleshoot/status.md has every problem in the words of the code, and no other', () => {
   const rows = Object.entries(problemKinds).map(
     ([code, kind]) => `| \`${code}\` | ${kind.title} | ${kind.remedy} |`,
   );
-  const documented = section(read('docs/status.md'), 'Problems')
+  const documented = section(read('docs/troubleshoot/status.md'), 'Problems')
     .split('\n')
     .filter((line) => line.startsWith('| `'));
   assert.deepEqual(sorted(documented.map((line) => line.replaceAll(/`(--[\w.*-]+)`/g, '$1'))), sorted(rows));
@@ -128,8 +128,8 @@ test('npm scripts that the pages name exist', () => {
   }
 });
 
-test('docs/http-api.md has every route', () => {
-  const page = read('docs/http-api.md');
+test('docs/reference/http-api.md has every route', () => {
+  const page = read('docs/reference/http-api.md');
   const routes = [...sources]
     .filter(([path]) => path.startsWith('src/api/'))
     .flatMap(([, text]) => all(text, /(?:route|get|post|delete|lifecycle)\(\s*'(\/[^'*]+)'/g));
@@ -167,4 +167,13 @@ test('links between pages lead somewhere', () => {
       assert.ok(anchors.includes(anchor), `${page} links to ${link}: no such heading`);
     }
   }
+});
+
+test('the index lists every page of the manual', () => {
+  const index = read('docs/README.md');
+  const manual = filesBelow('docs', /\.md$/).filter((page) => !/^docs\/(README|design|formats)/.test(page));
+  assert.deepEqual(
+    manual.filter((page) => !index.includes(`(${page.slice('docs/'.length)})`)),
+    [],
+  );
 });

@@ -1,4 +1,4 @@
-/** The steps under "More shards" in docs/status.md. */
+/** The steps under "More shards" in docs/troubleshoot/status.md. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-# Nodes that are removed drain before they stop, for at most drainTimeoutSeconds. See docs/kubernetes.md.
+# Nodes that are removed drain before they stop, for at most drainTimeoutSeconds. See docs/setup/kubernetes.md.
 replicas: 3
 drainTimeoutSeconds: 7200
 replicationFactor: 2
@@ -39,9 +39,9 @@ config:
     scrape_interval: 30s
     evaluation_interval: 30s
 reloadInterval: 10s
-# The policy file. See docs/policy.md.
+# The policy file. See docs/operate/policy.md.
 policy: {}
-# The access file, stored in a Secret. See docs/access.md. Without it, the Service has no authentication.
+# The access file, stored in a Secret. See docs/operate/access.md. Without it, the Service has no authentication.
 access: {}
 
 scrape:
@@ -72,7 +72,7 @@ alertmanager:
   # A Secret with the key `alertmanager.yml`, instead of `config`.
   existingSecret: ""
 
-# ServiceMonitor, PodMonitor, Probe and PrometheusRule objects. See docs/operator-resources.md.
+# ServiceMonitor, PodMonitor, Probe and PrometheusRule objects. See docs/collect/operator-resources.md.
 operatorResources:
   enabled: false
   # For clusters without the Prometheus Operator's CustomResourceDefinitions.

@@ -1,4 +1,4 @@
-/** The response fields that several pages read. docs/http-api.md describes them. */
+/** The response fields that several pages read. docs/reference/http-api.md describes them. */
 export type Labels = Record<string, string>;
 
 export interface Histogram {

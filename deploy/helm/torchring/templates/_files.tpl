@@ -12,7 +12,7 @@
   {{- $text := .Files.Get "files/alerts.yaml" | replace "DOWN_FOR" $defaults.downFor | replace "WORKLOAD_FOR" ($defaults.workloadFor | default "5m") | replace "USAGE_FOR" $defaults.usageFor | replace "USAGE_PERCENT" (toString $defaults.usagePercent) }}
   {{- $rules := list }}
   {{- range (fromYaml $text).rules }}
-    {{- $_ = set .annotations "runbook" (printf "docs/kubernetes-alerts.md#%s" (lower .alert)) }}
+    {{- $_ = set .annotations "runbook" (printf "docs/use/kubernetes-alerts.md#%s" (lower .alert)) }}
     {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
   {{- end }}
   {{- /* files/torchring.yml is a symbolic link to deploy/rules/torchring.yml. TorchringProblem is a former name. */}}
