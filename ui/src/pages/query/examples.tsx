@@ -14,7 +14,9 @@ const templates: [title: string, metric: RegExp, expr: (metric: string) => strin
   [
     'CPU usage per machine',
     /^node_cpu_seconds_total$/,
-    (name) => `1 - avg by (instance) (rate(${name}{mode="idle"}[5m]))`,
+    // A share of all modes is right even before the range is full of samples.
+    (name) =>
+      `1 - sum by (instance) (rate(${name}{mode="idle"}[5m])) / sum by (instance) (rate(${name}[5m]))`,
   ],
   ['Request rate', /http_requests_total$/, (name) => `sum by (job) (rate(${name}[5m]))`],
   [
