@@ -21,10 +21,11 @@ async function deleteSeries(
 ): Promise<void> {
   const sets = selectors.map((text) => parseSelector(text));
   if (fromMs > toMs) return;
-  for (const shard of hosted.hosted) {
-    hosted.damage.noteDeleting();
-    for (const matchers of sets) await hosted.change(shard, { type: 'delete', matchers, fromMs, toMs });
-  }
+  await hosted.damage.whileDeleting(async () => {
+    for (const shard of hosted.hosted) {
+      for (const matchers of sets) await hosted.change(shard, { type: 'delete', matchers, fromMs, toMs });
+    }
+  });
   await hosted.damage.rememberDeletion({ selectors, fromMs, toMs });
 }
 

@@ -25,8 +25,8 @@ export interface GuardedStore {
 
 export class StoreDamage {
   readonly stores: GuardedStore[] = [];
-  /** When series were last being deleted, on the monotonic clock. */
-  deletedAtMs: number = Number.NEGATIVE_INFINITY;
+  #deletions = 0;
+  #deletedAtMs = Number.NEGATIVE_INFINITY;
   /** Losses that no other replica is known to cover. */
   #uncovered = new Map<number, Loss[]>();
 
@@ -37,8 +37,19 @@ export class StoreDamage {
     this.#clock = clock;
   }
 
-  noteDeleting(): void {
-    this.deletedAtMs = this.#clock.monotonicMs();
+  /** When series were last being deleted, on the monotonic clock. A deletion can wait long behind a compaction. */
+  get deletedAtMs(): number {
+    return this.#deletions > 0 ? this.#clock.monotonicMs() : this.#deletedAtMs;
+  }
+
+  async whileDeleting(run: () => Promise<void>): Promise<void> {
+    this.#deletions++;
+    try {
+      await run();
+    } finally {
+      this.#deletions--;
+      this.#deletedAtMs = this.#clock.monotonicMs();
+    }
   }
 
   /** Keeps a deletion outside the stores, so that it can be repeated if damage undoes it. */

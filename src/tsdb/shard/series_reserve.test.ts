@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Labels, Matcher, MatchType, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
+import {
+  deltaStartTime,
+  Labels,
+  Matcher,
+  MatchType,
+  setStaleNaN,
+  WriteBatchBuilder,
+} from '../../model/index.ts';
 import { ManualClock, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { SeriesReserve } from './series_reserve.ts';
@@ -208,4 +215,31 @@ test('a replica that receives an early block after its range has ended still acc
   }
   assert.equal(await sampleCount(replica, ofShop), 1000);
   assert.equal((await replica.write(1, pod, {}, 10 * minuteMs)).appended, 1);
+});
+
+test('under pressure a sender that works through an old backlog is still accepted', async (context) => {
+  const world = await World.open(context);
+  world.isMemoryLow = false;
+  await world.write(600, requests, {}, 90 * minuteMs);
+  world.isMemoryLow = true;
+  world.clock.advance(15_000);
+  await world.directory.maintain();
+  assert.equal((await world.write(600, requests, {}, 90 * minuteMs)).appended, 600);
+});
+
+test('under pressure late deltas still add up', async (context) => {
+  const world = await World.open(context);
+  const { clock, shard } = world;
+  for (let round = 0; round < 3; round++) {
+    world.isMemoryLow = round > 0;
+    await world.write(1, pod);
+    const builder = new WriteBatchBuilder();
+    for (let i = 0; i < 600; i++)
+      builder.add(Labels.fromRecord(requests(i)), clock.nowMs() - 10 * minuteMs, 1);
+    const batch = { ...builder.finish(), startTimes: new Float64Array(600).fill(deltaStartTime) };
+    await shard.append(batch, { epoch: 1, nowMs: clock.nowMs() });
+    clock.advance(15_000);
+    await world.directory.maintain();
+  }
+  assert.deepEqual([...((await shard.select(ofShop, 0, clock.nowMs()))[0]?.values ?? [])], [1, 2, 3]);
 });

@@ -44,6 +44,8 @@ export class ShardTime {
   readonly #shard: number;
   readonly #deps: ShardTimeDeps;
   #lastAppendMs: number;
+  /** When deltas were last added to totals, which continue from the head. */
+  deltasAtMs: number = Number.NEGATIVE_INFINITY;
   /** The newest samples were accepted under another clock: by another node, or before a restart. */
   #isInherited = true;
   /** The newest timestamp that a clock running ahead left in the shard. */
@@ -136,7 +138,10 @@ export class ShardTime {
   earlyFloorMs(nowMs: number): number | undefined {
     const { head, reserve } = this.#deps;
     if (reserve?.isUnderPressure(head.churn.freeSlots) !== true) return undefined;
-    const floorMs = Math.floor(Math.min(nowMs, this.horizonMs)) - endedMs;
+    if (nowMs - this.deltasAtMs < lagMaxMs) return undefined;
+    // A sender that lags has not ended its series.
+    const newestMs = nowMs - this.#lastAppendMs < endedMs ? head.maxTimeMs(this.#shard) : nowMs;
+    const floorMs = Math.floor(Math.min(nowMs, newestMs, this.horizonMs)) - endedMs;
     if (!Number.isFinite(floorMs) || floorMs < head.floorMs(this.#shard) + endedMs) return undefined;
     const ended = head.churn.endedCount(this.#shard, floorMs);
     if (ended < Math.max(endedSeriesMin, head.stats(this.#shard).series * endedShareMin)) return undefined;

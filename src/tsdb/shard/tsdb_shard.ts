@@ -154,6 +154,7 @@ export class TsdbShard implements ShardStore {
     }
     const isReplica = options.isReplica === true;
     const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard) : sent;
+    if (batch !== sent) this.#time.deltasAtMs = options.nowMs;
     const admitRules = this.#time.admitRules(batch === sent ? options : { ...options, isRepeated: true });
     const place = { shard: this.shard, nextId: () => log.nextId(), metadata: this.#metadata };
     const { outcome, parts: admitted, newestMs } = admission.admit(place, batch, admitRules);
