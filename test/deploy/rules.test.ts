@@ -83,3 +83,29 @@ test('the chart has the same alerts, and applies defaultRules to them', {
     ['TorchringNodeDown', 'TorchringReloadFailed'],
   );
 });
+
+test("values of 0.2.0 work: a job named like one of the chart's, and no kubeState", {
+  skip: skipWithoutServices,
+}, async () => {
+  const run = async (program: string, ...words: string[]) =>
+    (await promisify(execFile)(program, words, { cwd: root })).stdout;
+  const binaries = (await run(servicesUp, 'install', 'kubernetes')).trim().split('\n').at(-1);
+  const files = async (values: string) => {
+    const words = [
+      'template',
+      'deploy/helm/torchring',
+      '-s',
+      'templates/config.yaml',
+      `--set=image.repository=torchring,${values}`,
+    ];
+    return parseAllDocuments(await run(`${binaries}/helm`, ...words))[0]?.toJS().data;
+  };
+  const own = await files('config.scrape_configs[0].job_name=kube-state-metrics');
+  const jobs: { job_name: string }[] = parse(own['prometheus.yml']).scrape_configs;
+  assert.deepEqual(
+    jobs.filter((job) => job.job_name === 'kube-state-metrics'),
+    [{ job_name: 'kube-state-metrics' }],
+  );
+  assert.match(own['rules.yml'], /KubeStateMetricsDown/);
+  assert.doesNotMatch((await files('kubeState=null'))['rules.yml'], /KubeStateMetricsDown/);
+});

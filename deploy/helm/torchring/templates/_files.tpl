@@ -3,7 +3,12 @@
 {{- $jobs := tpl (.Files.Get "files/scrape_configs.yaml") . | fromYaml }}
 {{- with $jobs.Error }}{{ fail . }}{{ end }}
 {{- $config := deepCopy (.Values.config | default dict) }}
-{{- $_ := set $config "scrape_configs" (concat ($jobs.scrape_configs | default list) ($config.scrape_configs | default list)) }}
+{{- /* A job of the user replaces the chart's job of the same name. */}}
+{{- $names := list }}
+{{- range $config.scrape_configs }}{{ $names = append $names .job_name }}{{ end }}
+{{- $kept := list }}
+{{- range $jobs.scrape_configs }}{{ if not (has .job_name $names) }}{{ $kept = append $kept . }}{{ end }}{{ end }}
+{{- $_ := set $config "scrape_configs" (concat $kept ($config.scrape_configs | default list)) }}
 {{- $_ = set $config "rule_files" (prepend ($config.rule_files | default list) "rules.yml") }}
 
 {{- $groups := .Values.ruleGroups }}
@@ -13,7 +18,9 @@
   {{- $rules := list }}
   {{- range (fromYaml $text).rules }}
     {{- $_ = set .annotations "runbook" (printf "docs/use/kubernetes-alerts.md#%s" (lower .alert)) }}
-    {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
+    {{- /* After "helm upgrade --reuse-values" from 0.2.0 there is no kubeState, and so no exporter. */}}
+    {{- $lacksExporter := and (eq .alert "KubeStateMetricsDown") (not $.Values.kubeState) }}
+    {{- if not (or $lacksExporter (has .alert $defaults.disabled)) }}{{ $rules = append $rules . }}{{ end }}
   {{- end }}
   {{- /* files/torchring.yml is a symbolic link to deploy/rules/torchring.yml. TorchringProblem is a former name. */}}
   {{- $own := (.Files.Get "files/torchring.yml" | fromYaml).groups | required "files/torchring.yml is not a rule file: check out the repository with symbolic links" }}
