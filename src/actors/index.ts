@@ -22,5 +22,6 @@ export { controlName, workerName } from './worker/names.ts';
 export { PeerRequests } from './worker/peer_requests.ts';
 export { RemoteHandler } from './worker/remote_handler.ts';
 export { RemoteStorage } from './worker/remote_storage.ts';
+export { type QuotaReport, SeriesLimiter } from './worker/series_limiter.ts';
 export { workerProps } from './worker/worker_actor.ts';
 export { writerNotes } from './worker/writer_storage.ts';

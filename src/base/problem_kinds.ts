@@ -126,7 +126,7 @@ export const problemKinds = {
   },
   series_refused: {
     title: 'New series refused',
-    remedy: 'Drop the metric or label that the message names, or add memory or nodes.',
+    remedy: 'Drop the metric or label that the message names, or raise the limit that it names.',
   },
   clock_offset: {
     title: 'Wrong clock',

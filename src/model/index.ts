@@ -50,6 +50,7 @@ export { PieceTable } from './piece_table.ts';
 export { quoteGo } from './quote.ts';
 export { AnchoredRegex } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';
+export type { SeriesLimit } from './series_limit.ts';
 export {
   compileScope,
   isWithinScope,

@@ -1,7 +1,9 @@
 /** The file of `--policy.file`: settings that Prometheus does not have, and that must be the same on all nodes. */
 import { ConfigError, decode, decodeYaml, type Report } from '../config/index.ts';
+import type { SeriesLimit } from '../model/index.ts';
+import { selectorField } from './selector_field.ts';
 
-const { field, labelName, object, optional } = decode;
+const { field, int, labelName, list, object, optional } = decode;
 
 /** Plain JSON, as it is stored in the Raft log. A field's name and meaning never change after a release. */
 export interface Policy {
@@ -9,6 +11,8 @@ export interface Policy {
   readonly tenants?: { readonly label: string } | undefined;
   /** Remote write series that differ only in this label come from redundant senders, and are stored once. */
   readonly haSenders?: { readonly replicaLabel: string } | undefined;
+  /** Every entry that matches a series applies. */
+  readonly seriesLimits?: readonly SeriesLimit[] | undefined;
 }
 
 export const emptyPolicy: Policy = {};
@@ -30,10 +34,23 @@ const haSenders = object<{ replicaLabel: string }>(
   ({ replicaLabel }, report) => checkLabel(replicaLabel, 'replica_label', report),
 );
 
+const seriesLimit = object<SeriesLimit>(
+  {
+    match: field('match', selectorField),
+    per: field('per', list(labelName, { nullItem: 'a label name is missing' })),
+    maxSeries: field('max_series', int),
+  },
+  ({ match, maxSeries }, report) => {
+    if (match.length === 0) report('match is required');
+    if (maxSeries < 1) report('max_series is required, and must be at least 1');
+  },
+);
+
 const policy = object<Policy>(
   {
     tenants: field('tenants', optional(tenants)),
     haSenders: field('ha_senders', optional(haSenders)),
+    seriesLimits: field('series_limits', optional(list(seriesLimit, { nullItem: 'an entry is empty' }))),
   },
   (value, report) => {
     if (value.tenants !== undefined && value.tenants.label === value.haSenders?.replicaLabel)

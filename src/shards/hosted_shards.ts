@@ -9,11 +9,13 @@ import { type Matcher, PastChanges, WriteBatchBuilder } from '../model/index.ts'
 import type { UnevenRetention } from '../query/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import {
+  type ActiveSeriesRequest,
   type Cardinality,
   copyStore,
   type FsyncPolicy,
   type OpenEngine,
   openStoreDirectory,
+  type SeriesQuotas,
   type SeriesReserve,
   type ShardReader,
   type ShardStore,
@@ -43,6 +45,7 @@ export interface HostedShardsOptions {
   readonly blockCacheBytes?: number | undefined;
   /** Decides on new series near the memory limit. */
   readonly reserve?: SeriesReserve | undefined;
+  readonly quotas?: SeriesQuotas | undefined;
 }
 
 interface Deps {
@@ -128,6 +131,7 @@ export class HostedShards {
       ...shareOf(storage, layout),
       distrustsClock: true,
       reserve: this.#options.reserve,
+      quotas: this.#options.quotas,
       pastChanges: this.#pastChanges,
       ...(integrity && { integrity }),
       cacheBytes: Math.ceil((this.#options.blockCacheBytes ?? cacheBytesOfNode) / layout.stores),
@@ -253,6 +257,10 @@ export class HostedShards {
       return directory.cardinality(wanted.length === hosted.length ? undefined : wanted, topMax);
     });
     return Promise.all(counted);
+  }
+
+  async eachActiveSeries(request: ActiveSeriesRequest): Promise<void> {
+    await this.#directories.get(storeOfShard(request.shard, this.#options.layout))?.eachActiveSeries(request);
   }
 
   /** Copies every store to a folder below `path` that has the name it has here. Rejects with StoreError. */

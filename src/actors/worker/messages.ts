@@ -5,7 +5,7 @@
 
 import type { MessagePort } from 'node:worker_threads';
 import type { IngestOutcome } from '../../ingest/index.ts';
-import type { LabelsFlat, SeriesScope } from '../../model/index.ts';
+import type { LabelsFlat, SeriesLimit, SeriesScope } from '../../model/index.ts';
 import type { UnevenRetention } from '../../query/index.ts';
 import type { LookupSpec, QuerySpec, ResponseMessage } from '../../reads/index.ts';
 import type { RemoteStorageSettings } from '../../remote_storage/index.ts';
@@ -16,6 +16,7 @@ import type { PushTakeover } from '../../staleness/index.ts';
 import type { TracingConfig } from '../../tracing/index.ts';
 import type { StoreSettings } from '../../tsdb/index.ts';
 import type { RuleMessage } from '../rules/messages.ts';
+import type { Grants } from './series_limiter.ts';
 
 /** One source's targets of a job, as discovery found them. */
 export interface GroupMessage {
@@ -76,6 +77,7 @@ export type ReportKind =
   | 'scrub'
   | 'startScrub'
   | 'senders'
+  | 'seriesQuotas'
   | 'moves';
 
 /** Filters a report. Each kind of report uses the fields that apply to it. */
@@ -88,6 +90,8 @@ export interface ReportFilter {
    */
   readonly limit?: number;
   readonly limitPerMetric?: number;
+  /** Of series quotas: applied before the report is made. */
+  readonly grants?: Grants;
   /** A selector that the labels of targets must pass. */
   readonly matchTarget?: string;
 }
@@ -140,6 +144,7 @@ export type WorkerMessage =
       readonly filter: ReportFilter;
       readonly replyTo: ReplyTo<Uint8Array>;
     }
+  | { readonly type: 'seriesLimits'; readonly limits: readonly SeriesLimit[] }
   /** See NodeClock. */
   | { readonly type: 'clock'; readonly clusterOriginMs: number | undefined; readonly confirmedUpToMs: number }
   /** `nodeBytes` is the size of all stores of the node. */

@@ -17,8 +17,10 @@ import type { MetricMetadata } from '../../scrape/index.ts';
 import { type ClusterView, type HostedShards, retentionReport } from '../../shards/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
+import type { SeriesLimiter } from './series_limiter.ts';
 
 interface Sources {
+  readonly limiter: Pick<SeriesLimiter, 'report'>;
   readonly router: Pick<Router, 'senders'>;
   readonly repair: Pick<Repair, 'scrubber'>;
   readonly registry: Registry;
@@ -54,6 +56,8 @@ export async function reportOf(
       return [sources.repair.scrubber.verify()];
     case 'senders':
       return sources.router.senders.uses();
+    case 'seriesQuotas':
+      return [sources.limiter.report(filter.grants)];
     case 'moves':
       return sources.moves.report();
     case 'cardinality':

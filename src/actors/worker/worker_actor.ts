@@ -22,6 +22,7 @@ import type { ReportFilter, ReportKind, ScrapeSettings, WorkerMessage } from './
 import type { RemoteHandler } from './remote_handler.ts';
 import type { RemoteStorage } from './remote_storage.ts';
 import { reportOf } from './reports.ts';
+import type { SeriesLimiter } from './series_limiter.ts';
 
 const workerMailboxMax = 4096;
 const maintenanceIntervalMs = 60_000;
@@ -35,6 +36,7 @@ export interface WorkerParts {
   readonly remoteStorage: RemoteStorage;
   readonly handOver: Handoff;
   readonly moves: Moves;
+  readonly limiter: SeriesLimiter;
   readonly repair: Repair;
   readonly replication: Replication;
   readonly antiEntropy: AntiEntropy;
@@ -146,6 +148,7 @@ class WorkerBehavior implements Behavior<Message> {
         break;
       case 'clock':
       case 'retention':
+      case 'seriesLimits':
         this.#followMonitors(message);
         break;
       case 'maintain':
@@ -158,6 +161,7 @@ class WorkerBehavior implements Behavior<Message> {
   #followCluster(state: ClusterState): void {
     const { view, connections, scrapes, handOver, replication } = this.#parts;
     view.update(state);
+    this.#parts.limiter.update();
     connections.reconcile();
     replication.reconcile();
     this.#parts.remoteStorage.reconcile();
@@ -165,8 +169,12 @@ class WorkerBehavior implements Behavior<Message> {
     handOver.check();
   }
 
-  #followMonitors(message: Extract<WorkerMessage, { type: 'clock' | 'retention' }>): void {
-    const { clock, hosted } = this.#parts;
+  #followMonitors(message: Extract<WorkerMessage, { type: 'clock' | 'retention' | 'seriesLimits' }>): void {
+    const { clock, hosted, limiter } = this.#parts;
+    if (message.type === 'seriesLimits') {
+      limiter.update(message.limits);
+      return;
+    }
     if (message.type === 'clock') {
       clock.clusterOriginMs = message.clusterOriginMs;
       clock.confirmedUpToMs = message.confirmedUpToMs;

@@ -77,6 +77,7 @@ export class Reports {
       case 'scrub':
       case 'startScrub':
       case 'senders':
+      case 'seriesQuotas':
       case 'moves':
         // The report would silently lack the data of a restarting worker.
         if (!this.#workers.isComplete)
@@ -145,10 +146,10 @@ export class Reports {
   }
 
   /** Rejects if the node does not respond. */
-  ofNode(nodeId: string, kind: NodeReport): Promise<readonly unknown[]> {
+  ofNode(nodeId: string, kind: NodeReport, filter: ReportFilter = {}): Promise<readonly unknown[]> {
     return nodeId === this.#cluster.nodeId
-      ? this.here(kind)
-      : this.#of(nodeId, kind, {}, new AbortController().signal);
+      ? this.here(kind, filter)
+      : this.#of(nodeId, kind, filter, new AbortController().signal);
   }
 
   async #of(nodeId: string, kind: NodeReport, filter: ReportFilter, signal: AbortSignal): Promise<unknown[]> {

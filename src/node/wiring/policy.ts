@@ -1,11 +1,23 @@
-/** Wires the agreement on the policy file. */
+/** Wires the agreement on the policy file, and its series limits. */
 import { Problems } from '../../base/index.ts';
+import type { Policy } from '../../policy/index.ts';
+import type { Reports } from '../backends/reports.ts';
 import { PolicyAgreement } from '../policy/policy_agreement.ts';
+import { SeriesLimitRounds } from '../policy/series_limit_rounds.ts';
 import type { ClusterContext } from './context.ts';
 
-export function wirePolicy(context: ClusterContext): PolicyAgreement {
+export function wirePolicy(context: ClusterContext, reports: Reports): Pick<PolicyAgreement, 'configure'> {
+  const { cluster, onStop } = context;
   const agreement = new PolicyAgreement(context);
-  context.onStop(Problems.of(context.registry).watch(() => agreement.problems()));
-  context.onStop(() => agreement.stop());
-  return agreement;
+  const rounds = new SeriesLimitRounds({ ...context, reports });
+  onStop(Problems.of(context.registry).watch(() => agreement.problems()));
+  onStop(cluster.subscribe({ onEntries: (space) => (space === 'policy' ? rounds.run() : undefined) }));
+  onStop(() => agreement.stop());
+  onStop(() => rounds.stop());
+  return {
+    configure(policy: Policy) {
+      agreement.configure(policy);
+      rounds.configure(policy.seriesLimits);
+    },
+  };
 }

@@ -69,7 +69,10 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'onStop'>): No
   context.onStop(cluster.subscribe({ onMembers: onMemberDeath((nodeId) => context.link.nodeLost(nodeId)) }));
   cluster.handle(peerHandlers({ ...context, ...services }));
   wireMonitors(context, reports);
-  const applier = new ConfigApplier({ ...context, ...services, policy: wirePolicy(context) }, context.flags);
+  const applier = new ConfigApplier(
+    { ...context, ...services, policy: wirePolicy(context, reports) },
+    context.flags,
+  );
   tellWorkers = () => applier.tellWorkers();
   context.onStop(() => applier.stop());
   wireDisk(context);

@@ -1,4 +1,4 @@
-/** A worker's checks against the node's memory limit, and how they are reported. */
+/** A worker's checks against the node's memory limit and the policy's series limits, and how they are reported. */
 import {
   type Clock,
   Counter,
@@ -8,10 +8,11 @@ import {
   Problems,
   type Registry,
 } from '../../base/index.ts';
-import { SeriesReserve } from '../../tsdb/index.ts';
+import { SeriesQuotas, SeriesReserve } from '../../tsdb/index.ts';
 import { MemoryPressure } from './memory_pressure.ts';
 
 interface MemoryGuard {
+  readonly quotas: SeriesQuotas;
   readonly hasRoom: (moreBytes: number) => boolean;
   readonly reserve?: SeriesReserve;
 }
@@ -31,7 +32,9 @@ export function guardMemory(
   { memoryLimitBytes: limitBytes, layout }: MemorySettings,
   { clock, log, registry }: { readonly clock: Clock; readonly log: Logger; readonly registry: Registry },
 ): MemoryGuard {
-  if (limitBytes === undefined) return { hasRoom: () => true };
+  const quotas = new SeriesQuotas(clock);
+  reportRefusals(quotas, registry);
+  if (limitBytes === undefined) return { hasRoom: () => true, quotas };
   const pressure = new MemoryPressure(limitBytes, clock);
   const refusedQueries = new Counter({
     name: 'torchring_memory_refused_queries_total',
@@ -69,10 +72,7 @@ export function guardMemory(
       return isLow;
     },
   });
-  Problems.of(registry).watch(() => {
-    const message = reserve.recentRefusal;
-    return message === undefined ? [] : [{ code: 'series_refused', severity: 'error', message }];
-  });
+  reportRefusals(reserve, registry);
   return {
     hasRoom: (moreBytes) => {
       const hasRoom = pressure.hasRoomForQuery(moreBytes);
@@ -80,5 +80,13 @@ export function guardMemory(
       return hasRoom;
     },
     reserve,
+    quotas,
   };
+}
+
+function reportRefusals(limit: { readonly recentRefusal: string | undefined }, registry: Registry): void {
+  Problems.of(registry).watch(() => {
+    const message = limit.recentRefusal;
+    return message === undefined ? [] : [{ code: 'series_refused', severity: 'error', message }];
+  });
 }

@@ -10,6 +10,7 @@ import {
   RuleSources,
   type RuleSupportMessage,
   ruleSupportName,
+  SeriesLimiter,
   startScraping,
   workerName,
   workerProps,
@@ -131,9 +132,9 @@ export async function startWorker(
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
   const disk = thread.remoteRef<DiskMessage>(`/${diskName}`);
   const { layout, nodeId, version, limits, features } = settings;
-  const { hasRoom, reserve } = guardMemory(index, settings, { clock, log, registry });
+  const { hasRoom, reserve, quotas } = guardMemory(index, settings, { clock, log, registry });
   const hosted = await HostedShards.open(
-    { ...settings, workerIndex: index, reserve, ...diskAccess(settings, deps) },
+    { ...settings, workerIndex: index, reserve, quotas, ...diskAccess(settings, deps) },
     { clock, log, registry },
   );
   const tracer = new Tracing({ nodeId, version, log, registry });
@@ -175,7 +176,8 @@ export async function startWorker(
   const requests: PeerRequests = servePeers({ ...parts, peers, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   const rules = startRules(parts, settings, system, thread);
-  system.spawn(workerProps({ ...parts, remoteStorage, rules }), workerName);
+  const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
+  system.spawn(workerProps({ ...parts, remoteStorage, rules, limiter }), workerName);
   return async () => {
     for (const part of [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy])
       part.stop();
@@ -224,7 +226,7 @@ function sendLastSpans(tracer: Tracing, clock: Clock): Promise<void> {
   return Promise.race([tracer.stop(), promise]).finally(() => timer.cancel());
 }
 
-type Parts = Omit<Parameters<typeof workerProps>[0], 'remoteStorage' | 'rules'>;
+type Parts = Omit<Parameters<typeof workerProps>[0], 'remoteStorage' | 'rules' | 'limiter'>;
 
 function startRules(
   parts: Parts,

@@ -1,5 +1,5 @@
-/** How series come and go in the head, for the decisions that are made near the memory limit. */
-import type { Labels } from '../../model/index.ts';
+/** How series come and go in the head, for the decisions that are made near a limit. */
+import type { Labels, Matcher } from '../../model/index.ts';
 import type { HeadIndex } from './head_index.ts';
 import { slotsMax } from './postings.ts';
 import { pageMask } from './series_page.ts';
@@ -26,6 +26,15 @@ export class HeadChurn {
     this.#index.onRemove = (shard, slot) => {
       if (listener.isCounting) listener.release(shard, this.#index.labels(slot));
     };
+  }
+
+  /** The references of the series that pass the matchers and have an in-order sample from `sinceMs` on. */
+  recentRefs(shard: number, matchers: readonly Matcher[], sinceMs: number): number[] {
+    const { series } = this.#index;
+    return this.#index
+      .match(shard, matchers)
+      .filter((slot) => series.page(slot).newestMs(slot & pageMask) >= sinceMs)
+      .map((slot) => series.refOf(slot));
   }
 
   /** Counts the series whose newest in-order sample is older than `beforeMs`. Walks the shard's series. */

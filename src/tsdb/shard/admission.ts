@@ -20,7 +20,9 @@ import type { HeadStore } from '../memory/head_store.ts';
 import { Verdict } from '../memory/verdict.ts';
 import type { NewSeries, SampleParts } from '../wal/record.ts';
 import { setMetadata } from './observer.ts';
-import type { Refusal, SeriesReserve } from './series_reserve.ts';
+import type { Refusal } from './refusals.ts';
+import type { SeriesQuotas } from './series_quotas.ts';
+import type { SeriesReserve } from './series_reserve.ts';
 import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from './verdicts.ts';
 
 /** How far ahead of this node's clock a sample may be. */
@@ -95,6 +97,7 @@ export class Admission {
   readonly #head: HeadStore;
   readonly #exemplars: ExemplarRing;
   readonly #reserve: SeriesReserve | undefined;
+  readonly #quotas: SeriesQuotas | undefined;
   /** Of the first new series of the batch at hand that was refused. */
   #refusal: Refusal | undefined;
   #ids = new Uint32Array(1024);
@@ -110,7 +113,8 @@ export class Admission {
   /** The batch at hand. */
   #batchWords = new Uint32Array(0);
 
-  constructor(head: HeadStore, exemplars: ExemplarRing, reserve?: SeriesReserve) {
+  constructor(head: HeadStore, exemplars: ExemplarRing, reserve?: SeriesReserve, quotas?: SeriesQuotas) {
+    this.#quotas = quotas;
     this.#reserve = reserve;
     if (reserve !== undefined) head.churn.listen(reserve);
     this.#head = head;
@@ -270,10 +274,14 @@ export class Admission {
 
   #judgeNewSeries(labels: Labels, batch: WriteBatch, i: number, { isRuleResult }: AdmitRules): SampleVerdict {
     const { freeSlots } = this.#head.churn;
-    if (this.#reserve?.isUnderPressure(freeSlots) !== true) return SampleVerdict.ok;
+    const reserve = this.#reserve?.isUnderPressure(freeSlots) === true ? this.#reserve : undefined;
+    const quotas = this.#quotas?.hasLimits === true ? this.#quotas : undefined;
+    if (reserve === undefined && quotas === undefined) return SampleVerdict.ok;
     // The series was refused, or has long ended: its staleness marker would hide nothing.
     if (isStaleNaN(batch.values, i)) return SampleVerdict.duplicate;
-    const refusal = this.#reserve.take({ labels, isRuleResult, freeSlots });
+    const overLimit = isRuleResult ? undefined : quotas?.refusalOf(labels);
+    const refusal = overLimit ?? reserve?.take({ labels, isRuleResult, freeSlots });
+    if (refusal === undefined) quotas?.add(labels);
     this.#refusal ??= refusal;
     return refusal === undefined ? SampleVerdict.ok : SampleVerdict.limited;
   }

@@ -11,6 +11,15 @@ import type { Clock } from '../../base/index.ts';
 import { type Labels, metricNameLabel } from '../../model/index.ts';
 import { slotsMax } from '../memory/postings.ts';
 import { NewValues } from './new_values.ts';
+import {
+  isReportSeries,
+  jobText,
+  labelText,
+  metricText,
+  quoted,
+  type Refusal,
+  reportedMs,
+} from './refusals.ts';
 
 export interface SeriesReserveOptions {
   readonly clock: Clock;
@@ -26,9 +35,6 @@ export interface SeriesRequest {
   readonly freeSlots: number;
 }
 
-/** Builds the message of a refusal. */
-export type Refusal = () => string;
-
 /** A job may grow until it has taken as much as is still free, and one of its metrics until it has taken this share of that. */
 const metricShare = 1 / 8;
 /** Of the whole reserve, whatever scrapes and senders have taken. */
@@ -38,21 +44,6 @@ const freeSlotsLow = slotsMax / 16;
 const freeSlotsKept = slotsMax / 64;
 /** Growth is forgotten after this long without pressure. A garbage collection often ends the pressure for a moment. */
 const calmMs = 10 * 60_000;
-/** The status lists a refusal for this long. */
-const reportedMs = 2 * 60_000;
-/** Characters of a name in a message. */
-const nameLengthMax = 200;
-
-const reportMetrics: ReadonlySet<string> = new Set([
-  'up',
-  'scrape_duration_seconds',
-  'scrape_samples_scraped',
-  'scrape_samples_post_metric_relabeling',
-  'scrape_series_added',
-  'scrape_timeout_seconds',
-  'scrape_sample_limit',
-  'scrape_body_size_bytes',
-]);
 
 class Source {
   growth = 0;
@@ -123,7 +114,7 @@ export class SeriesReserve {
   /** Takes a new series from the reserve, or refuses it. To be called only under pressure. */
   take({ labels, isRuleResult, freeSlots }: SeriesRequest): Refusal | undefined {
     const metric = labels.get(metricNameLabel) ?? '';
-    if (reportMetrics.has(metric)) return undefined;
+    if (isReportSeries(labels)) return undefined;
     const free = Math.min(this.#options.series - this.#used, freeSlots - freeSlotsKept);
     const cause = isRuleResult ? this.#takeForRule(labels, free) : this.#takeForJob(labels, metric, free);
     if (cause === undefined) return undefined;
@@ -173,7 +164,7 @@ export class SeriesReserve {
   /** A series has left the head. To be called only while `isCounting`. */
   release(shard: number, labels: Labels): void {
     const name = labels.get(metricNameLabel) ?? '';
-    if (!this.#owned.has(shard) || reportMetrics.has(name)) return;
+    if (!this.#owned.has(shard) || isReportSeries(labels)) return;
     if (shrink(this.#rules, ruleOf(labels))) return;
     this.#used--;
     const jobName = labels.get('job') ?? '';
@@ -198,12 +189,3 @@ function ruleOf(labels: Labels): string {
 
 const addCapacity = 'or add memory or nodes';
 const dropMetric = `Drop the metric or the label with metric_relabel_configs or in the sender, ${addCapacity}`;
-
-const quoted = (name: string): string => JSON.stringify(name.slice(0, nameLengthMax));
-const jobText = (job: string): string => (job === '' ? 'a sender without a job label' : `job ${quoted(job)}`);
-const metricText = (metric: string, job: string): string => `metric ${quoted(metric)} of ${jobText(job)}`;
-
-function labelText({ values }: Source): string {
-  const label = values?.widest();
-  return label === undefined ? '' : `, with the most new values in label ${quoted(label)}`;
-}

@@ -43,9 +43,11 @@ import { StoreTime } from '../retention/store_time.ts';
 import { kindRange, shardOfKey, shardsFrom, storeKey, WalKeyKind } from '../wal/keys.ts';
 import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
 import { ShardWal } from '../wal/shard_wal.ts';
+import { type ActiveSeriesRequest, visitActiveSeries } from './active_series.ts';
 import { Admission } from './admission.ts';
 import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
+import type { SeriesQuotas } from './series_quotas.ts';
 import type { SeriesReserve } from './series_reserve.ts';
 import type { ShardStore } from './shard_store.ts';
 import type { ShardRules } from './shard_time.ts';
@@ -93,6 +95,8 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly distrustsClock?: boolean;
   /** Shared by the stores of a worker. Without it, no new series is refused for lack of memory. */
   readonly reserve?: SeriesReserve | undefined;
+  /** Decides on new series that the policy limits. */
+  readonly quotas?: SeriesQuotas | undefined;
   /** Told what is written late, or deleted. */
   readonly pastChanges?: PastChanges;
 }
@@ -129,6 +133,7 @@ export interface StoreDirectory {
   headTimes(): { readonly minMs: number; readonly maxMs: number };
   /** Of what these shards have in memory; undefined: of everything, which is cheaper. */
   cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality>;
+  eachActiveSeries(request: ActiveSeriesRequest): Promise<void>;
   /** Reads the store from the disk and resolves with the damage, if there is any. Requires `integrity`. */
   check(scope: CheckScope): Promise<RepairRequest | undefined>;
   /** Refuses new samples for this reason; undefined accepts them again. */
@@ -232,7 +237,7 @@ class EngineStoreDirectory implements StoreDirectory {
       exemplarMetrics(registry),
     );
     this.#exemplars.outOfOrderWindowMs = options.outOfOrderWindowMs ?? 0;
-    this.#admission = new Admission(this.#head, this.#exemplars, options.reserve);
+    this.#admission = new Admission(this.#head, this.#exemplars, options.reserve, options.quotas);
     this.#rules = {
       retentionMs: options.retentionMs,
       outOfOrderWindowMs: options.outOfOrderWindowMs ?? 0,
@@ -396,6 +401,10 @@ class EngineStoreDirectory implements StoreDirectory {
       if (step.done === true) return step.value;
       await pace.pause();
     }
+  }
+
+  eachActiveSeries(request: ActiveSeriesRequest): Promise<void> {
+    return visitActiveSeries(this.#head, request, new Pace(this.#clock, this.#blockDeps.breathe));
   }
 
   check(scope: CheckScope): Promise<RepairRequest | undefined> {

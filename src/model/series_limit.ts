@@ -1,0 +1,10 @@
+import type { MatcherSpec } from './series_scope.ts';
+
+/** An entry of the policy's `series_limits`, as plain JSON. */
+export interface SeriesLimit {
+  readonly match: readonly MatcherSpec[];
+  /** Each combination of these labels' values has a limit of its own. */
+  readonly per: readonly string[];
+  /** Active series in the whole cluster, not counting replicas. */
+  readonly maxSeries: number;
+}
