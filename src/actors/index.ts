@@ -17,6 +17,7 @@ export { RuleManager } from './rules/rule_manager.ts';
 export { RuleSources } from './rules/rule_sources.ts';
 export { ruleSupportProps } from './rules/rule_support_actor.ts';
 export { startScraping } from './scrape/start_scraping.ts';
+export type { LargeTarget } from './worker/large_targets.ts';
 export type { ReportFilter, ReportKind, WorkerMessage } from './worker/messages.ts';
 export { controlName, workerName } from './worker/names.ts';
 export { PeerRequests } from './worker/peer_requests.ts';

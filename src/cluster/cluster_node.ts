@@ -548,6 +548,7 @@ export class ClusterNode {
       else if (change === 'members') this.#subscribers.notify((hooks) => hooks.onMembers?.(this.members()));
       else this.#subscribers.notify((hooks) => hooks.onEntries?.(change));
     }
+    if (changes.has('policy')) this.#placement.check();
   }
 
   /**

@@ -4,6 +4,7 @@ export { type ClusterVersion, clusterVersions, memberHasVersion } from './contro
 export type { ControlCommand, EntrySpace, EntryUpdate, KeyedEntry, ShardFence } from './control/commands.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/recovery_plan.ts';
+export { spreadKey, spreadRules } from './control/spread_rules.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';
 export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
 export type { UpperHandlers } from './handlers.ts';

@@ -6,6 +6,7 @@ import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 import type { PlacementReport } from './control/placement_rules.ts';
+import { spreadRules, withSpreadRules } from './control/spread_rules.ts';
 import type { PlacementRule } from './ring/placement.ts';
 
 /** Pause before the group is told again. */
@@ -94,7 +95,8 @@ export class PlacementReporter {
     if (this.#wanted === undefined || state === undefined) return undefined;
     const self = state.members.find(({ id }) => id === this.#nodeId);
     if (self?.role !== 'node' || self.status === 'forgotten') return undefined;
-    const { rules, keptMs } = this.#wanted;
+    const { keptMs } = this.#wanted;
+    const rules = withSpreadRules(this.#wanted.rules, spreadRules(state.entries('policy')));
     const since = state.table?.placement?.since ?? 0;
     const told = this.#told();
     // A node without rules, in a cluster that never had any, has nothing to report.

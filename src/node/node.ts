@@ -24,6 +24,7 @@ import type { OperatorResources } from './kubernetes/operator_resources.ts';
 import type { StatefulSetFollower } from './kubernetes/stateful_set.ts';
 import { UseCounts } from './metric_use/use_counts.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
+import { TargetSpreader } from './policy/target_spreader.ts';
 import { StallWatch } from './status/stall_watch.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
 import { PowerMark } from './storage/power_mark.ts';
@@ -66,6 +67,7 @@ export class TorchringNode {
   #operator: OperatorResources | undefined;
   #statefulSet: StatefulSetFollower | undefined;
   #stalls: StallWatch | undefined;
+  #spreader: TargetSpreader | undefined;
   #stopping: Promise<void> | undefined;
   #onQuit: () => void = () => undefined;
 
@@ -202,6 +204,7 @@ export class TorchringNode {
     if (flags.kubernetesStatefulSet !== '') await this.#followStatefulSet(cluster);
     this.#notifications.remove(notificationTexts.starting);
     this.#stalls = new StallWatch(clock);
+    this.#spreader = new TargetSpreader({ ...this.#context, cluster, reports });
     log.info({ node: settings.nodeId, version }, 'Node started');
   }
 
@@ -280,6 +283,7 @@ export class TorchringNode {
     this.#reloader.stop();
     this.#statefulSet?.stop();
     this.#stalls?.stop();
+    this.#spreader?.stop();
     this.#agreement?.stop();
     this.#usage?.stop();
     await this.#http.close();

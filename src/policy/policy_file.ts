@@ -3,7 +3,7 @@ import { ConfigError, decode, decodeYaml, type Report } from '../config/index.ts
 import type { SeriesLimit } from '../model/index.ts';
 import { selectorField } from './selector_field.ts';
 
-const { field, int, labelName, list, object, optional } = decode;
+const { bool, field, int, labelName, list, object, optional } = decode;
 
 /** Plain JSON, as it is stored in the Raft log. A field's name and meaning never change after a release. */
 export interface Policy {
@@ -11,6 +11,8 @@ export interface Policy {
   readonly tenants?: { readonly label: string } | undefined;
   /** Remote write series that differ only in this label come from redundant senders, and are stored once. */
   readonly haSenders?: { readonly replicaLabel: string } | undefined;
+  /** False: the cluster makes no placement rules for large targets. */
+  readonly spreadsTargets?: boolean | undefined;
   /** Every entry that matches a series applies. */
   readonly seriesLimits?: readonly SeriesLimit[] | undefined;
 }
@@ -50,6 +52,7 @@ const policy = object<Policy>(
   {
     tenants: field('tenants', optional(tenants)),
     haSenders: field('ha_senders', optional(haSenders)),
+    spreadsTargets: field('spread_large_targets', optional(bool)),
     seriesLimits: field('series_limits', optional(list(seriesLimit, { nullItem: 'an entry is empty' }))),
   },
   (value, report) => {

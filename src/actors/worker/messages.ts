@@ -77,6 +77,7 @@ export type ReportKind =
   | 'scrub'
   | 'startScrub'
   | 'senders'
+  | 'largeTargets'
   | 'seriesQuotas'
   | 'moves';
 

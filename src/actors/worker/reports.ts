@@ -1,5 +1,5 @@
 /** A worker's reports on its targets and data, as JSON lists, for the pages that show the whole cluster. */
-import { Problems, type Registry } from '../../base/index.ts';
+import { type Clock, Problems, type Registry } from '../../base/index.ts';
 import type { Router } from '../../ingest/index.ts';
 import {
   type Labels,
@@ -16,6 +16,7 @@ import type { Moves, Repair } from '../../replication/index.ts';
 import type { MetricMetadata } from '../../scrape/index.ts';
 import { type ClusterView, type HostedShards, retentionReport } from '../../shards/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
+import { largeTargets } from './large_targets.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';
 import type { SeriesLimiter } from './series_limiter.ts';
 
@@ -24,6 +25,7 @@ interface Sources {
   readonly router: Pick<Router, 'senders'>;
   readonly repair: Pick<Repair, 'scrubber'>;
   readonly registry: Registry;
+  readonly clock: Clock;
   readonly scrapes: ScrapeManager;
   readonly hosted: HostedShards;
   readonly view: Pick<ClusterView, 'owns'>;
@@ -58,6 +60,8 @@ export async function reportOf(
       return sources.router.senders.uses();
     case 'seriesQuotas':
       return [sources.limiter.report(filter.grants)];
+    case 'largeTargets':
+      return largeTargets(sources);
     case 'moves':
       return sources.moves.report();
     case 'cardinality':

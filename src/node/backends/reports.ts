@@ -77,6 +77,7 @@ export class Reports {
       case 'scrub':
       case 'startScrub':
       case 'senders':
+      case 'largeTargets':
       case 'seriesQuotas':
       case 'moves':
         // The report would silently lack the data of a restarting worker.

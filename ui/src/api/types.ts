@@ -187,6 +187,7 @@ export interface Cluster {
   controlGroup: { term: number; voters: string[] } | null;
   shards: Shard[];
   movements: Movement[];
+  placement?: { job: string; labels: string[]; settled: boolean }[];
   problems?: { node: string; code: string; severity: string; message: string }[];
   /** Absent when a load balancer passes the request to a node of release 0.2.0. */
   verdict?: Verdict;

@@ -22,6 +22,12 @@ const moveColumns: Column<Route>[] = [
   { title: 'Progress', width: '2fr', cell: (move) => <MoveProgress move={move} /> },
 ];
 
+const placementColumns: Column<NonNullable<Cluster['placement']>[number]>[] = [
+  textColumn('Job', ({ job }) => job),
+  textColumn('Spread by', ({ labels }) => labels.join(', ')),
+  textColumn('State', ({ settled }) => (settled ? 'In force' : 'Waiting for all nodes')),
+];
+
 function summary(cluster: Cluster): string {
   const members = currentMembers(cluster);
   // The list lacks members that have been down since all nodes restarted.
@@ -50,6 +56,7 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
   const usage = useApi<NodeUsage[]>('status/nodes', {}, { refreshMs: 5_000 }).data?.data;
   const members = currentMembers(cluster);
   const { shards, movements } = cluster;
+  const spread = cluster.placement?.filter(({ labels }) => labels.length > 0) ?? [];
   return (
     <>
       <Problems verdict={cluster.verdict} isCurrent={isCurrent} />
@@ -78,6 +85,11 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
           </Empty>
         )}
       </Card>
+      {spread.length > 0 && (
+        <Card title="Spread jobs" aside="By placement_labels, or because a target is large">
+          <DataTable label="Spread jobs" rows={spread} columns={placementColumns} maxHeight={320} />
+        </Card>
+      )}
       {movements.length > 0 && (
         <Card title="Moves" aside={plural(movements.length, 'transfer')}>
           <DataTable label="Moves" rows={routesOf(movements)} columns={moveColumns} maxHeight={320} />

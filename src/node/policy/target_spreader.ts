@@ -1,0 +1,102 @@
+/** Commits a placement rule for the job of a target that is much larger than the others. A rule stays, so that it cannot flap. */
+import type { LargeTarget } from '../../actors/index.ts';
+import { neverMs, putJson } from '../../alerting/index.ts';
+import { type Clock, errorText, type Logger, type Timer } from '../../base/index.ts';
+import { type ClusterNode, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
+import { Labels, scopeTest } from '../../model/index.ts';
+import type { Policy } from '../../policy/index.ts';
+import type { Reports } from '../backends/reports.ts';
+import { policyInForce } from './policy_agreement.ts';
+
+const intervalMs = 15_000;
+const rulesMax = 100;
+/** A target is spread if it is at least this fraction of what a node would own in an even cluster. */
+const nodeShareMin = 1 / 4;
+/** The series exist twice until the head is flushed. That must not bring the node near its memory limit. */
+const seriesBytes = 1_000;
+const memoryShareMax = 0.7;
+
+interface Deps {
+  readonly cluster: Pick<ClusterNode, 'keyed' | 'table' | 'controlMembers' | 'hasVersion' | 'propose'>;
+  readonly reports: Pick<Reports, 'here'>;
+  readonly flags: { readonly clusterReplicationFactor: number };
+  readonly settings: { readonly memoryLimitBytes?: number };
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** Why the target cannot be spread, if there is a reason. */
+export function obstacleOf(target: LargeTarget, policy: Policy, freeBytes: number): string | undefined {
+  if (target.labels.length === 0) return 'none of its labels has enough values';
+  // Its series would be new in their new shards, and so be refused.
+  const isLimited = scopeTest((policy.seriesLimits ?? []).map(({ match }) => match));
+  if (target.examples.some((record) => isLimited(Labels.fromRecord(record))))
+    return 'a series limit applies to it';
+  return target.series * seriesBytes > freeBytes ? 'the node lacks the memory to move it' : undefined;
+}
+
+export class TargetSpreader {
+  readonly #deps: Deps;
+  /** Jobs that have been warned about. */
+  readonly #warned = new Set<string>();
+  #timer: Timer | undefined;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#schedule();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #schedule(): void {
+    this.#timer = this.#deps.clock.after(intervalMs, () => void this.#run());
+  }
+
+  async #run(): Promise<void> {
+    const { cluster, log } = this.#deps;
+    try {
+      const updates = await this.#updates();
+      if (updates.length > 0) await cluster.propose({ kind: 'updateEntries', updates });
+    } catch (error) {
+      log.debug({ err: errorText(error) }, 'Failed to look for large targets; retrying');
+    }
+    if (this.#timer !== undefined) this.#schedule();
+  }
+
+  async #updates(): Promise<EntryUpdate[]> {
+    const { cluster, reports, flags, settings, log } = this.#deps;
+    const table = cluster.table();
+    if (table === undefined || !cluster.hasVersion('0.3')) return [];
+    const policy = policyInForce(cluster)?.policy ?? {};
+    const made = spreadRules(cluster.keyed('policy').entries());
+    if (policy.spreadsTargets === false)
+      return made.map(({ job }) => ({ space: 'policy', remove: spreadKey(job) }));
+    const nodes = cluster
+      .controlMembers()
+      .filter(({ role, status }) => role === 'node' && status === 'active').length;
+    // Otherwise every node has every series anyway.
+    if (nodes <= flags.clusterReplicationFactor || made.length >= rulesMax) return [];
+    const placed = [...made, ...(table.placement?.jobs ?? [])].filter(({ labels }) => labels.length > 0);
+    for (const target of (await reports.here('largeTargets')) as LargeTarget[]) {
+      const { job, instance, series, labels } = target;
+      const perNode = (series + target.usualShardSeries * table.shards.length) / nodes;
+      if (placed.some((rule) => rule.job === job) || series < perNode * nodeShareMin) continue;
+      const freeBytes = (settings.memoryLimitBytes ?? Infinity) * memoryShareMax - process.memoryUsage.rss();
+      const reason = obstacleOf(target, policy, freeBytes);
+      if (reason === undefined) {
+        log.info({ job, instance, series, labels }, 'Spreading the job of a large target over all shards');
+        return [putJson('policy', spreadKey(job), labels, neverMs)];
+      }
+      if (this.#warned.has(job) || this.#warned.size >= rulesMax) continue;
+      this.#warned.add(job);
+      log.warn(
+        { job, instance, series, reason },
+        'A large target stays in one shard; placement_labels spreads it',
+      );
+    }
+    return [];
+  }
+}
