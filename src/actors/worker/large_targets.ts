@@ -20,8 +20,6 @@ export interface LargeTarget {
   readonly usualShardSeries: number;
   /** Empty if no labels spread it. */
   readonly labels: readonly string[];
-  /** A few of its series, as JSON. */
-  readonly examples: readonly Readonly<Record<string, string>>[];
 }
 
 interface Sources {
@@ -78,7 +76,6 @@ export async function largeTargets({ hosted, view, clock }: Sources): Promise<La
         usualShardSeries,
       },
       labels: spreadingLabels(own),
-      examples: own.filter((_, at) => at % 20 === 0).map((labels) => labels.toRecord()),
     });
   }
   return found;

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { Labels } from '../../model/index.ts';
 import { parsePolicy } from '../../policy/index.ts';
-import { SeriesQuotas } from '../../tsdb/index.ts';
-import { grantsFor } from './allowances.ts';
+import { RefusedSeries, SeriesQuotas } from '../../tsdb/index.ts';
+import { divide, grantsFor } from './allowances.ts';
 
 const maxSeries = 1000;
 const { seriesLimits = [] } = parsePolicy(
@@ -21,7 +21,7 @@ class Worker {
   /** Offers that many series, of which the accepted ones are known. */
   scrape(exposed: number): void {
     for (let i = this.active; i < exposed; i++) {
-      if (this.quotas.refusalOf(series) !== undefined) continue;
+      if (this.quotas.refusalOf(series, new RefusedSeries()) !== undefined) continue;
       this.quotas.add(series);
       this.active++;
     }
@@ -89,4 +89,32 @@ test('an invalid limit is refused with its line', () => {
     assert.throws(parse, error);
     assert.throws(parse, /p\.yml:2:/);
   }
+});
+
+test('a huge demand does not starve a small one', () => {
+  const use = { share: 0.5, active: 0, allowance: 0 };
+  assert.deepEqual(
+    divide(
+      [
+        { ...use, wanted: 1e6 },
+        { ...use, wanted: 20 },
+      ],
+      1000,
+    ),
+    [980, 20],
+  );
+});
+
+test("a refusal names nothing of another sender's series", async () => {
+  const { quotas } = new Worker();
+  await quotas.configure(seriesLimits, async () => undefined);
+  const refusal = (record: Record<string, string>, batch: RefusedSeries) =>
+    quotas.refusalOf(Labels.fromRecord({ job: 'api', team: 'a', ...record }), batch)?.() ?? '';
+  const first = new RefusedSeries();
+  refusal({ __name__: 'secret', customer: '1' }, first);
+  assert.match(refusal({ __name__: 'secret', customer: '2' }, first), /"secret".*"customer"/);
+  assert.match(
+    refusal({ __name__: 'own' }, new RefusedSeries()),
+    /metric "own" of job "api" has the most of them\./,
+  );
 });

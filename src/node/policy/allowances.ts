@@ -16,12 +16,15 @@ const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b
 function targetsOf(uses: readonly Use[], maxSeries: number): number[] {
   const total = sum(uses.map(({ active }) => active));
   if (total >= maxSeries) return uses.map(({ active }) => (total === 0 ? 0 : (active * maxSeries) / total));
-  const wanted = sum(uses.map((use) => use.wanted));
-  const served = Math.min(wanted, maxSeries - total);
-  const rest = maxSeries - total - served;
-  return uses.map(
-    (use) => use.active + (wanted === 0 ? 0 : (served * use.wanted) / wanted) + rest * use.share,
-  );
+  let free = maxSeries - total;
+  const served = new Map<Use, number>();
+  // In equal parts, so that a huge demand does not starve a small one.
+  for (const [at, use] of uses.toSorted((a, b) => a.wanted - b.wanted).entries()) {
+    const part = Math.min(use.wanted, free / (uses.length - at));
+    served.set(use, part);
+    free -= part;
+  }
+  return uses.map((use) => use.active + (served.get(use) as number) + free * use.share);
 }
 
 /** An allowance is raised only by what no worker holds, because a worker may use its own until it hears of the cut. */

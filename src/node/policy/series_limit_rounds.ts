@@ -10,7 +10,7 @@ import { policyInForce } from './policy_agreement.ts';
 const roundMs = 2_000;
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'nodeId' | 'keyed' | 'leader' | 'members'>;
+  readonly cluster: Pick<ClusterNode, 'nodeId' | 'keyed' | 'hasVersion' | 'leader' | 'members'>;
   readonly workers: Pick<LocalWorkers, 'running'>;
   readonly reports: Pick<Reports, 'ofNode'>;
   readonly clock: Clock;
@@ -40,7 +40,8 @@ export class SeriesLimitRounds {
   run(): void {
     const { cluster, workers, clock } = this.#deps;
     const inForce = policyInForce(cluster);
-    const limits = inForce === undefined ? this.#own : (inForce.policy.seriesLimits ?? []);
+    const own = cluster.hasVersion('0.3') ? this.#own : [];
+    const limits = inForce === undefined ? own : (inForce.policy.seriesLimits ?? []);
     if (this.#isStopped || (limits.length === 0 && this.#timer === undefined)) return;
     this.#timer?.cancel();
     this.#timer = limits.length === 0 ? undefined : clock.after(roundMs, () => this.run());

@@ -10,10 +10,9 @@ test('a target is not spread where its series would then be refused', () => {
     series: 100_000,
     usualShardSeries: 0,
     labels: ['path'],
-    examples: [{ job: 'a' }],
   };
   const limiting = (job: string) =>
-    parsePolicy(`series_limits: [{match: '{job="${job}"}', max_series: 1}]`, 'p.yml');
+    parsePolicy(`series_limits: [{match: '{job="${job}", namespace="b"}', max_series: 1}]`, 'p.yml');
   assert.equal(obstacleOf(target, {}, 1e9), undefined);
   assert.equal(obstacleOf(target, limiting('other'), 1e9), undefined);
   assert.match(obstacleOf(target, limiting('a'), 1e9) ?? '', /series limit/);

@@ -3,7 +3,7 @@ import type { LargeTarget } from '../../actors/index.ts';
 import { neverMs, putJson } from '../../alerting/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../base/index.ts';
 import { type ClusterNode, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
-import { Labels, scopeTest } from '../../model/index.ts';
+import { compileScope } from '../../model/index.ts';
 import type { Policy } from '../../policy/index.ts';
 import type { Reports } from '../backends/reports.ts';
 import { policyInForce } from './policy_agreement.ts';
@@ -17,7 +17,10 @@ const seriesBytes = 1_000;
 const memoryShareMax = 0.7;
 
 interface Deps {
-  readonly cluster: Pick<ClusterNode, 'keyed' | 'table' | 'controlMembers' | 'hasVersion' | 'propose'>;
+  readonly cluster: Pick<
+    ClusterNode,
+    'keyed' | 'table' | 'members' | 'controlMembers' | 'hasVersion' | 'propose'
+  >;
   readonly reports: Pick<Reports, 'here'>;
   readonly flags: { readonly clusterReplicationFactor: number };
   readonly settings: { readonly memoryLimitBytes?: number };
@@ -28,10 +31,10 @@ interface Deps {
 /** Why the target cannot be spread, if there is a reason. */
 export function obstacleOf(target: LargeTarget, policy: Policy, freeBytes: number): string | undefined {
   if (target.labels.length === 0) return 'none of its labels has enough values';
-  // Its series would be new in their new shards, and so be refused.
-  const isLimited = scopeTest((policy.seriesLimits ?? []).map(({ match }) => match));
-  if (target.examples.some((record) => isLimited(Labels.fromRecord(record))))
-    return 'a series limit applies to it';
+  // The series of the whole job would be new in their new shards, and so be refused.
+  const limits = compileScope((policy.seriesLimits ?? []).map(({ match }) => match));
+  if (limits.some((matchers) => matchers.every((one) => one.name !== 'job' || one.matches(target.job))))
+    return 'a series limit may apply to its job';
   return target.series * seriesBytes > freeBytes ? 'the node lacks the memory to move it' : undefined;
 }
 
@@ -74,9 +77,13 @@ export class TargetSpreader {
     const made = spreadRules(cluster.keyed('policy').entries());
     if (policy.spreadsTargets === false)
       return made.map(({ job }) => ({ space: 'policy', remove: spreadKey(job) }));
-    const nodes = cluster
+    const members = cluster
       .controlMembers()
-      .filter(({ role, status }) => role === 'node' && status === 'active').length;
+      .filter(({ role, status }) => role === 'node' && status === 'active');
+    const alive = cluster.members().filter(({ state }) => state === 'alive');
+    // Until every member has the rule, queries are not pushed down.
+    if (!members.every(({ id }) => alive.some(({ meta }) => meta.id === id))) return [];
+    const nodes = members.length;
     // Otherwise every node has every series anyway.
     if (nodes <= flags.clusterReplicationFactor || made.length >= rulesMax) return [];
     const placed = [...made, ...(table.placement?.jobs ?? [])].filter(({ labels }) => labels.length > 0);

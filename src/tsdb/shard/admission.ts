@@ -21,7 +21,7 @@ import { Verdict } from '../memory/verdict.ts';
 import type { NewSeries, SampleParts } from '../wal/record.ts';
 import { setMetadata } from './observer.ts';
 import type { Refusal } from './refusals.ts';
-import type { SeriesQuotas } from './series_quotas.ts';
+import { RefusedSeries, type SeriesQuotas } from './series_quotas.ts';
 import type { SeriesReserve } from './series_reserve.ts';
 import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from './verdicts.ts';
 
@@ -100,6 +100,7 @@ export class Admission {
   readonly #quotas: SeriesQuotas | undefined;
   /** Of the first new series of the batch at hand that was refused. */
   #refusal: Refusal | undefined;
+  #overLimit: RefusedSeries | undefined;
   #ids = new Uint32Array(1024);
   #times = new Float64Array(1024);
   #words = new Uint32Array(2048);
@@ -164,6 +165,7 @@ export class Admission {
     if (batch.refs.length > this.#ids.length) this.#grow(batch.refs.length);
     this.#count = 0;
     this.#refusal = undefined;
+    this.#overLimit = undefined;
     this.#newestMs = Number.NEGATIVE_INFINITY;
     this.#newSeries = [];
     this.#histograms = [];
@@ -279,7 +281,8 @@ export class Admission {
     if (reserve === undefined && quotas === undefined) return SampleVerdict.ok;
     // The series was refused, or has long ended: its staleness marker would hide nothing.
     if (isStaleNaN(batch.values, i)) return SampleVerdict.duplicate;
-    const overLimit = isRuleResult ? undefined : quotas?.refusalOf(labels);
+    this.#overLimit ??= new RefusedSeries();
+    const overLimit = isRuleResult ? undefined : quotas?.refusalOf(labels, this.#overLimit);
     const refusal = overLimit ?? reserve?.take({ labels, isRuleResult, freeSlots });
     if (refusal === undefined) quotas?.add(labels);
     this.#refusal ??= refusal;

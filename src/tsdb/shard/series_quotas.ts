@@ -30,7 +30,7 @@ export type Census = (matchers: readonly Matcher[], visit: (labels: Labels) => v
 
 /** Demand is remembered for this long, which outlasts any usual scrape interval. */
 const wantedMs = 5 * 60_000;
-/** Of a group, to name the cause of its refusals. */
+/** Of a batch, to name the cause of its refusals. */
 const sourcesMax = 32;
 
 interface Limit extends SeriesLimit {
@@ -48,32 +48,33 @@ class Group {
   wanted = 0;
   refusedSinceReport = 0;
   refusedAtMs = Number.NEGATIVE_INFINITY;
-  readonly sources = new Map<string, { job: string; metric: string; refused: number; values: NewValues }>();
 
   constructor(key: string, limit: Limit) {
     this.key = key;
     this.limit = limit;
   }
+}
 
-  refuse(labels: Labels, nowMs: number): Refusal {
-    this.wanted = Math.max(this.wanted, ++this.refusedSinceReport);
-    this.refusedAtMs = nowMs;
+/** The series that limits have refused in one batch. A message names only those, since other tenants' may be in the same group. */
+export class RefusedSeries {
+  readonly #sources = new Map<string, { job: string; metric: string; refused: number; values: NewValues }>();
+
+  add(labels: Labels, limit: SeriesLimit): Refusal {
     const [job, metric] = [labels.get('job'), labels.get(metricNameLabel)];
     const key = `${job}\0${metric}`;
-    const source = this.sources.get(key) ?? { job, metric, refused: 0, values: new NewValues() };
-    if (this.sources.size < sourcesMax) this.sources.set(key, source);
+    const source = this.#sources.get(key) ?? { job, metric, refused: 0, values: new NewValues() };
+    if (this.#sources.size < sourcesMax) this.#sources.set(key, source);
     source.refused++;
     source.values.add(labels);
     return () => {
-      const ofJob = [...this.sources.values()].filter((one) => one.job === job);
-      const most = ofJob.reduce((a, b) => (b.refused > a.refused ? b : a), source);
-      const own = this.limit.per.map((name) => ({ type: MatchType.Equal, name, value: labels.get(name) }));
-      const selector = compileScope([[...this.limit.match, ...own]])
+      const most = [...this.#sources.values()].reduce((a, b) => (b.refused > a.refused ? b : a), source);
+      const own = limit.per.map((name) => ({ type: MatchType.Equal, name, value: labels.get(name) }));
+      const selector = compileScope([[...limit.match, ...own]])
         .flat()
         .join(', ');
       return (
-        `new series refused because of a series limit: ${metricText(most.metric, job)} has the most of them${labelText(most)}. ` +
-        `This worker's part of the ${this.limit.maxSeries} series for {${selector}} is used up. ` +
+        `new series refused because of a series limit: ${metricText(most.metric, most.job)} has the most of them${labelText(most)}. ` +
+        `This worker's part of the ${limit.maxSeries} series for {${selector}} is used up. ` +
         'Drop the metric or the label with metric_relabel_configs or in the sender, or raise max_series'
       );
     };
@@ -117,14 +118,16 @@ export class SeriesQuotas {
   }
 
   /** Why a new series is refused, if it is. */
-  refusalOf(labels: Labels): Refusal | undefined {
+  refusalOf(labels: Labels, refused: RefusedSeries): Refusal | undefined {
     if (isReportSeries(labels)) return undefined;
     for (const limit of this.#limits) {
       if (!matchesAll(limit.matchers, labels)) continue;
       const group = this.#groupOf(limit, labels);
       if (group.active + 1 <= this.#allowanceOf(group)) continue;
       const atMs = this.#clock.monotonicMs();
-      this.#refused = { refusal: group.refuse(labels, atMs), atMs };
+      group.wanted = Math.max(group.wanted, ++group.refusedSinceReport);
+      group.refusedAtMs = atMs;
+      this.#refused = { refusal: refused.add(labels, limit), atMs };
       return this.#refused.refusal;
     }
     return undefined;
@@ -160,7 +163,6 @@ export class SeriesQuotas {
       group.active = active;
       if (nowMs - group.refusedAtMs <= wantedMs) continue;
       group.wanted = 0;
-      group.sources.clear();
       if (active === 0 && group.granted === undefined) this.#groups.delete(group.key);
     }
   }
