@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startCluster, testDirectory } from '../peers/programs.ts';
-import { query, until } from '../scenario/api.ts';
+import { until } from '../scenario/api.ts';
 
 const series = 60_000;
 const deadlineMs = 120_000;
@@ -39,7 +39,8 @@ test('a large target is spread, results stay exact, and the rule outlasts a rest
   ]);
   const url = nodes[0]?.url ?? '';
   const api = async (path: string) => JSON.parse(await (await fetch(`${url}/api/v1/${path}`)).text()).data;
-  const sum = async () => Number((await query(url, 'sum(requests)')).data?.result[0]?.value[1]);
+  // Across the change this reads every series raw, which can outlast the short timeout of the usual client.
+  const sum = async () => Number((await api('query?query=sum(requests)'))?.result[0]?.value[1]);
   const rules = async () =>
     (await api('cluster')).placement
       .map(({ job, labels, settled }: Record<string, unknown>) => `${job} [${labels}] ${settled}`)
