@@ -14,8 +14,8 @@ import { type Server, SideBySide } from '../peers/side_by_side.ts';
 import { chosenSeries } from '../tsdb/support/size.ts';
 
 const codes = 5;
-/** The first scrape, the spreading, and a scrape that creates the series in their new shards. */
-const warmUpMs = 4 * scrapeIntervalMs;
+/** The first scrape, the spreading, and a scrape that creates the series in their new shards. Either can overrun its interval. */
+const warmUpMs = 6 * scrapeIntervalMs;
 const measuredScrapes = 2;
 
 async function storedSamples({ urls }: Server, seconds: number): Promise<number> {
