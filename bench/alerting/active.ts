@@ -2,20 +2,21 @@
  * 10,000 active alerts in 500 groups, on one node and on Alertmanager side by side. Each gets the same requests: 64 alerts
  * at a time, as Prometheus sends them. Time runs at twelve times the default pace: a renewal every 5 s, a flush every 25 s.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import { postJson, startWebhook } from '../../test/alerting/webhook.ts';
-import { freePorts, skipWithoutPeers } from '../../test/peers/programs.ts';
-import { until } from '../../test/scenario/api.ts';
+import { until } from '../../test/harness/api.ts';
+import { nodeWords } from '../../test/harness/node.ts';
+import { skipWithoutPeers } from '../../test/peers/programs.ts';
 import type { Figure } from '../figure.ts';
 import { type PeerProcess, startProcess, type Usage } from '../peers/process.ts';
 
 const [alerts, groups, alertsPerPost, renewals, renewalMs] = [10_000, 500, 64, 15, 5_000];
 const settleMs = 20_000;
-const torchring = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 
 async function postAll(url: string, startsAt: string): Promise<void> {
   const endsAt = new Date(Date.now() + 240_000).toISOString();
@@ -63,17 +64,12 @@ async function start(
     ];
     return startProcess({ ...common, program: 'prometheus-alertmanager', flags });
   }
-  const listeners = Object.entries({ alertmanager: port, web, cluster: peers }).map(
-    ([what, at]) => `--${what}.listen-address=127.0.0.1:${at}`,
-  );
-  const flags = [
-    torchring,
-    'node',
-    `--config.file=${empty}`,
-    `--alertmanager.config.file=${config}`,
-    `--storage.tsdb.path=${data}`,
-    ...listeners,
-  ];
+  const spec = {
+    name,
+    flags: [`--alertmanager.config.file=${config}`],
+    omit: ['node.id', 'workers'],
+  } as const;
+  const flags = nodeWords(spec, root, [web, port, peers]);
   return startProcess({ ...common, program: process.execPath, flags });
 }
 

@@ -2,18 +2,14 @@
  * One target of a million series, scraped every 15 s by Prometheus, by one node and by three, one after the other. The three
  * nodes spread it by themselves. TORCHRING_BENCH_SERIES gives another number of series.
  */
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { gzipSync } from 'node:zlib';
 import type { Figure } from '../figure.ts';
 import { prometheus } from '../peers/peer.ts';
 import { scrapeIntervalMs } from '../peers/scrape_cost.ts';
 import { type Server, SideBySide } from '../peers/side_by_side.ts';
 import { chosenSeries } from '../tsdb/support/size.ts';
+import { serveLargeTarget } from './support/large_target.ts';
 
-const codes = 5;
 /** The first scrape, the spreading, and a scrape that creates the series in their new shards. Either can overrun its interval. */
 const warmUpMs = 6 * scrapeIntervalMs;
 const measuredScrapes = 2;
@@ -49,22 +45,14 @@ async function* measure(server: Server, series: number): AsyncGenerator<Figure> 
 
 export default async function* largeTarget(): AsyncGenerator<Figure> {
   const series = chosenSeries(1_000_000);
-  const lines = Array.from(
-    { length: series },
-    (_, i) => `requests_total{code="${i % codes}",path="/${Math.floor(i / codes)}"} ${i}\n`,
-  );
-  const body = gzipSync(lines.join(''));
-  const target = createServer((_, response) =>
-    response.writeHead(200, { 'content-type': 'text/plain', 'content-encoding': 'gzip' }).end(body),
-  );
-  await once(target.listen(0, '127.0.0.1'), 'listening');
+  const target = await serveLargeTarget(series);
   const interval = `${scrapeIntervalMs}ms`;
   const config = JSON.stringify({
     global: { scrape_interval: interval, scrape_timeout: interval },
     scrape_configs: [
       {
         job_name: 'gateway',
-        static_configs: [{ targets: [`127.0.0.1:${(target.address() as AddressInfo).port}`] }],
+        static_configs: [{ targets: [target.address] }],
       },
     ],
   });
@@ -79,6 +67,6 @@ export default async function* largeTarget(): AsyncGenerator<Figure> {
       }
     }
   } finally {
-    target.close().closeAllConnections();
+    target.close();
   }
 }

@@ -31,11 +31,8 @@ const rows: Readonly<Record<string, Row>> = {
   '1m': {
     title: '1 M series',
     load: (directory) => scrapedLoad(directory, 500),
-    // All four together would saturate two cores.
-    rounds: [
-      [1, 'Prometheus'],
-      [6, 3],
-    ],
+    // Two cores cannot create the series of two clusters at once.
+    rounds: [[1, 'Prometheus'], [3], [6]],
   },
   '100k': {
     title: '100,000 series',

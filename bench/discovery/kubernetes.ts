@@ -6,8 +6,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PodApi } from '../../test/discovery/pod_api.ts';
 import { serveProvider } from '../../test/discovery/provider.ts';
-import type { Cleanup } from '../../test/peers/programs.ts';
-import { until } from '../../test/scenario/api.ts';
+import { until } from '../../test/harness/api.ts';
+import type { Cleanup } from '../../test/harness/nodes.ts';
 import type { Figure } from '../figure.ts';
 import { prometheus } from '../peers/peer.ts';
 import { type Server, SideBySide } from '../peers/side_by_side.ts';

@@ -1,7 +1,8 @@
 /** The kube-state exporter with 10,000 running pods of two containers, scraped ten times with gzip. */
 import { join } from 'node:path';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { type Cleanup, testDirectory } from '../../test/harness/nodes.ts';
 import { serveFakeApi } from '../../test/kubernetes/fake_api.ts';
-import { type Cleanup, freePorts, testDirectory } from '../../test/peers/programs.ts';
 import type { Figure } from '../figure.ts';
 import { startProcess } from '../peers/process.ts';
 

@@ -1,5 +1,6 @@
 /** CPU per scrape and memory of each exporter beside its original. Needs TORCHRING_PEERS_DIR and TORCHRING_SERVICES_UP. */
 import { createServer } from 'node:http';
+import type { Cleanup } from '../../test/harness/nodes.ts';
 import {
   listenOnLoopback,
   startExporter,
@@ -7,7 +8,6 @@ import {
   upstreamNodeFlags,
   writeFiles,
 } from '../../test/peers/exporters/harness.ts';
-import type { Cleanup } from '../../test/peers/programs.ts';
 import type { Figure } from '../figure.ts';
 import type { PeerProcess } from '../peers/process.ts';
 

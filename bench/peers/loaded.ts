@@ -153,7 +153,7 @@ export class LoadedServers {
 }
 
 /** Requests with several scrapes of each of their targets, which load much faster than single scrapes. */
-function* bodiesOf(set: ScrapeSource, rounds: number): Generator<Uint8Array<ArrayBuffer>> {
+export function* bodiesOf(set: ScrapeSource, rounds: number): Generator<Uint8Array<ArrayBuffer>> {
   const byTarget = new Map<ScrapedTarget, Scrape[]>();
   for (let round = 0; round < rounds; round++) {
     for (const scrape of set.round()) {
@@ -194,7 +194,7 @@ function bodyOf(targets: readonly (readonly Scrape[])[], samples: number): Uint8
 }
 
 /** /proc/PID/stat counts in ticks of 10 ms, which is more than a small request takes. */
-function cpuMsOf(pid: number): number {
+export function cpuMsOf(pid: number): number {
   let nanoseconds = 0;
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
     try {

@@ -2,11 +2,12 @@
  * The peers, and a node of ours: how each is started, made to write everything, and what of its folder counts. Each runs with its default
  * settings, but for a retention that covers the data.
  */
+
 import { readdir, readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../src/base/testing/peer.ts';
+import { nodeWords } from '../../test/harness/node.ts';
 import { bytesBelow } from './process.ts';
 
 /** A measured part of a peer's folder. */
@@ -131,8 +132,6 @@ async function samplesOfBlocks(directory: string): Promise<number> {
   return samples;
 }
 
-const torchring = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
-
 /**
  * A node alone, with its HTTP, its router and its workers. It flushes by the age of its data, so that little is
  * flushed here.
@@ -145,22 +144,14 @@ export const torchringNode: Peer = {
   async flags(directory, port) {
     const config = `${directory}.yml`;
     await writeFile(config, 'global: {}\n');
-    const [alertmanager, cluster] = await freePorts(2);
-    return [
-      torchring,
-      'node',
-      `--config.file=${config}`,
-      `--storage.tsdb.path=${directory}`,
-      `--web.listen-address=127.0.0.1:${port}`,
-      `--alertmanager.listen-address=127.0.0.1:${alertmanager}`,
-      `--cluster.listen-address=127.0.0.1:${cluster}`,
-      '--web.enable-remote-write-receiver',
-    ];
+    const flags = [`--config.file=${config}`];
+    const spec = { name: basename(directory), flags, omit: ['node.id', 'workers'] } as const;
+    return nodeWords(spec, dirname(directory), [port, ...(await freePorts(2))]);
   },
   settle: async () => [],
   async stopped(directory, samples) {
     const bytes = await bytesBelow(directory);
-    return [{ what: 'disk after a stop: log and windows', value: bytes / samples, unit: 'bytes/sample' }];
+    return [{ what: 'disk after a stop: WAL and blocks', value: bytes / samples, unit: 'bytes/sample' }];
   },
 };
 

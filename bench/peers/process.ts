@@ -1,11 +1,13 @@
 /** A peer as a process: started, watched through /proc, stopped. For Linux. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { openSync, readFileSync } from 'node:fs';
+
+import { readFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { peersDirectory } from '../../src/base/testing/peer.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { Server } from '../../test/harness/child.ts';
+import { type NodeSpec, portsPerNode, TestNode } from '../../test/harness/node.ts';
 
 const readyDeadlineMs = 120_000;
 const readyIntervalMs = 10;
@@ -79,55 +81,37 @@ export interface PeerStart {
   readonly logFile: string;
 }
 
-export async function startProcess(start: PeerStart): Promise<PeerProcess> {
-  const out = openSync(start.logFile, 'a');
+export function startProcess({ program, flags, port, readyPath, logFile }: PeerStart): Promise<PeerProcess> {
+  const options = { executable: resolve(peersDirectory, program), readyPath };
+  return startMeasured(new Server(basename(program), flags, logFile, `127.0.0.1:${port}`, options));
+}
+
+/** A single node with the default ID and number of workers, over the `prometheus.yml` in `directory`. */
+export async function singleNode(directory: string, spec: NodeSpec): Promise<TestNode> {
+  return new TestNode({ omit: ['node.id', 'workers'], ...spec }, directory, await freePorts(portsPerNode));
+}
+
+export async function startMeasured(server: Server): Promise<PeerProcess> {
   const beganMs = performance.now();
-  const child = spawn(resolve(peersDirectory, start.program), start.flags, { stdio: ['ignore', out, out] });
-  const url = `http://127.0.0.1:${start.port}`;
+  server.start();
   try {
-    await untilReady(`${url}${start.readyPath}`, child);
+    await server.ready(readyDeadlineMs, readyIntervalMs);
   } catch (error) {
-    child.kill('SIGKILL');
+    await server.kill();
     throw error;
   }
+  const { pid, url } = server;
   return {
-    pid: child.pid as number,
+    pid,
     url,
     readyMs: performance.now() - beganMs,
-    usage: () => usageOf(child.pid as number),
-    stop: () => stopChild(child),
+    usage: () => usageOf(pid),
+    stop: async () => void (await server.stop(stopDeadlineMs).catch(() => server.kill())),
+    kill: () => server.kill(),
     freeze: async (ms) => {
-      child.kill('SIGSTOP');
+      server.pause();
       await sleep(ms);
-      child.kill('SIGCONT');
-    },
-    kill: async () => {
-      if (child.exitCode !== null || child.signalCode !== null) return;
-      const exit = once(child, 'exit');
-      child.kill('SIGKILL');
-      await exit;
+      server.resume();
     },
   };
-}
-
-async function stopChild(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const exit = once(child, 'exit');
-  child.kill('SIGTERM');
-  const late = setTimeout(() => child.kill('SIGKILL'), stopDeadlineMs);
-  await exit;
-  clearTimeout(late);
-}
-
-async function untilReady(url: string, child: ChildProcess): Promise<void> {
-  const endMs = performance.now() + readyDeadlineMs;
-  while (performance.now() < endMs) {
-    if (child.exitCode !== null)
-      throw new Error(`the program ended with ${child.exitCode} before it was ready`);
-    const response = await fetch(url).catch(() => undefined);
-    await response?.arrayBuffer();
-    if (response?.ok === true) return;
-    await sleep(readyIntervalMs);
-  }
-  throw new Error(`${url} did not answer in ${readyDeadlineMs} ms`);
 }

@@ -63,8 +63,12 @@ export class SideBySide {
 }
 
 /** TORCHRING_BENCH_ONLY names the servers to run, separated by commas. */
-const isChosen = (name: string): boolean =>
+export const isChosen = (name: string): boolean =>
   process.env['TORCHRING_BENCH_ONLY']?.split(',').includes(name) ?? true;
+
+/** TORCHRING_BENCH_ROWS names the parts of a benchmark to run, likewise. */
+export const hasRow = (row: string): boolean =>
+  process.env['TORCHRING_BENCH_ROWS']?.split(',').includes(row) ?? true;
 
 function serverOf(name: string, processes: readonly PeerProcess[], writePath: string): Server {
   return {
@@ -78,7 +82,7 @@ function serverOf(name: string, processes: readonly PeerProcess[], writePath: st
 }
 
 /** The sum of a metric's series over all processes of a server. */
-export async function ownMetric({ urls }: Server, name: string): Promise<number> {
+export async function ownMetric({ urls }: Pick<Server, 'urls'>, name: string): Promise<number> {
   let sum = 0;
   for (const url of urls) {
     const text = await (await fetch(`${url}/metrics`)).text();

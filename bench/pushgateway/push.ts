@@ -1,11 +1,12 @@
 /** The CPU time of a whole node per push, with 100 and with 10,000 stored groups. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../src/base/testing/ports.ts';
 import { untilValues } from '../../test/pushgateway/client.ts';
 import type { Figure } from '../figure.ts';
-import { type PeerProcess, startProcess } from '../peers/process.ts';
+import type { PeerProcess } from '../peers/process.ts';
+import { singleNode, startMeasured } from '../peers/process.ts';
 
 const body = Array.from({ length: 5 }, (_, index) => `batch_records{stage="${index}"} ${index}\n`).join('');
 const clients = 16;
@@ -26,25 +27,8 @@ async function push({ url }: PeerProcess, pushes: number, groups: number): Promi
 }
 
 async function startNode(directory: string): Promise<PeerProcess> {
-  const [port = 0, alertmanager, grpc] = await freePorts(3);
   writeFileSync(join(directory, 'prometheus.yml'), '');
-  const flags = [
-    join(import.meta.dirname, '../../bin/torchring'),
-    'node',
-    `--config.file=${directory}/prometheus.yml`,
-    `--storage.tsdb.path=${directory}/data`,
-    `--web.listen-address=127.0.0.1:${port}`,
-    `--alertmanager.listen-address=127.0.0.1:${alertmanager}`,
-    `--cluster.listen-address=127.0.0.1:${grpc}`,
-    '--web.enable-pushgateway',
-  ];
-  return startProcess({
-    program: process.execPath,
-    flags,
-    port,
-    readyPath: '/-/ready',
-    logFile: join(directory, 'node.log'),
-  });
+  return startMeasured(await singleNode(directory, { name: 'data', flags: ['--web.enable-pushgateway'] }));
 }
 
 export default async function* pushCost(): AsyncGenerator<Figure> {

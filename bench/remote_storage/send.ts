@@ -2,6 +2,7 @@
  * The CPU time that remote write adds per sample, beside Prometheus. Each server is pushed the same samples twice, once
  * with a destination that discards them; the figure is the difference. TORCHRING_BENCH_ROUNDS sets the length.
  */
+
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -10,10 +11,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, peersDirectory } from '../../src/base/testing/peer.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
+import { until } from '../../test/harness/api.ts';
 import { metricSum } from '../../test/remote_storage/receivers.ts';
-import { until } from '../../test/scenario/api.ts';
 import type { Figure } from '../figure.ts';
-import { type PeerProcess, startProcess } from '../peers/process.ts';
+import { type PeerProcess, singleNode, startMeasured, startProcess } from '../peers/process.ts';
 import { Batches } from '../workload/batches.ts';
 import { DataSet } from '../workload/data_set.ts';
 
@@ -45,21 +46,21 @@ function makeRounds(): Round[] {
 }
 
 async function start(server: Server, directory: string): Promise<PeerProcess> {
-  const [port = 0, alertmanager, grpc] = await freePorts(3);
+  if (server === 'torchring') return startMeasured(await singleNode(directory, { name: 'data' }));
+  const [port = 0] = await freePorts(1);
   const flags = [
     `--config.file=${directory}/prometheus.yml`,
     `--storage.tsdb.path=${directory}/data`,
     `--web.listen-address=127.0.0.1:${port}`,
     '--web.enable-remote-write-receiver',
   ];
-  const common = { port, readyPath: '/-/ready', logFile: join(directory, 'log') };
-  if (server === 'prometheus') return startProcess({ ...common, program: server, flags });
-  const own = [
-    `--alertmanager.listen-address=127.0.0.1:${alertmanager}`,
-    `--cluster.listen-address=127.0.0.1:${grpc}`,
-  ];
-  const program = join(import.meta.dirname, '../../bin/torchring');
-  return startProcess({ ...common, program: process.execPath, flags: [program, 'node', ...flags, ...own] });
+  return startProcess({
+    program: server,
+    flags,
+    port,
+    readyPath: '/-/ready',
+    logFile: join(directory, 'log'),
+  });
 }
 
 /** Microseconds of CPU per pushed sample. */

@@ -2,15 +2,22 @@
  * Backup and restore of one node with the default 128 shards: the standard data set, 10,000 series for 6 hours, or
  * TORCHRING_BENCH_SERIES series. CPU time and peak memory of the node and of the command.
  */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../src/base/testing/ports.ts';
 import { openTransfer } from '../../src/cli/transfer_client.ts';
 import type { Figure } from '../figure.ts';
-import { bytesBelow, type PeerProcess, startProcess, type Usage, usageOf } from '../peers/process.ts';
+import {
+  bytesBelow,
+  type PeerProcess,
+  singleNode,
+  startMeasured,
+  type Usage,
+  usageOf,
+} from '../peers/process.ts';
 import { DataSet, type ScrapedTarget } from '../workload/data_set.ts';
 
 const program = join(import.meta.dirname, '../../bin/torchring');
@@ -18,16 +25,7 @@ const rounds = 6 * 240;
 const dayMs = 86_400_000;
 
 async function startNode(directory: string, name: string): Promise<PeerProcess> {
-  const [port = 0, alertmanager, grpc] = await freePorts(3);
-  const flags = [
-    ...[program, 'node', `--config.file=${directory}/prometheus.yml`, '--web.enable-admin-api'],
-    `--storage.tsdb.path=${directory}/${name}`,
-    `--web.listen-address=127.0.0.1:${port}`,
-    `--alertmanager.listen-address=127.0.0.1:${alertmanager}`,
-    `--cluster.listen-address=127.0.0.1:${grpc}`,
-  ];
-  const logFile = join(directory, `${name}.log`);
-  return startProcess({ program: process.execPath, flags, port, readyPath: '/-/ready', logFile });
+  return startMeasured(await singleNode(directory, { name, flags: ['--web.enable-admin-api'] }));
 }
 
 /** Resolves with the number of samples. */

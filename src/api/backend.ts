@@ -363,6 +363,8 @@ export interface ReloadResult {
   readonly role: string;
   readonly status: 'reloaded' | 'failed' | 'down';
   readonly configHash?: string;
+  /** Absent: the node has no policy. */
+  readonly policyHash?: string;
   readonly error?: string;
 }
 

@@ -26,3 +26,9 @@ export interface ObjectStore {
   delete(key: string): Promise<void>;
   close(): Promise<void>;
 }
+
+/** A store that also serves objects too large for memory. The folder '' lists everything. */
+export interface Bucket extends ObjectStore {
+  /** Exactly these bytes of the object, or undefined if there is no such object. */
+  getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined>;
+}

@@ -11,7 +11,7 @@ import {
 import { type Clock, delay, errorText } from '../base/index.ts';
 import { sigv4 } from '../config/index.ts';
 import { AwsCredentialsError, type AwsSigner, createAwsSigner } from '../http/index.ts';
-import { ArchivedError, type ObjectStore, type StoredObject } from './object_store.ts';
+import { ArchivedError, type Bucket, type StoredObject } from './object_store.ts';
 import { openS3Transport, type S3Transport, TransportError } from './s3_transport.ts';
 
 export interface S3Options {
@@ -52,7 +52,7 @@ export function usesPathStyle(endpoint: string | undefined, isVirtualHosted = fa
 }
 
 /** `location` is `s3://BUCKET` or `s3://BUCKET/PREFIX`. */
-export async function openS3Store(location: string, options: S3Options, clock: Clock): Promise<ObjectStore> {
+export async function openS3Store(location: string, options: S3Options, clock: Clock): Promise<Bucket> {
   const [name = '', ...folders] = location.slice('s3://'.length).split('/');
   if (!/^[\w.-]+$/.test(name) || folders.some((folder) => /^\.\.?$/.test(folder)))
     throw new Error(`${location} is not of the form s3://BUCKET/PREFIX`);
@@ -84,7 +84,7 @@ export async function openS3Store(location: string, options: S3Options, clock: C
   return new S3Store(location, { name, prefix, region, client, transport, clock });
 }
 
-interface Bucket {
+interface Connection {
   readonly name: string;
   /** Empty, or with a trailing slash. */
   readonly prefix: string;
@@ -94,13 +94,13 @@ interface Bucket {
   readonly clock: Clock;
 }
 
-class S3Store implements ObjectStore {
+class S3Store implements Bucket {
   readonly location: string;
-  readonly #bucket: Bucket;
+  readonly #bucket: Connection;
   readonly #closed = new AbortController();
   #hasResponded = false;
 
-  constructor(location: string, bucket: Bucket) {
+  constructor(location: string, bucket: Connection) {
     this.location = location;
     this.#bucket = bucket;
   }
@@ -118,12 +118,23 @@ class S3Store implements ObjectStore {
     });
   }
 
+  getRange(key: string, offset: number, length: number): Promise<Uint8Array | undefined> {
+    const input = { ...this.#object(key), Range: `bytes=${offset}-${offset + length - 1}` };
+    return this.#request('download', key, async (client) => {
+      const object = await client.send(new GetObjectCommand(input)).catch(unlessMissing);
+      const bytes = await object?.Body?.transformToByteArray();
+      if (bytes === undefined || bytes.length === length) return bytes;
+      throw new Error(`the server sent ${bytes.length} bytes for the range ${input.Range}`);
+    });
+  }
+
   async *list(folder: string): AsyncGenerator<StoredObject> {
     const { name, prefix } = this.#bucket;
+    const below = folder === '' ? '' : `${folder}/`;
     let token: string | undefined;
     do {
-      const input = { Bucket: name, Prefix: `${prefix}${folder}/`, ContinuationToken: token };
-      const page = await this.#request('list', `${folder}/`, async (client) => {
+      const input = { Bucket: name, Prefix: prefix + below, ContinuationToken: token };
+      const page = await this.#request('list', below, async (client) => {
         const listed = await client.send(new ListObjectsV2Command(input));
         // An incomplete list of manifests would make blocks look unused.
         const isComplete = listed.IsTruncated

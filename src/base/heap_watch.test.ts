@@ -45,7 +45,7 @@ test('a heap is collected when garbage gathers, unless it is large', () => {
   assert.equal(seen(30), 0);
   assert.equal(seen(40), 1);
   live = 50;
-  assert.equal(seen(60), 2);
+  assert.equal(seen(62), 2);
   assert.equal(seen(60), 2, 'what is in use is no garbage');
   assert.equal(seen(300), 2, 'large heaps are left to V8');
   live = 30;
@@ -57,6 +57,12 @@ test('a heap is collected when garbage gathers, unless it is large', () => {
   assert.equal(seen(50), 4);
   assert.equal(seen(30), 4);
   assert.equal(shrinks, 1, 'many are given back');
+  live = 80;
+  assert.equal(seen(80), 5);
+  assert.equal(seen(110), 5, 'a larger heap may gather more garbage');
+  assert.equal(seen(125), 6);
+  assert.equal(seen(80), 6);
+  assert.equal(shrinks, 1, 'and is not shrunk');
   stop();
   assert.equal(look, undefined);
 });

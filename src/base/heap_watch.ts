@@ -6,11 +6,14 @@
 import type { Clock, Timer } from './clock.ts';
 
 const intervalMs = 2_000;
+/** Or half of the live size if that is more, since the cost of a collection grows with it. */
 const garbageBytesMax = 12 * 1024 * 1024;
 /** Larger ones, which queries make, are left to V8 alone. */
 const heapBytesMax = 128 * 1024 * 1024;
 /** V8 keeps the pages that a collection emptied unless told to shrink. More than this is worth a second collection. */
 const emptiedBytesMax = 4 * 1024 * 1024;
+/** Shrinking stops the thread for some milliseconds per megabyte, and discards optimized code. */
+const shrunkBytesMax = 64 * 1024 * 1024;
 
 export interface HeapWatch {
   readonly clock: Clock;
@@ -32,11 +35,11 @@ export function watchHeap({ clock, usedBytes, heldBytes, beginCollection, shrink
   let heldBeforeBytes = 0;
   let timer: Timer;
   const look = (): void => {
-    if (heldBeforeBytes - heldBytes() > emptiedBytesMax) shrink();
+    if (heldBeforeBytes - heldBytes() > emptiedBytesMax && usedBytes() <= shrunkBytesMax) shrink();
     heldBeforeBytes = 0;
     const bytes = usedBytes();
     leastBytes = Math.min(leastBytes, bytes);
-    if (bytes - leastBytes > garbageBytesMax && bytes <= heapBytesMax) {
+    if (bytes - leastBytes > Math.max(garbageBytesMax, leastBytes / 2) && bytes <= heapBytesMax) {
       heldBeforeBytes = heldBytes();
       beginCollection();
       leastBytes = bytes;

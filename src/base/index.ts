@@ -25,3 +25,4 @@ export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';
 export { type Observations, poolQuantiles, RecentSummary } from './recent_summary.ts';
 export { hostOfServerName, serverNameOf } from './server_name.ts';
+export { atOnce, endsStep, inSlices, type Steps, sortInSteps } from './steps.ts';

@@ -98,6 +98,11 @@ export const problemKinds = {
     title: 'Policy not in force',
     remedy: 'Finish any upgrade, give all nodes the same --policy.file, and run "torchring cluster reload".',
   },
+  history_change_pending: {
+    title: 'Change of retention or downsampling pending',
+    remedy:
+      'Run "torchring check policy FILE --url=…" to see what it removes. To keep the samples, undo the change and reload.',
+  },
   setting_without_effect: {
     title: 'Setting without effect',
     remedy: 'Correct the flag or setting that the reason names, or remove it.',

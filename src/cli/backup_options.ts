@@ -6,10 +6,11 @@ import {
   openRepository,
   type Reporter,
   type Repository,
+  type S3Options,
   totalOf,
 } from '../backup/index.ts';
 import { systemClock } from '../base/index.ts';
-import { counted, type Progress } from '../migrate/index.ts';
+import { counted, type Progress, shownBytes } from '../migrate/index.ts';
 
 export interface LocationValues {
   readonly 's3.endpoint'?: string;
@@ -20,8 +21,11 @@ export interface LocationValues {
 export const backupOption = ['--backup <name>', 'The backup to use; default: the newest.'] as const;
 
 export function addLocation(command: Command): Command {
+  return addS3Options(command.argument('<location>', 'a directory on this machine, or s3://BUCKET/PREFIX'));
+}
+
+export function addS3Options(command: Command): Command {
   return command
-    .argument('<location>', 'a directory on this machine, or s3://BUCKET/PREFIX')
     .option(
       '--s3.endpoint <url>',
       'URL of an S3-compatible server; default: $AWS_ENDPOINT_URL, or Amazon S3.',
@@ -30,12 +34,17 @@ export function addLocation(command: Command): Command {
     .option('--s3.virtual-hosted', 'Put the bucket into the host name of --s3.endpoint, not into the path.');
 }
 
+export function s3OptionsOf(values: LocationValues): S3Options {
+  const { 's3.endpoint': endpoint, 's3.region': region, 's3.virtualHosted': isVirtualHosted } = values;
+  return { endpoint, region, isVirtualHosted };
+}
+
 export async function withRepository<T>(
   location: string,
-  { 's3.endpoint': endpoint, 's3.region': region, 's3.virtualHosted': isVirtualHosted }: LocationValues,
+  values: LocationValues,
   work: (repository: Repository) => Promise<T>,
 ): Promise<T> {
-  const repository = await openRepository(location, { endpoint, region, isVirtualHosted }, systemClock);
+  const repository = await openRepository(location, s3OptionsOf(values), systemClock);
   try {
     return await work(repository);
   } finally {
@@ -53,11 +62,6 @@ export function reporterOf(progress: Progress, label: string): Reporter {
     },
     warn: (message) => progress.say(message),
   };
-}
-
-export function shownBytes(bytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
-  return `${(bytes / 1000 ** power).toFixed(power === 0 ? 0 : 1)} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
 }
 
 export function contentsOf(manifest: Manifest): string {

@@ -123,13 +123,35 @@ test('a cluster is shown as tables or JSON, and the exit code says how it is', a
     { ...movement, shard: 2, to: 'c', progress: null },
   ];
   const moving = await run(context, [{ data: view({ movements }) }]);
-  assert.match(moving.out, /\nb +a +2 +1\.0 of 15 MB +1m30s +moves\nb +c +1 +- +- +moves\n$/);
+  assert.match(moving.out, /\nb +a +2 +1\.0 of 15 MB +1m30s +sending\nb +c +1 +- +- +queued\n$/);
   const frozen = [{ data: view({ leader: null, frozen: true }) }];
   const ill = await run(context, frozen, (url) => ({ action: 'status', json: true, url }));
   assert.equal(ill.code, 3);
   assert.equal((JSON.parse(ill.out) as ClusterView).frozen, true);
   const shards = await run(context, frozen, (url) => ({ action: 'shards', json: false, url }));
   assert.match(shards.out, /\n1 +a +2 +b\n$/);
+});
+
+test("nodes are described in the UI's words", async (context) => {
+  const members = [
+    member('a'),
+    member('b', { state: 'suspect' }),
+    member('c', { state: 'dead', status: 'draining' }),
+    member('d', { state: 'left' }),
+  ];
+  const { out } = await run(context, [{ data: view({ members }) }], (url) => ({
+    action: 'members',
+    json: false,
+    url,
+  }));
+  const rows = out
+    .trimEnd()
+    .split('\n')
+    .map((line) => line.split(/ {2,}/));
+  assert.deepEqual(
+    rows.map(([id, state, , raft]) => `${id}: ${state}; ${raft}`),
+    ['NODE: STATE; RAFT', 'a: up; leader', 'b: suspect; voter', 'c: down, draining; -', 'd: stopped; -'],
+  );
 });
 
 test('each problem is printed with its remedy, and only errors of the cluster change the exit code', async (context) => {

@@ -2,6 +2,14 @@
 import type { ClusterMemberView, ClusterView, MovementView, StatusProblem } from '../api/index.ts';
 import { formatDuration } from '../model/index.ts';
 
+/** As on the UI's cluster page and in the problems. The API and the metrics keep gossip's terms. */
+const stateWords: Readonly<Record<string, string>> = {
+  alive: 'up',
+  suspect: 'suspect',
+  dead: 'down',
+  left: 'stopped',
+};
+
 const isThere = ({ state }: ClusterMemberView): boolean => state === 'alive' || state === 'suspect';
 
 export function statusText(view: ClusterView, nowMs: number): string {
@@ -36,15 +44,15 @@ export function membersText({ members, leader, controlGroup }: ClusterView, nowM
   const shown = members.filter((member) => member.status !== 'forgotten' || isThere(member));
   const rows = shown.map((member) => [
     member.id,
-    member.status === 'active' ? member.state : `${member.state}, ${member.status}`,
+    (stateWords[member.state] ?? member.state) + (member.status === 'active' ? '' : `, ${member.status}`),
     ago(member.since, nowMs),
-    member.id === leader ? 'leads' : (controlGroup?.voters.includes(member.id) ?? false) ? 'votes' : '-',
+    member.id === leader ? 'leader' : (controlGroup?.voters.includes(member.id) ?? false) ? 'voter' : '-',
     String(member.shards),
     member.zone || '-',
     member.httpAddress,
     member.version,
   ]);
-  return table(['NODE', 'STATE', 'SINCE', 'GROUP', 'SHARDS', 'ZONE', 'HTTP', 'VERSION'], rows);
+  return table(['NODE', 'STATE', 'SINCE', 'RAFT', 'SHARDS', 'ZONE', 'HTTP', 'VERSION'], rows);
 }
 
 export function shardsText({ shards }: ClusterView): string {
@@ -63,7 +71,9 @@ function movementsText({ movements }: ClusterView): string {
   const pairs = Map.groupBy(movements, ({ from, to }) => JSON.stringify([from, to]));
   const rows = [...pairs.values()].map((moves) => {
     const [{ from, to, waiting }] = moves as [MovementView];
-    return [from, to, String(moves.length), sentText(moves), timeLeft(moves), waiting ? 'waits' : 'moves'];
+    const hasStarted = moves.some(({ progress }) => progress !== null);
+    const state = waiting ? 'waiting' : hasStarted ? 'sending' : 'queued';
+    return [from, to, String(moves.length), sentText(moves), timeLeft(moves), state];
   });
   return table(['DATA FROM', 'TO', 'SHARDS LEFT', 'SENT', 'TIME LEFT', 'STATE'], rows);
 }

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -13,6 +11,7 @@ import { EnvelopeSchema } from '../../proto/gen/torchring/v1/node_pb.ts';
 import { ProposeRequestSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
 import { CodedError, type Logger, seededRandom, silentLogger, systemClock } from '../base/index.ts';
 import { reportFigure } from '../base/testing/measure.ts';
+import { freePorts } from '../base/testing/ports.ts';
 import {
   ChannelServer,
   ClientPool,
@@ -26,6 +25,7 @@ import { proposalErrorCodes } from './errors.ts';
 import type { ClusterHooks } from './hooks.ts';
 import type { ClusterOptions } from './options.ts';
 import { protocolMax, protocolMin } from './protocol.ts';
+import { tickMs } from './raft/options.ts';
 import type { ShardEntry } from './ring/shard_table.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'torchring-cluster-'));
@@ -57,7 +57,8 @@ async function start(options: Partial<ClusterOptions>, log: Logger = silentLogge
       nodeId,
       clusterName: 'test',
       secret: 'sesame',
-      listenAddress: '127.0.0.1:0',
+      // Some nodes restart at their address, and any process may take an ephemeral port meanwhile.
+      listenAddress: `127.0.0.1:${(await freePorts(1))[0]}`,
       httpAddress: '',
       alertmanagerAddress: '',
       zone: '',
@@ -82,13 +83,21 @@ async function stop(node: ClusterNode): Promise<void> {
   await node.stop();
 }
 
-/** Resolves once `holds` is true. It is checked again whenever a hook of the node is called. */
+/**
+ * Resolves once `holds` is true. It is checked again whenever a hook of the node is called. The deadline counts ticks,
+ * as Raft does, because the nodes stand still whenever this process does.
+ */
 function when(node: ClusterNode, holds: () => boolean, withinMs = 15_000): Promise<void> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`not within ${withinMs} ms: ${holds}`)), withinMs);
+    let ticks = 0;
+    const timer = setInterval(() => {
+      if (++ticks * tickMs < withinMs) return;
+      clearInterval(timer);
+      reject(new Error(`not within ${withinMs} ms: ${holds}`));
+    }, tickMs);
     const check = (): void => {
       if (!holds()) return;
-      clearTimeout(timer);
+      clearInterval(timer);
       queueMicrotask(() => unsubscribe());
       resolve();
     };
@@ -397,7 +406,7 @@ test('a node that returns with an empty disk before it is declared dead never us
       first ??= wiped.table();
       return first !== undefined;
     });
-    assert.equal(b.member('disk-c')?.state, 'alive');
+    await when(b, () => b.member('disk-c')?.state === 'alive');
     await when(b, () => b.diskOf('disk-c') !== disk);
     unsubscribe();
     assert.ok(!later.has(false), 'with that table others know that the disk is new');
@@ -450,7 +459,7 @@ test('two nodes and a witness: the survivor has a quorum, and the witness no dat
   await Promise.all(nodes.map((node) => when(node, () => owners(node).join() === 'data-1,data-2')));
   await stop(b);
   await when(a, () => owners(a).join() === 'data-1' && !a.isFrozen);
-  assert.equal(witness.isFrozen, false);
+  await when(witness, () => !witness.isFrozen);
   await Promise.all([a, witness].map(stop));
 });
 
@@ -474,11 +483,7 @@ test('a node notifies its reachable peers before it continues without a quorum',
 });
 
 test('a node joins through any seed, by name, also one that starts later than itself', async () => {
-  const reserved = createServer().listen(0, '127.0.0.1');
-  await once(reserved, 'listening');
-  const { port } = reserved.address() as AddressInfo;
-  reserved.close();
-  await once(reserved, 'close');
+  const [port] = await freePorts(1);
   const join = ['no-such-host.invalid:7946', '127.0.0.1:1', `localhost:${port}`];
   const early = await start({ nodeId: 'early', join });
   assert.equal(early.members().length, 1);

@@ -60,8 +60,8 @@ export function optional<T>(decoder: Decoder<T>): Decoder<T | undefined> {
   return { zero: undefined, decode: (node, scope) => decoder.decode(node, scope) };
 }
 
-/** Reports a problem of a section, at the line of the named YAML field if that one is written. */
-export type Report = (message: string, yamlField?: string) => void;
+/** Reports a problem of a section, at the line of the named YAML field, or of an item of that list, if it is written. */
+export type Report = (message: string, yamlField?: string, item?: number) => void;
 
 /** A decoder of some fields of a mapping, so that sections can lie within others without a key of their own. */
 export interface InlineDecoder<T> {
@@ -209,10 +209,12 @@ class SectionDecoder<Raw extends object, T> implements ObjectDecoder<T> {
 }
 
 function reporter(map: MapNode, scope: Scope): Report {
-  return (message, yamlField) => {
+  return (message, yamlField, item) => {
     const node = yamlField === undefined ? undefined : mapEntry(map, yamlField);
     const at = yamlField === undefined ? scope : scope.child(yamlField);
-    at.problem(node ?? map, message);
+    if (item !== undefined && node?.kind === 'list')
+      at.child(item).problem(node.items[item] ?? node, message);
+    else at.problem(node ?? map, message);
   };
 }
 

@@ -33,7 +33,7 @@ function run(context: TestContext, mechanism: 'file' | 'static', rest: object): 
   const discovery = createDiscovery({ mechanism, ...rest }, { ...common, clock, metrics });
   assert.ok(discovery !== undefined);
   const stop = new AbortController();
-  let latest: readonly TargetGroup[] = [];
+  let latest: readonly TargetGroup[] | undefined;
   let check = (): void => undefined;
   const stopped = discovery.start((groups) => {
     latest = groups;
@@ -44,7 +44,7 @@ function run(context: TestContext, mechanism: 'file' | 'static', rest: object): 
     await stopped;
   });
   const addresses = (): string =>
-    latest
+    (latest ?? [])
       .flatMap(groupTargets)
       .map((target) => target.get('__address__'))
       .join(' ');
@@ -54,7 +54,7 @@ function run(context: TestContext, mechanism: 'file' | 'static', rest: object): 
     until: (wanted) =>
       new Promise((resolve) => {
         check = () => {
-          if (addresses() === wanted) resolve(latest);
+          if (latest !== undefined && addresses() === wanted) resolve(latest);
         };
         check();
       }),

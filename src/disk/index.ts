@@ -10,4 +10,4 @@ export {
   replaceFile,
   unlessMissing,
 } from './files.ts';
-export type { KeySpan } from './table_file.ts';
+export type { KeySpan, TableDamage, TableInfo } from './table_file.ts';

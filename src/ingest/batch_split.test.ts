@@ -111,7 +111,8 @@ test('verdicts of the parts go to the positions of their samples', () => {
   const missing = parts[0]?.shard;
   const merged = splitter.mergeVerdicts(batch, (shard) => {
     const part = parts.find((one) => one.shard === shard)?.batch;
-    if (shard === missing || part === undefined) return 'none';
+    if (part === undefined) return undefined;
+    if (shard === missing) return new Uint8Array(part.refs.length).fill(noVerdict);
     // The verdict names the sample by its value, which is its position.
     return Uint8Array.from(part.values, (position) => position + 1);
   });
@@ -182,4 +183,19 @@ test("references that a sender caches stay valid in the target's shard before, d
   assert.deepEqual([...(batch.storeRefs ?? [])], [7, 51, 52, 53]);
   assert.equal(splitter.split(batch, spread)[1]?.batch.storeRefs, parts[1]?.batch.storeRefs);
   assert.equal(splitter.split(batch, placedBy(3))[0]?.batch, batch);
+});
+
+test('the numbers of series that are sent elsewhere outlast a change of the series, and the last series comes last', () => {
+  const series = ['', '/a', '/b', '/c', ''].map((path, at) =>
+    Labels.fromRecord({ __name__: `m${at}`, job: 'big', instance: 'i', path }),
+  );
+  const batch = batchOf(series, [0, 1, 2, 3, 4]);
+  const splitter = new BatchSplitter();
+  const spread = placedBy(2, { job: 'big', labels: ['path'] });
+  const parts = splitter.split(batch, spread);
+  assert.deepEqual([...(parts.at(-1)?.batch.values ?? [])], [0, 4]);
+  for (const { batch: part } of parts) part.storeRefs?.set(part.values.map((at) => -10 - at));
+  splitter.noteStoreRefs(batch);
+  for (const { batch: part } of splitter.split({ ...batch, series: [...series] }, spread))
+    assert.deepEqual([...(part.storeRefs ?? [])], [...part.values.map((at) => -10 - at)]);
 });

@@ -3,6 +3,7 @@
  * cached by it: an unsplit batch costs one lookup, and the parts of a split one reuse their arrays, with the store's
  * references in them. Metadata has no series, so it goes to the shard of its metric name.
  */
+import { atOnce, endsStep, type Steps } from '../base/index.ts';
 import { placementShard, type ShardTable } from '../cluster/index.ts';
 import {
   type BatchMetadata,
@@ -51,16 +52,22 @@ export const noVerdict = 0xff;
 export class BatchSplitter {
   readonly #plans = new WeakMap<LabelSets, SplitPlan>();
 
-  /** One part per shard; the batch itself where all of it belongs to one, which is the rule for a scrape. */
+  /**
+   * One part per shard; the batch itself where all of it belongs to one, which is the rule for a scrape. Of the parts with
+   * samples, that of the last series comes last.
+   */
   split(batch: WriteBatch, table: ShardTable): readonly BatchPart[] {
-    const plan = this.#plan(batch, table);
-    const parts = plan.only === undefined ? partsOf(batch, plan) : [{ shard: plan.only, batch }];
-    return batch.metadata === undefined ? parts : withMetadata(parts, batch.metadata, table.shards.length);
+    return partsBy(batch, this.#knownPlan(batch, table) ?? atOnce(this.#plan(batch, table)));
+  }
+
+  /** The same for a batch of any length. */
+  *splitInSteps(batch: WriteBatch, table: ShardTable): Steps<readonly BatchPart[]> {
+    return partsBy(batch, this.#knownPlan(batch, table) ?? (yield* this.#plan(batch, table)));
   }
 
   /**
    * Copies the references that the stores wrote into the parts back to the batch, whose sender may cache them. That
-   * cache outlives a change of placement rules, so it only gets references that are valid in the target's shard.
+   * cache outlives a change of placement rules, so it only gets references that are harmless in any shard's store.
    */
   noteStoreRefs({ series, storeRefs }: WriteBatch): void {
     const plan = this.#plans.get(series);
@@ -69,20 +76,19 @@ export class BatchSplitter {
       for (let i = 0; i < part.places.length; i++) {
         const storeRef = part.storeRefs[i] as number;
         const place = part.places[i] as number;
-        if (storeRef !== -1 && plan.away?.[place] !== 1) storeRefs[place] = storeRef;
+        if (plan.away?.[place] === 1 ? isSentNumber(storeRef) : storeRef !== -1) storeRefs[place] = storeRef;
       }
     }
   }
 
   /** The parts' verdicts by the samples' positions in the batch; `of` gives those of a shard, undefined when all are ok. */
-  mergeVerdicts(batch: WriteBatch, of: (shard: number) => Uint8Array | 'none' | undefined): Uint8Array {
+  mergeVerdicts(batch: WriteBatch, of: (shard: number) => Uint8Array | undefined): Uint8Array {
     const plan = this.#plans.get(batch.series);
     const merged = new Uint8Array(batch.refs.length);
     if (plan === undefined) return merged;
     if (plan.only !== undefined) {
       const given = of(plan.only);
-      if (given === 'none') merged.fill(noVerdict);
-      else if (given !== undefined) merged.set(given);
+      if (given !== undefined) merged.set(given);
       return merged;
     }
     const verdicts = plan.parts.map(({ shard }) => of(shard));
@@ -92,22 +98,36 @@ export class BatchSplitter {
       const given = verdicts[part];
       const at = next[part] as number;
       next[part] = at + 1;
-      if (given !== undefined) merged[i] = given === 'none' ? noVerdict : (given[at] as number);
+      if (given !== undefined) merged[i] = given[at] as number;
     }
     return merged;
   }
 
-  #plan(batch: WriteBatch, table: ShardTable): SplitPlan {
-    const known = this.#plans.get(batch.series);
-    const { shards, placement } = table;
-    if (known?.shards === shards.length && known.placedSince === (placement?.since ?? 0)) return known;
-    const plan = planOf(batch, table);
+  #knownPlan({ series }: WriteBatch, { shards, placement }: ShardTable): SplitPlan | undefined {
+    const known = this.#plans.get(series);
+    return known?.shards === shards.length && known.placedSince === (placement?.since ?? 0)
+      ? known
+      : undefined;
+  }
+
+  *#plan(batch: WriteBatch, table: ShardTable): Steps<SplitPlan> {
+    const plan = yield* planOf(batch, table);
     this.#plans.set(batch.series, plan);
     return plan;
   }
 }
 
-function planOf({ series, storeRefs }: WriteBatch, table: ShardTable): SplitPlan {
+/** The number under which a series is sent to other workers (SentRecords). Unlike a store's reference, it holds in every shard. */
+function isSentNumber(storeRef: number): boolean {
+  return storeRef < -1;
+}
+
+function partsBy(batch: WriteBatch, plan: SplitPlan): readonly BatchPart[] {
+  const parts = plan.only === undefined ? partsOf(batch, plan) : [{ shard: plan.only, batch }];
+  return batch.metadata === undefined ? parts : withMetadata(parts, batch.metadata, plan.shards);
+}
+
+function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<SplitPlan> {
   const placer = new Placer(table);
   const places = new Map<number, number[]>();
   let away: Uint8Array | undefined;
@@ -117,31 +137,37 @@ function planOf({ series, storeRefs }: WriteBatch, table: ShardTable): SplitPlan
     const known = places.get(shard);
     if (known === undefined) places.set(shard, [place]);
     else known.push(place);
+    if (known !== undefined && place === series.length - 1) {
+      places.delete(shard);
+      places.set(shard, known);
+    }
     if (shard !== placer.home) {
       away ??= new Uint8Array(series.length);
       away[place] = 1;
     }
-    place++;
+    if (endsStep(place++)) yield;
   }
   const ground = { shards: table.shards.length, placedSince: table.placement?.since ?? 0, away };
   const [only] = places.keys();
   if (only !== undefined && places.size === 1 && away === undefined) return { ...ground, only, ...undivided };
   const partOf = new Uint32Array(series.length);
   const placeIn = new Uint32Array(series.length);
-  const parts = Array.from(places, ([shard, own], part): PartPlan => {
-    for (const [at, of] of own.entries()) {
-      partOf[of] = part;
+  const parts: PartPlan[] = [];
+  for (const [shard, own] of places) {
+    const ownPlaces = new Uint32Array(own);
+    const ownRefs = new Int32Array(own.length);
+    for (let at = 0; at < own.length; at++) {
+      const of = own[at] as number;
+      const storeRef = storeRefs?.[of] ?? -1;
+      partOf[of] = parts.length;
       placeIn[of] = at;
-    }
-    const ownPlaces = Uint32Array.from(own);
-    return {
-      shard,
-      series: new NumberedLabelSets(ownPlaces, (of) => series.at(of) as Labels),
       // Another store's reference may mean another series.
-      storeRefs: Int32Array.from(own, (of) => (away?.[of] === 1 ? -1 : (storeRefs?.[of] ?? -1))),
-      places: ownPlaces,
-    };
-  });
+      ownRefs[at] = away?.[of] === 1 && !isSentNumber(storeRef) ? -1 : storeRef;
+      if (endsStep(at)) yield;
+    }
+    const ownSeries = new NumberedLabelSets(ownPlaces, (of) => series.at(of) as Labels);
+    parts.push({ shard, series: ownSeries, storeRefs: ownRefs, places: ownPlaces });
+  }
   return { ...ground, only: undefined, partOf, placeIn, parts };
 }
 

@@ -1,4 +1,5 @@
 export { emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
+export { shortSamplesMax } from './long_batch.ts';
 export { otlpOutcome } from './otlp_outcome.ts';
 export { ReceivedWrites } from './received_writes.ts';
 export { nothingWritten, RemoteWrites } from './remote_writes.ts';

@@ -1,12 +1,13 @@
 /**
- * Cuts batches that would block the thread into pieces that are stored in sequence. A scrape of a million new series
- * takes seconds, and the thread must serve other targets and queries meanwhile.  Each piece is atomic for readers and
- * in the WAL, but the whole batch is not. Until the last piece is stored, a query may see the previous sample of some
- * series, or a vanished series beside its replacement, and a crash leaves only the first pieces. A scrape's report
- * series come last, so `up` means that the whole scrape is stored. Batches are cut from 16,384 samples of known
- * series, or 4,096 of new ones.
+ * Stores batches that would block the thread. A scrape of a million new series takes seconds, and the thread must serve other
+ * targets and queries meanwhile. Such a batch is first split by shard, so that each append is as large as it may be. The parts
+ * are stored a few at a time, and each is cut into pieces from 16,384 samples of known series, or 4,096 of new ones.
+ *
+ * Each piece is atomic for readers and in the WAL, but the whole batch is not. Until the last piece is stored, a query may see the
+ * previous sample of some series, or a vanished series beside its replacement, and a crash leaves only the first pieces. A scrape's
+ * report series come last, so `up` means that the rest of the scrape is stored or, for a spread target, on its way.
  */
-import { type Clock, Pace } from '../base/index.ts';
+import type { Pace } from '../base/index.ts';
 import {
   type BatchExemplar,
   type LabelSets,
@@ -14,7 +15,7 @@ import {
   NumberedLabelSets,
   type WriteBatch,
 } from '../model/index.ts';
-import { noVerdict } from './batch_split.ts';
+import { type BatchPart, noVerdict } from './batch_split.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
 import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
 
@@ -24,6 +25,8 @@ const pieceCostMax = 1 << 14;
 const newSeriesCost = 4;
 /** Shorter batches are never cut. */
 export const shortSamplesMax: number = pieceCostMax / newSeriesCost;
+/** The maximum cost of the pieces of different shards that are stored at the same time. */
+const roundCostMax = 3 * pieceCostMax;
 /** The maximum number of adjacent series that a piece spans. */
 const pieceSeriesMax = pieceCostMax;
 
@@ -47,6 +50,10 @@ export class BatchCutter {
   /** Take the next piece only after the previous one is stored. A single piece is the batch itself. */
   *pieces(batch: WriteBatch): Generator<Piece> {
     const count = batch.refs.length;
+    if (count <= shortSamplesMax) {
+      yield { from: 0, batch };
+      return;
+    }
     let exemplars = batch.exemplars ?? [];
     let seriesEnd = 0;
     for (let from = 0; from < count; ) {
@@ -96,7 +103,7 @@ function cutAt({ refs, storeRefs }: WriteBatch, from: number, seriesEnd: number)
   let to = from;
   for (; to < refs.length; to++) {
     const ref = refs[to] as number;
-    cost += storeRefs === undefined || storeRefs[ref] === -1 ? newSeriesCost : 1;
+    cost += costOf(storeRefs, ref);
     const lowest = Math.min(seriesFrom, ref);
     const end = Math.max(seriesTo, ref + 1);
     if (to > from && (cost > pieceCostMax || end - lowest > pieceSeriesMax)) break;
@@ -104,6 +111,17 @@ function cutAt({ refs, storeRefs }: WriteBatch, from: number, seriesEnd: number)
     seriesTo = end;
   }
   return { to, seriesFrom, seriesTo };
+}
+
+function costOf(storeRefs: Int32Array | undefined, ref: number): number {
+  return storeRefs === undefined || storeRefs[ref] === -1 ? newSeriesCost : 1;
+}
+
+function firstPieceCost({ refs, storeRefs }: WriteBatch): number {
+  let cost = 0;
+  for (let at = 0; at < refs.length && cost < pieceCostMax; at++)
+    cost += costOf(storeRefs, refs[at] as number);
+  return cost;
 }
 
 function pieceOf(
@@ -130,22 +148,48 @@ function pieceOf(
 }
 
 /**
- * Stores a long batch piece by piece. After a piece fails because an owner is unreachable, the rest count as
- * unavailable without an attempt, since each would wait for that owner again.
+ * The outcome of each part. After a piece fails because an owner is unreachable, all that has not begun counts as
+ * unavailable without an attempt, since each round would wait for that owner again.
  */
-export async function ingestPieces(
+export async function ingestParts(
+  parts: readonly BatchPart[],
+  cutter: BatchCutter,
+  ingest: (piece: BatchPart) => Promise<IngestOutcome>,
+  pace: Pace,
+): Promise<IngestOutcome[]> {
+  const outcomes: IngestOutcome[] = [];
+  let round: Promise<IngestOutcome>[] = [];
+  let roundCost = 0;
+  let isUnavailable = false;
+  for (const { shard, batch } of parts) {
+    const cost = firstPieceCost(batch);
+    if (roundCost + cost > roundCostMax) {
+      for (const outcome of await Promise.all(round)) {
+        outcomes.push(outcome);
+        isUnavailable ||= outcome.unavailable > 0;
+      }
+      [round, roundCost] = [[], 0];
+    }
+    if (pace.due) await pace.pause();
+    roundCost += cost;
+    const pieces = isUnavailable ? [] : cutter.pieces(batch);
+    round.push(ingestPieces(batch, pieces, (piece) => ingest({ shard, batch: piece }), pace));
+  }
+  return [...outcomes, ...(await Promise.all(round))];
+}
+
+async function ingestPieces(
   { refs }: WriteBatch,
   pieces: Iterable<Piece>,
   ingest: (batch: WriteBatch) => Promise<IngestOutcome>,
-  clock: Clock,
+  pace: Pace,
 ): Promise<IngestOutcome> {
   const sum = emptyOutcome();
-  const pace = new Pace(clock, new AbortController().signal, true);
   let verdicts: Uint8Array | undefined;
   let done = 0;
   for (const { from, batch } of pieces) {
     // Without a pause, pieces that need no I/O would all run in one turn of the event loop.
-    if (pace.due) await pace.pause();
+    if (from > 0 && pace.due) await pace.pause();
     const outcome = await ingest(batch);
     addOutcome(sum, outcome);
     done = from + batch.refs.length;

@@ -1,4 +1,4 @@
-/** Ends the wait for a remote owner when its shard gets another one: a node that is down would let it time out. */
+/** Ends the wait for an owner when its shard gets another one: a node that is down, or a hung disk, would let it time out. */
 import { type ClusterView, notOwnerError } from '../shards/index.ts';
 
 interface Pending {

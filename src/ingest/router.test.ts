@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { CodedError, seededRandom } from '../base/index.ts';
 import { placementShard, sampleEpoch, singleEntry } from '../cluster/index.ts';
-import { Labels, type WriteBatch, WriteBatchBuilder } from '../model/index.ts';
+import { deltaStartTime, Labels, type WriteBatch, WriteBatchBuilder } from '../model/index.ts';
+import type { MakeAsk } from '../runtime/index.ts';
 import { DeterministicScheduler, TestInbox } from '../runtime/testing/index.ts';
 import type { HostedShards, ShardMessage } from '../shards/index.ts';
 import { ClusterView } from '../shards/index.ts';
@@ -33,7 +34,7 @@ class World {
       isMine: () => true,
       host: async (shard: number) => {
         this.onHost();
-        return { actor: this.shard, store: { shard } };
+        return { actor: { ask: this.#ask }, store: { shard } };
       },
     } as unknown as HostedShards,
     inboxPeers(this.peers),
@@ -42,6 +43,14 @@ class World {
     2,
   );
   #version = 0;
+
+  readonly #ask = (make: MakeAsk<ShardMessage, unknown>, deadlineMs: number): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      this.shard.ask(make).then(resolve, reject);
+      this.scheduler.clock.after(deadlineMs, () =>
+        reject(new CodedError('ask_deadline', 'no reply in time')),
+      );
+    });
 
   owners(owner: (shard: number) => string, epoch = 1, count = shards, others: readonly string[] = []): void {
     const entries = Array.from({ length: count }, (_, shard) => {
@@ -134,6 +143,25 @@ test('what a former owner stores after it has lost the shard goes to the next on
   assert.equal(again?.isRepeated, true);
   again?.replyTo.ok(appended(1));
   assert.equal((await done).appended, 1);
+});
+
+test('a slow append to a local shard is not repeated, unless the shard moves', async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  const slow = world.router.write(0, batchOf('i'));
+  await world.scheduler.runFor(14_000);
+  const appends = await world.appends();
+  assert.equal(appends.length, 1);
+  appends[0]?.replyTo.ok(appended(1));
+  assert.equal((await slow).appended, 1);
+
+  const hung = world.router.ingest(batchOf('i'));
+  await world.scheduler.runFor(1_000);
+  world.owners(() => 'b', 2);
+  await world.scheduler.runFor(200);
+  (await world.routes())[0]?.replyTo.ok(appended(1));
+  const outcome = await hung;
+  assert.deepEqual([outcome.appended, outcome.isHeld], [1, true]);
 });
 
 test('an owner that does not know the series is told of them at once', async () => {
@@ -239,6 +267,22 @@ test('handed-over data keeps its epoch and is merged at any age', async () => {
   await done;
 });
 
+test("the limits on new series apply to a late scrape and to redundant senders' samples, and not to a handoff", async () => {
+  for (const [options, isLate] of [
+    [{ handOverEpoch: 4, isLate: true }, true],
+    [{ hasSenders: true }, true],
+    [{ handOverEpoch: 4 }, false],
+  ] as const) {
+    const world = new World();
+    world.owners(() => 'a');
+    const done = world.router.write(0, batchOf('i'), options);
+    const [append] = await world.appends();
+    assert.equal(append?.isLate, isLate);
+    append?.replyTo.ok(appended(1));
+    await done;
+  }
+});
+
 test('after the stop an attempt under way is the last', async () => {
   const world = new World();
   world.owners(() => 'b');
@@ -288,3 +332,53 @@ test('a batch still in a mailbox after its deadline is held, and one that reache
   (await world.appends())[0]?.replyTo.ok(appended(1));
   assert.equal((await next).isHeld, undefined);
 });
+
+test('the rest of a long scrape follows a placement rule that arrives meanwhile', async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  const builder = new WriteBatchBuilder();
+  for (let i = 0; i < 6000; i++)
+    builder.add(Labels.fromRecord({ __name__: 'm', job: 'big', instance: 'i', path: `${i}` }), 1000, 1);
+  const done = world.router.ingest(builder.finish());
+  const sizesOfNext = async (): Promise<number[]> => {
+    const appends = await world.appends();
+    for (const { replyTo, batch } of appends) replyTo.ok(appended(batch.refs.length));
+    return appends.map(({ batch }) => batch.refs.length);
+  };
+  await world.scheduler.runFor(0);
+  const placement = { since: 2, jobs: [{ job: 'big', labels: ['path'], mixedUntilMs: 0 }] };
+  world.view.update({ self: 'a', table: { ...world.view.table, version: 2, placement }, live: ['a', 'b'] });
+  assert.deepEqual(await sizesOfNext(), [4096]);
+  assert.equal((await sizesOfNext()).length, shards);
+  assert.equal((await done).appended, 6000);
+});
+
+for (const [until, live, waitMs] of [
+  ['it is done', ['a', 'b'], 3_000],
+  ['ten seconds have passed', ['a', 'b'], 10_000],
+  ['its node is down', ['a'], 3_000],
+] as const) {
+  test(`deltas wait for the handoff of their totals until ${until}, and other samples do not`, async () => {
+    const world = new World();
+    const update = (version: number, holders: string[], nodes: readonly string[]): void => {
+      const entries = Array.from({ length: shards }, () => ({ ...singleEntry('a', 2), holders }));
+      world.view.update({ self: 'a', table: { version, shards: entries }, live: nodes });
+    };
+    update(1, ['b'], ['a', 'b']);
+    const plain = batchOf('i');
+    const deltas = { ...plain, startTimes: Float64Array.of(deltaStartTime) };
+    const done = Promise.all([deltas, plain].map((batch) => world.router.write(0, batch)));
+    const stored = async () =>
+      (await world.appends()).map(({ batch, replyTo }) => {
+        replyTo.ok(appended(1));
+        return batch;
+      });
+    assert.deepEqual(await stored(), [plain]);
+    await world.scheduler.runFor(waitMs - 1);
+    assert.deepEqual(await stored(), []);
+    await world.scheduler.runFor(1);
+    update(2, until === 'it is done' ? [] : ['b'], live);
+    assert.deepEqual(await stored(), [deltas]);
+    await done;
+  });
+}

@@ -4,29 +4,37 @@
  * Retries are safe because samples form a set. A retry is flagged, or the owner would count the samples it already
  * has as out of order.
  */
-import { type Clock, CodedError, errorText, type Random } from '../base/index.ts';
+import { type Clock, CodedError, errorText, inSlices, Pace, type Random } from '../base/index.ts';
 import { placementShard } from '../cluster/index.ts';
 import type { Labels, WriteBatch } from '../model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
-import type { AppendOutcome } from '../tsdb/index.ts';
-import { type BatchPart, BatchSplitter } from './batch_split.ts';
+import { type AppendOutcome, hasDeltas } from '../tsdb/index.ts';
+import { type BatchPart, BatchSplitter, noVerdict } from './batch_split.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
 import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
-import { BatchCutter, ingestPieces, shortSamplesMax } from './long_batch.ts';
+import { BatchCutter, ingestParts, shortSamplesMax } from './long_batch.ts';
 import { OwnerWatch } from './owner_watch.ts';
 import { Senders } from './senders/senders.ts';
 import { SentBatches } from './sent_batches.ts';
 
 /** How long a batch may look for its owner: longer than a failover takes. */
 const routeDeadlineMs = 15_000;
-/** One attempt. */
+/** As long as another node waits for an append. */
 const attemptDeadlineMs = 5_000;
 /** Pause before the next attempt unless a new table comes first. */
 const retryPauseMs = 200;
 
+/**
+ * How long deltas wait for the handoff of their totals; below the route deadline. Then the totals start again, which
+ * `rate()` takes as a counter reset, whereas a sender that is refused for long drops its deltas.
+ */
+const totalsWaitMs = 10_000;
+
 /** The result of the attempts to write one part. */
 interface Attempts {
+  /** No attempt starts after this, on the monotonic clock. */
+  readonly untilMs: number;
   /** A shard of this worker may still read the batch. */
   isHeld: boolean;
   /** A failed attempt may still have stored some samples. */
@@ -35,17 +43,11 @@ interface Attempts {
 
 type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
 
-interface PartResult {
-  readonly part: BatchPart;
-  /** Undefined: `error` says why not. */
-  readonly appended: PartOutcome | undefined;
-  readonly error: unknown;
-  readonly isHeld: boolean;
-}
-
 export interface RouteOptions {
   /** Handed-over data: merged at any age under its own epoch. */
   readonly handOverEpoch?: number;
+  /** With `handOverEpoch`. See AppendOptions. */
+  readonly isLate?: boolean;
   /** The client gets an acknowledgement, so the required number of replicas must have the samples. */
   readonly isPromised?: boolean;
   /** No client waits for the result, so the write may be delayed to save work. */
@@ -58,7 +60,7 @@ export interface RouteOptions {
 
 /** An append to a shard that this worker owns. */
 export interface OwnAppend
-  extends Pick<RouteOptions, 'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult'> {
+  extends Pick<RouteOptions, 'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult' | 'isLate'> {
   readonly batch: WriteBatch;
   readonly epoch: number;
   readonly bypassOutOfOrder: boolean;
@@ -125,66 +127,77 @@ export class Router {
 
   /** Never rejects: what could not be stored is counted in the outcome. Long batches go piece by piece (long_batch.ts). */
   ingest(batch: WriteBatch, options: RouteOptions = {}): Promise<IngestOutcome> {
-    if (batch.refs.length <= shortSamplesMax) return this.#ingest(batch, options);
-    const pieces = this.#cutter.pieces(batch);
-    // Each piece waits for the one before.
-    const inTurn = { ...options, mayWait: false };
-    return ingestPieces(batch, pieces, (piece) => this.#ingest(piece, inTurn), this.#clock);
+    return batch.refs.length <= shortSamplesMax
+      ? this.#ingest(batch, options)
+      : this.#ingestLong(batch, options);
   }
 
   async #ingest(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
     const parts = this.#splitter.split(batch, this.#view.table);
     const [first] = parts;
-    const results =
-      parts.length === 1 && first !== undefined
-        ? [await this.#ingestPart(first, options)]
-        : await Promise.all(parts.map((part) => this.#ingestPart(part, options)));
-    this.#splitter.noteStoreRefs(batch);
+    if (parts.length === 1 && first !== undefined) {
+      const outcome = await this.#ingestPart(first, options);
+      this.#splitter.noteStoreRefs(batch);
+      return outcome;
+    }
+    const outcomes = await Promise.all(parts.map((part) => this.#ingestPart(part, options)));
+    return this.#joined(batch, parts, outcomes);
+  }
+
+  async #ingestLong(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
+    const pace = new Pace(this.#clock, new AbortController().signal, true);
+    const { table, placedSince } = this.#view;
+    const parts = await inSlices(this.#splitter.splitInSteps(batch, table), pace);
+    // Each piece waits for the one before.
+    const inTurn = { ...options, mayWait: false };
+    // A target may be spread during its first scrape. The rest of its series then need not be created twice.
+    const ingest = (piece: BatchPart): Promise<IngestOutcome> =>
+      parts[0]?.batch === batch && this.#view.placedSince !== placedSince
+        ? this.#ingest(piece.batch, inTurn)
+        : this.#ingestPart(piece, inTurn);
+    const outcomes = await ingestParts(parts, this.#cutter, ingest, pace);
+    return this.#joined(batch, parts, outcomes);
+  }
+
+  async #ingestPart({ shard, batch }: BatchPart, options: RouteOptions): Promise<IngestOutcome> {
     const outcome = emptyOutcome();
-    for (const { appended, error, part, isHeld } of results) {
-      if (isHeld) outcome.isHeld = true;
-      if (appended !== undefined) addOutcome(outcome, appended);
-      else if (isRefusal(error)) {
-        outcome.firstError ??= errorText(error);
-        outcome.exemplarsRefused += part.batch.exemplars?.length ?? 0;
+    const attempts = this.#newAttempts();
+    try {
+      const appended = await this.#write(shard, batch, options, attempts);
+      addOutcome(outcome, appended);
+      if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
+    } catch (error) {
+      outcome.verdicts = new Uint8Array(batch.refs.length).fill(noVerdict);
+      if (isRefusal(error)) {
+        outcome.firstError = errorText(error);
+        outcome.exemplarsRefused = batch.exemplars?.length ?? 0;
       } else {
-        outcome.unavailable += part.batch.refs.length;
+        outcome.unavailable = batch.refs.length;
         outcome.unavailableReason = errorText(error);
       }
     }
-    this.#addVerdicts(outcome, batch, results);
+    if (attempts.isHeld) outcome.isHeld = true;
     return outcome;
   }
 
-  async #ingestPart(part: BatchPart, options: RouteOptions): Promise<PartResult> {
-    const attempts = { isHeld: false, mayBeStored: false };
-    try {
-      const appended = await this.#write(part.shard, part.batch, options, attempts);
-      return { part, appended, error: undefined, isHeld: attempts.isHeld };
-    } catch (error) {
-      return { part, appended: undefined, error, isHeld: attempts.isHeld };
-    }
-  }
-
-  #addVerdicts(outcome: IngestOutcome, batch: WriteBatch, results: readonly PartResult[]): void {
-    const [only] = results;
-    if (results.length === 1 && only?.appended !== undefined) {
-      const { verdicts } = only.appended;
-      if (verdicts !== undefined) outcome.verdicts = verdicts;
-      return;
-    }
-    const byShard = new Map(results.map((result) => [result.part.shard, result]));
-    const verdictsOf = (shard: number): Uint8Array | 'none' | undefined => {
-      const result = byShard.get(shard);
-      return result !== undefined && result.appended === undefined ? 'none' : result?.appended?.verdicts;
-    };
-    if (results.every(({ part }) => verdictsOf(part.shard) === undefined)) return;
-    outcome.verdicts = this.#splitter.mergeVerdicts(batch, verdictsOf);
+  /** `outcomes` are those of the parts. */
+  #joined(batch: WriteBatch, parts: readonly BatchPart[], outcomes: readonly IngestOutcome[]): IngestOutcome {
+    this.#splitter.noteStoreRefs(batch);
+    const sum = emptyOutcome();
+    for (const outcome of outcomes) addOutcome(sum, outcome);
+    if (outcomes.every(({ verdicts }) => verdicts === undefined)) return sum;
+    const byShard = new Map(parts.map(({ shard }, at) => [shard, outcomes[at]?.verdicts]));
+    sum.verdicts = this.#splitter.mergeVerdicts(batch, (shard) => byShard.get(shard));
+    return sum;
   }
 
   /** Rejects with `shard_unavailable` after the deadline, or with the store's error. */
   write(shard: number, batch: WriteBatch, options: RouteOptions = {}): Promise<AppendOutcome> {
-    return this.#write(shard, batch, options, { isHeld: false, mayBeStored: false });
+    return this.#write(shard, batch, options, this.#newAttempts());
+  }
+
+  #newAttempts(): Attempts {
+    return { untilMs: this.#clock.monotonicMs() + routeDeadlineMs, isHeld: false, mayBeStored: false };
   }
 
   async #write(
@@ -193,7 +206,6 @@ export class Router {
     options: RouteOptions,
     attempts: Attempts,
   ): Promise<PartOutcome> {
-    const deadlineMs = this.#clock.monotonicMs() + routeDeadlineMs;
     let wasUnknown = false;
     for (;;) {
       let reason: string;
@@ -212,7 +224,7 @@ export class Router {
         if (!isReturned(error)) attempts.mayBeStored = true;
         reason = errorText(error);
       }
-      if (this.#isStopped || this.#clock.monotonicMs() >= deadlineMs) {
+      if (this.#isStopped || this.#clock.monotonicMs() >= attempts.untilMs) {
         throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no reachable owner: ${reason}`);
       }
       await this.#view.changed(retryPauseMs);
@@ -231,8 +243,11 @@ export class Router {
     const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
     const bypassOutOfOrder = options.handOverEpoch !== undefined;
     const isRepeated = attempts.mayBeStored;
+    // A mailbox loses nothing, so repeating a slow append would only add to the load that delays it.
+    const deadlineMs = Math.max(attemptDeadlineMs, Math.round(attempts.untilMs - this.#clock.monotonicMs()));
+    const own = { ...options, batch, epoch, bypassOutOfOrder, isRepeated };
     try {
-      return await this.appendOwn(hosted, { ...options, batch, epoch, bypassOutOfOrder, isRepeated });
+      return await this.#owners.whileOwner(shard, this.#view.self, this.appendOwn(hosted, own, deadlineMs));
     } catch (error) {
       if (!isReturned(error)) attempts.isHeld = true;
       throw error;
@@ -242,8 +257,15 @@ export class Router {
   appendOwn(
     { actor, store }: Awaited<ReturnType<HostedShards['host']>>,
     own: OwnAppend,
+    deadlineMs: number = attemptDeadlineMs,
   ): Promise<AppendOutcome> {
     const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
+    if (this.#view.awaitsHandoff(store.shard, totalsWaitMs) && hasDeltas(own.batch)) {
+      const reason = `the totals of shard ${store.shard} are being handed off`;
+      return Promise.reject(new CodedError(actorErrorCodes.unavailable, reason));
+    }
+    // A sample that fills a gap of another sender is merged too.
+    const isLate = own.isLate === true || own.hasSenders === true;
     const append = (
       batch: WriteBatch,
       bypassOutOfOrder: boolean,
@@ -256,12 +278,13 @@ export class Router {
             batch,
             epoch,
             bypassOutOfOrder,
+            isLate,
             mayWait,
             isRepeated,
             isRuleResult,
             replyTo,
           }),
-          attemptDeadlineMs,
+          deadlineMs,
         ),
       );
     if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
@@ -288,11 +311,12 @@ export class Router {
   async #writeRemote(
     shard: number,
     batch: WriteBatch,
-    { handOverEpoch, isPromised = false, hasSenders, isRuleResult }: RouteOptions,
+    options: RouteOptions,
     { mayBeStored }: Attempts,
   ): Promise<AppendOutcome> {
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
-    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, hasSenders, isRuleResult);
+    const { handOverEpoch, isPromised = false } = options;
+    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options);
     const write = {
       shard,
       batch: bytes,

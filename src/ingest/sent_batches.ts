@@ -19,13 +19,21 @@ const beginsFlag = 1;
 const repeatedFlag = 2;
 /** Set only under a policy, which needs cluster version 0.3. */
 const sendersFlag = 4;
-/** Release 0.2.0 ignores it. */
+/** Release 0.2.0 ignores these two. */
 const ruleResultFlag = 8;
+const lateFlag = 16;
 /** After this long a stream begins anew, without the series that have ended. */
 const streamMs = 2 * 3_600_000;
 /** A sender that is silent this long has moved or is gone. */
 const quietMs = 10 * 60_000;
 const sweepMs = 60_000;
+
+/** See RouteOptions. */
+interface Origin {
+  readonly hasSenders?: boolean;
+  readonly isRuleResult?: boolean;
+  readonly isLate?: boolean;
+}
 
 interface OutgoingStream {
   readonly number: number;
@@ -54,8 +62,7 @@ export class SentBatches {
     shard: number,
     batch: WriteBatch,
     isRepeated = false,
-    hasSenders = false,
-    isRuleResult = false,
+    { hasSenders = false, isRuleResult = false, isLate = false }: Origin = {},
   ): { readonly bytes: Uint8Array<ArrayBuffer>; readonly stream: number } {
     const nowMs = this.#clock.monotonicMs();
     let stream = this.#streams.get(shard);
@@ -69,7 +76,8 @@ export class SentBatches {
     writer.u8(referringVersion);
     writer.u32(this.#sender);
     writer.varint(stream.number);
-    const origin = (hasSenders ? sendersFlag : 0) | (isRuleResult ? ruleResultFlag : 0);
+    const origin =
+      (hasSenders ? sendersFlag : 0) | (isRuleResult ? ruleResultFlag : 0) | (isLate ? lateFlag : 0);
     writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0) | origin);
     try {
       this.#records.write(writer, batch, stream.number);
@@ -86,13 +94,10 @@ export class SentBatches {
   }
 }
 
-export interface ReceivedBatch {
+export interface ReceivedBatch extends Origin {
   readonly batch: WriteBatch;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
-  /** See RouteOptions. */
-  readonly hasSenders?: true;
-  readonly isRuleResult?: true;
 }
 
 interface IncomingStream {
@@ -140,6 +145,7 @@ export class ReceivedBatches {
         isRepeated: (flags & repeatedFlag) !== 0,
         ...((flags & sendersFlag) !== 0 && { hasSenders: true }),
         ...((flags & ruleResultFlag) !== 0 && { isRuleResult: true }),
+        ...((flags & lateFlag) !== 0 && { isLate: true }),
       };
     } catch (cause) {
       if (!(cause instanceof CodedError) && !(cause instanceof ByteFormatError)) throw cause;

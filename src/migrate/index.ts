@@ -1,3 +1,3 @@
 export { exportSamples } from './export/export.ts';
 export { importSamples } from './import/import.ts';
-export { counted, Progress, shownTime } from './progress.ts';
+export { counted, Progress, shownBytes, shownTime } from './progress.ts';

@@ -32,7 +32,7 @@ export class Progress {
     this.#shownMs = this.#beganMs;
   }
 
-  update(done: number, samples?: number): void {
+  update(done: number, samples?: number, activity?: string): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#shownMs < (this.#isTerminal ? terminalIntervalMs : logIntervalMs)) return;
     this.#shownMs = nowMs;
@@ -44,6 +44,7 @@ export class Progress {
     if (done > this.#skipped && done < this.#total) {
       parts.push(`about ${roughDuration((elapsedMs * (this.#total - done)) / (done - this.#skipped))} left`);
     }
+    if (activity !== undefined) parts.push(activity);
     const line = `${this.#label}: ${parts.join(', ')}`;
     this.#write(this.#isTerminal ? `${clearLine}${line}` : `${line}\n`);
     this.#isDrawn = this.#isTerminal;
@@ -76,4 +77,9 @@ export function roughDuration(durationMs: number): string {
 
 export function shownTime(timeMs: number): string {
   return formatGoTime(Math.floor(timeMs / 1000) * 1000);
+}
+
+export function shownBytes(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
+  return `${(bytes / 1000 ** power).toFixed(power === 0 ? 0 : 1)} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`;
 }

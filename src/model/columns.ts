@@ -1,5 +1,6 @@
 import type { FloatHistogram } from './histogram/float_histogram.ts';
 import type { Labels } from './labels.ts';
+import { type Points, sliceSummaries } from './summaries.ts';
 
 /**
  * One series' samples as columns of equal length, ascending in time, at most one sample per timestamp.
@@ -15,6 +16,8 @@ export interface SeriesColumns {
   readonly histograms?: readonly (FloatHistogram | null)[];
   /** Milliseconds since when a cumulative sample counts, 0 where unknown; absent when none is known. */
   readonly startTimes?: Float64Array;
+  /** Present when at least one point is downsampled: `summaryFields` elements for each. */
+  readonly summaries?: Float64Array;
   /** Only for a reader that takes totals: the number of samples whose exact sum is the only value listed. */
   readonly summedSamples?: number;
 }
@@ -25,6 +28,45 @@ export interface Lookups {
   readonly stepMs: number;
   /** At least 1. */
   readonly steps: number;
+}
+
+/** The only times that a reader needs: `lengthMs` from `firstMs` on, and again every `stepMs`. */
+export interface SampledRanges {
+  readonly firstMs: number;
+  readonly lengthMs: number;
+  readonly stepMs: number;
+}
+
+/** Without the optional columns that are undefined. */
+export function seriesOfPoints(labels: Labels, points: Points): SeriesColumns {
+  const { times: timestamps, values, histograms, startTimes, summaries } = points;
+  if (histograms === undefined && startTimes === undefined && summaries === undefined)
+    return { labels, timestamps, values };
+  return {
+    ...{ labels, timestamps, values },
+    ...(histograms && { histograms }),
+    ...(startTimes && { startTimes }),
+    ...(summaries && { summaries }),
+  };
+}
+
+export function pointsOf({ timestamps, values, histograms, startTimes, summaries }: SeriesColumns): Points {
+  return { times: timestamps, values, histograms, startTimes, summaries };
+}
+
+/** The samples between the two times, both included, as views of the same columns. */
+export function seriesWithin(series: SeriesColumns, fromMs: number, toMs: number): SeriesColumns {
+  const { labels, timestamps, values, histograms, startTimes, summaries } = series;
+  const from = lowerBound(timestamps, 0, timestamps.length, fromMs);
+  const to = lowerBound(timestamps, from, timestamps.length, toMs + 1);
+  if (to - from === timestamps.length) return series;
+  return seriesOfPoints(labels, {
+    times: timestamps.subarray(from, to),
+    values: values.subarray(from, to),
+    histograms: histograms?.slice(from, to),
+    startTimes: startTimes?.subarray(from, to),
+    summaries: sliceSummaries(summaries, from, to),
+  });
 }
 
 /** The first position in `[from, to)` of ascending times that is not before `timeMs`; `to` when there is none. */

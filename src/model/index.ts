@@ -3,7 +3,15 @@ export type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
 export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from './batch_roster.ts';
 export { ByteTable } from './byte_table.ts';
 export { ColumnPool } from './column_pool.ts';
-export { type Lookups, lowerBound, type SeriesColumns } from './columns.ts';
+export {
+  type Lookups,
+  lowerBound,
+  pointsOf,
+  type SampledRanges,
+  type SeriesColumns,
+  seriesOfPoints,
+  seriesWithin,
+} from './columns.ts';
 export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './durations.ts';
 export { BadRegexError, DurationError, HistogramError } from './errors.ts';
 export { exemplarLabels } from './exemplar_labels.ts';
@@ -22,6 +30,14 @@ export { type Bucket, CounterResetHint, type HistogramFields, type Span } from '
 export { FloatHistogram, type HistogramSum, soundHistogram } from './histogram/float_histogram.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
+export {
+  type DownsamplingRule,
+  type HistoryInForce,
+  type HistoryRules,
+  keptMs,
+  longestRetentionMs,
+  type RetentionRule,
+} from './history_rules.ts';
 export { type LabelSets, LabelSetTable, NumberedLabelSets } from './label_sets.ts';
 export {
   compareBytes,
@@ -67,6 +83,18 @@ export {
   staleNaNBits,
   staleNaNWords,
 } from './stale.ts';
+export {
+  followsPrevious,
+  type Points,
+  pickPoints,
+  Summary,
+  sliceSummaries,
+  summarizedAfterMs,
+  summarizedGapMsMax,
+  summaryAt,
+  summaryFields,
+  unitePoints,
+} from './summaries.ts';
 export { type SymbolLimits, SymbolTable } from './symbols.ts';
 export { decodeUtf8, TextCache } from './text_cache.ts';
 export {

@@ -76,7 +76,7 @@ export class TorchringNode {
     this.#web = new WebSettings(flags.webConfigFile, log);
     const configStatus = (): ConfigStatus => this.#reloader.status;
     const registry = createRegistry(configStatus, () => this.isReady);
-    const settings = workerSettings(flags, initial.prometheus.storage);
+    const settings = workerSettings(flags, initial);
     this.#context = createContext({ flags, settings, clock, random, log, registry });
     this.#power = new PowerMark(flags.storagePath, flags.storageFsync);
     this.#reloader = new ConfigReloader({

@@ -3,20 +3,18 @@
  * once, so what is read later is the state of this moment, whatever a running Prometheus compacts or deletes.
  */
 import { existsSync, readdirSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { Block } from './block/block.ts';
+import { deletionMarksOf, isBlockName } from './block/folders.ts';
 import type { BlockMeta } from './block/meta.ts';
 import { damageText, type OnDamage } from './errors.ts';
 import { SourceFile } from './source_file.ts';
 
-const ulidPattern = /^[0-9A-HJKMNP-TV-Z]{26}$/i;
 const attemptsMax = 5;
 
 export class DataDirectory {
   /** Without those that a compaction has replaced. They may overlap in time. */
   readonly blocks: readonly Block[];
-  /** Blocks of Thanos that hold aggregates and no samples. */
-  readonly downsampled: string[] = [];
   /** Blocks that Thanos or Mimir is about to delete, because a compaction or the retention has replaced them. */
   readonly markedForDeletion: string[] = [];
   /** The last checkpoint's segments, then the WAL's. */
@@ -65,10 +63,7 @@ export class DataDirectory {
   }
 
   get isEmpty(): boolean {
-    return (
-      this.#opened.length + this.#damage.length + this.downsampled.length + this.markedForDeletion.length ===
-      0
-    );
+    return this.#opened.length + this.#damage.length + this.markedForDeletion.length === 0;
   }
 
   /** How messages name one of the files. */
@@ -85,10 +80,12 @@ export class DataDirectory {
     const directories = existsSync(join(path, 'meta.json'))
       ? [path]
       : readdirSync(path)
-          .filter((name) => ulidPattern.test(name))
+          .filter(isBlockName)
           .map((name) => join(path, name));
     const { marked = [], kept = [] } = Object.groupBy(directories, (directory) =>
-      existsSync(join(directory, 'deletion-mark.json')) ? 'marked' : 'kept',
+      deletionMarksOf(basename(directory)).some((mark) => existsSync(join(directory, mark)))
+        ? 'marked'
+        : 'kept',
     );
     this.markedForDeletion.push(...marked.map(Block.nameOf));
     return new Map(
@@ -103,9 +100,8 @@ export class DataDirectory {
     const replaced = new Set<string>();
     // ULIDs ascend with time, so a compaction's result comes before its parents. They are used if it is unreadable.
     for (const [directory, meta] of [...metas].sort(([, a], [, b]) => (a.ulid < b.ulid ? 1 : -1))) {
-      if (meta.isDownsampled) this.downsampled.push(Block.nameOf(directory));
-      if (meta.isDownsampled || meta.isDeletable || replaced.has(meta.ulid)) continue;
-      for (const block of this.#unlessDamaged(Block.nameOf(directory), () => [new Block(directory, meta)])) {
+      if (meta.isDeletable || replaced.has(meta.ulid)) continue;
+      for (const block of this.#unlessDamaged(Block.nameOf(directory), () => [Block.open(directory, meta)])) {
         this.#opened.push(block);
         blocks.push(block);
         for (const parent of meta.parents) replaced.add(parent);

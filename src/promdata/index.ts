@@ -1,5 +1,8 @@
-export type { Block } from './block/block.ts';
+export { Block, chunkFileName } from './block/block.ts';
+export { deletionMarksOf, isBlockName } from './block/folders.ts';
 export type { SeriesEntry } from './block/index_file.ts';
+export { type BlockMeta, parseMeta } from './block/meta.ts';
+export type { AggregateChunk, AggregateWindow } from './chunks/aggregate_chunk.ts';
 export { readChunk } from './chunks/chunk.ts';
 export { Cursor } from './cursor.ts';
 export { DataDirectory } from './data_directory.ts';
@@ -8,5 +11,5 @@ export { type HeadChunk, headChunks } from './head/head_chunks.ts';
 export { RecordSample, type RecordVisitor, readRecord } from './head/records.ts';
 export { segmentRecords } from './head/segment.ts';
 export { Samples, type TimeRange } from './samples.ts';
-export type { SourceFile } from './source_file.ts';
+export { SourceFile } from './source_file.ts';
 export { BlockWriter } from './write/block_writer.ts';

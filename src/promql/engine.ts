@@ -4,8 +4,8 @@
  * cancellation are noticed.
  */
 
-import { type Clock, CodedError } from '../base/index.ts';
-import { type FloatHistogram, Labels } from '../model/index.ts';
+import { type Clock, CodedError, Pace } from '../base/index.ts';
+import { type FloatHistogram, followsPrevious, Labels } from '../model/index.ts';
 import { ExecutionError, QueryCanceledError, QueryError, QueryTimeoutError } from './errors.ts';
 import { evaluatePartially } from './eval/aggregate/aggregate.ts';
 import type { AggregateState } from './eval/aggregate/aggregate_state.ts';
@@ -174,6 +174,11 @@ export class Engine {
     );
   }
 
+  /** For the work of a query outside the evaluator. */
+  paceFor(signal: AbortSignal, isEssential: boolean): Pace {
+    return new Pace(this.#clock, signal, isEssential);
+  }
+
   /** Throws ParseError; with the features that this engine has. */
   parse(text: string): Expr {
     const known = this.#trees.get(text);
@@ -335,11 +340,15 @@ async function evaluateWindow(node: Expr, { evaluator, timings }: Run): Promise<
   evaluator.counts.addAt(0, inner.total);
   const { extension } = range;
   const series: MatrixSeries[] = [];
-  for (const { labels, dropName, timestamps, values, histograms } of range.series) {
+  for (const { labels, dropName, timestamps, values, histograms, summaries } of range.series) {
     const window = new Window();
     window.timestamps = timestamps;
     window.values = values;
     moveWindow(window, range, evaluator.grid, 0);
+    // Between two points of a downsampled series, the range is widened to the earlier one.
+    const isBetween =
+      window.count === 0 && summaries !== undefined && followsPrevious(timestamps, summaries, window.to);
+    if (isBetween) window.from--;
     const { from, to } = window;
     if (to === from) continue;
     if (node.kind === 'matrix') holdWindow(evaluator, to - from, histograms?.slice(from, to) ?? []);
@@ -349,7 +358,7 @@ async function evaluateWindow(node: Expr, { evaluator, timings }: Run): Promise<
       ...(histograms === undefined ? {} : { histograms: histograms.slice(from, to) }),
     };
     if (extension !== undefined && histograms !== undefined) refuseExtended(extension, plain.histograms);
-    const samples = extension === undefined ? plain : extendedSamples(window, extension);
+    const samples = extension === undefined || isBetween ? plain : extendedSamples(window, extension);
     if (samples !== undefined)
       series.push({ labels: dropName === true ? withoutMetadata(labels) : labels, ...samples });
   }

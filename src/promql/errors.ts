@@ -103,3 +103,8 @@ export class NodeMemoryError extends QueryError {
     );
   }
 }
+
+/** Also recognizes the error of another node, of which only the text arrives. */
+export function isMemoryError(error: unknown): boolean {
+  return error instanceof QueryError && /\(--(query\.max-memory|memory\.limit)\)/.test(error.message);
+}

@@ -1,6 +1,6 @@
 export { decodeLabelSets, encodeLabelSets } from './codec/label_table.ts';
 export { decodePartial, encodePartial } from './codec/partial.ts';
-export { decodeSeries, encodeSeries } from './codec/series.ts';
+export { decodeSeries, decodeSeriesInSteps, encodeSeries, encodeSeriesInSteps } from './codec/series.ts';
 export { encodeSide } from './codec/side.ts';
 export { type DistributedPlan, distribute, type NotPushed } from './distribute/distribute.ts';
 export { emptyWithout, type SelectorReach } from './distribute/empty_without.ts';
@@ -18,7 +18,8 @@ export {
   type EvaluationOptions,
   type EvaluationRange,
 } from './engine.ts';
-export { SeriesApartError } from './errors.ts';
+export { isMemoryError, SeriesApartError } from './errors.ts';
+export { isDownsamplingInfo } from './eval/downsampling_notes.ts';
 export { bytesOfSeries, type Sources } from './eval/prefetch.ts';
 export { type OperatorRun, QueryProfile } from './eval/profile.ts';
 export { explain } from './explain.ts';

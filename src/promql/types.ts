@@ -2,7 +2,16 @@
  * What the engine asks of its surroundings and what it answers: storage, ranges, limits, results, and the hooks
  * by which a distributed planner moves parts of a query elsewhere.
  */
-import type { FloatHistogram, Labels, Lookups, Matcher, PartMemory, SeriesColumns } from '../model/index.ts';
+import type { Pace } from '../base/index.ts';
+import type {
+  FloatHistogram,
+  Labels,
+  Lookups,
+  Matcher,
+  PartMemory,
+  SampledRanges,
+  SeriesColumns,
+} from '../model/index.ts';
 import type { Fragment } from './parse/tree.ts';
 
 /** What series have beside their times, as bits. Of `values` the stale markers are always needed, of `buckets` what they tell of resets. */
@@ -21,6 +30,8 @@ export interface SelectRequest {
   readonly by?: boolean;
   /** Samples of floats that are not the newest at any of these instants are not looked at and may be left out. */
   readonly newestAt?: Lookups;
+  /** Samples outside of these ranges, of which the first begins at `fromMs`, are not looked at and may be left out. */
+  readonly sampled?: SampledRanges;
   /**
    * Only the sum and the number of each series' samples are used; see `summedSamples`. A storage that may join samples of one
    * series from several sources must not pass this on.
@@ -35,6 +46,8 @@ export interface SelectRequest {
   readonly memory?: PartMemory;
   /** Receives the size of the samples as they are read, and throws to end a selection that is too large. */
   readonly charge?: (bytes: number) => void;
+  /** A storage pauses by it while it sorts, merges or decodes many series. */
+  readonly pace?: Pace;
   /** Wraps the read of each shard, for measurement. Used by sharded storages only. */
   readonly readShard?: (
     shard: number,
@@ -43,7 +56,10 @@ export interface SelectRequest {
 }
 
 export interface Storage {
-  /** Series sorted by labels, merged to one entry per label set, samples with fromMs <= t <= toMs. */
+  /**
+   * Series sorted by labels, merged to one entry per label set, samples with fromMs <= t <= toMs. A downsampled series may have
+   * one more point on either side.
+   */
   select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]>;
   /**
    * Splits the storage into parts that can be read one at a time, for the series that match. Series that differ only

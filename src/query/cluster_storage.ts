@@ -2,10 +2,11 @@
  * The cluster as a PromQL storage that merges raw series from all nodes. Expressions that cannot be pushed down read
  * through it.
  */
+import { inSlices } from '../base/index.ts';
 import type { Matcher, SeriesColumns } from '../model/index.ts';
 import {
   Column,
-  decodeSeries,
+  decodeSeriesInSteps,
   type EngineLimits,
   MemoryLimitError,
   type SelectRequest,
@@ -60,7 +61,12 @@ export class HoldersStorage implements Storage {
     const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
     if (memoryMax > 0 && bytes > memoryMax) throw new MemoryLimitError(memoryMax);
     request.charge?.(bytes);
-    return mergeSeries(responses.flatMap(([own, far]) => [...own, ...far.map(decodeSeries)]));
+    const lists: (readonly SeriesColumns[])[] = [];
+    for (const [own, far] of responses) {
+      lists.push(...own);
+      for (const payload of far) lists.push(await inSlices(decodeSeriesInSteps(payload), request.pace));
+    }
+    return inSlices(mergeSeries(lists), request.pace);
   }
 
   /** Groups of a few shards, if all are whole in this thread. Each group checks that the table has not changed. */

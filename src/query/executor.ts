@@ -1,11 +1,12 @@
 /** The executor's side of a query: runs a payload over the requested shards of a worker. */
+import { inSlices } from '../base/index.ts';
 import type { Labels, Matcher, PastChangeList } from '../model/index.ts';
 import {
   bytesOfSeries,
   type Engine,
   encodeLabelSets,
   encodePartial,
-  encodeSeries,
+  encodeSeriesInSteps,
   evaluatePartial,
   type HistogramUse,
   MemoryLimitError,
@@ -71,9 +72,10 @@ export async function execute(
     case 'select': {
       const memoryMax = Number(part.value.memoryMax);
       const charge = engine.memoryFor({ memoryMax, isEssential: part.value.isEssential });
-      const series = await storage.select({ ...selectRequestOf(part.value), charge }, signal);
+      const pace = engine.paceFor(signal, part.value.isEssential);
+      const series = await storage.select({ ...selectRequestOf(part.value), charge, pace }, signal);
       if (memoryMax > 0 && bytesOfSeries(series) > memoryMax) throw new MemoryLimitError(memoryMax);
-      return encodeSeries(series, part.value.unneeded);
+      return inSlices(encodeSeriesInSteps(series, part.value.unneeded), pace);
     }
     case 'partial': {
       const { expr, startMs, endMs, stepMs, lookbackMs, samplesMax, countsSteps, sides } = part.value;

@@ -1,4 +1,5 @@
 /** Series from outside the cluster, which a query joins with the cluster's own. */
+import { inSlices } from '../base/index.ts';
 import type { Labels, SeriesColumns } from '../model/index.ts';
 import type { SelectRequest, Storage } from '../promql/index.ts';
 import type { LookupResult } from './lookup.ts';
@@ -28,7 +29,7 @@ export function withExternal(storage: Storage, external: ExternalSeries | undefi
         storage.select(whole, signal),
         external.select(whole, signal),
       ]);
-      return mergeSeries([own, ...others]);
+      return inSlices(mergeSeries([own, ...others]), request.pace);
     },
   };
 }

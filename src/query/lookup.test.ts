@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { CodedError } from '../base/index.ts';
+import { atOnce, CodedError } from '../base/index.ts';
 import { Labels, Matcher, MatchType, type SeriesColumns, setStaleNaN } from '../model/index.ts';
 import { findExemplars } from './exemplars.ts';
 import { findSeries, findStrings, selectSeries } from './lookup.ts';
@@ -120,7 +120,7 @@ test('merging is a bit-exact union by time, in any order of nodes', () => {
   });
   const stale = column([2, 4], [0, 4]);
   setStaleNaN(stale.values, 0);
-  const [merged] = mergeSeries([[column([1, 3, 4], [1, 3, 9])], [stale]]);
+  const [merged] = atOnce(mergeSeries([[column([1, 3, 4], [1, 3, 9])], [stale]]));
   assert.deepEqual([...(merged?.timestamps ?? [])], [1, 2, 3, 4]);
   const bits = new BigUint64Array(merged?.values.slice().buffer ?? new ArrayBuffer(0));
   assert.equal(bits[1], 0x7ff0_0000_0000_0002n);

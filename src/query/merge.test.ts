@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { atOnce } from '../base/index.ts';
 import { FloatHistogram, Labels, type SeriesColumns } from '../model/index.ts';
 import { mergeSeries } from './merge.ts';
 
@@ -17,7 +18,7 @@ function column(times: number[], more: Partial<SeriesColumns> = {}): SeriesColum
 test('histograms and start times are merged, whichever node has them', () => {
   const native = column([1, 3], { histograms: [null, histogram], values: Float64Array.of(1, 0) });
   const started = column([2, 3], { startTimes: Float64Array.of(1, 2) });
-  const [merged] = mergeSeries([[native], [started]]);
+  const [merged] = atOnce(mergeSeries([[native], [started]]));
   assert.deepEqual([...(merged?.timestamps ?? [])], [1, 2, 3]);
   assert.deepEqual([...(merged?.values ?? [])], [1, 2, 0]);
   assert.deepEqual(merged?.histograms, [null, null, histogram]);
@@ -26,7 +27,7 @@ test('histograms and start times are merged, whichever node has them', () => {
 });
 
 test('columns that no node has stay absent', () => {
-  const [merged] = mergeSeries([[column([1])], [column([2])]]);
+  const [merged] = atOnce(mergeSeries([[column([1])], [column([2])]]));
   assert.equal(merged?.histograms, undefined);
   assert.equal(merged?.startTimes, undefined);
 });

@@ -54,7 +54,10 @@ interface Envelope {
 }
 
 /** What an executor needs to know of a selection. */
-type SelectPartRequest = Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs' | 'newestAt' | 'unneeded'>;
+type SelectPartRequest = Pick<
+  SelectRequest,
+  'matchers' | 'fromMs' | 'toMs' | 'newestAt' | 'sampled' | 'unneeded'
+>;
 
 /** The samples may take `memoryMax` bytes there, 0: any number. */
 export function encodeSelect(
@@ -63,7 +66,7 @@ export function encodeSelect(
   memoryMax: number,
   isEssential = false,
 ): Uint8Array {
-  const { matchers, fromMs, toMs, newestAt, unneeded = 0 } = part;
+  const { matchers, fromMs, toMs, newestAt, sampled, unneeded = 0 } = part;
   return encode(envelope, {
     case: 'select',
     value: {
@@ -73,6 +76,8 @@ export function encodeSelect(
       newestFirstMs: BigInt(newestAt?.firstMs ?? 0),
       newestStepMs: BigInt(newestAt?.stepMs ?? 0),
       newestSteps: newestAt?.steps ?? 0,
+      sampledLengthMs: BigInt(sampled?.lengthMs ?? 0),
+      sampledStepMs: BigInt(sampled?.stepMs ?? 0),
       memoryMax: BigInt(memoryMax),
       isEssential,
       unneeded,
@@ -83,12 +88,18 @@ export function encodeSelect(
 export function selectRequestOf(part: SelectPart): SelectRequest {
   const { matchers, fromMs, toMs, newestFirstMs, newestStepMs, newestSteps } = part;
   const newestAt = { firstMs: Number(newestFirstMs), stepMs: Number(newestStepMs), steps: newestSteps };
+  const sampled = {
+    firstMs: Number(fromMs),
+    lengthMs: Number(part.sampledLengthMs),
+    stepMs: Number(part.sampledStepMs),
+  };
   return {
     matchers: matchersOf(matchers),
     fromMs: Number(fromMs),
     toMs: Number(toMs),
     stepMs: newestAt.stepMs,
     ...(newestSteps === 0 ? {} : { newestAt }),
+    ...(sampled.stepMs === 0 ? {} : { sampled }),
   };
 }
 

@@ -14,6 +14,7 @@ import {
   Coordinator,
   type ExternalSeries,
   type ExternalSources,
+  inPieces,
   isCacheable,
   plannedReads,
   type RangeCache,
@@ -134,8 +135,8 @@ export class Queries {
     const tellsNodes = spec.stats !== undefined;
     const countsSteps = spec.stats === 'steps';
     const subqueryStepMs = this.#subqueryStepMs;
-    const evaluate = (fromMs: number): Promise<CoordinatedResult> => {
-      const range = { startMs: fromMs, endMs, stepMs, instant };
+    const evaluateRange = (fromMs: number, toMs: number): Promise<CoordinatedResult> => {
+      const range = { startMs: fromMs, endMs: toMs, stepMs, instant };
       const query = {
         expr,
         range,
@@ -149,8 +150,11 @@ export class Queries {
       };
       return coordinator.run(query, signal);
     };
-    const selections = external === undefined ? this.#rememberedSelections(spec) : undefined;
-    if (selections === undefined) return evaluate(startMs);
+    const selections = this.#stepwiseSelections(spec);
+    if (selections === undefined) return evaluateRange(startMs, endMs);
+    const evaluate = (fromMs: number): Promise<CoordinatedResult> =>
+      inPieces({ startMs: fromMs, endMs, stepMs }, limits.memoryMax ?? 0, evaluateRange);
+    if (external !== undefined || spec.isFresh || !this.#cache.isOn) return evaluate(startMs);
     // Replicas learn of a change at different times, so the cache must ask the same replicas that were read.
     const { isNear = false } = replicas.assignment(undefined, selections);
     return this.#cache.run(
@@ -165,11 +169,10 @@ export class Queries {
     );
   }
 
-  /** The selections of a query whose steps may be cached. */
-  #rememberedSelections(spec: QuerySpec): (readonly Matcher[])[] | undefined {
+  /** The selections of a query whose steps may be cached, or computed in pieces. */
+  #stepwiseSelections(spec: QuerySpec): (readonly Matcher[])[] | undefined {
     // Statistics are about what was done for this answer.
-    if (spec.instant || spec.isFresh || spec.explains || spec.stats !== undefined || !this.#cache.isOn)
-      return undefined;
+    if (spec.instant || spec.explains || spec.stats !== undefined) return undefined;
     try {
       const parsed = this.#engine.parse(spec.expr);
       const selectors = selectorsOf(parsed);

@@ -4,7 +4,7 @@
  * was selected is, until its last piece is out.
  */
 import { type Clock, CodedError, errorText } from '../base/index.ts';
-import type { SeriesColumns } from '../model/index.ts';
+import { type SeriesColumns, seriesWithin } from '../model/index.ts';
 import { type Replicas, selectSeries } from '../query/index.ts';
 import {
   decodeReadRequest,
@@ -129,7 +129,9 @@ export class RemoteReads {
     const replicas = replicasFor(selectDeadlineMs, { scope });
     const { series, isIncomplete } = await selectSeries(replicas, request, limits, late);
     if (isIncomplete) throw new CodedError('incomplete', 'a node that holds some of the data is down');
-    return series.filter(({ timestamps }) => timestamps.length > 0);
+    return series
+      .map((one) => seriesWithin(one, fromMs, toMs))
+      .filter(({ timestamps }) => timestamps.length > 0);
   }
 }
 

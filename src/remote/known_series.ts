@@ -12,6 +12,11 @@ import {
 } from '../model/index.ts';
 
 const columnSizeMin = 256;
+/** A series that no request has named while the timestamps advanced this far has ended. */
+const endedMs = 15 * 60_000;
+/** A smaller cache is not worth filling again. */
+const staleSizeMin = 20_000;
+const activeShareMin = 1 / 4;
 
 export class KnownSeries implements RosterOwner {
   readonly #keys: ByteTable;
@@ -25,6 +30,10 @@ export class KnownSeries implements RosterOwner {
   #request = 0;
   /** The spelling found last. */
   #last = -1;
+  /** The request at which the series in use were last counted, and its timestamp. */
+  #counted = { request: 0, timeMs: Number.NEGATIVE_INFINITY };
+  /** Most of the series have ended. */
+  isStale = false;
 
   constructor(seed: number) {
     this.#keys = new ByteTable(seed);
@@ -58,6 +67,17 @@ export class KnownSeries implements RosterOwner {
 
   beginRequest(): void {
     this.#request++;
+  }
+
+  /** `timeMs` is the timestamp of one of the request's samples. */
+  endRequest(timeMs: number): void {
+    if (timeMs < this.#counted.timeMs + endedMs) return;
+    const { size } = this.#labelSets;
+    let active = 0;
+    for (let series = 0; series < size; series++)
+      if ((this.#placeRequest[series] as number) >= this.#counted.request) active++;
+    this.isStale = size >= staleSizeMin && active < size * activeShareMin;
+    this.#counted = { request: this.#request, timeMs };
   }
 
   /** The series' index in the current request's batch: `next` when it occurs for the first time. */

@@ -437,3 +437,31 @@ test('exemplars and metadata come with the batch; what is no exemplar costs noth
   ]);
   assert.equal(rejected, 0);
 });
+
+test('the cache forgets series that have ended, and keeps those that are sent rarely', () => {
+  const cachedAfter = (namesAt: (minute: number) => readonly number[]): boolean => {
+    const decoder = new RemoteWriteDecoder(options);
+    const send = (names: readonly number[], minute: number): number | undefined => {
+      const series = names.map((name) => Labels.fromRecord({ __name__: `m${name}` }));
+      const timestamps = Float64Array.from(names, () => minute * 60_000);
+      const columns = { refs: Uint32Array.from(names.keys()), timestamps, values: timestamps };
+      const { batch } = decoder.decodeRequest(encodeWriteRequest({ series, ...columns }));
+      const known = batch.storeRefs?.[0];
+      batch.storeRefs?.fill(7);
+      decoder.settled(batch, false);
+      return known;
+    };
+    send([0], 0);
+    for (let minute = 0; minute < 90; minute++) send(namesAt(minute), minute);
+    return send([0], 90) === 7;
+  };
+  const names = (group: number, length: number) => Array.from({ length }, (_, i) => 1 + group * length + i);
+  assert.equal(
+    cachedAfter((minute) => names(minute, 400)),
+    false,
+  );
+  assert.equal(
+    cachedAfter((minute) => names(minute % 10, 2100)),
+    true,
+  );
+});

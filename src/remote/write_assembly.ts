@@ -70,7 +70,7 @@ class SeriesMemory {
   }
 
   get isFull(): boolean {
-    return this.known.size > seriesMax || this.known.keyBytes > spellingBytesMax;
+    return this.known.isStale || this.known.size > seriesMax || this.known.keyBytes > spellingBytesMax;
   }
 
   remember(roster: BatchRoster): void {
@@ -118,7 +118,7 @@ export class WriteAssembly {
     return this.#memory.known;
   }
 
-  /** The cache has reached its limit; see `forget`. */
+  /** The cache has reached its limit, or holds mostly series that have ended; see `forget`. */
   get isFull(): boolean {
     return this.#memory.isFull;
   }
@@ -154,6 +154,7 @@ export class WriteAssembly {
       ...(this.#metadata.length === 0 ? {} : { metadata: this.#metadata }),
     };
     this.#origins.set(batch, { memory, roster });
+    if (batch.refs.length > 0) memory.known.endRequest(batch.timestamps[0] as number);
     return {
       batch,
       rejected: this.#rejected,
@@ -296,10 +297,15 @@ export function sortedLabels(
   pairs: [name: string, value: string][],
   fault: string | undefined,
 ): { readonly flat: string[]; readonly fault: string | undefined } {
-  pairs.sort(([a], [b]) => compareBytes(a, b));
-  const twice = pairs.find(([name], i) => name === pairs[i + 1]?.[0]);
+  const isSorted = pairs.every(
+    (pair, i) => i === 0 || compareBytes(pairs[i - 1]?.[0] as string, pair[0]) < 0,
+  );
+  if (!isSorted) pairs.sort(([a], [b]) => compareBytes(a, b));
+  const twice = isSorted ? undefined : pairs.find(([name], i) => name === pairs[i + 1]?.[0]);
   const repeated = twice === undefined ? undefined : `label name ${JSON.stringify(twice[0])} is not unique`;
-  return { flat: pairs.filter(([, value]) => value !== '').flat(), fault: fault ?? repeated };
+  const flat: string[] = [];
+  for (const pair of pairs) if (pair[1] !== '') flat.push(pair[0], pair[1]);
+  return { flat, fault: fault ?? repeated };
 }
 
 /** What is wrong with the name of a series, if anything. */

@@ -1,5 +1,5 @@
 /** The reading and sending of a catch-up. The state machine decides on its phases. */
-import { encodeWriteBatch } from '../model/index.ts';
+import { encodeWriteBatch, WriteBatchBuilder } from '../model/index.ts';
 import type { ShardStore } from '../tsdb/index.ts';
 import { frameOf } from './frames.ts';
 import type { CatchUp, CatchUpResult, Follower } from './machine/state.ts';
@@ -44,5 +44,13 @@ async function copyShard(store: ShardStore, follower: Follower, peer: ReplicaPee
     }
     if (delivery !== 'ok' && delivery !== 'hasBlock') return delivery;
   }
-  return 'ok';
+  return store.metadata().size === 0
+    ? 'ok'
+    : retrying(() => sendMetadata(store, follower, peer), peer.clock, isOver);
+}
+
+/** A stream would bring the metadata and notes too, but the follower may become the owner before any record starts one. */
+function sendMetadata(store: ShardStore, follower: Follower, { link }: ReplicaPeer): Promise<Delivery> {
+  const batch = { ...new WriteBatchBuilder().finish(), metadata: [...store.metadata().values()] };
+  return link.send(frameOf(follower, 'batch', encodeWriteBatch(batch)));
 }

@@ -1,6 +1,7 @@
 /** Stores the frames that a ShardActor receives: records and blocks from the owner, or blocks handed off to the owner. */
 import { type Clock, CodedError, errorText, type Logger } from '../base/index.ts';
 import { decodeWriteBatch } from '../model/index.ts';
+import { runtimeErrorCodes } from '../runtime/index.ts';
 import type { ClusterView } from '../shards/index.ts';
 import {
   type AppendOutcome,
@@ -29,8 +30,11 @@ interface Deps {
 }
 
 export function warnUnstored(log: Logger, shard: number, error: unknown): void {
+  const code = error instanceof CodedError ? error.code : undefined;
   // The store has logged that its disk refuses writes.
-  if (error instanceof CodedError && error.code === 'store_failed') return;
+  if (code === 'store_failed') return;
+  // The node is stopping, or the shard has left it.
+  if (code === runtimeErrorCodes.stopped) return;
   log.warn({ shard, err: errorText(error) }, 'Failed to store replicated samples');
 }
 

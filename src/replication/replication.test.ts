@@ -37,6 +37,7 @@ class World {
       await this.#replicate?.(new Uint8Array(1), false);
     },
     definitions: () => [],
+    metadata: () => new Map(),
     lastSequence: 1,
     recordsSince: () => Promise.resolve(undefined),
     copy: () => {

@@ -7,6 +7,7 @@
  * WAL disagree is escalated, and so is an actor that keeps failing: the worker restarts and replays the WAL.
  */
 import { CodedError, type Counter, delay, errorText, type Logger } from '../base/index.ts';
+import { WriteBatchBuilder } from '../model/index.ts';
 import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../runtime/index.ts';
 import type { ClusterView, ShardMessage } from '../shards/index.ts';
 import { actorErrorCodes, notOwnerError, tableValidMs } from '../shards/index.ts';
@@ -108,6 +109,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
         return this.#store.append(batch, {
           epoch,
           bypassOutOfOrder,
+          isLate: change.isLate === true,
           mayWait,
           isRepeated,
           isRuleResult,
@@ -120,12 +122,18 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
         return this.#addBlock(change.copy);
       case 'shareBlock':
         return this.#passOn(change.copy, false);
+      case 'saveNotes':
+        return this.#store.append(new WriteBatchBuilder().finish(), {
+          epoch: change.epoch,
+          nowMs,
+          mayWait: true,
+        });
       case 'delete':
         return this.#store.delete(change.matchers, change.fromMs, change.toMs);
       case 'expire':
         return this.#store.expireBefore(change.beforeMs);
       case 'compact':
-        return this.#store.maintain(nowMs);
+        return this.#store.maintain(nowMs, true);
       case 'deleteAll':
         return this.#store.deleteAll();
       case 'barrier':

@@ -21,7 +21,7 @@ export interface Behavior<M> {
 }
 
 export interface ActorProps<M> {
-  /** Names the type of actor in metrics and logs. */
+  /** Names the type of actor in metrics and logs. Each kind has its own run queue. */
   readonly kind: string;
   readonly create: () => Behavior<M>;
   /** Messages that wait at most; default `mailboxMaxDefault`. */
@@ -29,8 +29,6 @@ export interface ActorProps<M> {
   readonly supervision?: Supervision;
   /** A stop that isn't done by then (a receive that hangs, a child that hangs) is forced; default 10 s. */
   readonly stopDeadlineMs?: number;
-  /** There may be thousands of this kind. They wait in a run queue of their own, so that other actors never wait behind them all. */
-  readonly isNumerous?: boolean;
 }
 
 export const mailboxMaxDefault = 1024;

@@ -106,10 +106,6 @@ export class Cell<M> implements LocalActorRef<M>, ContextHost<M>, Runnable, Meas
     return this.#mailbox.size;
   }
 
-  get isNumerous(): boolean {
-    return this.#props.isNumerous === true;
-  }
-
   get turnMessages(): number {
     return this.#turnMessages;
   }

@@ -4,21 +4,22 @@ import { Registry } from 'prom-client';
 import { seededRandom, silentLogger, systemClock } from '../base/index.ts';
 import { ActorSystem } from './system.ts';
 
-test('thousands of ready actors of one kind take turns with the others', async (context) => {
+test('kinds of actors take turns, however many of each are ready', async (context) => {
   const deps = { clock: systemClock, random: seededRandom(1), log: silentLogger, registry: new Registry() };
   const system = new ActorSystem({ ...deps, name: 'test' });
   context.after(() => system.shutdown(10_000));
   const order: string[] = [];
   const done = Promise.withResolvers<void>();
-  const spawn = (kind: string, count: number, isNumerous: boolean): void => {
+  const spawn = (kind: string, count: number): void => {
     const receive = (): void => {
-      if (order.push(kind) === 5_003) done.resolve();
+      if (order.push(kind) === 5_129) done.resolve();
     };
     for (let i = 0; i < count; i++)
-      system.spawn<'go'>({ kind, isNumerous, create: () => ({ receive }) }, `${kind}-${i}`).tell('go');
+      system.spawn<'go'>({ kind, create: () => ({ receive }) }, `${kind}-${i}`).tell('go');
   };
-  spawn('target', 5_000, true);
-  spawn('shard', 3, false);
+  spawn('target', 5_000);
+  spawn('shard', 128);
+  spawn('worker', 1);
   await done.promise;
-  assert.deepEqual(order.slice(0, 6), ['target', 'shard', 'target', 'shard', 'target', 'shard']);
+  assert.deepEqual(order.slice(0, 6), ['target', 'shard', 'worker', 'target', 'shard', 'target']);
 });

@@ -13,8 +13,8 @@ export interface Runnable {
   turnTook(elapsedMs: number): void;
   /** Messages that its next turn may handle. */
   readonly turnMessages: number;
-  /** See ActorProps. */
-  readonly isNumerous?: boolean;
+  /** Kinds take turns, and so do the runnables of one kind. */
+  readonly kind: string;
 }
 
 /** Takes runnables that are ready. The deterministic one is in testing/. */
@@ -40,10 +40,10 @@ export function nextTurnMessages(turnMessages: number, elapsedMs: number): numbe
 
 export class EventLoopScheduler implements Scheduler {
   readonly #clock: Clock;
-  /** The two queues take turns. */
-  readonly #numerous = new RunQueue();
-  readonly #others = new RunQueue();
-  #wasNumerous = false;
+  /** One queue for each kind, so that the one actor that applies shard tables never waits behind all shards and targets. */
+  readonly #byKind = new Map<string, RunQueue<Runnable>>();
+  /** The queues that are not empty. */
+  readonly #ready = new RunQueue<RunQueue<Runnable>>();
   #armed = false;
   #usedMs = 0;
   #usedTurns = 0;
@@ -72,7 +72,7 @@ export class EventLoopScheduler implements Scheduler {
   #run(): void {
     let beforeMs = this.#clock.monotonicMs();
     try {
-      while (this.#size > 0) {
+      while (this.#ready.size > 0) {
         const task = this.#shift();
         const more = task.runTurn(task.turnMessages);
         const afterMs = this.#clock.monotonicMs();
@@ -84,27 +84,31 @@ export class EventLoopScheduler implements Scheduler {
       }
     } finally {
       this.#armed = false;
-      if (this.#size > 0) this.#arm();
+      if (this.#ready.size > 0) this.#arm();
     }
   }
 
   #push(task: Runnable): void {
-    (task.isNumerous === true ? this.#numerous : this.#others).push(task);
+    let queue = this.#byKind.get(task.kind);
+    if (queue === undefined) {
+      queue = new RunQueue();
+      this.#byKind.set(task.kind, queue);
+    }
+    if (queue.size === 0) this.#ready.push(queue);
+    queue.push(task);
   }
 
   #shift(): Runnable {
-    this.#wasNumerous = this.#others.size === 0 || (this.#numerous.size > 0 && !this.#wasNumerous);
-    return (this.#wasNumerous ? this.#numerous : this.#others).shift();
-  }
-
-  get #size(): number {
-    return this.#numerous.size + this.#others.size;
+    const queue = this.#ready.shift();
+    const task = queue.shift();
+    if (queue.size > 0) this.#ready.push(queue);
+    return task;
   }
 }
 
 /** A ring; grows with the number of ready actors, each of which stands in it at most once. */
-class RunQueue {
-  #queue: (Runnable | undefined)[] = new Array(64);
+class RunQueue<T> {
+  #queue: (T | undefined)[] = new Array(64);
   #mask = 63;
   #head = 0;
   #size = 0;
@@ -113,14 +117,14 @@ class RunQueue {
     return this.#size;
   }
 
-  push(task: Runnable): void {
+  push(task: T): void {
     if (this.#size > this.#mask) this.#grow();
     this.#queue[(this.#head + this.#size) & this.#mask] = task;
     this.#size++;
   }
 
-  shift(): Runnable {
-    const task = this.#queue[this.#head] as Runnable;
+  shift(): T {
+    const task = this.#queue[this.#head] as T;
     this.#queue[this.#head] = undefined;
     this.#head = (this.#head + 1) & this.#mask;
     this.#size--;
@@ -129,7 +133,7 @@ class RunQueue {
 
   #grow(): void {
     const capacity = this.#mask + 1;
-    const queue = new Array<Runnable | undefined>(capacity * 2);
+    const queue = new Array<T | undefined>(capacity * 2);
     for (let i = 0; i < this.#size; i++) queue[i] = this.#queue[(this.#head + i) & this.#mask];
     this.#queue = queue;
     this.#head = 0;

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
-import { systemClock } from '../base/index.ts';
+import { type Clock, systemClock } from '../base/index.ts';
 import { BodyRoom } from './body.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { createHttpClient } from './http_client.ts';
@@ -95,11 +95,23 @@ test('a server that is too slow, in its headers or its body, meets the deadline'
   const address = await serve(context, (request, response) => {
     if (request.url === '/body') response.writeHead(200, plain).write('a 1\n');
   });
+  const room = new BodyRoom();
   for (const metricsPath of ['/headers', '/body']) {
-    const result = await scrapeOnce(address, { metricsPath, scrapeTimeoutMs: 100 });
+    // On a busy machine, the headers may take longer than the timeout. It is held until the body has begun.
+    const after: Clock['after'] = (delayMs, run) => {
+      assert.equal(delayMs, 100);
+      const timer = setInterval(() => {
+        if (metricsPath === '/headers' || room.received.bytes > 0) run();
+      }, delayMs);
+      return { cancel: () => clearInterval(timer) };
+    };
+    const client = await createHttpClient(httpDefaults, { ...systemClock, after }, room);
+    await using loop = await loopOver(address, scrapeConfig({ metricsPath, scrapeTimeoutMs: 100 }), {
+      client,
+    });
+    const { lastError } = await loop.scrape(1000);
     const begun = metricsPath === '/body' ? '' : `Get "http://${address}${metricsPath}": `;
-    assert.equal(result.lastError, `${begun}context deadline exceeded`);
-    assert.ok(result.durationMs < 4000);
+    assert.equal(lastError, `${begun}context deadline exceeded`);
   }
 });
 

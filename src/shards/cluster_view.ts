@@ -222,6 +222,13 @@ export class ClusterView {
     throw new CodedError(actorErrorCodes.tooFewReplicas, text);
   }
 
+  /** Whether a live former owner has yet to hand off a shard whose owner changed within `recentMs`. */
+  awaitsHandoff(shard: number, recentMs: number): boolean {
+    const { holders = [] } = this.table.shards[shard] ?? {};
+    if (!holders.some((nodeId) => this.isLive(nodeId))) return false;
+    return this.#clock.monotonicMs() - (this.#ownedSinceMs[shard] ?? 0) < recentMs;
+  }
+
   owns(shard: number): boolean {
     return this.table.shards[shard]?.owner === this.self;
   }

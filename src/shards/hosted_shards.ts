@@ -5,12 +5,13 @@
 
 import { join } from 'node:path';
 import { assert, type Clock, errorText, Gauge, type Logger, type Registry } from '../base/index.ts';
-import { type Matcher, PastChanges, WriteBatchBuilder } from '../model/index.ts';
+import { type Matcher, PastChanges } from '../model/index.ts';
 import type { UnevenRetention } from '../query/index.ts';
 import type { ActorRef } from '../runtime/index.ts';
 import {
   type ActiveSeriesRequest,
   type Cardinality,
+  type ClusterHistory,
   copyStore,
   type FsyncPolicy,
   type OpenEngine,
@@ -177,6 +178,11 @@ export class HostedShards {
     return (await directory?.retentionStatus())?.retainedFromMs ?? Number.NEGATIVE_INFINITY;
   }
 
+  /** How far the policy has removed and downsampled the shard's samples. */
+  stageOf(shard: number): StoreDirectory['stage'] {
+    return this.#directories.get(storeOfShard(shard, this.#options.layout))?.stage ?? { id: 0, beforeMs: 0 };
+  }
+
   isMine(shard: number): boolean {
     return workerOfShard(shard, this.#options.layout) === this.#options.workerIndex;
   }
@@ -222,18 +228,13 @@ export class HostedShards {
     await this.#shards.get(shard)?.actor.ask<void>((replyTo) => ({ ...change, replyTo }), deadlineMs);
   }
 
-  /**
-   * Has the shard's observer store its notes. This writes no sample, and bypasses the mailbox because a reload has to take
-   * remote write's positions before it replaces their queues.
-   */
-  async saveNotes(shard: number, epoch: number): Promise<void> {
-    const options = { epoch, nowMs: this.#deps.clock.nowMs(), mayWait: true };
-    await this.#stores.get(shard)?.append(new WriteBatchBuilder().finish(), options);
-  }
-
   configure(settings: StoreSettings): void {
     const share = shareOf(settings, this.#options.layout);
     for (const directory of this.#directories.values()) directory.configure(share);
+  }
+
+  follow(cluster: ClusterHistory): void {
+    for (const directory of this.#directories.values()) directory.follow(cluster);
   }
 
   /** Divides the node's retention size among its stores in proportion to what they hold. */
@@ -245,8 +246,8 @@ export class HostedShards {
   }
 
   /** Flushes the head, compacts and applies retention as due, one shard at a time. */
-  async maintain(): Promise<void> {
-    for (const directory of this.#directories.values()) await directory.maintain();
+  async maintain(appliesAllDeletions = false): Promise<void> {
+    for (const directory of this.#directories.values()) await directory.maintain(appliesAllDeletions);
   }
 
   /** Of what the wanted shards have in memory, one for each store. */

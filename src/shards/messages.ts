@@ -2,6 +2,7 @@
 import type { MessagePort } from 'node:worker_threads';
 
 import type { ShardTable } from '../cluster/index.ts';
+import type { HistoryInForce } from '../model/index.ts';
 import type { Policy } from '../policy/index.ts';
 import type { ReplyTo } from '../runtime/index.ts';
 
@@ -32,6 +33,8 @@ export interface ClusterState {
   readonly memberVersions?: ReadonlyMap<string, number>;
   /** The policy in force, if any. */
   readonly policy?: Policy | undefined;
+  /** Its retention and downsampling. */
+  readonly history?: HistoryInForce | undefined;
   /** There is no quorum. */
   readonly isFrozen?: boolean;
   /** The table was made locally, without a quorum. */

@@ -25,6 +25,7 @@ interface Remembered extends Grouped {
 const seriesOfGroup = 256;
 /** Of a longer time range fewer series are read at a time. */
 const spanOfGroupMs = 3 * 3_600_000;
+const historyMs = 16 * spanOfGroupMs;
 const rememberedMax = 256;
 /** Most rules and dashboards ask again sooner. */
 const rememberedMs = 60_000;
@@ -50,7 +51,13 @@ export class ShardGroups {
     const key = `${size} ${matchers.join()}`;
     const known = this.#remembered.get(key);
     if (known !== undefined && known.untilMs > nowMs && isSame(known.shards, shards)) return known;
-    const found = { ...grouped(shards, countOf, size), shards, untilMs: nowMs + rememberedMs };
+    // Over days, a shard may have many samples of series that are no longer in its head.
+    const countMin = spanMs > historyMs ? 1 : 0;
+    const found = {
+      ...grouped(shards, (shard) => Math.max(countMin, countOf(shard)), size),
+      shards,
+      untilMs: nowMs + rememberedMs,
+    };
     this.#remembered.delete(key);
     this.#remembered.set(key, found);
     const [oldest] = this.#remembered.keys();

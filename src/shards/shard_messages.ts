@@ -14,6 +14,8 @@ export type ShardChange =
       readonly fromMs: number;
       readonly toMs: number;
     }
+  /** Stores the notes of the shard's observer, which are remote write's positions, without a sample. */
+  | { readonly type: 'saveNotes'; readonly epoch: number }
   /** Deletes older samples ahead of the retention time. */
   | { readonly type: 'expire'; readonly beforeMs: number }
   /** `barrier` changes nothing: it is answered once every earlier append has reached the store. */
@@ -26,6 +28,7 @@ export type ShardMessage =
       readonly batch: WriteBatch;
       readonly epoch: number;
       readonly bypassOutOfOrder: boolean;
+      readonly isLate?: boolean;
       readonly mayWait?: boolean;
       readonly isRepeated?: boolean;
       readonly isRuleResult?: boolean;

@@ -1,12 +1,12 @@
 /** Some shards of a worker as one storage to read from. */
-import { CodedError, errorText } from '../base/index.ts';
+import { CodedError, errorText, inSlices, type Pace } from '../base/index.ts';
 import type { Labels, Matcher, PastChangeList, SeriesColumns } from '../model/index.ts';
 import type { SelectRequest } from '../promql/index.ts';
 import {
   type ExemplarSeries,
-  joinRepeated,
   type LocalShards,
   lostSamplesReason,
+  sortAndJoin,
   type Unreadable,
 } from '../query/index.ts';
 import { findLabels, type LabelQuery, type ShardReader, type TimeRange } from '../tsdb/index.ts';
@@ -20,9 +20,14 @@ const unreadableCodes: readonly string[] = [
   'store_open',
 ];
 
+/** Fewer series than this are read in one turn, so that they reflect the same instant. */
+const seriesAtOnceMax = 1 << 15;
+
 /** A series lives in one shard only, unless placement rules have changed: joining shards is mostly sorting. */
 export class ShardsView implements LocalShards {
   readonly #stores: readonly ShardReader[];
+  /** Of each store when the view was made. A replica that the node gives up is emptied, also between the pauses of a query. */
+  readonly #incarnations: readonly number[];
   readonly #unread: Map<number, string>;
   readonly #onRead: ((range: TimeRange) => void) | undefined;
   readonly #groups: ShardGroups;
@@ -39,6 +44,7 @@ export class ShardsView implements LocalShards {
     this.#onRead = onRead;
     this.#groups = groups;
     this.#stores = stores;
+    this.#incarnations = stores.map(({ incarnation }) => incarnation);
     this.#unread = unopened;
     this.pastChanges = pastChanges;
   }
@@ -51,31 +57,24 @@ export class ShardsView implements LocalShards {
     return reason === undefined ? undefined : { shards: [...this.#unread.keys()], reason };
   }
 
-  async select({
-    matchers,
-    fromMs,
-    toMs,
-    newestAt,
-    takesTotals,
-    memory,
-    readShard,
-    charge,
-  }: SelectRequest): Promise<readonly SeriesColumns[]> {
+  async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
+    const { matchers, fromMs, toMs, newestAt, sampled, takesTotals, memory, readShard, charge, pace } =
+      request;
     this.#onRead?.({ fromMs, toMs });
+    // The read of a shard cannot pause, so a large one's series are sorted before it.
+    for (const {
+      labelSource: { head, shard },
+    } of pace === undefined ? [] : this.#stores)
+      if (head.matches.isLarge(shard)) await inSlices(head.matches.sort(shard, matchers), pace);
+    const options = { newestAt, sampled, takesTotals, memory, charge, takesNeighbours: true };
     const read = (store: ShardReader): SeriesColumns[] | Promise<SeriesColumns[]> =>
-      store.select(matchers, fromMs, toMs, takesTotals === true ? 'totals' : newestAt, memory, charge);
+      store.select(matchers, fromMs, toMs, options);
     const series = await this.#all(
       readShard === undefined ? read : (store) => readShard(store.shard, () => read(store)),
+      pace,
     );
     // One part of several needs no order, and is asked for only where every series lies in one shard.
-    if (memory !== undefined) return series;
-    let hasRepeats = false;
-    series.sort((a, b) => {
-      const order = a.labels.compare(b.labels);
-      if (order === 0) hasRepeats = true;
-      return order;
-    });
-    return hasRepeats ? joinRepeated(series) : series;
+    return memory === undefined ? inSlices(sortAndJoin(series), pace) : series;
   }
 
   /** Each with series enough to be worth it. */
@@ -148,8 +147,8 @@ export class ShardsView implements LocalShards {
     inOrder: (found: T[]) => T[],
   ): Promise<T[]> {
     let found: T[] = [];
-    for (const store of this.#stores) {
-      const part = await this.#read(store, read);
+    for (let at = 0; at < this.#stores.length; at++) {
+      const part = await this.#read(at, read);
       if (part.length === 0) continue;
       for (const one of part) found.push(one);
       if (limit > 0 && found.length > limit) found = inOrder(found).slice(0, limit);
@@ -157,12 +156,13 @@ export class ShardsView implements LocalShards {
     return inOrder(found);
   }
 
-  /** Reads all stores in one turn, so that they reflect the same instant. Unordered. */
-  async #all<T>(read: (store: ShardReader) => T[] | Promise<T[]>): Promise<T[]> {
+  /** Unordered. */
+  async #all<T>(read: (store: ShardReader) => T[] | Promise<T[]>, pace?: Pace): Promise<T[]> {
     const found: T[] = [];
     const waiting: Promise<T[]>[] = [];
-    for (const store of this.#stores) {
-      const part = this.#read(store, read);
+    for (let at = 0; at < this.#stores.length; at++) {
+      if (found.length > seriesAtOnceMax && pace?.due === true) await pace.pause();
+      const part = this.#read(at, read);
       // Most reads are synchronous, and most shards return nothing.
       if (!Array.isArray(part)) {
         // A later store may throw before this one is awaited.
@@ -175,7 +175,12 @@ export class ShardsView implements LocalShards {
     return found;
   }
 
-  #read<T>(store: ShardReader, read: (store: ShardReader) => T[] | Promise<T[]>): T[] | Promise<T[]> {
+  #read<T>(at: number, read: (store: ShardReader) => T[] | Promise<T[]>): T[] | Promise<T[]> {
+    const store = this.#stores[at] as ShardReader;
+    if (store.incarnation !== this.#incarnations[at]) {
+      this.#unread.set(store.shard, 'the replica was removed during the query');
+      return [];
+    }
     try {
       const found = read(store);
       return Array.isArray(found) ? found : found.catch((error: unknown) => this.#leaveOut(store, error));

@@ -9,7 +9,7 @@ export async function actOnStores(hosted: HostedShards, action: StoreAction): Pr
     case 'delete':
       return deleteSeries(hosted, action);
     case 'cleanTombstones':
-      return hosted.maintain();
+      return hosted.maintain(true);
     case 'snapshot':
       return hosted.copyTo(action.path);
   }

@@ -161,7 +161,7 @@ test('samples that are summed do not stay in the memory of the query', async (co
   for (let step = 0; step < steps; step++) await write(step, [2]);
   await store.flushHead();
   const memory = new PartMemory();
-  const [total] = await store.select([], 0, nowMs, 'totals', memory);
+  const [total] = await store.select([], 0, nowMs, { takesTotals: true, memory });
   assert.equal(total?.summedSamples, steps);
   assert.equal(memory.bytes, 0);
 });

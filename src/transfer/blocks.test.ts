@@ -160,7 +160,12 @@ test('stored series are read in groups from any position, and compared sample by
     yield seriesOf(labelsAt(0), [day.startMs + 2, day.startMs + 3], -0);
     yield seriesOf({ __name__: 'new' }, [day.startMs + 1]);
   }
-  assert.deepEqual(await compareWithStored(store, given(), range), { added: 3, present: 1, conflicting: 1 });
+  assert.deepEqual(await compareWithStored(store, given(), range), {
+    added: 3,
+    present: 1,
+    conflicting: 1,
+    expired: 0,
+  });
 });
 
 test('the head is found in a few ranges although it has samples that are years apart', async (context) => {
@@ -196,10 +201,8 @@ test('an imported block leaves the floor alone, and is taken again after a delet
   batch.add(series.labels, nowMs - 1, 1);
   assert.equal((await store.append(batch.finish(), { epoch: 1, nowMs })).appended, 1);
   assert.equal(await store.hasBlock(copy.head), true);
+  const [intact] = store.extents();
   await store.delete([Matcher.create('=', 'a', 'b')], 0, nowMs);
   assert.equal(await store.hasBlock(copy.head), false);
-  assert.deepEqual(
-    store.extents().map(({ content }) => content),
-    [undefined],
-  );
+  assert.notEqual(store.extents()[0]?.content, intact?.content, 'the next backup reads the range again');
 });

@@ -10,8 +10,15 @@ const seriesBytes = 512;
 const histogramBytes = 640;
 
 /** An estimate of the memory that a series takes. */
-export function decodedBytes({ labels, timestamps, histograms, startTimes }: SeriesColumns): number {
-  let bytes = seriesBytes + timestamps.length * (startTimes === undefined ? 16 : 24);
+export function decodedBytes({
+  labels,
+  timestamps,
+  histograms,
+  startTimes,
+  summaries,
+}: SeriesColumns): number {
+  let bytes =
+    seriesBytes + timestamps.length * (startTimes === undefined ? 16 : 24) + (summaries?.byteLength ?? 0);
   for (const text of labels.flat) bytes += text.length;
   for (const histogram of histograms ?? []) {
     if (histogram === null) continue;

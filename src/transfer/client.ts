@@ -1,6 +1,6 @@
 /** The client of bulk transfer, which import, export, backup and restore share. docs/design/transfer.md has the rules. */
 import { nextTurn } from '../base/index.ts';
-import type { Labels, SeriesColumns } from '../model/index.ts';
+import type { HistoryRules, Labels, SeriesColumns } from '../model/index.ts';
 import { type Pausing, PortableBlock } from '../tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
 import type { ClusterApi } from './cluster_api.ts';
@@ -110,6 +110,13 @@ export class TransferClient {
       samples += (await call(this.#api, request)).header.samples;
     }
     return { samples };
+  }
+
+  /** What the rules would remove from the shard, or downsample. */
+  async usage(shard: number, rules: HistoryRules): Promise<Responses['usage']> {
+    const { nodeRetentionMs } = this.#info;
+    if (nodeRetentionMs === undefined) throw new Error('the cluster must run release 0.3.0 or later');
+    return (await call(this.#api, { type: 'usage', shard, rules, nodeRetentionMs })).header;
   }
 
   async state(): Promise<ClusterState> {

@@ -18,7 +18,7 @@ export interface CoordinatorDeps {
   readonly cluster: Pick<ClusterNode, 'table' | 'member' | 'nodeId'>;
   readonly clock: Clock;
   readonly state: StateKeeper;
-  readonly retention: () => Pick<ClusterInfo, 'retentionMs' | 'retentionBytes'>;
+  readonly retention: () => Pick<ClusterInfo, 'retentionMs' | 'nodeRetentionMs' | 'retentionBytes'>;
   /** Has the worker of that node, which may be this one, respond. */
   readonly execute: (nodeId: string, payload: Uint8Array) => Promise<Uint8Array>;
 }
@@ -44,6 +44,7 @@ export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDep
       call(owner),
       living.map((node) => call(node)),
     );
+  if (request.type === 'usage') return call(owner);
   if (request.type !== 'write') return call(living.find((node) => node === request.replica) ?? owner);
 
   const response = await call(owner);
@@ -60,7 +61,6 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
   const { cluster, clock, state } = deps;
   if (request.type === 'restoreState') return state.restore(request.item);
   if (request.type === 'state') return state.read();
-  const { retentionMs, retentionBytes } = deps.retention();
   const { shards, placement } = table;
   const ofNodes = Map.groupBy(
     shards.flatMap(({ replicas }) => replicas),
@@ -68,7 +68,7 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
   ).values();
   return {
     clusterId: cluster.member(cluster.nodeId)?.meta.groupId ?? '',
-    ...{ shards: shards.length, placement, retentionMs, retentionBytes },
+    ...{ shards: shards.length, placement, ...deps.retention() },
     bytesShare: Math.max(0, ...Array.from(ofNodes, ({ length }) => length)) / shards.length,
     nowMs: Math.floor(clock.nowMs()),
   } satisfies ClusterInfo;

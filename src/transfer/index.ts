@@ -4,6 +4,7 @@ export type { ClusterState, StateItem, StateKeeper, StateOutcome } from './clust
 export { coordinateTransfer } from './coordinator.ts';
 export {
   type ClusterInfo,
+  type EntryUsage,
   requestDeadlineMs,
   type Selection,
   type StoredRange,

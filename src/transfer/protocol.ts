@@ -4,6 +4,8 @@
  */
 import { ByteReader, ByteWriter, CodedError, errorText } from '../base/index.ts';
 import type { ShardTable } from '../cluster/index.ts';
+import type { HistoryRules } from '../model/index.ts';
+import type { Usage } from '../tsdb/index.ts';
 import type { ClusterState, StateItem, StateKeeper } from './cluster_state.ts';
 
 /** Marks these messages among the requests that nodes execute for each other. */
@@ -19,8 +21,10 @@ export interface ClusterInfo {
   readonly clusterId: string;
   readonly shards: number;
   readonly placement?: ShardTable['placement'];
-  /** Of the called node; 0: no limit. */
+  /** The longest for which the called node keeps any series; 0: no limit. */
   readonly retentionMs: number;
+  /** For series that match no entry of the policy. Absent before release 0.3.0. */
+  readonly nodeRetentionMs?: number;
   readonly retentionBytes: number;
   /** The share of the shards that the fullest node stores. */
   readonly bytesShare: number;
@@ -50,6 +54,13 @@ export interface StoredRange extends TimeRange {
 export type ShardRequest =
   | { readonly type: 'ranges'; readonly shard: number }
   | ({ readonly type: 'count' } & Selection)
+  /** What the rules would remove from the shard, or downsample. */
+  | {
+      readonly type: 'usage';
+      readonly shard: number;
+      readonly rules: HistoryRules;
+      readonly nodeRetentionMs: number;
+    }
   /** `after`: the `next` of the previous response. */
   | ({ readonly type: 'read'; readonly after?: readonly string[] | undefined } & Selection)
   | {
@@ -74,9 +85,20 @@ export const isForCluster = (request: Request): request is ClusterRequest =>
 export interface BlockCounts {
   /** Samples that the replica did not have. */
   added: number;
+  /** Includes those that downsampled data summarizes. */
   present: number;
   /** The replica has another value for the timestamp, which stays. */
   conflicting: number;
+  /** Older than their retention, or than 1970. */
+  expired: number;
+}
+
+/** What a policy entry has reached in a shard. */
+export interface EntryUsage extends Usage {
+  /** Its selector matches a stored series of any age. */
+  readonly matches: boolean;
+  /** No earlier entry takes precedence for one of those. */
+  readonly applies: boolean;
 }
 
 export interface Responses {
@@ -85,10 +107,15 @@ export interface Responses {
   readonly restoreState: Awaited<ReturnType<StateKeeper['restore']>>;
   readonly ranges: { readonly ranges: readonly StoredRange[] };
   readonly count: { readonly samples: number };
+  /** For each entry. `retention` ends with the series that match none. */
+  readonly usage: { readonly retention: readonly EntryUsage[]; readonly downsampling: readonly EntryUsage[] };
   /** `next` is absent in the last response. */
   readonly read: { readonly next?: readonly string[] | undefined };
   /** `isMisplaced`: a series belongs to another shard, and nothing was stored. */
-  readonly write: BlockCounts & { readonly isMisplaced?: boolean };
+  readonly write: Omit<BlockCounts, 'expired'> & {
+    readonly expired?: number;
+    readonly isMisplaced?: boolean;
+  };
 }
 
 export interface Message<Header> {
@@ -148,6 +175,8 @@ function hasValidFields(request: ShardRequest): boolean {
   switch (request.type) {
     case 'ranges':
       return true;
+    case 'usage':
+      return typeof request.rules === 'object' && request.rules !== null && request.nodeRetentionMs >= 0;
     case 'write':
       return ['check', 'ifMissing', 'always'].includes(request.mode) && Number.isInteger(request.placedSince);
     case 'count':

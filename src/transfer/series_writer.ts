@@ -1,5 +1,12 @@
 /** Collects series by shard and day, encodes them as blocks and sends several at a time, within a fixed amount of memory. */
-import { type Labels, lowerBound, type SeriesColumns } from '../model/index.ts';
+import {
+  type Labels,
+  lowerBound,
+  type SeriesColumns,
+  seriesOfPoints,
+  sliceSummaries,
+  summaryFields,
+} from '../model/index.ts';
 import {
   type BlockSpan,
   compareMetricFirst,
@@ -14,8 +21,6 @@ import { type BlockCounts, blockBytesMax, type ClusterInfo, type Responses } fro
 
 /** Every sample that was added is in one of these once `flush` has resolved. One given twice counts as present. */
 export interface WriteCounts extends BlockCounts {
-  /** Older than the retention, or than 1970: not stored. */
-  expired: number;
   /** More than ten minutes ahead of the cluster's clock: not stored. */
   future: number;
   /** Of the blocks that were sent. */
@@ -181,12 +186,16 @@ export class SeriesWriter {
     this.#sending.add(sending);
   }
 
-  #note({ added, present, conflicting, isMisplaced }: Responses['write'], block: Uint8Array): void {
+  #note(
+    { added, present, conflicting, expired = 0, isMisplaced }: Responses['write'],
+    block: Uint8Array,
+  ): void {
     if (isMisplaced) this.#misplaced.push(new PortableBlock(block));
     const counts = this.#counts;
     counts.added += added;
     counts.present += present;
     counts.conflicting += conflicting;
+    counts.expired += expired;
     counts.bytes += block.length;
     this.#options.onProgress?.({ ...counts });
   }
@@ -196,13 +205,21 @@ export class SeriesWriter {
   }
 }
 
-function assertWellFormed({ labels, timestamps, values, histograms, startTimes }: SeriesColumns): void {
+function assertWellFormed({
+  labels,
+  timestamps,
+  values,
+  histograms,
+  startTimes,
+  summaries,
+}: SeriesColumns): void {
   const { length } = timestamps;
   if (labels.size === 0) throw new Error('a series has no labels');
   if (
     values.length !== length ||
     (histograms ?? values).length !== length ||
-    (startTimes ?? values).length !== length
+    (startTimes ?? values).length !== length ||
+    (summaries !== undefined && summaries.length !== length * summaryFields)
   )
     throw new Error(`the columns of ${labels} differ in length`);
   for (let i = 0; i < length; i++) {
@@ -214,14 +231,14 @@ function assertWellFormed({ labels, timestamps, values, histograms, startTimes }
 
 /** A copy of samples `[from, to)`. */
 export function sliceOf(series: SeriesColumns, from: number, to: number): SeriesColumns {
-  const { labels, timestamps, values, histograms, startTimes } = series;
-  return {
-    labels,
-    timestamps: timestamps.slice(from, to),
+  const { labels, timestamps, values, histograms, startTimes, summaries } = series;
+  return seriesOfPoints(labels, {
+    times: timestamps.slice(from, to),
     values: values.slice(from, to),
-    ...(histograms && { histograms: histograms.slice(from, to) }),
-    ...(startTimes && { startTimes: startTimes.slice(from, to) }),
-  };
+    histograms: histograms?.slice(from, to),
+    startTimes: startTimes?.slice(from, to),
+    summaries: sliceSummaries(summaries, from, to)?.slice(),
+  });
 }
 
 /** Sorted, each series once. */

@@ -1,20 +1,24 @@
 /** A worker's side of reading in bulk. A replica responds only if it has all acknowledged samples of the shard. */
 import { createHash } from 'node:crypto';
 import { errorText } from '../base/index.ts';
-import { Labels, type Matcher, type SeriesColumns } from '../model/index.ts';
+import { compileScope, Labels, type Matcher, type SeriesColumns } from '../model/index.ts';
 import { parseSelector } from '../promql/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import {
   blockRangeMs,
   compactedBlockRangeMs,
   encodeBlock,
+  type Lifetime,
+  lifetimesOf,
   type Pausing,
   type ShardReader,
 } from '../tsdb/index.ts';
 import { decodedBlockBytes, decodedBytes, spanAt } from './blocks.ts';
 import {
   badRequest,
+  type EntryUsage,
   encodeMessage,
+  type Responses,
   type Selection,
   type ShardRequest,
   type StoredRange,
@@ -38,17 +42,26 @@ export class ShardReads {
 
   async respond(request: ReadRequest, pausing: Pausing): Promise<Uint8Array<ArrayBuffer>> {
     const { shard } = request;
-    const range = request.type === 'ranges' ? allTime : request;
+    const range = request.type === 'ranges' || request.type === 'usage' ? allTime : request;
     const epoch = this.#assertComplete(shard, range);
     const { store } = await this.#hosted.host(shard);
-    const response =
-      request.type === 'ranges'
-        ? encodeMessage({ ranges: rangesOf(store, this.#view.self, pausing.clock.nowMs()) })
-        : request.type === 'count'
-          ? encodeMessage({ samples: await count(store, request, pausing) })
-          : await readBlock(store, request, pausing);
+    const response = await this.#read(store, request, pausing);
     if (this.#assertComplete(shard, range) !== epoch) throw unavailable(`shard ${shard} has moved`);
     return response;
+  }
+
+  async #read(store: ShardReader, request: ReadRequest, pausing: Pausing): Promise<Uint8Array<ArrayBuffer>> {
+    const nowMs = Math.floor(pausing.clock.nowMs());
+    switch (request.type) {
+      case 'ranges':
+        return encodeMessage({ ranges: rangesOf(store, this.#view.self, nowMs) });
+      case 'usage':
+        return encodeMessage(await usageOf(store, request, nowMs));
+      case 'count':
+        return encodeMessage({ samples: await count(store, request, pausing) });
+      case 'read':
+        return readBlock(store, request, pausing);
+    }
   }
 
   /** Returns the epoch of the shard. */
@@ -83,6 +96,24 @@ function rangesOf(store: ShardReader, replica: string, nowMs: number): StoredRan
     const hash = createHash('sha256').update(contents.join(' ')).digest('base64url').slice(0, 22);
     return { fromMs, toMs, replica, fingerprint: contents.includes(undefined) ? undefined : hash };
   }).sort((a, b) => a.fromMs - b.fromMs);
+}
+
+async function usageOf(
+  { scan }: ShardReader,
+  { rules, nodeRetentionMs }: Extract<ReadRequest, { type: 'usage' }>,
+  nowMs: number,
+): Promise<Responses['usage']> {
+  const retention: EntryUsage[] = [];
+  const downsampling: EntryUsage[] = [];
+  const ofEntry = async (set: Lifetime): Promise<EntryUsage> => {
+    const applies = await scan.hasSeries(set);
+    const matches = applies || (await scan.hasSeries({ matchers: set.matchers }));
+    return { ...(await scan.usage(set, nowMs - set.timeMs)), matches, applies };
+  };
+  for (const set of lifetimesOf(rules, nodeRetentionMs)) retention.push(await ofEntry(set));
+  for (const { match, afterMs } of rules.downsampling ?? [])
+    downsampling.push(await ofEntry({ matchers: compileScope([match]).flat(), timeMs: afterMs }));
+  return { retention, downsampling };
 }
 
 function matchersOf({ selectors = [] }: Selection): (readonly Matcher[])[] {

@@ -3,7 +3,14 @@ import { CodedError, errorText } from '../base/index.ts';
 import type { Router } from '../ingest/index.ts';
 import type { SeriesColumns } from '../model/index.ts';
 import { type ClusterView, type HostedShards, notOwnerError } from '../shards/index.ts';
-import { blockRangeMs, futureToleranceMs, type Pausing, PortableBlock } from '../tsdb/index.ts';
+import {
+  blockRangeMs,
+  compareMetricFirst,
+  encodeBlock,
+  futureToleranceMs,
+  type Pausing,
+  PortableBlock,
+} from '../tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
 import { badRequest, type Responses, type ShardRequest, unavailable } from './protocol.ts';
 import { compareWithStored } from './stored_series.ts';
@@ -38,6 +45,8 @@ export class ShardWrites {
     const { view, hosted, router } = this.#deps;
     const { shard, mode } = request;
     const block = openBlock(bytes, pausing.clock.nowMs());
+    if (block.header.resolutionMs !== undefined && !view.hasVersion('0.3'))
+      throw badRequest('downsampled data can be stored once every member runs release 0.3.0');
     const { placedSince } = view;
     if (request.placedSince > placedSince) throw unavailable('the placement rules have not arrived yet');
     const assertReady = (): void => {
@@ -50,9 +59,16 @@ export class ShardWrites {
     const compareAndStore = async (): Promise<Responses['write']> => {
       const { store } = await hosted.host(shard);
       const range = { fromMs: block.header.minTimeMs, toMs: block.header.maxTimeMs };
-      const counts = await compareWithStored(store, this.#verified(block, shard, pausing), range);
+      const kept: SeriesColumns[] = [];
+      const keep =
+        block.header.resolutionMs === undefined
+          ? undefined
+          : (series: SeriesColumns) => void kept.push(series);
+      const counts = await compareWithStored(store, this.#verified(block, shard, pausing), range, keep);
+      const isWanted = mode === 'always' || (mode === 'ifMissing' && counts.added > 0);
+      const added = isWanted && keep !== undefined ? await blockOf(block, kept, pausing) : block;
       assertReady();
-      if (mode === 'always' || (mode === 'ifMissing' && counts.added > 0)) await this.#store(shard, block);
+      if (isWanted && added !== undefined) await this.#store(shard, added);
       assertReady();
       return counts;
     };
@@ -87,6 +103,20 @@ export class ShardWrites {
       throw unavailable(`shard ${shard} has a pending handoff`);
     await hosted.change(shard, { type: 'addBlock', copy });
   }
+}
+
+/** Some series of the block as a new one; undefined without samples. */
+async function blockOf(
+  { header }: PortableBlock,
+  series: SeriesColumns[],
+  pausing: Pausing,
+): Promise<PortableBlock | undefined> {
+  const bytes = await encodeBlock(
+    header,
+    series.sort((a, b) => compareMetricFirst(a.labels, b.labels)),
+    pausing,
+  );
+  return bytes && new PortableBlock(bytes);
 }
 
 function openBlock(bytes: Uint8Array, nowMs: number): PortableBlock {

@@ -1,10 +1,22 @@
 /** Reads many series of a shard with bounded memory, and compares series with the stored ones. */
-import { type Labels, Matcher, type SeriesColumns } from '../model/index.ts';
-import { compareMetricFirst, type Pausing, type ShardStore, sortInSlices } from '../tsdb/index.ts';
+import { sortInSteps } from '../base/index.ts';
+import {
+  type Labels,
+  lowerBound,
+  Matcher,
+  pickPoints,
+  pointsOf,
+  type SeriesColumns,
+  Summary,
+  seriesOfPoints,
+  seriesWithin,
+  summaryAt,
+} from '../model/index.ts';
+import { compactedBlockRangeMs, compareMetricFirst, type Pausing, type ShardStore } from '../tsdb/index.ts';
 import { decodedBytes } from './blocks.ts';
 import type { BlockCounts, TimeRange } from './protocol.ts';
 
-type Store = Pick<ShardStore, 'series' | 'select'>;
+type Store = Pick<ShardStore, 'series' | 'select' | 'keptFromMs'>;
 
 /** Series are read in groups of about this decoded size. */
 const groupBytes = 4 << 20;
@@ -25,7 +37,7 @@ export async function* storedSeries(
     for (const labels of await store.series(matchers, range.fromMs, range.toMs))
       if (after === undefined || compareMetricFirst(labels, after) > 0) listed.set(labels.key(), labels);
   }
-  const sorting = sortInSlices([...listed.values()], compareMetricFirst);
+  const sorting = sortInSteps([...listed.values()], compareMetricFirst);
   let step = sorting.next();
   for (; step.done !== true; step = sorting.next()) await breathe();
   const sorted = step.value;
@@ -57,25 +69,43 @@ async function selectExactly(
   return wanted.map((labels) => found.get(labels.key()));
 }
 
-/** Counts which samples of `given`, all of them within the range, the store has already. */
+/**
+ * Counts which samples of `given`, all of them within the range, the store has already. `keep` gets each series without the
+ * summaries that would replace stored samples.
+ */
 export async function compareWithStored(
   store: Store,
   given: AsyncIterable<SeriesColumns>,
-  range: TimeRange,
+  { fromMs, toMs }: TimeRange,
+  keep?: (series: SeriesColumns) => void,
 ): Promise<BlockCounts> {
-  const counts = { added: 0, present: 0, conflicting: 0 };
+  const counts = { added: 0, present: 0, conflicting: 0, expired: 0 };
+  // Summaries reach back from their time, so the rest of the day matters too.
+  const dayMs = fromMs - (fromMs % compactedBlockRangeMs);
+  const range = {
+    fromMs: keep === undefined ? fromMs : dayMs,
+    toMs: toMs - (toMs % compactedBlockRangeMs) + compactedBlockRangeMs - 1,
+  };
   const stored = new Set((await store.series([], range.fromMs, range.toMs)).map((labels) => labels.key()));
   let group: SeriesColumns[] = [];
   let bytes = 0;
   const compareGroup = async (): Promise<void> => {
     const wanted = group.map(({ labels }) => labels);
     const found = await selectExactly(store, wanted, range);
-    for (const [i, series] of group.entries()) compareSeries(series, found[i], counts);
+    for (const [i, series] of group.entries()) {
+      const kept = withoutReplacing(series, found[i]);
+      counts.present += series.timestamps.length - kept.timestamps.length;
+      compareSeries(kept, found[i], counts);
+      keep?.(kept);
+    }
     [group, bytes] = [[], 0];
   };
-  for await (const series of given) {
+  for await (const all of given) {
+    const series = seriesWithin(all, store.keptFromMs(all.labels), Number.POSITIVE_INFINITY);
+    counts.expired += all.timestamps.length - series.timestamps.length;
     if (stored.size === 0 || !stored.has(series.labels.key())) {
       counts.added += series.timestamps.length;
+      keep?.(series);
       continue;
     }
     group.push(series);
@@ -84,6 +114,26 @@ export async function compareWithStored(
   }
   if (group.length > 0) await compareGroup();
   return counts;
+}
+
+/** Leaves out each summary within whose span the store has anything but an equal or larger summary at its end. */
+function withoutReplacing(given: SeriesColumns, stored: SeriesColumns | undefined): SeriesColumns {
+  if (given.summaries === undefined || stored === undefined) return given;
+  const { timestamps: times, summaries } = stored;
+  const kept: number[] = [];
+  for (const [i, timeMs] of given.timestamps.entries()) {
+    const count = summaryAt(given.summaries, i, Summary.Count);
+    const first = lowerBound(
+      times,
+      0,
+      times.length,
+      timeMs - summaryAt(given.summaries, i, Summary.SpanMs) + 1,
+    );
+    const firstMs = times[first] ?? Number.POSITIVE_INFINITY;
+    if (firstMs > timeMs || (firstMs === timeMs && summaryAt(summaries, first, Summary.Count) >= count))
+      kept.push(i);
+  }
+  return seriesOfPoints(given.labels, pickPoints(pointsOf(given), kept));
 }
 
 const wordsOf = ({ buffer, byteOffset, length }: Float64Array): Int32Array =>
@@ -98,8 +148,10 @@ function compareSeries(given: SeriesColumns, stored: SeriesColumns | undefined, 
   for (let i = 0, j = 0; i < given.timestamps.length; i++) {
     const timeMs = given.timestamps[i] as number;
     while (j < times.length && (times[j] as number) < timeMs) j++;
-    if (j === times.length || times[j] !== timeMs) {
-      counts.added++;
+    if (times[j] !== timeMs) {
+      const isCovered = (times[j] ?? Infinity) - summaryAt(stored?.summaries, j, Summary.SpanMs) < timeMs;
+      if (isCovered) counts.present++;
+      else counts.added++;
       continue;
     }
     const a = given.histograms?.[i] ?? null;

@@ -3,7 +3,7 @@
  * order of the samples or on how they are stored, and the digests of disjoint sets add up.
  */
 import type { ByteReader, ByteWriter } from '../base/index.ts';
-import { type Labels, lowerBound } from '../model/index.ts';
+import { type Labels, lowerBound, Summary, summaryAt } from '../model/index.ts';
 
 export interface Digest {
   readonly samples: number;
@@ -15,11 +15,12 @@ export interface Digest {
 /** By slice of time or by group of series. There is no entry without samples. */
 export type Digests = Map<number, Digest>;
 
-/** The first `count` samples of a series. Of native histograms only the timestamps are hashed. */
+/** The first `count` samples of a series. Of native histograms only the timestamps are hashed, and of summaries the counts and spans. */
 interface Samples {
   readonly labels: Labels;
   readonly times: Float64Array;
   readonly values: Float64Array;
+  readonly summaries?: Float64Array | undefined;
   readonly count: number;
 }
 
@@ -38,20 +39,20 @@ export function isSameDigest(a: Digest = emptyDigest, b: Digest = emptyDigest): 
   return a.samples === b.samples && a.low === b.low && a.high === b.high;
 }
 
-/** Adds the samples to the digests of their slices. */
-export function addBySlice(digests: Digests, series: Samples): void {
+/** Adds the samples to the digests of their slices, or of longer ranges, each under the number of its first slice. */
+export function addBySlice(digests: Digests, series: Samples, unitMs: number = digestSliceMs): void {
   const { times, count } = series;
   for (let from = 0; from < count; ) {
-    const slice = sliceAt(times[from] as number);
-    const to = lowerBound(times, from, count, (slice + 1) * digestSliceMs);
-    addSamples(digests, slice, series, from, to);
+    const startMs = Math.floor((times[from] as number) / unitMs) * unitMs;
+    const to = lowerBound(times, from, count, startMs + unitMs);
+    addSamples(digests, sliceAt(startMs), series, from, to);
     from = to;
   }
 }
 
 /** Adds the samples `[from, to)` to the digest under `key`. */
 export function addSamples(digests: Digests, key: number, series: Samples, from: number, to: number): void {
-  const { labels, times, values } = series;
+  const { labels, times, values, summaries } = series;
   const { low: labelsLow, high: labelsHigh } = labels.hashWords();
   // Signed words: V8 would box each unsigned one.
   const words = new Int32Array(values.buffer, values.byteOffset, to * 2);
@@ -59,7 +60,12 @@ export function addSamples(digests: Digests, key: number, series: Samples, from:
   let high = 0;
   for (let i = from; i < to; i++) {
     const timeMs = times[i] as number;
-    const time = (timeMs | 0) ^ Math.floor(timeMs / 2 ** 32);
+    const summarized =
+      summaries === undefined
+        ? 0
+        : Math.imul(summaryAt(summaries, i, Summary.Count), 0x9e3779b1) ^
+          summaryAt(summaries, i, Summary.SpanMs);
+    const time = (timeMs | 0) ^ Math.floor(timeMs / 2 ** 32) ^ summarized;
     const first = words[i * 2] as number;
     const second = words[i * 2 + 1] as number;
     low = (low + hash(labelsLow, time, first, second)) | 0;

@@ -1,6 +1,6 @@
 export type { BlockCopy, BlockIntake } from './block/block_copy.ts';
 export { blockRangeMs, compactedBlockRangeMs } from './block/limits.ts';
-export { compareMetricFirst, sortInSlices } from './block/order.ts';
+export { compareMetricFirst } from './block/order.ts';
 export {
   type BlockSpan,
   encodeBlock,
@@ -8,6 +8,7 @@ export {
   type Pausing,
   PortableBlock,
 } from './block/portable_block.ts';
+export type { Usage } from './block/series_sets.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
 export {
   addDigests,
@@ -38,8 +39,10 @@ export type { CheckScope } from './integrity/store_check.ts';
 export type { StoreFiles } from './integrity/store_files.ts';
 export { StoreIntegrity } from './integrity/store_integrity.ts';
 export type { LabelQuery } from './label_query.ts';
+export { type ClusterHistory, type Lifetime, lifetimesOf } from './retention/history.ts';
 export type { ActiveSeriesRequest } from './shard/active_series.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
+export { hasDeltas } from './shard/delta_totals.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';
 export type { ShardObserver } from './shard/observer.ts';
@@ -48,7 +51,7 @@ export { SentRecords } from './shard/sent_records.ts';
 export { type Census, type GroupUse, RefusedSeries, SeriesQuotas } from './shard/series_quotas.ts';
 export { SeriesReserve } from './shard/series_reserve.ts';
 export { findLabels } from './shard/shard_labels.ts';
-export { rangeOfSlices, type StoredSeries } from './shard/shard_scan.ts';
+export type { StoredSeries } from './shard/shard_scan.ts';
 export type {
   AppendOptions,
   ExemplarSeries,
@@ -58,6 +61,7 @@ export type {
   ShardStats,
   ShardStore,
 } from './shard/shard_store.ts';
+export { rangeOfSlices } from './shard/slice_sources.ts';
 export { copyStore } from './shard/store_copy.ts';
 export {
   openStoreDirectory,

@@ -1,5 +1,5 @@
 /** A lookup of label names or values, and its result while the head and the blocks of many shards add to it. */
-import { compareBytes, type Matcher } from '../model/index.ts';
+import { compareBytes, type Labels, type Matcher } from '../model/index.ts';
 
 export interface LabelQuery {
   /** The label whose values are wanted; undefined for label names. */
@@ -19,6 +19,14 @@ export class FoundLabels {
 
   add(text: string): void {
     this.#texts.add(text);
+  }
+
+  /** Adds a series' value for the label, or without a name its label names. */
+  addOf(labels: Labels, name: string | undefined): void {
+    for (const [label, value] of labels) {
+      if (name === undefined) this.add(label);
+      else if (label === name) this.add(value);
+    }
   }
 
   /** Bounds the memory of a lookup that wants the first `limit` only; 0 means all. */

@@ -6,6 +6,7 @@ export type ChargeRead = (bytes: number) => void;
 interface Samples {
   readonly values: Float64Array;
   readonly histograms?: readonly unknown[] | undefined;
+  readonly summaries?: Float64Array | undefined;
 }
 
 const histogramBytes = 400;
@@ -13,7 +14,7 @@ const histogramBytes = 400;
 /** Without timestamps, which series often share. The query counts those once the selection is complete. */
 export function sampleBytes(series: readonly Samples[]): number {
   let bytes = 0;
-  for (const { values, histograms } of series)
-    bytes += values.byteLength + (histograms?.length ?? 0) * histogramBytes;
+  for (const { values, histograms, summaries } of series)
+    bytes += values.byteLength + (summaries?.byteLength ?? 0) + (histograms?.length ?? 0) * histogramBytes;
   return bytes;
 }

@@ -116,12 +116,14 @@ test('TLS speaks HTTP/2 and 1.1, with the certificate that is there at the conne
 });
 
 test('plain HTTP on a TLS port gets an explanation, and a silent client is disconnected', async (context) => {
-  const { port } = await serve(context, tls(), { readTimeoutMs: 300 });
+  const { port } = await serve(context, tls());
   assert.deepEqual(await ask(port).then(({ status, body }) => [status, body]), [
     400,
     'Client sent an HTTP request to an HTTPS server.\n',
   ]);
-  const silent = connect(port, '127.0.0.1');
+  // A listener of its own, because the other requests may take longer than this timeout on a busy machine.
+  const impatient = await serve(context, tls(), { readTimeoutMs: 300 });
+  const silent = connect(impatient.port, '127.0.0.1');
   await once(silent, 'close');
   const reset = connect(port, '127.0.0.1');
   await once(reset, 'connect');

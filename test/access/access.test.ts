@@ -6,7 +6,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
-import { currentProgram, type TestNode, type TestNodes, waitMs } from '../cluster/test_nodes.ts';
+import { waitMs } from '../harness/child.ts';
+import { currentProgram, type TestNode } from '../harness/node.ts';
+import type { TestNodes } from '../harness/nodes.ts';
 import { declaredRoutes } from './routes.ts';
 import { accessFile, as, securedCluster, tokenOf, users } from './secured_cluster.ts';
 

@@ -1,8 +1,9 @@
 /** Two nodes with an access file and a policy with tenants. Each user's token is their name with `-token`. */
 import type { TestContext } from 'node:test';
 import { sha256 } from '../../src/access/index.ts';
-import { memberFlags, type TestNode, TestNodes } from '../cluster/test_nodes.ts';
-import { freePorts } from '../scenario/child.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import type { TestNode } from '../harness/node.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 
 export const users = {
   root: 'role: admin',

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { HistoryRecord } from '../../src/alerting/history.ts';
 import type { AlertDeliveryView } from '../../src/alertmanager/delivery_view.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
 import { ProcessCluster } from '../scenario/process_cluster.ts';
 import { silence } from './incidents.ts';
 import { postJson, startWebhook } from './webhook.ts';

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '../../src/base/index.ts';
 import { pick } from '../../src/base/testing/pick.ts';
+import { cluster as clusterView, until } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
 import type { SeparateNetworks } from '../replication/network.ts';
-import { cluster as clusterView, until } from '../scenario/api.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { alertmanagerFile, Incidents, ruleFile, silence } from './incidents.ts';
 import { postJson, startWebhook } from './webhook.ts';

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { idempotencyHeader } from '../../src/alertmanager/index.ts';
-import type { Received } from '../scenario/api.ts';
+import type { Received } from '../harness/api.ts';
 
 /** Responds with 503 at `/failing`. */
 export async function startWebhook(

@@ -4,21 +4,20 @@ import { test } from 'node:test';
 import type { ClusterAction, ClusterView } from '../../src/api/index.ts';
 import { reportFigure } from '../../src/base/testing/measure.ts';
 import { runCluster } from '../../src/cli/cluster_command.ts';
-import { query, until } from '../scenario/api.ts';
+import { query, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { TestNodes } from '../harness/nodes.ts';
 import { killLeaders } from './leader_kills.ts';
-import { LoopbackCluster, type LoopbackNode } from './loopback_cluster.ts';
+import { addSelfScraping, startSettled, viewOf } from './self_scraping.ts';
 
 const startDeadlineMs = 120_000;
 const noticeDeadlineMs = 60_000;
 
-/** Runs a test with a settled cluster of `count` nodes and room for `more`; shows their logs when it fails. */
-async function withCluster(
-  [count, more]: readonly [number, number],
-  run: (cluster: LoopbackCluster) => Promise<void>,
-): Promise<void> {
-  const cluster = await LoopbackCluster.create(count, more);
+/** Runs a test with a settled cluster of `count` nodes; shows their logs when it fails. */
+async function withCluster(count: number, run: (cluster: TestNodes) => Promise<void>): Promise<void> {
+  const cluster = new TestNodes();
   try {
-    await cluster.startAll(startDeadlineMs);
+    await startSettled(await addSelfScraping(cluster, count), startDeadlineMs);
     await run(cluster);
   } catch (error) {
     process.stderr.write(`${cluster.logs()}\n`);
@@ -28,16 +27,22 @@ async function withCluster(
   }
 }
 
-function seen(node: LoopbackNode, what: string, isSo: (view: ClusterView) => boolean): Promise<ClusterView> {
+const join = (cluster: TestNodes, seed: TestNode, flag: string): Promise<TestNode> =>
+  cluster.start({
+    name: `node-${cluster.all.length + 1}`,
+    flags: [`--cluster.join=${seed.clusterAddress}`, '--cluster.expect=1', flag],
+  });
+
+function seen(node: TestNode, what: string, isSo: (view: ClusterView) => boolean): Promise<ClusterView> {
   return until(`${node.name} sees ${what}`, noticeDeadlineMs, async () => {
-    const view = await node.view();
+    const view = await viewOf(node);
     return view !== undefined && isSo(view) ? view : undefined;
   });
 }
 
 test('five nodes replace a killed leader and agree on the table, twice', (context) =>
-  withCluster([5, 0], async (cluster) => {
-    const rounds = await killLeaders(cluster, 2);
+  withCluster(5, async (cluster) => {
+    const rounds = await killLeaders(cluster.all, 2);
     for (const { killed, leaderMs } of rounds) {
       context.diagnostic(`${killed}: a new leader after ${Math.round(leaderMs)} ms`);
       assert.ok(Number.isFinite(leaderMs), `no node logged a successor of ${killed}`);
@@ -46,14 +51,13 @@ test('five nodes replace a killed leader and agree on the table, twice', (contex
   }));
 
 test('a node with another secret or cluster name can neither join nor read', () =>
-  withCluster([1, 2], async (cluster) => {
-    const [home] = cluster.nodes;
+  withCluster(1, async (cluster) => {
+    const [home] = cluster.all;
     assert.ok(home);
     const strangers = [
-      cluster.add([`--cluster.secret-file=${cluster.file('secret', 'guessed')}`]),
-      cluster.add(['--cluster.name=another']),
+      await join(cluster, home, `--cluster.secret-file=${cluster.file('secret', 'guessed')}`),
+      await join(cluster, home, '--cluster.name=another'),
     ];
-    for (const stranger of strangers) stranger.start();
     for (const stranger of strangers) {
       // Both sides say so, each in a line of its own.
       await until(
@@ -71,22 +75,22 @@ test('a node with another secret or cluster name can neither join nor read', () 
     }
     assert.match(home.logTail(), /refused a call from a node that does not belong to this cluster/);
     assert.deepEqual(
-      (await home.view())?.members.map(({ id }) => id),
+      (await home.view()).members.map(({ id }) => id),
       [home.name],
     );
   }));
 
 /** How many targets the node has scraped since, itself or not. */
-async function scrapedSince(node: LoopbackNode, seconds: number): Promise<number> {
+async function scrapedSince(node: TestNode, seconds: number): Promise<number> {
   const { data } = await query(node.url, `count(timestamp(up) > ${seconds})`);
   return Number(data?.result[0]?.value[1] ?? 0);
 }
 
 test('when one of two nodes dies, the other reports no quorum and scrapes everything', () =>
-  withCluster([2, 0], async (cluster) => {
-    const [first, second] = cluster.nodes;
+  withCluster(2, async (cluster) => {
+    const [first, second] = cluster.all;
     assert.ok(first && second);
-    assert.equal((await first.view())?.frozen, false);
+    assert.equal((await first.view()).frozen, false);
     await second.kill();
     const frozen = await seen(first, 'no majority', (view) => view.frozen);
     assert.equal(frozen.leader, null);
@@ -99,11 +103,10 @@ test('when one of two nodes dies, the other reports no quorum and scrapes everyt
   }));
 
 test('when one of two nodes with a witness dies, the other has a quorum and takes over', () =>
-  withCluster([2, 1], async (cluster) => {
-    const [first, second] = cluster.nodes;
+  withCluster(2, async (cluster) => {
+    const [first, second] = cluster.all;
     assert.ok(first && second);
-    const witness = cluster.add(['--cluster.role=witness']);
-    witness.start();
+    const witness = await join(cluster, first, '--cluster.role=witness');
     await seen(
       first,
       'that the witness votes',
@@ -125,7 +128,7 @@ test('when one of two nodes with a witness dies, the other has a quorum and take
   }));
 
 /** `torchring cluster ACTION ID` by way of a node: its exit code and what it said. */
-async function ask(node: LoopbackNode, action: ClusterAction, nodeId: string): Promise<string> {
+async function ask(node: TestNode, action: ClusterAction, nodeId: string): Promise<string> {
   const said: string[] = [];
   const output = { out: (text: string) => said.push(text), error: (text: string) => said.push(text) };
   const code = await runCluster({ action, nodeId, wait: false, url: node.url }, output);
@@ -133,12 +136,12 @@ async function ask(node: LoopbackNode, action: ClusterAction, nodeId: string): P
 }
 
 test("any node forwards an operator's request to the leader", () =>
-  withCluster([3, 0], async (cluster) => {
-    const [first, second, third] = cluster.nodes;
+  withCluster(3, async (cluster) => {
+    const [first, second, third] = cluster.all;
     assert.ok(first && second && third);
     for (const heir of [second, third, first]) {
       assert.equal(await ask(second, 'transfer', heir.name), `0 ${heir.name} leads\n`);
-      assert.equal((await second.view())?.leader, heir.name);
+      assert.equal((await second.view()).leader, heir.name);
     }
     assert.match(await ask(second, 'forget', third.name), /^1 .*drain it first/);
   }));

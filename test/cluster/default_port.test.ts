@@ -5,12 +5,13 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
+import { query, until } from '../harness/api.ts';
+import { Child } from '../harness/child.ts';
+import { currentProgram } from '../harness/node.ts';
+import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
 import { enterOwnNetwork } from '../replication/network.ts';
-import { query, until } from '../scenario/api.ts';
-import { Child } from '../scenario/child.ts';
-import { currentProgram, TestNodes } from './test_nodes.ts';
 
 const hasIp = spawnSync('ip', ['-V']).status === 0;
 const skip = hasIp && enterOwnNetwork() ? false : 'needs `ip` and network namespaces';
@@ -32,7 +33,12 @@ test('the cluster port of a single node respects web authentication and the admi
   const nodes = new TestNodes(context);
   const webConfig = nodes.file('web.yml', `basic_auth_users: {alice: "${hashSync('secret', 4)}"}\n`);
   const headers = { authorization: `Basic ${btoa('alice:secret')}` };
-  const single = await nodes.start({ name: 'single', flags: [`--web.config.file=${webConfig}`], headers });
+  const single = await nodes.start({
+    name: 'single',
+    flags: [`--web.config.file=${webConfig}`],
+    omit: ['cluster.listen-address'],
+    headers,
+  });
   await single.ready();
   assert.equal(await listensOnAllAddresses(), false);
 

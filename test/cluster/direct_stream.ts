@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
+import type { TestNode } from '../harness/node.ts';
 import { write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
-import type { TestNode } from './test_nodes.ts';
 
 /** Worker streams open on first use, so this writes until the node has one, and once more over it. */
 export async function writeOverDirectStream(node: TestNode): Promise<void> {

@@ -1,10 +1,11 @@
 /** The scenario in which a separate node, with the same cluster name, starts at the address of a dead member. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import type { TestNode } from '../harness/node.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { samplesSince, write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
-import { freePorts } from '../scenario/child.ts';
-import { memberFlags, type TestNode, TestNodes } from './test_nodes.ts';
 
 /** The foreign node runs `program` under the node ID `foreignId`. Resolves with a surviving member. */
 export async function checkForeignNodeStaysOut(
@@ -25,7 +26,13 @@ export async function checkForeignNodeStaysOut(
   assert.equal(await write(a.url, batch), 204);
   acknowledge(a.name);
   await c.kill();
-  await a.replicated(2);
+  for (const member of [a, b]) {
+    await member.waitFor('c is dead and owns no shard', async () =>
+      (await member.view()).members.some(
+        ({ id, state, shards }) => id === 'c' && state === 'dead' && shards === 0,
+      ),
+    );
+  }
 
   const flags = [
     `--node.id=${foreignId}`,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { currentProgram } from '../harness/node.ts';
 import { checkForeignNodeStaysOut } from './foreign_node.ts';
-import { currentProgram } from './test_nodes.ts';
 
 test("a separate node with a dead member's address and ID neither joins nor deletes data", async (context) => {
   const member = await checkForeignNodeStaysOut(context, currentProgram, 'c');

@@ -1,6 +1,7 @@
 /** Kills the leader again and again, and measures how long the others are without one and of two minds about the table. */
-import { until } from '../scenario/api.ts';
-import { agreedTable, type LoopbackCluster, type LoopbackNode } from './loopback_cluster.ts';
+import { until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { agreedTable, untilSettled } from './self_scraping.ts';
 
 const lookMs = 50;
 const roundDeadlineMs = 60_000;
@@ -23,24 +24,24 @@ export interface KillRound {
  * minute.
  */
 export async function killLeaders(
-  cluster: LoopbackCluster,
+  nodes: readonly TestNode[],
   rounds: number,
   onRound: (round: KillRound) => void = () => undefined,
 ): Promise<KillRound[]> {
   const results: KillRound[] = [];
   for (let i = 0; i < rounds; i++) {
-    const leader = await leaderOf(cluster);
-    const result = await killOne(cluster, leader);
+    const leader = await leaderOf(nodes);
+    const result = await killOne(nodes, leader);
     results.push(result);
     onRound(result);
     leader.start();
-    await cluster.settled(cluster.nodes, returnDeadlineMs);
+    await untilSettled(nodes, returnDeadlineMs);
   }
   return results;
 }
 
 /** Read from the node's log: without a leader, its API takes a second to respond. */
-function heardOfLeaderMs(node: LoopbackNode, killed: string, sinceMs: number): number {
+function heardOfLeaderMs(node: TestNode, killed: string, sinceMs: number): number {
   const times = node.logLines().flatMap((line) => {
     const [, time = '', heard] = /^time=(\S+) .*msg="Raft leader elected" leader=(\S+)/.exec(line) ?? [];
     return heard !== killed && Date.parse(time) > sinceMs ? [Date.parse(time)] : [];
@@ -48,22 +49,21 @@ function heardOfLeaderMs(node: LoopbackNode, killed: string, sinceMs: number): n
   return Math.min(...times);
 }
 
-function leaderOf({ nodes }: LoopbackCluster): Promise<LoopbackNode> {
+function leaderOf(nodes: readonly TestNode[]): Promise<TestNode> {
   return until('a leader that all know', roundDeadlineMs, async () => {
-    const seen = agreedTable(await Promise.all(nodes.map((node) => node.view())));
+    const seen = await agreedTable(nodes);
     return nodes.find(({ name }) => name === seen?.leader);
   });
 }
 
-async function killOne(cluster: LoopbackCluster, leader: LoopbackNode): Promise<KillRound> {
-  const others = cluster.nodes.filter((node) => node !== leader);
+async function killOne(nodes: readonly TestNode[], leader: TestNode): Promise<KillRound> {
+  const others = nodes.filter((node) => node !== leader);
   const killedMs = Date.now();
   await leader.kill();
   let agreedMs: number | undefined;
   for (;;) {
-    const views = await Promise.all(others.map((node) => node.view()));
+    const table = await agreedTable(others);
     const passedMs = Date.now() - killedMs;
-    const table = agreedTable(views);
     if (table !== undefined && table.leader !== leader.name) {
       agreedMs ??= passedMs;
       if (table.shards.every(({ owner }) => owner !== leader.name)) {

@@ -4,10 +4,11 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { query } from '../scenario/api.ts';
-import { freePorts } from '../scenario/child.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { query } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { writeOverDirectStream } from './direct_stream.ts';
-import { memberFlags, type TestNode, TestNodes } from './test_nodes.ts';
 
 const hasIpv6 = Object.values(networkInterfaces()).some((own) =>
   own?.some(({ address }) => address === '::1'),

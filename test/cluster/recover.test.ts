@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import { runCli } from '../../src/cli/cli.ts';
-import { freePorts } from '../scenario/child.ts';
+import type { TestNode } from '../harness/node.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { assertSilenceExists, createSilence, fireAlert, startReceiver } from '../upgrade/alerting.ts';
-import { memberFlags, type TestNode, TestNodes } from './test_nodes.ts';
 
 async function cluster({ url }: TestNode, ...words: string[]): Promise<string> {
   const parts: string[] = [];

@@ -1,7 +1,8 @@
 /** `npm run test:cluster -- [--rounds N] [--nodes N]`: kills a cluster's leader again and again and says how long that hurt. */
 import { parseArgs } from 'node:util';
+import { TestNodes } from '../harness/nodes.ts';
 import { type KillRound, killLeaders } from './leader_kills.ts';
-import { LoopbackCluster } from './loopback_cluster.ts';
+import { addSelfScraping, startSettled } from './self_scraping.ts';
 
 const startDeadlineMs = 120_000;
 /** Promised: a leader within this, half of the times within the median, and one table so long after it. */
@@ -31,10 +32,10 @@ function summarize(
 }
 
 async function run(): Promise<boolean> {
-  const cluster = await LoopbackCluster.create(nodes);
+  const cluster = new TestNodes();
   try {
-    await cluster.startAll(startDeadlineMs);
-    const done = await killLeaders(cluster, rounds, ({ killed, leaderMs, tableMs, takenOverMs }) => {
+    await startSettled(await addSelfScraping(cluster, nodes), startDeadlineMs);
+    const done = await killLeaders(cluster.all, rounds, ({ killed, leaderMs, tableMs, takenOverMs }) => {
       print(
         `${killed}: leader ${shown(leaderMs)}, one table ${shown(tableMs)} later, taken over ${shown(takenOverMs)}`,
       );

@@ -7,8 +7,9 @@ import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { uncompress } from 'snappyjs';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
-import { freePorts } from '../scenario/child.ts';
-import { memberFlags, type TestNode, TestNodes } from './test_nodes.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import type { TestNode } from '../harness/node.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 
 const json = async <T>(node: TestNode, path: string): Promise<T> =>
   (await (await node.get(path)).json()) as T;

@@ -1,9 +1,10 @@
 /** The command line, the API and the metrics give the same verdict about real nodes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import { runCli } from '../../src/cli/cli.ts';
-import { freePorts } from '../scenario/child.ts';
-import { memberFlags, type TestNode, TestNodes } from './test_nodes.ts';
+import type { TestNode } from '../harness/node.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 
 async function status({ url }: TestNode): Promise<string> {
   const parts: string[] = [];

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { query } from '../scenario/api.ts';
-import { freePorts } from '../scenario/child.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { query } from '../harness/api.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { writeOverDirectStream } from './direct_stream.ts';
-import { memberFlags, TestNodes } from './test_nodes.ts';
 
 const file = (name: string): string => join(import.meta.dirname, '../../src/web/testing/tls', name);
 

@@ -1,17 +1,13 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import test from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runScriptInCluster } from './in_cluster.ts';
 import { type CaseOutcome, runScript } from './run_script.ts';
+import { scriptDirectory, scriptsOf } from './script_files.ts';
 
 const here = path.dirname(fileURLToPath(import.meta.url));
-
-async function scriptsOf(directory: string): Promise<string[]> {
-  return (await readdir(directory)).filter((name) => name.endsWith('.test')).sort();
-}
 
 async function failuresOf(
   directory: string,
@@ -35,8 +31,7 @@ test('all of our own cases pass: in the engine, at one node, and at five while o
 test("of Prometheus' scripts at least as many cases pass as ever before", async (t) => {
   const given = process.env['TORCHRING_PROMQLTEST_DIR'];
   if (given === undefined) return t.skip('set TORCHRING_PROMQLTEST_DIR to a checkout of Prometheus');
-  const inCheckout = path.join(given, 'promql/promqltest/testdata');
-  const directory = existsSync(inCheckout) ? inCheckout : given;
+  const directory = scriptDirectory(given);
   const floors = JSON.parse(await readFile(path.join(here, 'floors.json'), 'utf8')) as Record<string, number>;
   for (const [name, floor] of Object.entries(floors)) {
     const { total, failures } = await failuresOf(directory, name);

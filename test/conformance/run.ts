@@ -1,14 +1,16 @@
 /**
- * `npm run conformance -- DIR [--strict] [--verbose] [--cluster]`: runs all `*.test` scripts of a folder in Prometheus'
- * promqltest format and prints per file how many cases pass, then what the others lack, and at last the plain
+ * `npm run conformance -- DIR [--strict] [--verbose] [--cluster]`: runs all `*.test` scripts of a folder or of a checkout of
+ * Prometheus and prints per file how many cases pass, then what the others lack, and at last the plain
  * line `N passed, N failed`. Exits 0 whatever passes, 2 when the runner itself can't run, and with --strict 1
  * when a case fails. --verbose names every failing case. --cluster has nodes answer them, too: see in_cluster.ts.
  */
-import { readdir, readFile } from 'node:fs/promises';
+
+import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { runScriptInCluster } from './in_cluster.ts';
 import { type CaseOutcome, runScript } from './run_script.ts';
+import { scriptDirectory, scriptsOf } from './script_files.ts';
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -24,10 +26,12 @@ async function main(): Promise<number> {
     allowPositionals: true,
     options: { strict: { type: 'boolean' }, verbose: { type: 'boolean' }, cluster: { type: 'boolean' } },
   });
-  const [directory] = positionals;
-  if (directory === undefined)
+  const [given] = positionals;
+  if (given === undefined)
     throw new Error('usage: npm run conformance -- DIR [--strict] [--verbose] [--cluster]');
-  const files = (await readdir(directory)).filter((name) => name.endsWith('.test')).sort();
+  const directory = scriptDirectory(given);
+  const files = await scriptsOf(directory);
+  if (files.length === 0) throw new Error(`${directory} has no *.test files`);
   const run = values.cluster === true ? runScriptInCluster : runScript;
   let passed = 0;
   let failed = 0;

@@ -6,9 +6,10 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { freePorts, startCluster, testDirectory } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
-import { Child } from '../scenario/child.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { until } from '../harness/api.ts';
+import { Child } from '../harness/child.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { readDashboard, replayDashboard, replayDataSource } from './grafana.ts';
 
 const path = (relative: string) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { firstIdentity } from '../../src/http/testing/identities.ts';
-import { testDirectory } from '../peers/programs.ts';
+import { testDirectory } from '../harness/nodes.ts';
 import {
   type ProviderHandler,
   type ProviderRequest,

@@ -4,16 +4,17 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from '../peers/compare.ts';
-import { type PeerNode, startCluster, testDirectory } from '../peers/programs.ts';
 import { targetsPage } from '../peers/targets.ts';
-import { until } from '../scenario/api.ts';
 import { PodApi } from './pod_api.ts';
 import { serveProvider } from './provider.ts';
 
 const deadlineMs = 90_000;
 
-function hasSeries({ url }: PeerNode, query: string, count: number): Promise<unknown> {
+function hasSeries({ url }: TestNode, query: string, count: number): Promise<unknown> {
   return until(`${count} series for ${query}`, deadlineMs, async () => {
     const { result } = (await api(url, 'query', { query })).data as { result: unknown[] };
     return result.length === count || undefined;
@@ -70,7 +71,7 @@ test('jobs share a watch that fails over, and each node scrapes the containers o
     [],
     ['sh', '-c', `cd "${directory}/\${3#*=}" && exec "$0" "$@"`],
   );
-  const dropped = async ({ url }: PeerNode): Promise<number> => (await targetsPage(url)).dropped.length;
+  const dropped = async ({ url }: TestNode): Promise<number> => (await targetsPage(url)).dropped.length;
   for (const node of nodes) {
     await hasSeries(node, `value{torchring_host="${hostname()}"}`, 9);
     await until('all pods', deadlineMs, async () => (await dropped(node)) === 1200 || undefined);
@@ -83,7 +84,7 @@ test('jobs share a watch that fails over, and each node scrapes the containers o
   });
 
   isDown = true;
-  await owner.stop();
+  await owner.kill();
   const survivor = nodes.find((node) => node !== owner);
   assert.ok(survivor);
   await until(

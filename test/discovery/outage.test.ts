@@ -2,8 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type PeerNode, startCluster, testDirectory } from '../peers/programs.ts';
-import { query, targets, until } from '../scenario/api.ts';
+import { query, targets, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { PodApi } from './pod_api.ts';
 import { serveProvider } from './provider.ts';
 
@@ -21,7 +22,7 @@ const monitor = {
   },
 };
 
-async function allScrapedSince({ url }: PeerNode, sinceMs: number): Promise<void> {
+async function allScrapedSince({ url }: TestNode, sinceMs: number): Promise<void> {
   await until('42 active targets', deadlineMs, async () => (await targets(url)).length === 42 || undefined);
   await until('a scrape of each', deadlineMs, async () => {
     const { data } = await query(url, `timestamp(value) > ${sinceMs / 1000}`);
@@ -69,12 +70,12 @@ test('a node that starts takes http_sd targets and operator resources from its p
     '--cluster.shards=16',
     '--workers=1',
   ]);
-  await allScrapedSince(nodes[0] as PeerNode, 0);
+  await allScrapedSince(nodes[0] as TestNode, 0);
 
   isDown = true;
-  let last = nodes[0] as PeerNode;
+  let last = nodes[0] as TestNode;
   for (const node of nodes) {
-    await node.stop('SIGTERM');
+    await node.stop();
     last = await node.restart();
     await until(
       'the node is in sync',

@@ -8,8 +8,8 @@ import { kubernetesSd } from '../../src/discovery/config/kubernetes.ts';
 import { createKubernetesDiscovery } from '../../src/discovery/kubernetes/discovery.ts';
 import { RunningDiscovery } from '../../src/discovery/testing/running.ts';
 import { firstIdentity } from '../../src/http/testing/identities.ts';
-import { testDirectory } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import { testDirectory } from '../harness/nodes.ts';
 import { PodApi } from './pod_api.ts';
 import { runProvider, serveProvider } from './provider.ts';
 

@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
-import { type HttpNode, startNode } from './node.ts';
+import type { TestNode } from '../harness/node.ts';
+import { startNode } from '../harness/nodes.ts';
 import { type Probes, startProbing } from './probe_thread.ts';
 
 const testTimeoutMs = 120_000;
@@ -17,7 +18,7 @@ interface Json {
   readonly error?: string;
 }
 
-async function write(node: HttpNode, build: (batch: WriteBatchBuilder) => void): Promise<void> {
+async function write(node: TestNode, build: (batch: WriteBatchBuilder) => void): Promise<void> {
   const batch = new WriteBatchBuilder();
   build(batch);
   const response = await fetch(`${node.url}/api/v1/write`, {
@@ -28,7 +29,7 @@ async function write(node: HttpNode, build: (batch: WriteBatchBuilder) => void):
   assert.equal(response.status, 204, await response.text());
 }
 
-async function json(node: HttpNode, path: string, init?: RequestInit): Promise<Json> {
+async function json(node: TestNode, path: string, init?: RequestInit): Promise<Json> {
   const response = await fetch(`${node.url}/api/v1/${path}`, init);
   return (await response.json()) as Json;
 }
@@ -44,7 +45,7 @@ test('deletions hold at once, and a node starts from a snapshot', {
   await write(node, (batch) => {
     for (let i = 0; i < 50; i++) batch.add(labels(i % 2 === 0 ? 'kept' : 'gone', i), nowMs, i);
   });
-  const names = async (at: HttpNode): Promise<unknown> => (await json(at, 'label/__name__/values')).data;
+  const names = async (at: TestNode): Promise<unknown> => (await json(at, 'label/__name__/values')).data;
   assert.deepEqual(await names(node), ['gone', 'kept']);
   const deleted = await fetch(`${node.url}/api/v1/admin/tsdb/delete_series?match[]=gone`, { method: 'POST' });
   assert.equal(deleted.status, 204);
@@ -56,7 +57,7 @@ test('deletions hold at once, and a node starts from a snapshot', {
   // What comes later is not in it.
   await write(node, (batch) => batch.add(labels('later', 1), nowMs, 1));
   await node.stop();
-  const copy = await startNode(context, [], join(node.data, 'snapshots', name));
+  const copy = await startNode(context, [`--storage.tsdb.path=${join(node.data, 'snapshots', name)}`]);
   assert.deepEqual(await names(copy), ['kept']);
   assert.equal(((await json(copy, 'series?match[]=kept')).data as unknown[]).length, 25);
   await write(copy, (batch) => batch.add(labels('kept', 0), nowMs + 1000, 1));
@@ -123,7 +124,7 @@ test('big answers come whole in every encoding, and no health probe waits for th
       }
     });
   }
-  const probing = startProbing(node.port);
+  const probing = startProbing(node.webPort, node.pid);
   const range = `start=${startMs / 1000}&end=${startMs / 1000 + 600}&step=1`;
   const query = `query_range?query=${encodeURIComponent('m * 1.000001')}&${range}`;
   const texts = new Map<string, string>();
@@ -148,7 +149,7 @@ test('no health probe waits for what is heavy to compute', { timeout: testTimeou
         for (let k = 0; k < 5; k++) batch.add(labels('m', part * 2000 + i), startMs + k * 60_000, i + k);
     });
   }
-  const probing = startProbing(node.port);
+  const probing = startProbing(node.webPort, node.pid);
   const range = `start=${startMs / 1000}&end=${startMs / 1000 + 300}&step=1`;
   const heavy = [
     'sum by (job) (avg_over_time(m[5m]))',
@@ -168,7 +169,7 @@ test('no health probe waits for what is heavy to compute', { timeout: testTimeou
 
 test('a client that says no more does not keep a node from ending', { timeout: 40_000 }, async (context) => {
   const node = await startNode(context);
-  const client = connect(node.port, '127.0.0.1');
+  const client = connect(node.webPort, '127.0.0.1');
   // The node may cut it off.
   client.on('error', () => undefined);
   await once(client, 'connect');

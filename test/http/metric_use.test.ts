@@ -6,8 +6,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startCluster, testDirectory } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 
 const sizes = {
   app_small: 1,
@@ -72,7 +72,7 @@ test('unused metrics are listed by size, and use is counted across nodes and res
     /invalid parameter \\"match_pattern\\"/,
   );
 
-  await b.stop('SIGTERM');
+  await b.stop();
   await b.restart();
   await until('the restarted node reports its counts', 60_000, async () =>
     (await stats('match_pattern=federated|matched|queried')) === used ? true : undefined,

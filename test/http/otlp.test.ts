@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { ProtobufMetricsSerializer } from '@opentelemetry/otlp-transformer';
 import { encodeOtlp } from '../../src/remote/otlp/testing/encode.ts';
 import { message, text } from '../../src/scrape/testing/proto_writer.ts';
-import { startNode } from './node.ts';
+import { startNode } from '../harness/nodes.ts';
 
 const testTimeoutMs = 60_000;
 

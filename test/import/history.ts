@@ -6,6 +6,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { ReadRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
 import { LabelMatcher_Type } from '../../proto/gen/prometheus/types_pb.ts';
 import { ByteReader, seededRandom } from '../../src/base/index.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import {
   addRaw,
   assertSameSamples,
@@ -22,9 +23,11 @@ import {
 } from '../../src/model/index.ts';
 import { RemoteWriteDecoder, snappyCompress, snappyUncompress } from '../../src/remote/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
-import { type Cleanup, freePorts, type Program, startReal, testDirectory } from '../peers/programs.ts';
+import { until } from '../harness/api.ts';
+import type { Server } from '../harness/child.ts';
+import { type Cleanup, testDirectory } from '../harness/nodes.ts';
+import { startReal } from '../peers/programs.ts';
 import { ownMetric } from '../peers/remote_write.ts';
-import { until } from '../scenario/api.ts';
 
 const hourMs = 3_600_000;
 const requestMs = hourMs / 2;
@@ -43,7 +46,7 @@ export interface HistoryOptions {
 }
 
 export interface History {
-  readonly prometheus: Program;
+  readonly prometheus: Server;
   readonly directory: string;
   /** What was written and not deleted. Prometheus returns the same. */
   readonly expected: RawSamples;
@@ -128,7 +131,7 @@ export async function startPrometheus(
   program: string,
   directory: string,
   flags: readonly string[] = [],
-): Promise<Program> {
+): Promise<Server> {
   const config = join(testDirectory(context), 'prometheus.yml');
   writeFileSync(config, 'storage: { tsdb: { out_of_order_time_window: 7d } }\n');
   const [port = 0] = await freePorts(1);

@@ -14,9 +14,10 @@ import {
   type RawSamples,
   sampleCount,
 } from '../../src/migrate/testing/raw_samples.ts';
+import { until } from '../harness/api.ts';
+import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from '../peers/compare.ts';
-import { type Cleanup, realTool, skipWithoutPeers, startCluster, testDirectory } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
+import { realTool, skipWithoutPeers } from '../peers/programs.ts';
 import { readRaw, startPrometheus, writeHistory } from './history.ts';
 
 const hourMs = 3_600_000;
@@ -83,7 +84,7 @@ test('history moves from Prometheus into a cluster and out again', {
       let writes = 0;
       const proxy = await serve(context, async (incoming, response) => {
         const body = Buffer.concat(await incoming.toArray());
-        if (body.includes('"type":"write"') && ++writes === 10) await first.stop();
+        if (body.includes('"type":"write"') && ++writes === 10) await first.kill();
         const { method, headers } = incoming;
         request(`${first.url}${incoming.url}`, { method, headers }, (result) =>
           result
@@ -106,7 +107,7 @@ test('history moves from Prometheus into a cluster and out again', {
       await isScrapedAfter(Date.now());
     },
   );
-  await prometheus.stop();
+  await prometheus.kill();
 
   await context.test('a second run adds nothing', async () => {
     const { code, out, error } = await cli('import', 'prometheus', directory, url);
@@ -131,7 +132,7 @@ test('history moves from Prometheus into a cluster and out again', {
     assert.match(refused.error, /it has a WAL/);
     const exact = (samples: RawSamples) => filtered(samples, (series) => !/^(odd|custom)/.test(series));
     assertSameSamples(exact(await imported(again.url, 'app')), exact(expected));
-    await again.stop();
+    await again.kill();
   });
 
   const text = join(work, 'export.txt');

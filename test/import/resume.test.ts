@@ -10,7 +10,7 @@ import { assertSameSamples, filtered, sampleCount } from '../../src/migrate/test
 import { unpackFixture } from '../../src/migrate/testing/sources.ts';
 import { Labels } from '../../src/model/index.ts';
 import type { SeriesWriter } from '../../src/transfer/index.ts';
-import { startCluster, testDirectory } from '../peers/programs.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { readRaw } from './history.ts';
 
 test('an interrupted import resumes, and its verification finds samples that are missing', async (context) => {

@@ -24,7 +24,7 @@ try {
     },
   );
   writeFileSync(join(directory, 'expected.json'), JSON.stringify(expected));
-  await prometheus.stop('SIGTERM');
+  await prometheus.stop();
   const archive = join(fixturesDirectory, `prometheus-${version}.tar.gz`);
   execFileSync('tar', [
     '-czf',

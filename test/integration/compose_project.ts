@@ -13,8 +13,8 @@ import {
   getContainerRuntimeClient,
   Wait,
 } from 'testcontainers';
-import { type ClusterView, cluster } from '../scenario/api.ts';
-import { freePorts } from '../scenario/child.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { type ClusterView, cluster } from '../harness/api.ts';
 import { eventually, waitMaxMs } from './wait.ts';
 
 export const root: string = fileURLToPath(new URL('../../', import.meta.url));
@@ -28,7 +28,9 @@ const commandDeadlineMs = 1_200_000;
 type Container = ReturnType<ContainerRuntimeClient['container']['getById']>;
 
 export class ComposeProject {
-  readonly name: string = `torchring-it-${randomBytes(3).toString('hex')}`;
+  /** A script that sets the name can remove the project if the test is killed. */
+  readonly name: string =
+    process.env['TORCHRING_COMPOSE_PROJECT'] ?? `torchring-it-${randomBytes(3).toString('hex')}`;
   /** The copy of deploy/ that the nodes read. */
   readonly deploy: string;
   /** The proxy's URL. */

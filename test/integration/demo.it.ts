@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import type { Notification } from '../../docker/demo/inbox.ts';
 import { readDashboard, replayDashboard, replayDataSource } from '../deploy/grafana.ts';
-import { query, targets } from '../scenario/api.ts';
+import { query, targets } from '../harness/api.ts';
 import { ComposeProject } from './compose_project.ts';
 import { eventually } from './wait.ts';
 

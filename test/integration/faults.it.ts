@@ -1,7 +1,7 @@
 /** The compose cluster through scaling, crashes, a partition and restarts. Prints a table of gaps and takeover times. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cluster, query, targets } from '../scenario/api.ts';
+import { cluster, query, targets } from '../harness/api.ts';
 import { ComposeProject } from './compose_project.ts';
 import { Experiment, nodeNames, targetNames } from './experiment.ts';
 import { preparePartitions, whileCutOff } from './partition.ts';

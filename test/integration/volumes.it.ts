@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type ClusterView, cluster } from '../scenario/api.ts';
+import { type ClusterView, cluster } from '../harness/api.ts';
 import { ComposeProject, image, nodeCpuShares, root } from './compose_project.ts';
 import { eventually } from './wait.ts';
 import { Writer } from './writer.ts';

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
 
 /** The deadline of every wait. The tests measure times, and assert none. */
 export const waitMaxMs = 180_000;

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import type { ClusterView } from '../../src/api/index.ts';
-import { type Received, until } from '../scenario/api.ts';
+import { type Received, until } from '../harness/api.ts';
 
 const waitMs = 240_000;
 const [repository, tag] = (process.argv[2] ?? '').split(':');
@@ -217,7 +217,8 @@ async function growFromOne(): Promise<void> {
   await expectMembers(2);
 }
 
-for (const step of [install, startWorkloads, rejectBadRule, scale, pageOnceForEachFault, growFromOne]) {
+const steps = [install, startWorkloads, rejectBadRule, scale, pageOnceForEachFault, growFromOne];
+for (const step of process.argv.includes('--install-only') ? [install] : steps) {
   await step().catch(async (error: unknown) => {
     process.stderr.write(await kubectl('get', 'pods', '-A'));
     throw error;

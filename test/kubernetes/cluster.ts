@@ -1,5 +1,5 @@
 /**
- * `npm run test:chart`: builds the image, starts a one-node Kubernetes, and runs chart.ts on its node.
+ * `npm run test:chart -- [--install-only]`: builds the image, starts a one-node Kubernetes, and runs chart.ts on its node.
  *
  * TORCHRING_KUBE_UP names a program with the commands `up`, `down`, `load IMAGE` and `exec COMMAND...`. The last runs
  * a command on the node, with kubectl and helm. The cluster needs a default storage class and the image busybox:local.
@@ -18,7 +18,7 @@ if (!process.env['TORCHRING_IMAGE']) run('docker', 'build', '--network=host', '-
 try {
   run(kubeUp, 'up');
   run(kubeUp, 'load', image);
-  run(kubeUp, 'exec', process.execPath, 'test/kubernetes/chart.ts', image);
+  run(kubeUp, 'exec', process.execPath, 'test/kubernetes/chart.ts', image, ...process.argv.slice(2));
 } finally {
   run(kubeUp, 'down');
 }

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { serveProvider } from '../discovery/provider.ts';
-import { type Cleanup, testDirectory } from '../peers/programs.ts';
+import { type Cleanup, testDirectory } from '../harness/nodes.ts';
 
 export interface FakeApi {
   readonly kubeconfig: string;

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts, testDirectory } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
-import { Child } from '../scenario/child.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { until } from '../harness/api.ts';
+import { Child } from '../harness/child.ts';
+import { testDirectory } from '../harness/nodes.ts';
 import { serveFakeApi } from './fake_api.ts';
 
 test('the kube-state exporter fails until it has all objects, follows changes, and reports a failing watch', async (t) => {

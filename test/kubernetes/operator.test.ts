@@ -1,14 +1,14 @@
 /** A real node that reads Prometheus Operator objects from a loopback API server. */
+
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { parse } from 'yaml';
 import { serveProvider } from '../discovery/provider.ts';
-import { freePorts, testDirectory } from '../peers/programs.ts';
-import { query, until } from '../scenario/api.ts';
-import { Child } from '../scenario/child.ts';
+import { query, until } from '../harness/api.ts';
+import { TestNodes } from '../harness/nodes.ts';
 import { serveFakeApi } from './fake_api.ts';
 
 const waitMs = 90_000;
@@ -17,40 +17,30 @@ const manifests = process.env['TORCHRING_KUBE_PROMETHEUS_DIR'];
 
 async function startNode(t: TestContext, objects: Record<string, object[]>, flags: string[]) {
   const api = await serveFakeApi(t, objects);
-  const directory = testDirectory(t);
+  const nodes = new TestNodes(t);
+  const { directory } = nodes;
   const files = {
     'prometheus.yml': 'global: {scrape_interval: 1s, evaluation_interval: 2s}',
     'alertmanager.yml': '{route: {receiver: nobody, group_wait: 0s}, receivers: [{name: nobody}]}',
     token: 'account-token',
     'ca.crt': rootCertificates[0] ?? '',
   };
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
-  const [web, cluster, alertmanager] = await freePorts(3);
-  const words = [
-    join(import.meta.dirname, '../../bin/torchring'),
-    'node',
-    `--config.file=${directory}/prometheus.yml`,
-    `--alertmanager.config.file=${directory}/alertmanager.yml`,
-    `--storage.tsdb.path=${directory}/data`,
-    `--web.listen-address=127.0.0.1:${web}`,
-    `--cluster.listen-address=127.0.0.1:${cluster}`,
-    `--alertmanager.listen-address=127.0.0.1:${alertmanager}`,
-    `--kubernetes.kubeconfig=${api.kubeconfig}`,
-    '--workers=1',
-    '--cluster.shards=4',
-    '--operator.enable',
-    '--operator.service-account-namespace=monitoring',
-    ...flags,
-  ];
-  const node = new Child('node', words, join(directory, 'log'), [
-    'env',
-    `TORCHRING_SERVICE_ACCOUNT_DIR=${directory}`,
-  ]);
-  node.start();
-  t.after(() => node.kill());
-  const url = `http://127.0.0.1:${web}`;
-  const text = async (path: string) => (await fetch(url + path)).text();
-  await until('the node is ready', waitMs, async () => (await fetch(`${url}/-/ready`)).ok || undefined);
+  for (const [name, text] of Object.entries(files)) nodes.file(name, text);
+  const node = await nodes.start({
+    name: 'node',
+    environment: { TORCHRING_SERVICE_ACCOUNT_DIR: directory },
+    flags: [
+      `--alertmanager.config.file=${directory}/alertmanager.yml`,
+      `--kubernetes.kubeconfig=${api.kubeconfig}`,
+      '--cluster.shards=4',
+      '--operator.enable',
+      '--operator.service-account-namespace=monitoring',
+      ...flags,
+    ],
+  });
+  await node.ready();
+  const { url } = node;
+  const text = async (path: string) => (await node.get(path)).text();
   return { api, url, text };
 }
 

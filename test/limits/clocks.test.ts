@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { query, until } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
-import { query, until } from '../scenario/api.ts';
-import { countMonth, createNodes, dayMs, deadlineMs, hourMs, month, samples } from './nodes.ts';
+import { countMonth, createNodes, dayMs, deadlineMs, hourMs, samples, writeMonth } from './clocked_nodes.ts';
 
 const retention = '--storage.tsdb.retention.time=35d';
 
 test('a single node keeps its history and resumes after its clock was wrong', async (context) => {
   const [node] = await createNodes(context, 1);
   await node.start(retention, node.idle);
-  assert.equal(await write(node.url, month()), 204);
+  await writeMonth(node.url);
   assert.equal(await write(node.url, samples('mixed', [Date.now() + 400 * dayMs, Date.now()], 20)), 400);
   assert.equal(await node.value('count(mixed)'), 20);
 
-  await node.child?.stop();
+  await node.child.stop();
   node.setClock(40 * dayMs);
   await node.start(retention);
   await node.untilRecording(40 * dayMs);
-  await node.child?.stop();
+  await node.child.stop();
   node.setClock(0);
   await node.start(retention);
   assert.equal(await node.value(countMonth), 30);
@@ -34,8 +34,8 @@ test('in a cluster, a wrong clock and uneven retention are reported and cost no 
   const nodes = await createNodes(context, 3);
   const [good, outlier = good] = nodes;
   await Promise.all(nodes.map((node) => node.start(retention, node.idle)));
-  assert.equal(await write(good.url, month(40)), 204);
-  await Promise.all(nodes.map((node) => node.child?.kill()));
+  await writeMonth(good.url, 40);
+  await Promise.all(nodes.map((node) => node.child.kill()));
   await Promise.all(nodes.map((node) => node.start(retention)));
   await good.untilRecording();
   const untilProblems = (pattern: RegExp): Promise<true> =>

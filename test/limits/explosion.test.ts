@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
+import { until } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
-import { until } from '../scenario/api.ts';
-import { createNodes, deadlineMs, type TestNode } from './nodes.ts';
+import { type ClockedNode, createNodes, deadlineMs } from './clocked_nodes.ts';
 
 const rules = `groups:
   - name: g
@@ -42,7 +42,7 @@ async function serve(context: TestContext, bodies: Record<string, string>): Prom
   return `--config.file=${directory}/prometheus.yml`;
 }
 
-async function untilListed({ url }: TestNode, path: string, pattern: RegExp): Promise<void> {
+async function untilListed({ url }: ClockedNode, path: string, pattern: RegExp): Promise<void> {
   await until(`${path} matches ${pattern}`, deadlineMs, async () => {
     const text = await (await fetch(`${url}/api/v1/${path}`)).text();
     return pattern.test(text.replaceAll('\\"', "'")) || undefined;

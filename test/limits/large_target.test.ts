@@ -6,8 +6,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startCluster, testDirectory } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 
 const series = 60_000;
 const deadlineMs = 120_000;
@@ -57,7 +57,7 @@ test('a large target is spread, results stay exact, and the rule outlasts a rest
   assert.equal(await rules(), 'gateway [path] true');
 
   const { mixedUntil } = (await api('cluster')).placement[0];
-  await Promise.all(nodes.map((node) => node.stop()));
+  await Promise.all(nodes.map((node) => node.kill()));
   nodes = await Promise.all(nodes.map((node) => node.restart()));
   await until('the result is whole again', deadlineMs, async () => (await sum()) === 2 * series || undefined);
   assert.deepEqual((await api('cluster')).placement, [

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { reportFigure } from '../../src/base/testing/measure.ts';
+import { until } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
-import { until } from '../scenario/api.ts';
-import { createNodes, deadlineMs, samples, type TestNode } from './nodes.ts';
+import { type ClockedNode, createNodes, deadlineMs, samples } from './clocked_nodes.ts';
 
 const options = { skip: process.platform !== 'linux' && 'reads /proc' };
 
-function peakMebibytes({ child }: TestNode): number {
+function peakMebibytes({ child }: ClockedNode): number {
   return Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child?.pid}/status`, 'utf8'))?.[1]) / 1024;
 }
 
 /** The status and the start of the body of a query with 10,000 steps. */
-async function rangeQuery({ url }: TestNode, query: string, startMs: number): Promise<string> {
+async function rangeQuery({ url }: ClockedNode, query: string, startMs: number): Promise<string> {
   const range = { start: `${startMs / 1000}`, end: `${startMs / 1000 + 100}`, step: '0.01' };
   const response = await fetch(`${url}/api/v1/query_range?${new URLSearchParams({ query, ...range })}`);
   return `${response.status} ${(await response.text()).slice(0, 200)}`;

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { write } from '../replication/client.ts';
-import { countMonth, createNodes, month, samples } from './nodes.ts';
+import { countMonth, createNodes, samples, writeMonth } from './clocked_nodes.ts';
 
 test('the default retention applies only when neither a time nor a size is set, and 0 is unset', async (context) => {
   const [node] = await createNodes(context, 1);
   const zero = ['--storage.tsdb.retention.time=0d', '--query.lookback-delta=0s'];
   await node.start(node.idle, '--storage.tsdb.retention.size=100GB');
-  assert.equal(await write(node.url, month()), 204);
+  await writeMonth(node.url);
   await node.start(node.idle, '--storage.tsdb.retention.size=100GB', ...zero);
   assert.equal(await node.value(countMonth), 30);
 

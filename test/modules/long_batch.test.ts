@@ -6,13 +6,14 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { Registry } from 'prom-client';
-import { seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
+import { Pace, seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
 import { singleEntry } from '../../src/cluster/index.ts';
-import { noVerdict } from '../../src/ingest/batch_split.ts';
+import { type BatchPart, noVerdict } from '../../src/ingest/batch_split.ts';
 import { emptyOutcome } from '../../src/ingest/ingest_outcome.ts';
-import { BatchCutter, ingestPieces } from '../../src/ingest/long_batch.ts';
+import { BatchCutter, ingestParts } from '../../src/ingest/long_batch.ts';
 import { Router } from '../../src/ingest/router.ts';
 import { Labels, type WriteBatch } from '../../src/model/index.ts';
 import { Replication } from '../../src/replication/index.ts';
@@ -92,6 +93,30 @@ test('what the store notes reaches the batch, and the next one is cut into the s
   );
 });
 
+const newPace = (): Pace => new Pace(systemClock, new AbortController().signal, true);
+
+test('parts are stored whole and a few at a time, and none begins after an owner was out of reach', async () => {
+  const refs = Array.from({ length: 8000 }, (_, i) => i);
+  const batch = batchOf(refs.map(labelsOf), refs, true);
+  const parts = Array.from({ length: 20 }, (_, shard) => ({ shard, batch }));
+  let [running, runningMax] = [0, 0];
+  const shards: number[] = [];
+  const ingest = async ({ shard, batch: piece }: BatchPart): Promise<ReturnType<typeof emptyOutcome>> => {
+    shards.push(shard);
+    runningMax = Math.max(runningMax, ++running);
+    await nextTurn();
+    running--;
+    return { ...emptyOutcome(), [shard === 7 ? 'unavailable' : 'appended']: piece.refs.length };
+  };
+  const outcomes = await ingestParts(parts, new BatchCutter(), ingest, newPace());
+  assert.ok(runningMax > 1 && runningMax <= 6, String(runningMax));
+  assert.deepEqual(shards, refs.slice(0, 12));
+  assert.deepEqual(
+    outcomes.map(({ appended, unavailable }) => [appended, unavailable]),
+    parts.map(({ shard }) => (shard === 7 || shard >= 12 ? [0, 8000] : [8000, 0])),
+  );
+});
+
 test('when an owner is out of reach what is left of the batch is not tried', async () => {
   const series = Array.from({ length: 10_000 }, (_, i) => labelsOf(i));
   const batch = batchOf(
@@ -100,13 +125,18 @@ test('when an owner is out of reach what is left of the batch is not tried', asy
     false,
   );
   let asked = 0;
-  const ingest = async (piece: WriteBatch): Promise<ReturnType<typeof emptyOutcome>> => {
+  const ingest = async ({ batch: piece }: BatchPart): Promise<ReturnType<typeof emptyOutcome>> => {
     const { length } = piece.refs;
     if (asked++ === 0) return { ...emptyOutcome(), appended: length };
     const verdicts = new Uint8Array(length).fill(noVerdict);
     return { ...emptyOutcome(), unavailable: length, unavailableReason: 'gone', verdicts };
   };
-  const outcome = await ingestPieces(batch, new BatchCutter().pieces(batch), ingest, systemClock);
+  const [outcome = assert.fail()] = await ingestParts(
+    [{ shard: 0, batch }],
+    new BatchCutter(),
+    ingest,
+    newPace(),
+  );
   assert.equal(asked, 2);
   assert.deepEqual([outcome.appended, outcome.unavailable], [4096, 10_000 - 4096]);
   assert.equal(outcome.verdicts?.indexOf(noVerdict), 4096);

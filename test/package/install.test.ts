@@ -20,7 +20,7 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePortRange, freePorts } from '../../src/base/testing/ports.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
 
 const checkout = fileURLToPath(new URL('../../', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'torchring-package-'));

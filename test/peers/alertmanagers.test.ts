@@ -7,9 +7,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
-import { startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 
 const config = (directory: string): string => `alerting:
   alertmanagers:

@@ -9,9 +9,10 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
-import { startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 
 const testTimeoutMs = 240_000;
 /** Evaluations of two programs, each once a second at its own offset, see a change up to this much apart. */
@@ -108,7 +109,10 @@ test('alerts go through the same states, with the same series, as at a real Prom
   ]);
   const exporter = createServer((_, response) => {
     response.setHeader('content-type', 'text/plain; version=0.0.4');
-    response.end([...levels].map(([name, level]) => `level{name="${name}"} ${level}\n`).join(''));
+    // With timestamps, a scrape that times out does not mark the series stale, which would reset the alerts of one side.
+    response.end(
+      [...levels].map(([name, level]) => `level{name="${name}"} ${level} ${Date.now()}\n`).join(''),
+    );
   }).listen(0, '127.0.0.1');
   await once(exporter, 'listening');
   context.after(() => {
@@ -132,14 +136,18 @@ scrape_configs: [{job_name: switches, static_configs: [{targets: ["127.0.0.1:${p
   ]);
   const nodes = await startCluster(context, 3, config);
   const all = [real, ...nodes];
-  const untilStates = (what: string, holds: (states: string) => boolean): Promise<true> =>
-    until(what, 60_000, async () => {
+  const untilStates = (what: string, holds: (states: string) => boolean): Promise<true> => {
+    // A pending state lasts seconds, so the servers need not show it at the same moment.
+    const shown = all.map(() => new Set<string>());
+    return until(what, 60_000, async () => {
       const seen = await Promise.all(all.map(({ url }) => statesOf(url)));
-      return seen.every((states) => states === seen[0] && holds(states)) ? true : undefined;
+      for (const [index, states] of seen.entries()) shown[index]?.add(states);
+      return seen.some((states) => holds(states) && shown.every((one) => one.has(states))) ? true : undefined;
     }).catch(async (error: unknown) => {
       const seen = await Promise.all(all.map(({ url }) => statesOf(url)));
       assert.fail(`${error}\nreal:\n${seen[0]}\nours:\n${seen.slice(1).join('\n--\n')}`);
     });
+  };
   await until('the recording rule has a value everywhere', 60_000, async () => {
     const responses = await Promise.all(all.map(({ url }) => api(url, 'query', { query: 'job:level:sum' })));
     return responses.every(({ data }) => (data as { result: unknown[] }).result.length === 1)

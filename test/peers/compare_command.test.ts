@@ -5,10 +5,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import { runCli } from '../../src/cli/cli.ts';
 import type { Comparison } from '../../src/compare/index.ts';
 import { snappyCompress } from '../../src/remote/index.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
+import { skipWithoutPeers, startReal } from './programs.ts';
 
 const nowMs = Math.floor(Date.now() / 1000) * 1000;
 const minute = 60_000;

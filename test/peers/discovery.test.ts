@@ -2,15 +2,18 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { type Question, type Reply, startDnsServer, typeCodes } from '../../src/http/testing/dns_server.ts';
-import { until } from '../scenario/api.ts';
-import { type Program, startCluster, startReal, testDirectory } from './programs.ts';
+import { until } from '../harness/api.ts';
+import type { Server } from '../harness/child.ts';
+import { replaceFile } from '../harness/files.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
+import { startReal } from './programs.ts';
 import { assertSamePages, targetsPage } from './targets.ts';
 
 const testTimeoutMs = 240_000;
@@ -18,7 +21,7 @@ const testTimeoutMs = 240_000;
 const settleMs = 25_000;
 
 /** Waits for `marker`, since two servers which both have not seen a change yet are equal too. */
-async function sameTargets(peer: Program, node: Program, marker: string): Promise<void> {
+async function sameTargets(peer: Server, node: Server, marker: string): Promise<void> {
   await until(`a target ${marker} at the real one`, settleMs, async () => {
     const { active } = await targetsPage(peer.url);
     return active.some((line) => line.includes(marker)) ? true : undefined;
@@ -32,7 +35,7 @@ async function sameTargets(peer: Program, node: Program, marker: string): Promis
   assertSamePages(await targetsPage(node.url), await targetsPage(peer.url));
 }
 
-async function discoveredTargets({ url }: Program): Promise<string[]> {
+async function discoveredTargets({ url }: Server): Promise<string[]> {
   const text = await (await fetch(`${url}/metrics`)).text();
   return text
     .split('\n')
@@ -64,10 +67,7 @@ test('targets of files and of HTTP', { skip: skipWithoutPeers, timeout: testTime
   const directory = testDirectory(context);
   const files = join(directory, 'sd');
   mkdirSync(files);
-  const put = (name: string, text: string): void => {
-    writeFileSync(join(directory, 'new'), text);
-    renameSync(join(directory, 'new'), join(files, name));
-  };
+  const put = (name: string, text: string): void => replaceFile(join(files, name), text);
   put('a.json', '[{"targets": ["f1:1", "f2:2"], "labels": {"n": "1"}}]');
   put('b.yml', '- targets: [f3:3]\n  labels: {version: 1.10, yes: yes, empty: ""}\n- targets: [f4:4]\n');
   put('c.yaml', '- targets: [f5:5\n');

@@ -10,9 +10,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { type RawRequest, type RawResponse, rawHttp } from '../../src/api/testing/raw_http.ts';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { requests } from './http_api_requests.ts';
-import { startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 import { randomData, requestsOf } from './promql/data.ts';
 
 const exposition = `# HELP fixed_total Counts.
@@ -23,7 +24,8 @@ fixed_total 3
 fixed_gauge 1
 `;
 
-const config = (targetPort: number): string => `global: {scrape_interval: 1s, evaluation_interval: 1s}
+/** The interval is also the timeout, and a scrape that timed out would change the target's health on one server. */
+const config = (targetPort: number): string => `global: {scrape_interval: 5s, evaluation_interval: 1s}
 rule_files: [rules.yml]
 scrape_configs:
 - {job_name: fixed, static_configs: [{targets: ["127.0.0.1:${targetPort}"]}]}

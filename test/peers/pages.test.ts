@@ -9,8 +9,9 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
-import { realTool, startClusterWithAlertmanager, startReal, testDirectory } from './programs.ts';
+import { until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
+import { realTool, startReal } from './programs.ts';
 
 const testTimeoutMs = 240_000;
 
@@ -55,7 +56,9 @@ test('a cluster pages what a real Alertmanager pages', {
   const peer = createServer((request, response) => {
     if (request.url === '/metrics') {
       response.setHeader('content-type', 'text/plain; version=0.0.4');
-      response.end(`level{name="a"} ${level}\nlevel{name="b"} ${level * 2}\n`);
+      // With timestamps, a scrape that times out does not mark the series stale, which would resolve the alerts.
+      const nowMs = Date.now();
+      response.end(`level{name="a"} ${level} ${nowMs}\nlevel{name="b"} ${level * 2} ${nowMs}\n`);
       return;
     }
     void bodyOf(request).then((body) => {
@@ -84,12 +87,10 @@ receivers: [{name: hook, webhook_configs: [{url: "http://127.0.0.1:${peerPort}${
     return file;
   };
   const nothing = fileOf('nothing.yml', 'global: {}\n');
-  const { alertmanagers } = await startClusterWithAlertmanager(
-    context,
-    3,
-    nothing,
-    fileOf('ours.yml', alertmanagerConfig('/ours')),
-  );
+  const nodes = await startCluster(context, 3, nothing, [
+    `--alertmanager.config.file=${fileOf('ours.yml', alertmanagerConfig('/ours'))}`,
+  ]);
+  const alertmanagers = nodes.map(({ alertmanagerAddress }) => alertmanagerAddress);
   const [prometheusPort, alertmanagerPort] = (await freePorts(2)) as [number, number];
   const alertmanager = await startReal(context, 'alertmanager', alertmanagerPort, [
     `--config.file=${fileOf('real.yml', alertmanagerConfig('/real'))}`,
@@ -109,7 +110,8 @@ scrape_configs: [{job_name: levels, static_configs: [{targets: ["127.0.0.1:${pee
   await startReal(context, 'prometheus', prometheusPort, [
     `--config.file=${config}`,
     `--storage.tsdb.path=${directory}/tsdb`,
-    '--rules.alert.resend-delay=1s',
+    // An alert expires after four times this delay, which must outlast a stall of the sender.
+    '--rules.alert.resend-delay=4s',
   ]);
   const untilPages = (count: number): Promise<true> =>
     until(`${count} pages by each`, 60_000, async () =>

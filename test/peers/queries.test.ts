@@ -8,12 +8,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
+import { settledTime, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { type ApiResponse, api, difference, type LabelRecord, labelText } from './compare.ts';
-import { type PeerNode, startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 import { orderedQueries, queries } from './queries.ts';
 import { randomQuery } from './random_query.ts';
-import { untilSent } from './remote_write.ts';
+import { untilSameSamples } from './remote_write.ts';
 
 /** Experimental functions are asked for as well. */
 const featureFlag = '--enable-feature=promql-experimental-functions';
@@ -77,8 +79,10 @@ scrape_configs:
     const [sample] = (data as { result: { value: [number, string] }[] }).result;
     return Number(sample?.value[1] ?? 0) >= 4 * historySeconds ? true : undefined;
   });
-  const endSeconds = Math.floor(Date.now() / 1000) - 4;
-  await untilSent(real, endSeconds + 3);
+  const settledSeconds = Math.floor(await settledTime(real.url));
+  for (const node of nodes) await untilSameSamples(node, real, settledSeconds, testTimeoutMs / 1000);
+  // Queries have offsets down to -3s.
+  const endSeconds = settledSeconds - 3;
 
   const requests: [path: string, parameters: Record<string, string>][] = [
     ['query', { time: String(endSeconds) }],
@@ -106,7 +110,7 @@ scrape_configs:
   for (let drawn = 0; drawn < randomQueryCount; drawn++) {
     const query = randomQuery(random, 1 + (drawn % 3));
     const [path, times] = requests[drawn % requests.length] as (typeof requests)[number];
-    const node = nodes[drawn % nodes.length] as PeerNode;
+    const node = nodes[drawn % nodes.length] as TestNode;
     const [reply, expected] = await Promise.all(
       [node, real].map(async ({ url }) => withoutNotes(await api(url, path, { query, ...times }))),
     );

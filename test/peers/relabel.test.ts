@@ -7,8 +7,9 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { seededRandom } from '../../src/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
-import { realTool, startCluster, startReal, testDirectory } from './programs.ts';
+import { until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
+import { realTool, startReal } from './programs.ts';
 import { randomGroups, randomRules } from './random_relabel.ts';
 import { assertSamePages, targetsPage } from './targets.ts';
 

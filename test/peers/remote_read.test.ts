@@ -17,8 +17,9 @@ import {
 import type { HistogramSchema, TimeSeriesSchema } from '../../proto/gen/prometheus/types_pb.ts';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { snappyCompress, snappyUncompress } from '../../src/remote/index.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, difference } from './compare.ts';
-import { startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 
 type Series = MessageInitShape<typeof TimeSeriesSchema>;
 type Histogram = MessageInitShape<typeof HistogramSchema>;

@@ -7,10 +7,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
+import { settledTime, until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
-import { startCluster, startReal, testDirectory } from './programs.ts';
-import { missing, ownMetric, passSeconds, samplesOf, untilSent } from './remote_write.ts';
+import { startReal } from './programs.ts';
+import { ownMetric, passSeconds, untilSameSamples } from './remote_write.ts';
 
 const testTimeoutMs = 240_000;
 /** Samples go on coming in while a node is dead; the first is shorter than detection takes, the second longer. */
@@ -54,32 +55,25 @@ scrape_configs:
   );
   await passSeconds(real, 8);
 
-  await receiving.stop();
+  await receiving.kill();
   await passSeconds(real, shortOutageMs / 1000);
   await receiving.restart();
   await passSeconds(real, 5);
-  await other.stop();
+  await other.kill();
   await passSeconds(real, longOutageMs / 1000);
   await other.restart();
   await passSeconds(real, 3);
 
-  const endSeconds = Math.floor(Date.now() / 1000) - 2;
+  const endSeconds = Math.floor(await settledTime(real.url));
   const rangeSeconds = endSeconds - startSeconds + 5;
-  await untilSent(real, endSeconds + 1);
+  for (const node of nodes) {
+    const series = await untilSameSamples(node, real, endSeconds, rangeSeconds);
+    assert.ok(series > 500, `only ${series} series`);
+  }
   assert.ok((await ownMetric(real, 'prometheus_remote_storage_samples_retried_total')) > 0, 'it retried');
   assert.equal(await ownMetric(real, 'prometheus_remote_storage_samples_failed_total'), 0);
   assert.equal(await ownMetric(real, 'prometheus_remote_storage_samples_dropped_total'), 0);
 
-  const expected = await samplesOf(real.url, endSeconds, rangeSeconds);
-  assert.ok(expected.size > 500, `only ${expected.size} series`);
-  for (const node of nodes) {
-    let found: string | undefined;
-    // Moved shards are already queried during their handoff.
-    await until(`all samples at ${node.id}`, 30_000, async () => {
-      found = missing(await samplesOf(node.url, endSeconds, rangeSeconds), expected);
-      return found === undefined ? true : undefined;
-    }).catch(() => assert.fail(`${node.id}: ${found}`));
-  }
   const counts = { query: 'sum by (job, instance) (count_over_time(up[1m]))', time: String(endSeconds) };
   const [count, ...responses] = await Promise.all(
     [real, ...nodes].map(({ url }) => api(url, 'query', counts)),

@@ -1,27 +1,19 @@
 /** What tests of remote write need: the samples that servers have, and the queue of a real Prometheus that sends. */
 import assert from 'node:assert/strict';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import type { Server } from '../harness/child.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
-import type { Program } from './programs.ts';
 
 const sendDeadlineMs = 90_000;
 
 /** The sum over all label sets of one of the program's own metrics. */
-export async function ownMetric(program: Program, name: string): Promise<number> {
+export async function ownMetric(program: Server, name: string): Promise<number> {
   const response = await fetch(`${program.url}/metrics`, { signal: AbortSignal.timeout(10_000) });
   let sum = 0;
   for (const line of (await response.text()).split('\n')) {
     if (line.startsWith(`${name}{`) || line.startsWith(`${name} `)) sum += Number(line.split(' ').at(-1));
   }
   return sum;
-}
-
-/** Resolves when every sample up to a time has been sent and acknowledged. */
-export async function untilSent(program: Program, toSeconds: number): Promise<void> {
-  await until(`samples up to ${toSeconds} are acknowledged`, sendDeadlineMs, async () => {
-    const sent = await ownMetric(program, 'prometheus_remote_storage_queue_highest_sent_timestamp_seconds');
-    return sent >= toSeconds ? true : undefined;
-  });
 }
 
 interface RawSeries {
@@ -35,7 +27,7 @@ export async function samplesOf(
   endSeconds: number,
   rangeSeconds: number,
 ): Promise<Map<string, string[]>> {
-  const query = `{job=~"prometheus|node"}[${rangeSeconds}s]`;
+  const query = `{job=~"prometheus|node|alertmanager|down"}[${rangeSeconds}s]`;
   const { data, error } = await api(url, 'query', { query, time: String(endSeconds) });
   assert.equal(error, undefined);
   const all = new Map<string, string[]>();
@@ -50,7 +42,7 @@ export async function samplesOf(
 }
 
 /** What of `expected` is missing or otherwise in `actual`, shortened; undefined when they are equal. */
-export function missing(actual: Map<string, string[]>, expected: Map<string, string[]>): string | undefined {
+function missing(actual: Map<string, string[]>, expected: Map<string, string[]>): string | undefined {
   const found: string[] = [];
   for (const [key, samples] of expected) {
     const present = new Set(actual.get(key));
@@ -62,8 +54,28 @@ export function missing(actual: Map<string, string[]>, expected: Map<string, str
   return found.length === 0 ? undefined : `${found.length} series: ${found.slice(0, 3).join('; ')}`;
 }
 
+/**
+ * Waits until the receiver has exactly the sender's float samples of a range, and returns the number of series. The sender's
+ * highest sent timestamp does not prove that: a scrape can be stored after a later one, and the queue's shards send independently.
+ */
+export async function untilSameSamples(
+  receiver: Server,
+  sender: Server,
+  endSeconds: number,
+  rangeSeconds: number,
+): Promise<number> {
+  const expected = await samplesOf(sender.url, endSeconds, rangeSeconds);
+  const hasAll = async (): Promise<true> => {
+    const found = missing(await samplesOf(receiver.url, endSeconds, rangeSeconds), expected);
+    if (found !== undefined) throw new Error(found);
+    return true;
+  };
+  await until(`all samples at ${receiver.name}`, sendDeadlineMs, hasAll, 500);
+  return expected.size;
+}
+
 /** Resolves when the program has scraped for so much longer. */
-export async function passSeconds(program: Program, seconds: number): Promise<void> {
+export async function passSeconds(program: Server, seconds: number): Promise<void> {
   const from = await ownMetric(program, 'prometheus_remote_storage_highest_timestamp_in_seconds');
   await until(`${seconds} s more of samples`, 60_000, async () => {
     const now = await ownMetric(program, 'prometheus_remote_storage_highest_timestamp_in_seconds');

@@ -1,6 +1,6 @@
 /**
  * A real Prometheus sends by remote write 2.0: floats, native histograms, exemplars, metadata. The node is killed and comes
- * back, then the sender stops and comes back; in the end the node has every sample that the sender has, and no other.
+ * back, then the sender stops and comes back; before and after that, the node has every sample that the sender has, and no other.
  * Meanwhile another Prometheus federates from the node.
  */
 import assert from 'node:assert/strict';
@@ -8,10 +8,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
+import { settledTime, until } from '../harness/api.ts';
+import type { Server } from '../harness/child.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
-import { type Program, startCluster, startReal, testDirectory } from './programs.ts';
-import { missing, ownMetric, passSeconds, samplesOf, untilSent } from './remote_write.ts';
+import { startReal } from './programs.ts';
+import { ownMetric, passSeconds, samplesOf, untilSameSamples } from './remote_write.ts';
 
 interface ExemplarSeries {
   readonly seriesLabels: Readonly<Record<string, string>>;
@@ -29,7 +31,7 @@ async function exemplarsOf(url: string, fromSeconds: number, toSeconds: number):
     .sort();
 }
 
-async function countOf(program: Program, query: string, endSeconds: number): Promise<string> {
+async function countOf(program: Server, query: string, endSeconds: number): Promise<string> {
   const { data, error } = await api(program.url, 'query', { query, time: String(endSeconds) });
   assert.equal(error, undefined);
   return JSON.stringify((data as { result: unknown }).result);
@@ -90,31 +92,32 @@ scrape_configs:
   ]);
   await passSeconds(real, 5);
 
-  await node.stop();
+  await node.kill();
   await passSeconds(real, 2);
   await node.restart();
   await passSeconds(real, 3);
-  // A restarted Prometheus never sends its earlier backlog.
-  await untilSent(real, Math.floor(Date.now() / 1000));
-  await real.stop('SIGTERM');
+  const assertReceivedSince = async (fromSeconds: number): Promise<void> => {
+    const endSeconds = Math.floor(await settledTime(real.url));
+    const rangeSeconds = endSeconds - fromSeconds;
+    const series = await untilSameSamples(node, real, endSeconds, rangeSeconds);
+    assert.ok(series > 500, `only ${series} series`);
+    assert.equal(await ownMetric(real, 'prometheus_remote_storage_samples_failed_total'), 0);
+    assert.equal(await ownMetric(real, 'prometheus_remote_storage_samples_dropped_total'), 0);
+    const counts = `sum(count_over_time(up[${rangeSeconds}s]))`;
+    assert.equal(await countOf(node, counts, endSeconds), await countOf(real, counts, endSeconds));
+    const sent = await exemplarsOf(real.url, fromSeconds, endSeconds);
+    assert.deepEqual(await exemplarsOf(node.url, fromSeconds, endSeconds), sent);
+  };
+  await assertReceivedSince(startSeconds);
+  // Prometheus can stop before it has read its last scrapes from the WAL, and never sends them after a restart.
+  await real.stop();
+  const restartSeconds = Math.ceil(Date.now() / 1000);
   real = await startReal(context, 'prometheus', realPort, flags);
   await until('samples after the restart', 60_000, async () =>
     (await ownMetric(real, 'prometheus_remote_storage_samples_total')) > 0 ? true : undefined,
   );
   await passSeconds(real, 4);
-
-  const endSeconds = Math.floor(Date.now() / 1000) - 2;
-  const rangeSeconds = endSeconds - startSeconds + 5;
-  await untilSent(real, endSeconds + 1);
-  assert.equal(await ownMetric(real, 'prometheus_remote_storage_samples_failed_total'), 0);
-  assert.equal(await ownMetric(real, 'prometheus_remote_storage_samples_dropped_total'), 0);
-  const expected = await samplesOf(real.url, endSeconds, rangeSeconds);
-  assert.ok(expected.size > 500, `only ${expected.size} series`);
-  assert.equal(missing(await samplesOf(node.url, endSeconds, rangeSeconds), expected), undefined);
-  const counts = `sum(count_over_time(up[${rangeSeconds}s]))`;
-  assert.equal(await countOf(node, counts, endSeconds), await countOf(real, counts, endSeconds));
-  const sent = await exemplarsOf(real.url, startSeconds, endSeconds);
-  assert.deepEqual(await exemplarsOf(node.url, startSeconds, endSeconds), sent);
+  await assertReceivedSince(restartSeconds);
 
   // What is federated has the times that the node has, so it is the same at any of them.
   const series = 'count({job="node", cluster="c1"})';

@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import type { RuleGroupView } from '../../src/rules/index.ts';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { skipWithoutPeers, startReal } from './programs.ts';
 
 const general = (rule: object): string => JSON.stringify({ groups: [{ name: 'general', rules: [rule] }] });
 

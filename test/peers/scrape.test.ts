@@ -8,16 +8,19 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
+import { settledTime, until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
-import { startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 
 const testTimeoutMs = 240_000;
 /** Metrics that a scrape itself affects. They differ between scrapers, and may be constant at both. */
 const seenByScrapes = /active_appenders|goroutines|open_fds|go_threads|go_sched_/;
 /** Values that were constant for this long are compared. */
 const stillSeconds = 12;
+const scrapeTimeoutMs = 900;
 
 /** What a hand-written exporter may expose: escapes, special values, own labels, own timestamps, all types. */
 const exposition = `# HELP odd_labels Help with \\\\ and \\n in it.
@@ -61,7 +64,7 @@ function configOf(
   ports: Readonly<Record<'real' | 'exporter' | 'alertmanager' | 'odd' | 'down', number>>,
 ): string {
   const at = (port: number): string => `static_configs: [{targets: ["127.0.0.1:${port}"]}]`;
-  return `global: {scrape_interval: 1s, scrape_timeout: 900ms}
+  return `global: {scrape_interval: 1s, scrape_timeout: ${scrapeTimeoutMs}ms}
 scrape_configs:
 - {job_name: prometheus, ${at(ports.real)}}
 - {job_name: node, ${at(ports.exporter)}, params: {"collect[]": [cpu, meminfo, uname, filesystem]}}
@@ -173,11 +176,33 @@ test('the same configuration scrapes the same series, values, targets and metada
         : undefined;
     });
   }
-  const endSeconds = Math.floor(Date.now() / 1000) - 2;
+  // A scrape that times out on one side marks its series stale, and the next one counts them as added.
+  const isUndisturbed = async (url: string, atSeconds: number): Promise<boolean> => {
+    const timely = `max_over_time(scrape_duration_seconds[4s]) < ${(scrapeTimeoutMs - 10) / 1000}`;
+    const regular = `count_over_time(up[4s]) >= 3 and count_over_time(up[${stillSeconds}s]) >= ${stillSeconds - 1}`;
+    return (await vectorOf(url, `${timely} and ${regular}`, atSeconds)).size === 10;
+  };
+  const endSeconds = await until('a time without late scrapes on either side', 120_000, async () => {
+    const atSeconds = Math.floor(
+      Math.min(...(await Promise.all([settledTime(peer.url), settledTime(first.url)]))),
+    );
+    const isUsable =
+      (await isUndisturbed(peer.url, atSeconds)) && (await isUndisturbed(first.url, atSeconds));
+    return isUsable ? atSeconds : undefined;
+  });
 
   await context.test('targets', async () => {
-    const expected = await targetsOf(peer.url);
-    for (const node of nodes) assert.deepEqual(await targetsOf(node.url), expected);
+    for (const node of nodes) {
+      // Health is that of the latest scrape, which may have timed out on one side.
+      let [actual, expected]: unknown[] = [];
+      await until('the same targets', 30_000, async () => {
+        [actual, expected] = await Promise.all([targetsOf(node.url), targetsOf(peer.url)]);
+        return isDeepStrictEqual(actual, expected) || undefined;
+      }).catch((error: unknown) => {
+        assert.deepEqual(actual, expected);
+        throw error;
+      });
+    }
   });
 
   await context.test('health and the series about each scrape', async () => {

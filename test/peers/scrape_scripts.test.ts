@@ -9,8 +9,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { delay, systemClock } from '../../src/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
-import { startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 import { jobFields, scripts, serveScripts } from './scrape_scripts.ts';
 
 const testTimeoutMs = 180_000;

@@ -5,9 +5,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { memberFlags, TestNodes } from '../cluster/test_nodes.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { samplesSince } from '../replication/client.ts';
-import { freePorts, skipWithoutPeers, startReal } from './programs.ts';
+import { skipWithoutPeers, startReal } from './programs.ts';
 
 const targets = 6;
 

@@ -1,11 +1,12 @@
 /** Starts real servers through the script that TORCHRING_SERVICES_UP names. */
 import { spawn } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { endProcess } from '../../src/base/testing/peer.ts';
 import { freePortRange } from '../../src/base/testing/ports.ts';
-import { until } from '../scenario/api.ts';
-import { type Cleanup, skipWithoutPeers, testDirectory } from './programs.ts';
+import { until } from '../harness/api.ts';
+import { type Cleanup, testDirectory } from '../harness/nodes.ts';
+import { skipWithoutPeers } from './programs.ts';
 
 export const servicesUp: string = process.env['TORCHRING_SERVICES_UP'] ?? '';
 export const skipWithoutServices: string | boolean =
@@ -27,6 +28,8 @@ export async function startService(context: Cleanup, name: string): Promise<Serv
   const ready = join(directory, 'ready');
   const port = await freePortRange();
   const start = async (): Promise<void> => {
+    // Readiness may be read from a log, and that of the previous start would pass at once.
+    for (const log of globSync(join(directory, '*.log'))) rmSync(log);
     const child = spawn(servicesUp, ['run', name, directory, String(port)], {
       stdio: ['ignore', 'ignore', 'inherit'],
     });

@@ -10,8 +10,9 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { delay, systemClock } from '../../src/base/index.ts';
 import { freePorts } from '../../src/base/testing/peer.ts';
+import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
-import { type Cleanup, startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 import { serveScripts } from './scrape_scripts.ts';
 import { blackboxConfig, momentary, sideConfig, sideScripts } from './side_by_side_targets.ts';
 

@@ -1,12 +1,14 @@
 /** A cluster and Prometheus follow the same edits, which end no series until the last one. */
 import assert from 'node:assert/strict';
-import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import { serveProvider } from '../discovery/provider.ts';
-import { query, until } from '../scenario/api.ts';
-import { freePorts, skipWithoutPeers, startCluster, startReal, testDirectory } from './programs.ts';
+import { query, until } from '../harness/api.ts';
+import { replaceFile } from '../harness/files.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
+import { skipWithoutPeers, startReal } from './programs.ts';
 
 const deadlineMs = 60_000;
 const valueAt = async (url: string, expr: string): Promise<number> =>
@@ -16,10 +18,8 @@ test('new addresses, another interval and renamed groups leave no gap', {
   skip: skipWithoutPeers,
 }, async (context) => {
   const directory = testDirectory(context);
-  const write = (name: string, content: object): void => {
-    writeFileSync(join(directory, 'next'), JSON.stringify(content));
-    renameSync(join(directory, 'next'), join(directory, name));
-  };
+  const write = (name: string, content: object): void =>
+    replaceFile(join(directory, name), JSON.stringify(content));
   const listTargets = async (count: number): Promise<void> => {
     const url = await serveProvider(
       context,

@@ -7,10 +7,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { until } from '../scenario/api.ts';
+import { settledTime, until } from '../harness/api.ts';
+import type { Server } from '../harness/child.ts';
+import type { TestNode } from '../harness/node.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
-import { type PeerNode, type Program, realTool, startCluster, startReal, testDirectory } from './programs.ts';
-import { untilSent } from './remote_write.ts';
+import { realTool, startReal } from './programs.ts';
+import { untilSameSamples } from './remote_write.ts';
 
 const testTimeoutMs = 180_000;
 
@@ -19,7 +22,7 @@ const skip = skipWithoutPeers;
 /** A node of ours and a real Prometheus with the same data: it scrapes itself and writes to the node. */
 async function startPair(
   context: Parameters<typeof testDirectory>[0],
-): Promise<{ ours: PeerNode; real: Program }> {
+): Promise<{ ours: TestNode; real: Server }> {
   const directory = testDirectory(context);
   const nothing = join(directory, 'nothing.yml');
   writeFileSync(nothing, 'global: {}\n');
@@ -50,8 +53,8 @@ const sortedLines = (text: string): string[] => text.split('\n').sort();
 
 test('tools and Grafana find a Prometheus', { skip, timeout: testTimeoutMs }, async (context) => {
   const { ours, real } = await startPair(context);
-  const endSeconds = Math.floor(Date.now() / 1000) - 2;
-  await untilSent(real, endSeconds + 1);
+  const endSeconds = Math.floor(await settledTime(real.url));
+  await untilSameSamples(ours, real, endSeconds, testTimeoutMs / 1000);
 
   await context.test('promtool query says the same of both', async () => {
     const time = `--time=${endSeconds}`;

@@ -13,7 +13,7 @@ import {
   type Socket,
 } from 'node:net';
 import { join } from 'node:path';
-import type { Cleanup } from './programs.ts';
+import type { Cleanup } from '../harness/nodes.ts';
 
 /** Fields of scrape configurations, by job name. */
 export type Jobs = Record<string, object>;

@@ -13,8 +13,9 @@ import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { snappyCompress } from '../../src/remote/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
-import { startCluster, startReal, testDirectory } from './programs.ts';
+import { startReal } from './programs.ts';
 
 const seed = Number(process.env['TORCHRING_PEERS_SEED'] ?? 1);
 const requests = 600;

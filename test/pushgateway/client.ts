@@ -5,8 +5,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { sizeDelimitedEncode } from '@bufbuild/protobuf/wire';
 import { MetricFamilySchema, MetricSchema } from '../../proto/gen/io/prometheus/client/metrics_pb.ts';
-import { type Cleanup, type PeerNode, startCluster, testDirectory } from '../peers/programs.ts';
-import { query, until } from '../scenario/api.ts';
+import { query, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 
 export const protobufType =
   'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited';
@@ -15,7 +16,7 @@ export async function startGateways(
   context: Cleanup,
   count: number,
   flags: readonly string[] = ['--web.enable-pushgateway'],
-): Promise<{ nodes: PeerNode[]; configFile: string }> {
+): Promise<{ nodes: TestNode[]; configFile: string }> {
   const configFile = join(testDirectory(context), 'prometheus.yml');
   writeFileSync(configFile, 'global: {scrape_interval: 2s}\n');
   return { nodes: await startCluster(context, count, configFile, ['--workers=1', ...flags]), configFile };

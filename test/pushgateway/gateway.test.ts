@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { freePorts, type PeerNode, startJoiner } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { startJoiner } from '../harness/nodes.ts';
 import { nativeHistogramBody, protobufType, startGateways, untilValues } from './client.ts';
 
 async function put(url: string, path: string, body: string | Buffer, headers = {}): Promise<string> {
@@ -67,7 +69,7 @@ async function checkExpiry(url: string): Promise<void> {
 
 test('a Pushgateway on a node that joins a leader without the flags', async (context) => {
   const { nodes, configFile } = await startGateways(context, 1, []);
-  const [plain] = nodes as [PeerNode];
+  const [plain] = nodes as [TestNode];
   const [port] = await freePorts(1);
   const { url, address } = await startJoiner(context, nodes, configFile, [
     '--workers=1',

@@ -1,8 +1,9 @@
 /** Pushes and deletes through all nodes while nodes are killed, then restarts the whole cluster. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cleanup, PeerNode } from '../peers/programs.ts';
-import { cluster, until } from '../scenario/api.ts';
+import { cluster, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import type { Cleanup } from '../harness/nodes.ts';
 import { startGateways, untilValues } from './client.ts';
 
 const deadlineMs = 90_000;
@@ -57,7 +58,7 @@ class Workload {
   }
 }
 
-async function verify(nodes: readonly PeerNode[], { expected }: Workload): Promise<void> {
+async function verify(nodes: readonly TestNode[], { expected }: Workload): Promise<void> {
   for (const { id, url } of nodes) {
     const text = await until(`${id} serves the groups`, deadlineMs, async () => {
       // Acknowledged only when this node is in contact with a leader.
@@ -91,8 +92,8 @@ export async function pushDuringKills(
         async () => (await cluster(nodes[0]?.url ?? '')).leader ?? undefined,
       );
       const index = nodes.findIndex(({ id }) => (id === leader) === (kill % 2 === 1));
-      const victim = nodes[index] as PeerNode;
-      await victim.stop();
+      const victim = nodes[index] as TestNode;
+      await victim.kill();
       await workload.progress();
       nodes[index] = await victim.restart();
       report(`kill ${kill}/${kills}: ${victim.id}, ${workload.acknowledged} requests acknowledged`);
@@ -102,7 +103,7 @@ export async function pushDuringKills(
     await Promise.all(clients);
   }
   await verify(nodes, workload);
-  await Promise.all(nodes.map((node) => node.stop()));
+  await Promise.all(nodes.map((node) => node.kill()));
   await verify(await Promise.all(nodes.map((node) => node.restart())), workload);
   const deleted = [...workload.expected.values()].filter((value) => value === undefined).length;
   assert.ok(deleted > 0);

@@ -12,7 +12,7 @@ import { systemClock } from '../../src/base/index.ts';
 import { withSigV4 } from '../../src/node/alertmanagers/signed_client.ts';
 import { Endpoint } from '../../src/remote_storage/endpoint.ts';
 import { writeConfig } from '../../src/remote_storage/testing/world.ts';
-import { testDirectory } from '../peers/programs.ts';
+import { testDirectory } from '../harness/nodes.ts';
 
 const signal = new AbortController().signal;
 const sigv4 = { region: 'eu-west-1', access_key: 'AKID', secret_key: 'secret' };

@@ -5,8 +5,9 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { type Cleanup, type PeerNode, startCluster, startJoiner, testDirectory } from '../peers/programs.ts';
-import { query, targets, until } from '../scenario/api.ts';
+import { query, targets, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { type Cleanup, startCluster, startJoiner, testDirectory } from '../harness/nodes.ts';
 import {
   metricSum,
   type RawSamples,
@@ -42,7 +43,7 @@ export async function startTargets(context: Cleanup, count: number): Promise<str
 }
 
 /** Resolves when every target has been scraped `scrapes` more times. */
-async function progress({ url }: PeerNode, scrapes: number): Promise<void> {
+async function progress({ url }: TestNode, scrapes: number): Promise<void> {
   const sinceMs = Date.now();
   await until('every target is scraped', deadlineMs, async () => {
     const { data } = await query(url, `count_over_time(up[${Date.now() - sinceMs + 1}ms]) >= ${scrapes}`);
@@ -74,7 +75,7 @@ scrape_configs: [${await startTargets(context, targetCount)}]
 remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_config: ${queue}}`)}]`,
   );
   const nodes = await startCluster(context, 3, configFile, flags);
-  const node = (index: number): PeerNode => nodes[index % nodes.length] as PeerNode;
+  const node = (index: number): TestNode => nodes[index % nodes.length] as TestNode;
   /** What each kill has left. The killed node's WAL may have a later scrape, which then arrives out of order. */
   const survivors: { readonly atMs: number; readonly samples: RawSamples }[] = [];
   const kill = async (index: number): Promise<void> => {
@@ -82,7 +83,7 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
       const responses = await Promise.all(nodes.map(({ url }) => fetch(`${url}/-/in-sync`)));
       return responses.every(({ ok }) => ok) || undefined;
     });
-    await node(index).stop();
+    await node(index).kill();
     const atMs = Date.now();
     await progress(node(index + 1), 3);
     const read = (): Promise<RawSamples> => rawSamples(node(index + 1).url, selector, atMs);
@@ -96,7 +97,7 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
   await Promise.all(receivers.map((one) => one.stop()));
   await progress(node(0), 4);
   await kill(kills);
-  await Promise.all(receivers.map((one) => one.start()));
+  await Promise.all(receivers.map((one) => one.restart()));
   report('the receivers are back');
 
   const joiner = await startJoiner(context, nodes, configFile, flags);

@@ -8,8 +8,9 @@ import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../.
 import { snappyCompress } from '../../src/remote/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { batchOf } from '../../src/tsdb/testing/fixtures.ts';
-import { type Cleanup, skipWithoutPeers, startCluster, testDirectory } from '../peers/programs.ts';
-import { query, until } from '../scenario/api.ts';
+import { query, until } from '../harness/api.ts';
+import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
+import { skipWithoutPeers } from '../peers/programs.ts';
 import { startTargets } from './faults.ts';
 import { metricSum, rawSamples, startPrometheus, untilReceived } from './receivers.ts';
 
@@ -151,9 +152,9 @@ test('an agent keeps samples until they are sent, and serves no queries', option
     60_000,
     async () => (await metricSum(started.node.url, appended)) > 200 || undefined,
   );
-  await started.node.stop();
+  await started.node.kill();
   const node = await started.node.restart();
-  await prometheus.start();
+  await prometheus.restart();
   const count = async (selector: string) => (await rawSamples(prometheus.url, selector, Date.now())).size;
   await until('the backlog arrives', 60_000, async () => (await count('pushed')) === 1 || undefined);
   const oldestMs = async () =>

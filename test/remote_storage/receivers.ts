@@ -1,37 +1,22 @@
 /** A real Prometheus and a real VictoriaMetrics as remote write receivers, and their raw samples. */
+
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { endProcess, peersDirectory } from '../../src/base/testing/peer.ts';
-import { type Cleanup, freePorts, startReal, testDirectory } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
+import { peersDirectory } from '../../src/base/testing/peer.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { until } from '../harness/api.ts';
+import { Server } from '../harness/child.ts';
+import { type Cleanup, testDirectory } from '../harness/nodes.ts';
+import { startReal } from '../peers/programs.ts';
 
 /** Values by series and timestamp. */
 export type RawSamples = Map<string, string>;
 
 export const timeMsOf = (key: string): number => Math.round(Number(key.split(' ').at(-1)) * 1000);
 
-export interface Receiver {
-  readonly url: string;
-  stop(): Promise<void>;
-  start(): Promise<void>;
-}
-
-async function receiver(start: (port: number) => Promise<() => Promise<void>>): Promise<Receiver> {
-  const [port = 0] = await freePorts(1);
-  let stop = await start(port);
-  return {
-    url: `http://127.0.0.1:${port}`,
-    stop: () => stop(),
-    start: async () => {
-      stop = await start(port);
-    },
-  };
-}
-
 /** Without an out-of-order window, so that it refuses repeats. */
-export function startPrometheus(context: Cleanup, more: readonly string[] = []): Promise<Receiver> {
+export async function startPrometheus(context: Cleanup, more: readonly string[] = []): Promise<Server> {
   const directory = testDirectory(context);
   writeFileSync(join(directory, 'prometheus.yml'), '');
   const flags = [
@@ -40,29 +25,22 @@ export function startPrometheus(context: Cleanup, more: readonly string[] = []):
     '--web.enable-remote-write-receiver',
     ...more,
   ];
-  return receiver(async (port) => {
-    const program = await startReal(context, 'prometheus', port, flags);
-    return () => program.stop('SIGTERM');
-  });
+  const [port = 0] = await freePorts(1);
+  return startReal(context, 'prometheus', port, flags);
 }
 
-export function startVictoriaMetrics(context: Cleanup): Promise<Receiver> {
+export async function startVictoriaMetrics(context: Cleanup): Promise<Server> {
   const directory = testDirectory(context);
-  return receiver(async (port) => {
-    const flags = [
-      `-httpListenAddr=127.0.0.1:${port}`,
-      `-storageDataPath=${directory}`,
-      '-search.latencyOffset=0s',
-    ];
-    const child = spawn(join(peersDirectory, 'victoria-metrics'), flags, { stdio: 'ignore' });
-    context.after(() => endProcess(child, 'SIGKILL'));
-    await until(
-      'VictoriaMetrics starts',
-      60_000,
-      async () => (await fetch(`http://127.0.0.1:${port}/health`)).ok || undefined,
-    );
-    return () => endProcess(child, 'SIGTERM');
-  });
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const flags = [
+    `-httpListenAddr=${address}`,
+    `-storageDataPath=${directory}/data`,
+    '-search.latencyOffset=0s',
+  ];
+  const options = { executable: join(peersDirectory, 'victoria-metrics'), readyPath: '/health' };
+  const server = new Server('VictoriaMetrics', flags, join(directory, 'log'), address, options);
+  context.after(() => server.kill());
+  return server.restart();
 }
 
 interface Matrix {

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { until } from '../harness/api.ts';
 import { samplesSince } from '../replication/client.ts';
-import { until } from '../scenario/api.ts';
-import { deadlineMs, TestCluster } from './nodes.ts';
+import { deadlineMs, ProbeCluster } from './probe_cluster.ts';
 
 const targets = 30;
 /** So that several scrapes are in flight at any moment. */
@@ -20,7 +20,7 @@ for (const nodes of [1, 3]) {
       setTimeout(() => response.setHeader('content-type', 'text/plain').end(body), responseMs);
     }).listen(0, '127.0.0.1');
     await once(exporter, 'listening');
-    const cluster = new TestCluster();
+    const cluster = new ProbeCluster();
     context.after(() => cluster.close().finally(() => exporter.close()));
     const address = `127.0.0.1:${(exporter.address() as AddressInfo).port}`;
     const groups = Array.from({ length: targets }, (_, i) => ({
@@ -33,17 +33,17 @@ for (const nodes of [1, 3]) {
     const startMs = Date.now();
     await cluster.logged(async () => {
       await cluster.start(nodes, { config });
-      const { child } = cluster.node(0);
+      const node = cluster.node(0);
       const first = requests + 1;
       await until('targets are being scraped', deadlineMs, async () => requests > first + 12 || undefined);
-      const [last, linesBefore] = [requests, child.logLines().length];
-      assert.equal(await child.stop(), 0);
-      const warnings = child
+      const [last, linesBefore] = [requests, node.logLines().length];
+      assert.equal(await node.stop(), 0);
+      const warnings = node
         .logLines()
         .slice(linesBefore)
         .filter((line) => /level=(WARN|ERROR)/.test(line));
       assert.deepEqual(warnings, []);
-      if (nodes === 1) child.start();
+      if (nodes === 1) node.start();
       await until(`scrapes ${first} to ${last} are stored`, deadlineMs, async () => {
         const series = await samplesSince(cluster.node(nodes - 1).url, 'request', startMs);
         if (typeof series === 'string') throw new Error(series);

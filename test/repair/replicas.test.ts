@@ -4,20 +4,12 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
 import { cutOff, flipBit, largestFile, overwrite } from './damage.ts';
-import {
-  count,
-  deadlineMs,
-  metric,
-  TestCluster,
-  type TestNode,
-  untilProblem,
-  verify,
-  viewOf,
-} from './nodes.ts';
+import { count, deadlineMs, ProbeCluster, untilProblem, verify } from './probe_cluster.ts';
 
-const cluster = new TestCluster();
+const cluster = new ProbeCluster();
 const blockMs = 2 * 3_600_000;
 let nextMs = (Math.floor(Date.now() / blockMs) - 10) * blockMs;
 
@@ -62,14 +54,14 @@ test(
   'a flipped bit in the WAL is detected, quarantined and repaired',
   cluster.logged(async () => {
     const node = cluster.node(0);
-    await node.child.kill();
+    await node.kill();
     const wal = largestFile(join(node.data, 'store-0'), /\.log$/);
     flipBit(wal, 0.7);
     const damaged = readFileSync(wal);
-    node.child.start();
+    node.start();
     await assertRepaired(node);
     assert.equal(cluster.written, 50_000);
-    assert.ok((await metric(node, 'prometheus_tsdb_wal_corruptions_total')) > 0);
+    assert.ok((await node.metric('prometheus_tsdb_wal_corruptions_total')) > 0);
     const [kept = ''] = globSync(join(node.data, 'quarantine', '*', basename(wal)));
     assert.deepEqual(readFileSync(kept), damaged);
     clearQuarantine(node);
@@ -92,9 +84,9 @@ test(
     });
     assert.equal(deletion.status, 204);
     await writeMore(3);
-    await node.child.kill();
+    await node.kill();
     truncateSync(wal, size);
-    node.child.start();
+    node.start();
     await assertRepaired(node);
     for (const each of cluster.nodes) assert.equal((await count(each, 'secret')).samples, 0);
     clearQuarantine(node);
@@ -119,16 +111,16 @@ test(
   'a node with a damaged Raft log rejoins and votes again',
   cluster.logged(async () => {
     const node = cluster.node(2);
-    const { controlGroup } = await viewOf(node);
-    await node.child.kill();
+    const { controlGroup } = await node.view();
+    await node.kill();
     cutOff(largestFile(join(node.data, 'control'), /\.log$/), 0.5);
-    node.child.start();
+    node.start();
     await assertRepaired(node, 'raft_log_quarantined');
     await until('it leads', deadlineMs, async () => {
       await fetch(`${node.url}/api/v1/cluster/transfer?id=${node.id}`, { method: 'POST' });
-      return (await viewOf(node)).leader === node.id || undefined;
+      return (await node.view()).leader === node.id || undefined;
     });
-    assert.equal((await viewOf(node)).controlGroup?.id, controlGroup?.id);
+    assert.equal((await node.view()).controlGroup?.id, controlGroup?.id);
   }),
 );
 
@@ -139,12 +131,12 @@ test(
   { skip },
   cluster.logged(async () => {
     const node = cluster.node(2);
-    execFileSync('prlimit', [`--pid=${node.child.pid}`, '--fsize=0:']);
+    execFileSync('prlimit', [`--pid=${node.pid}`, '--fsize=0:']);
     await writeMore(3);
     await untilProblem(node, 'disk_full');
-    assert.ok((await viewOf(cluster.node(0))).shards.every(({ owner }) => owner !== node.id));
+    assert.ok((await cluster.node(0).view()).shards.every(({ owner }) => owner !== node.id));
     await cluster.assertComplete();
-    execFileSync('prlimit', [`--pid=${node.child.pid}`, '--fsize=unlimited:']);
+    execFileSync('prlimit', [`--pid=${node.pid}`, '--fsize=unlimited:']);
     await cluster.untilInSync();
     await cluster.assertComplete();
     await untilVerified();

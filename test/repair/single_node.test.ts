@@ -4,11 +4,11 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
 import { largestFile, overwrite } from './damage.ts';
-import { count, deadlineMs, metric, seriesCount, TestCluster, untilProblem } from './nodes.ts';
+import { count, deadlineMs, ProbeCluster, seriesCount, untilProblem } from './probe_cluster.ts';
 
-const cluster = new TestCluster();
+const cluster = new ProbeCluster();
 const stepMs = 6 * 60_000;
 
 before(
@@ -27,18 +27,18 @@ test(
   cluster.logged(async () => {
     const node = cluster.node(0);
     const timeMs = Date.now();
-    execFileSync('prlimit', [`--pid=${node.child.pid}`, '--fsize=0:']);
+    execFileSync('prlimit', [`--pid=${node.pid}`, '--fsize=0:']);
     assert.equal(await cluster.write(timeMs, node, 'refused'), 503);
     await until(
       'both stores have retried',
       deadlineMs,
-      async () => (await metric(node, 'torchring_tsdb_failed_writes_total')) >= 4 || undefined,
+      async () => (await node.metric('torchring_tsdb_failed_writes_total')) >= 4 || undefined,
     );
     assert.deepEqual(await count(node), { samples: 50_000, warnings: '' });
-    execFileSync('prlimit', [`--pid=${node.child.pid}`, '--fsize=unlimited:']);
+    execFileSync('prlimit', [`--pid=${node.pid}`, '--fsize=unlimited:']);
     await cluster.fill(timeMs, 1, 1);
     await until('the log file is written again', deadlineMs, async () =>
-      node.child.logLines().find((line) => line.includes('Disk writes recovered')),
+      node.logLines().find((line) => line.includes('Disk writes recovered')),
     );
   }),
 );
@@ -49,12 +49,12 @@ test(
     const node = cluster.node(0);
     await cluster.finishMaintenance();
     // A start turns the engine's WAL into a table.
-    await node.child.kill();
-    node.child.start();
+    await node.kill();
+    node.start();
     await cluster.assertComplete();
-    await node.child.kill();
+    await node.kill();
     overwrite(largestFile(join(node.data, 'store-0'), /\.ldb$/), 0.3, 100_000);
-    node.child.start();
+    node.start();
     assert.match(await untilProblem(node, 'data_lost'), /samples from \d{4}-\S+ to \d{4}-\S+ may be missing/);
     const { samples, warnings } = await count(node);
     assert.ok(samples < cluster.written && samples > cluster.written / 2, `${samples} samples are left`);
@@ -67,7 +67,7 @@ test(
 );
 
 test('below the minimum of free space it refuses samples and serves queries', async (context) => {
-  const full = new TestCluster();
+  const full = new ProbeCluster();
   context.after(() => full.close());
   await full.start(1, { flags: ['--storage.min-free-space=1000TB'] });
   assert.match(await untilProblem(full.node(0), 'disk_full'), /almost full/);

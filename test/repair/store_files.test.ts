@@ -64,16 +64,20 @@ async function populate(engine: EngineName): Promise<void> {
   }
 }
 
+async function copyOfStore(engine: EngineName): Promise<string> {
+  if (!existsSync(join(root, engine))) await populate(engine);
+  const copy = mkdtempSync(join(root, 'copy-'));
+  cpSync(join(root, engine), copy, { recursive: true });
+  return join(copy, 'store-0');
+}
+
 /** Resolves with the share of the samples that survived. */
 async function survives(
   engine: EngineName,
   damage: (path: string) => unknown,
   file?: RegExp,
 ): Promise<number> {
-  if (!existsSync(join(root, engine))) await populate(engine);
-  const copy = mkdtempSync(join(root, 'copy-'));
-  cpSync(join(root, engine), copy, { recursive: true });
-  const path = join(copy, 'store-0');
+  const path = await copyOfStore(engine);
   const target = file === undefined ? path : largestFile(path, file);
   await damage(target);
   const damaged = /\.(ldb|log)$/.test(target) && existsSync(target) ? readFileSync(target) : undefined;
@@ -127,6 +131,35 @@ for (const engine of engineNames) {
 test('a missing table or store is named', async () => {
   assertBetween(await survives('level', rmSync, table), 0);
   assert.equal(await survives('level', (path) => rmSync(path, { recursive: true })), 0);
+});
+
+test('a damaged table is named and quarantined although a compaction rewrites it before the repair', async () => {
+  const path = await copyOfStore('level');
+  const { directory, integrity } = await open(path, 'level');
+  const target = largestFile(path, table);
+  flipBit(target, 0.5);
+  const damaged = readFileSync(target);
+  const scope = { shards: [], pause: async () => undefined };
+  await directory.check(scope);
+  const found = structuredClone(integrity.unassessed);
+  const request = await directory.check(scope);
+  assert.deepEqual(integrity.unassessed, found, 'a second check adds nothing');
+  await integrity.files.writeNote('repair', request);
+  await directory.close();
+  const engine = await engineNamed('level')(path);
+  await engine.compact({ from: Uint8Array.of(0), to: Uint8Array.of(0xff, 0xff) });
+  await engine.close();
+  assert.ok(!existsSync(target));
+
+  const repaired = await open(path, 'level', new ManualClock(nowMs + 1));
+  const { id, causes, losses } = repaired.integrity.assessed ?? assert.fail('no incident');
+  assert.match(causes.join(), new RegExp(`^${basename(target)} is damaged at byte`));
+  assert.notDeepEqual(losses, []);
+  assert.ok(readFileSync(join(integrity.files.quarantinePath(id), basename(target))).equals(damaged));
+  await repaired.directory.close();
+  const again = await open(path, 'level', new ManualClock(nowMs + 2));
+  assert.equal(again.integrity.assessed, undefined, 'an earlier incident is not taken for a new one');
+  await again.directory.close();
 });
 
 test('a damaged manifest loses no sample', async () => {

@@ -1,7 +1,7 @@
 /** Series deleted while a node is down do not come back with it. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { until } from '../scenario/api.ts';
+import { until } from '../harness/api.ts';
 import { allCopied, untilUp } from '../scenario/main_job.ts';
 import { ProcessCluster } from '../scenario/process_cluster.ts';
 import { samplesSince, write } from './client.ts';

@@ -1,7 +1,7 @@
 /** What a failover promises apart from its speed, which `failover_run.ts` measures. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, until } from '../scenario/api.ts';
+import { cluster as clusterView, until } from '../harness/api.ts';
 import type { ProcessNode } from '../scenario/process_cluster.ts';
 import { FailoverCluster } from './failover.ts';
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { cluster as clusterView, until } from '../scenario/api.ts';
+import { cluster as clusterView, until } from '../harness/api.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { type Series, samplesSince } from './client.ts';
 import { longestGap } from './target_watch.ts';

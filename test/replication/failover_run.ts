@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { cluster as clusterView, until } from '../scenario/api.ts';
+import { cluster as clusterView, until } from '../harness/api.ts';
 import type { ProcessNode } from '../scenario/process_cluster.ts';
 import { write } from './client.ts';
 import { FailoverCluster } from './failover.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, until } from '../scenario/api.ts';
+import { cluster as clusterView, until } from '../harness/api.ts';
 import { untilUp } from '../scenario/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { samplesSince, write } from './client.ts';

@@ -4,7 +4,7 @@
  * has to give such a result.
  */
 import { delay, type Random, seededRandom, systemClock } from '../../src/base/index.ts';
-import { type ClusterView, cluster as clusterView, until } from '../scenario/api.ts';
+import { type ClusterView, cluster as clusterView, until } from '../harness/api.ts';
 import { targetCount, untilUp } from '../scenario/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { countTargets, samplesSince, write } from './client.ts';

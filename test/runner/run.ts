@@ -21,8 +21,10 @@ const used = tokens.flatMap((token) => {
 const options = process.argv.slice(2).filter((_, index) => !used.includes(index));
 
 function argumentsOf(name: string): string[] {
-  const suite = longSuites[name];
-  if (suite === undefined) return [`${import.meta.dirname}/run_files.ts`, `--tier=${name}`, ...options];
+  const suite = longSuites[name] ?? {
+    program: [`${import.meta.dirname}/run_files.ts`, `--tier=${name}`],
+    seedOption: '--seed',
+  };
   if (values['fresh-seeds'] !== true || suite.seedOption === undefined) return [...suite.program, ...options];
   const seed = `${suite.seedOption}=${randomInt(1e9)}`;
   process.stdout.write(`To repeat this run: npm test -- ${['--suite', name, seed, ...options].join(' ')}\n`);

@@ -1,4 +1,5 @@
 /** Runs one test file in its own process and collects its outcome. */
+import { readFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { run } from 'node:test';
@@ -7,6 +8,7 @@ import { spec, type TestEvent } from 'node:test/reporters';
 const fileDeadlineMs = 15 * 60_000;
 const backgroundDeadlineMs = 45 * 60_000;
 const lowestPriority = `--import=data:text/javascript,process.getBuiltinModule('node:os').setPriority(19)`;
+const seedProperties = `--import=${import.meta.resolve('./seed_properties.ts')}`;
 const reasonLengthMax = 2_000;
 
 // Each concurrent run listens for the end of the process.
@@ -30,9 +32,11 @@ function reasonOf(error: Error): string {
 
 export async function runFile(file: string, isInBackground: boolean): Promise<FileResult> {
   const startedMs = performance.now();
+  // Loading the library into every process would slow the run. A missing file fails below.
+  const hasProperties = (await readFile(file, 'utf8').catch(() => '')).includes('fast-check');
   const events: TestEvent[] = await run({
     files: [file],
-    execArgv: isInBackground ? [lowestPriority] : [],
+    execArgv: [...(isInBackground ? [lowestPriority] : []), ...(hasProperties ? [seedProperties] : [])],
     signal: AbortSignal.timeout(isInBackground ? backgroundDeadlineMs : fileDeadlineMs),
   }).toArray();
   const passes = events.flatMap(({ type, data }) => (type === 'test:pass' ? [data] : []));

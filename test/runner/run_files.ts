@@ -1,6 +1,6 @@
 /**
  * Runs a tier of the tests, or the given files, several at a time, and lists the slowest files.
- * Usage: npm test -- [--tier quick|slow|all] [--cores N] [--no-skips] [FILE...]
+ * Usage: npm test -- [--tier quick|slow|all] [--cores N] [--seed N] [--no-skips] [FILE...]
  */
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
@@ -21,6 +21,7 @@ const { values, positionals } = parseArgs({
     tier: { type: 'string', default: 'quick' },
     // Slightly more than there are: even a busy test waits at times.
     cores: { type: 'string', default: String(Math.min(8, availableParallelism()) + 0.5) },
+    seed: { type: 'string', default: process.env['TORCHRING_SEED'] ?? '1' },
     'no-skips': { type: 'boolean', default: false },
   },
 });
@@ -29,6 +30,8 @@ if (tier !== 'quick' && tier !== 'slow' && tier !== 'all')
   throw new Error('--tier must be quick, slow or all');
 const cores = Math.floor(Number(values.cores) * 4) / 4;
 if (!(cores >= 1)) throw new Error('--cores must be at least 1');
+if (!/^-?\d+$/.test(values.seed)) throw new Error('--seed must be an integer');
+process.env['TORCHRING_SEED'] = values.seed;
 
 // Without it, every test process strips the types of the same modules again.
 process.env['NODE_COMPILE_CACHE'] ??= resolve('node_modules/.cache/tests');

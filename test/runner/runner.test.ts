@@ -55,6 +55,18 @@ test('a skip fails the run only with --no-skips', () => {
   assert.equal(run(bodies, '--no-skips').status, 1);
 });
 
+test('a property test draws the same cases in every run, and others with --fresh-seeds', () => {
+  const body = `import fc from '${import.meta.resolve('fast-check')}';
+    test('drew ' + fc.sample(fc.uuid(), 3), () => {});`;
+  const drawn = ({ stdout }: { stdout: string }) => /drew \S+/.exec(stdout)?.[0] ?? assert.fail(stdout);
+  const usual = drawn(run([body]));
+  assert.equal(drawn(run([body])), usual);
+  const fresh = run([body], '--fresh-seeds');
+  assert.notEqual(drawn(fresh), usual);
+  const seed = /--seed=\d+/.exec(fresh.stdout)?.[0] ?? assert.fail(fresh.stdout);
+  assert.equal(drawn(run([body], seed)), drawn(fresh));
+});
+
 test('suites are listed, exist, get their options and a fresh seed, and run every night', () => {
   const nightly = readFileSync('.github/workflows/nightly.yml', 'utf8');
   const { stdout: list } = run([], '--list');

@@ -88,7 +88,7 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     program: ['--test', 'test/integration/**/*.it.ts'],
   },
   chart: {
-    description: 'The Helm chart on a Kubernetes node; needs Docker and TORCHRING_KUBE_UP',
+    description: 'The Helm chart on a Kubernetes node (--install-only); needs Docker and TORCHRING_KUBE_UP',
     program: ['test/kubernetes/cluster.ts'],
   },
 };

@@ -24,10 +24,14 @@ const slow = [
   'src/config/config.test.ts',
   'src/discovery/group_list.test.ts',
   'src/model/regex/anchored_regex.test.ts',
+  'src/node/policy/allowances.test.ts',
   'src/node/storage/storage_engine.test.ts',
   'src/promql/distribute/*',
   'src/query/cache/range_cache.test.ts',
+  'src/remote_storage/write/{position,requests}.test.ts',
+  'src/replication/reconciliation/reconciliation.test.ts',
   'src/runtime/threads/threads.test.ts',
+  'src/shards/{downsampling,totals}.test.ts',
   'src/tsdb/{engines,full_disk}.test.ts',
   'src/tsdb/{shard,window}/*',
 ];
@@ -35,6 +39,7 @@ const slow = [
 /** These start real processes and mostly wait for scrapes, elections and timeouts. */
 const mostlyWaiting = [
   'test/{access,alerting,cluster,http,import,limits,peers,remote_storage,repair,replication,scenario,transfer}/**',
+  'test/upgrade/released_data.test.ts',
 ];
 
 /** These check every scrape of a short interval, so a busy neighbour would fail them. */

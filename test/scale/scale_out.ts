@@ -4,9 +4,9 @@
  */
 import { delay, systemClock } from '../../src/base/index.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
+import { cluster as clusterView, query, until } from '../harness/api.ts';
 import { samplesSince, write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
-import { cluster as clusterView, query, until } from '../scenario/api.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 
 export interface ScaleOptions {

@@ -1,7 +1,7 @@
 /** One of three nodes is drained, stopped and forgotten: no data is missing, and no node waits for it. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, query, until } from './api.ts';
+import { cluster as clusterView, query, settledTime, until } from '../harness/api.ts';
 import { spreadTargets } from './main_job.ts';
 import { ProcessCluster } from './process_cluster.ts';
 
@@ -38,7 +38,7 @@ test('a drained node leaves nothing behind', async (context) => {
       const isSpread = members.length === 3 && members.every(({ shards }) => shards > 0);
       return isSpread && Number(response.data.result[0]?.value[1]) === spreadTargets ? true : undefined;
     });
-    const atSeconds = Date.now() / 1000 - 1;
+    const atSeconds = await settledTime(first.url);
     const count = await until('a complete answer', drainMs, () => scrapes(first.url, atSeconds));
     assert.equal(await ask(second.url, 'forget', last.id), 400, 'it has shards');
     const askedMs = performance.now();

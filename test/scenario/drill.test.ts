@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePortRange } from '../../src/base/testing/ports.ts';
-import { until } from './api.ts';
+import { until } from '../harness/api.ts';
 import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
 
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));

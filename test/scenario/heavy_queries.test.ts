@@ -6,8 +6,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startCluster, testDirectory } from '../peers/programs.ts';
-import { query, until } from './api.ts';
+import { query, until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 
 const intervalSeconds = 3;
 /** Other programs on a busy machine may cost a slot too, so the test waits for so many in a row. Queueing would cost every one. */

@@ -7,8 +7,8 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { freePortRange } from '../../src/base/testing/ports.ts';
 import { bindProblem } from '../../src/cli/local/ports.ts';
-import { until } from './api.ts';
-import { Child } from './child.ts';
+import { until } from '../harness/api.ts';
+import { Child } from '../harness/child.ts';
 
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const startMs = 90_000;

@@ -3,7 +3,15 @@
  * take over, it comes back with its data, and every incident is paged exactly once although the leader dies between.
  */
 import assert from 'node:assert/strict';
-import { cluster, type QueryResponse, query, type Received, targets, until } from './api.ts';
+import {
+  cluster,
+  type QueryResponse,
+  query,
+  type Received,
+  settledTime,
+  targets,
+  until,
+} from '../harness/api.ts';
 
 export interface ScenarioNode {
   readonly id: string;
@@ -71,7 +79,8 @@ export function scenarioConfig(
       '      - record: job:up:sum',
       '        expr: sum by (job) (up)',
       '      - alert: CompanionDown',
-      '        expr: up{job="companion"} == 0',
+      // Only for a target that was up and has been down for 5 s, so that a scrape that times out is no incident.
+      '        expr: up{job="companion"} < max_over_time(up[1h]) unless max_over_time(up[5s]) == 1',
       '        labels: {severity: page}',
       '',
     ].join('\n'),
@@ -88,7 +97,6 @@ export function scenarioConfig(
 const takeOverMs = 15_000;
 
 const secondsSince = (sinceMs: number): string => ((Date.now() - sinceMs) / 1000).toFixed(1);
-const secondsAgo = (seconds: number): number => Math.floor(Date.now() / 1000) - seconds;
 
 async function everyResponse(
   nodes: readonly ScenarioNode[],
@@ -98,13 +106,11 @@ async function everyResponse(
   return Promise.all(nodes.map((node) => query(node.url, expr, atSeconds)));
 }
 
-async function leaderOf(nodes: readonly ScenarioNode[]): Promise<ScenarioNode> {
-  const views = await Promise.all(nodes.map((node) => cluster(node.url)));
-  const leaders = new Set(views.map((view) => view.leader));
-  assert.equal(leaders.size, 1, 'all nodes name the same leader');
-  const leader = nodes.find((node) => node.id === [...leaders][0]);
-  assert.ok(leader, 'the leader is one of the nodes');
-  return leader;
+function leaderOf(nodes: readonly ScenarioNode[]): Promise<ScenarioNode> {
+  return until('all nodes name one of them as the leader', takeOverMs, async () => {
+    const views = await Promise.all(nodes.map((node) => cluster(node.url)));
+    return nodes.find(({ id }) => views.every((view) => view.leader === id));
+  });
 }
 
 /** Waits until the cluster has a leader that everybody names and all targets are up. */
@@ -130,11 +136,15 @@ export async function allCopied({ nodes }: ScenarioCluster, withinMs = 60_000): 
   });
 }
 
+/** Each node reads its own replicas, and any of them may be the last to receive a scrape. */
+async function settledEverywhere(nodes: readonly ScenarioNode[]): Promise<number> {
+  return Math.min(...(await Promise.all(nodes.map(({ url }) => settledTime(url)))));
+}
+
 export async function sameResponseEverywhere({ nodes }: ScenarioCluster): Promise<void> {
   const expr = 'sum by (job) (rate(process_cpu_seconds_total[1m]))';
-  // A little in the past, so that no scrape lands between the three questions.
   const atSeconds = await until('a rate', 30_000, async () => {
-    const at = secondsAgo(2);
+    const at = await settledEverywhere(nodes);
     const response = await query(nodes[0]?.url ?? '', expr, at);
     return response.data.result.length > 0 ? at : undefined;
   });
@@ -163,7 +173,9 @@ export async function pagedOnce(
   assert.equal(page?.payload.version, '4');
   assert.equal(page?.payload.status, 'firing');
   assert.equal(page?.payload.receiver, 'hook');
-  assert.equal(page?.payload.externalURL, leader.externalUrl, 'the leader sends it');
+  // A leader that stalls for two seconds is replaced.
+  if (page?.payload.externalURL !== leader.externalUrl)
+    assert.equal(page?.payload.externalURL, (await leaderOf(living)).externalUrl, 'the leader sends it');
   assert.equal(page?.payload.alerts[0]?.labels['alertname'], 'CompanionDown');
 }
 
@@ -202,14 +214,11 @@ export async function leaderDies(
     return isTakenOver && active.length === targetCount(scenario) ? true : undefined;
   });
   say(`the ${lost} targets of the leader were scraped again ${secondsSince(killedAtMs)} s after the kill`);
+  // During a slow election the targets are taken over without a quorum, and results warn of that.
+  await leaderOf(others);
   const response = await query(url, 'count(up)');
   assert.equal(response.status, 'success');
   assert.equal(response.warnings, undefined, 'another node has a copy of all that the leader had');
-  await until('a new leader', takeOverMs, async () => {
-    const views = await Promise.all(others.map((node) => cluster(node.url)));
-    const names = new Set(views.map((view) => view.leader));
-    return names.size === 1 && !names.has(null) && !names.has(leader.id) ? true : undefined;
-  });
   return leader;
 }
 
@@ -241,7 +250,7 @@ export async function runMainJob(scenario: ScenarioCluster, say: (text: string) 
   await pagedOnce(scenario, scenario.nodes, first);
 
   const expr = 'count_over_time(companion_answer[1h])';
-  const atSeconds = secondsAgo(2);
+  const atSeconds = await settledEverywhere(scenario.nodes);
   const before = await query(scenario.nodes[0]?.url ?? '', expr, atSeconds);
   const since = { expr, atSeconds, before };
   assert.equal(before.data.result.length, scenario.exporters.length + spreadTargets);

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
 import { batchOf } from '../../src/tsdb/testing/fixtures.ts';
-import { startCluster, testDirectory } from '../peers/programs.ts';
-import { cluster, query, until } from './api.ts';
+import { cluster, query, until } from '../harness/api.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 
 const services = 16;
 
@@ -34,6 +34,8 @@ test('totals of OTLP deltas depend neither on the receiving node nor on shard mo
   const [first, second] = await startCluster(context, 2, configFile, [
     ...['--workers=1', '--cluster.shards=8', '--cluster.replication-factor=1', '--web.enable-admin-api'],
     ...[
+      // So that deltas arrive while their totals are still on the former owner.
+      '--cluster.max-move-rate=2KB',
       '--web.enable-otlp-receiver',
       '--web.enable-remote-write-receiver',
       '--enable-feature=otlp-deltatocumulative',

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { currentProgram } from '../cluster/test_nodes.ts';
+import { currentProgram } from '../harness/node.ts';
 
 const check = ['check', 'config', 'deploy/compose/prometheus.yml'];
 

@@ -8,8 +8,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import type { JobPlacementView } from '../../src/api/index.ts';
-import { LoopbackCluster, type LoopbackNode } from '../cluster/loopback_cluster.ts';
-import { query, targets, until } from './api.ts';
+import { startSettled, viewOf } from '../cluster/self_scraping.ts';
+import { query, settledTime, targets, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { TestNodes } from '../harness/nodes.ts';
 
 const nodeCount = 3;
 const seriesCount = 3_000;
@@ -22,7 +24,7 @@ const target = createServer((_, response) => {
   response.end(lines.join(''));
 });
 let instance = '';
-let cluster: LoopbackCluster;
+const cluster = new TestNodes();
 let hasFailed = true;
 
 const configured = (placement: string): string => `
@@ -37,9 +39,8 @@ before(async () => {
   target.listen(0, '127.0.0.1');
   await once(target, 'listening');
   instance = `127.0.0.1:${(target.address() as AddressInfo).port}`;
-  cluster = await LoopbackCluster.create(nodeCount);
   cluster.file('prometheus.yml', configured(''));
-  await cluster.startAll(settleMs);
+  await startSettled(await cluster.addCluster(nodeCount), settleMs);
 });
 
 after(async () => {
@@ -50,7 +51,7 @@ after(async () => {
 });
 
 /** The node's value for an expression, 0 if empty; undefined if it reports an error or an incomplete result. */
-async function valueAt({ url }: LoopbackNode, expr: string, atSeconds?: number): Promise<number | undefined> {
+async function valueAt({ url }: TestNode, expr: string, atSeconds?: number): Promise<number | undefined> {
   const reply = await query(url, expr, atSeconds);
   if (reply.status !== 'success' || reply.warnings !== undefined) return undefined;
   return Number(reply.data.result[0]?.value[1] ?? 0);
@@ -77,7 +78,7 @@ const expressions = (): readonly string[] => [
 async function rightUntil(what: string, isDone: () => Promise<boolean>): Promise<number> {
   let responses = 0;
   let isOver = false;
-  const ask = async (node: LoopbackNode): Promise<void> => {
+  const ask = async (node: TestNode): Promise<void> => {
     for (let i = 0; !isOver; i++) {
       const expr = expressions()[i % expressions().length] as string;
       const value = await valueAt(node, expr);
@@ -89,16 +90,16 @@ async function rightUntil(what: string, isDone: () => Promise<boolean>): Promise
   const done = until(what, settleMs, async () => (await isDone()) || undefined).finally(() => {
     isOver = true;
   });
-  await Promise.all([done, ...cluster.nodes.map(ask)]);
+  await Promise.all([done, ...cluster.all.map(ask)]);
   return responses;
 }
 
-const reload = ({ pid }: LoopbackNode): void => {
-  process.kill(pid as number, 'SIGHUP');
+const reload = ({ pid }: TestNode): void => {
+  process.kill(pid, 'SIGHUP');
 };
 
 const isPlaced = async (labels: readonly string[]): Promise<boolean> => {
-  const views = await Promise.all(cluster.nodes.map((node) => node.view()));
+  const views = await Promise.all(cluster.all.map(viewOf));
   const isRight = (placement: readonly JobPlacementView[] | undefined): boolean =>
     placement?.[0]?.job === 'big' && placement[0].settled && placement[0].labels.join() === labels.join();
   return views.every((view) => isRight(view?.placement));
@@ -107,7 +108,7 @@ const isPlaced = async (labels: readonly string[]): Promise<boolean> => {
 /** Series in memory, by node. */
 async function headSeries(): Promise<number[]> {
   return Promise.all(
-    cluster.nodes.map(async ({ url }) => {
+    cluster.all.map(async ({ url }) => {
       const text = await (await fetch(`${url}/metrics`)).text();
       return Number(/^prometheus_tsdb_head_series (\d+)$/m.exec(text)?.[1]);
     }),
@@ -116,17 +117,18 @@ async function headSeries(): Promise<number[]> {
 
 test('a target is spread over the nodes and gathered again, and no result is ever wrong', async (context) => {
   await until('the target is scraped', settleMs, async () => {
+    // The subquery is empty until a whole second follows the first scrape.
     const values = await Promise.all(
-      cluster.nodes.map((node) => valueAt(node, 'sum(max_over_time(work[5m]))')),
+      cluster.all.flatMap((node) => expressions().map((expr) => valueAt(node, expr))),
     );
     return values.every((value) => value === seriesCount) || undefined;
   });
-  const [first, second, third] = cluster.nodes;
+  const [first, second, third] = cluster.all;
   assert.ok(first && second && third);
-  assert.equal(
-    (await headSeries()).filter((count) => count > seriesCount / 2).length,
-    2,
+  await until(
     'two nodes have it all',
+    settleMs,
+    async () => (await headSeries()).filter((count) => count > seriesCount / 2).length === 2 || undefined,
   );
 
   cluster.file('prometheus.yml', configured('placement_labels: [path]'));
@@ -143,35 +145,36 @@ test('a target is spread over the nodes and gathered again, and no result is eve
   );
 
   cluster.file('prometheus.yml', configured(''));
-  for (const node of cluster.nodes) reload(node);
+  for (const node of cluster.all) reload(node);
   await rightUntil('the rule is gone', () => isPlaced([]));
   hasFailed = false;
 });
 
 test('a node that was down during a change brings back what it had, and nothing counts twice', async () => {
   hasFailed = true;
-  const [first, second] = cluster.nodes;
+  const [first, second] = cluster.all;
   const owner = (await targets(first?.url ?? '')).find(({ labels }) => labels['job'] === 'big')?.node;
-  const away = cluster.nodes.find(({ name }) => name === owner) ?? second;
+  const away = cluster.all.find(({ name }) => name === owner) ?? second;
   assert.ok(first && second && away);
   await away.kill();
   cluster.file('prometheus.yml', configured('placement_labels: [path]'));
-  const staying = cluster.nodes.filter((node) => node !== away);
+  const staying = cluster.all.filter((node) => node !== away);
   for (const node of staying) reload(node);
   await until('the rule is in force, though not at every node', settleMs, async () => {
-    const views = await Promise.all(staying.map((node) => node.view()));
+    const views = await Promise.all(staying.map(viewOf));
     const isHere = views.every((view) => view?.placement[0]?.labels.join() === 'path');
     return (isHere && views.every((view) => view?.placement[0]?.settled === false)) || undefined;
   });
   away.start();
-  const atSeconds = Date.now() / 1000;
+  const atSeconds = await settledTime(staying[0]?.url ?? '', settleMs);
   const samples = 'sum(count_over_time(work[1h]))';
-  await until('whole answers at every node', settleMs, async () => {
-    const values = await Promise.all(cluster.nodes.map((node) => valueAt(node, samples, atSeconds)));
-    return (await isPlaced(['path'])) && values.every((value) => value !== undefined) ? true : undefined;
+  // The killed node may have stored a last scrape that its replica gets only by anti-entropy.
+  await until('complete and equal results at every node', settleMs, async () => {
+    if (!(await isPlaced(['path']))) return undefined;
+    const counts = await Promise.all(cluster.all.map((node) => valueAt(node, samples, atSeconds)));
+    if (counts.includes(undefined) || new Set(counts).size > 1) throw new Error(`samples by node: ${counts}`);
+    return true;
   });
-  const counts = await Promise.all(cluster.nodes.map((node) => valueAt(node, samples, atSeconds)));
-  assert.equal(new Set(counts).size, 1, `samples by node: ${counts}`);
   await rightUntil('once more', async () => true);
   hasFailed = false;
 });

@@ -1,10 +1,13 @@
-/** A cluster of child processes on loopback with two exporters and a webhook receiver, as the scenario wants it. */
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/** The scenario's cluster as processes: nodes, two exporters and a webhook receiver. */
+
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type Received, received, until } from './api.ts';
-import { Child, freePorts } from './child.ts';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { type Received, received, until } from '../harness/api.ts';
+import { Child } from '../harness/child.ts';
+import { portsPerNode, type TestNode } from '../harness/node.ts';
+import { joinFlags, TestNodes } from '../harness/nodes.ts';
 import {
   type ScenarioCluster,
   type ScenarioExporter,
@@ -12,12 +15,10 @@ import {
   scenarioConfig,
 } from './main_job.ts';
 
-const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const companion = fileURLToPath(new URL('./companion.ts', import.meta.url));
 
 /** The default number of nodes at bootstrap. */
 const bootstrapNodesDefault = 3;
-const portsPerNode = 3;
 const exporterCount = 2;
 /** Generous: the machine may be busy. */
 const companionStartMs = 60_000;
@@ -60,11 +61,11 @@ export class ProcessNode implements ScenarioNode {
   readonly #child: Child;
   readonly #data: string;
 
-  constructor(child: Child, url: string, data: string) {
+  constructor(child: TestNode) {
     this.id = child.name;
-    this.url = url;
+    this.url = child.url;
     this.#child = child;
-    this.#data = data;
+    this.#data = child.data;
   }
 
   get externalUrl(): string {
@@ -140,9 +141,10 @@ class ProcessExporter implements ScenarioExporter {
 }
 
 export class ProcessCluster implements ScenarioCluster {
-  readonly #path: string;
+  readonly #processes = new TestNodes();
+  readonly #path = this.#processes.directory;
   readonly #ports: readonly number[];
-  readonly #children: Child[] = [];
+  readonly #companions: Child[] = [];
   readonly #nodes: ProcessNode[] = [];
   readonly exporters: readonly ProcessExporter[];
   readonly #hookAddress: string;
@@ -175,7 +177,6 @@ export class ProcessCluster implements ScenarioCluster {
     this.#options = options;
     this.#places = options.places ?? loopback;
     const { hostAddress } = this.#places;
-    this.#path = mkdtempSync(join(tmpdir(), 'torchring-scenario-'));
     const [hookPort = 0, ...others] = ports;
     this.#hookAddress = `${hostAddress}:${hookPort}`;
     this.#companion('hook', hookPort);
@@ -190,17 +191,10 @@ export class ProcessCluster implements ScenarioCluster {
     return this.#nodes;
   }
 
-  /** The ports of its HTTP API, its Alertmanager API and its cluster listener. */
-  #addressesOf(index: number): readonly [string, string, string] {
-    const { address, peerAddress } = this.#places.at(index);
-    const [web, alertmanager, peers] = this.#ports.slice(index * portsPerNode);
-    return [`${address}:${web}`, `${address}:${alertmanager}`, `${peerAddress}:${peers}`];
-  }
-
   #writeConfig(): void {
     const selfTargets = Array.from(
       { length: this.#bootstrapNodes },
-      (_, index) => this.#addressesOf(index)[0],
+      (_, index) => `${this.#places.at(index).address}:${this.#ports[index * portsPerNode]}`,
     );
     const instances = this.exporters.map(({ instance }) => instance);
     const config = scenarioConfig(instances, selfTargets, this.#hookAddress);
@@ -215,12 +209,12 @@ export class ProcessCluster implements ScenarioCluster {
       [companion, String(port), this.#places.hostAddress],
       join(this.#path, `${name}.log`),
     );
-    this.#children.push(child);
+    this.#companions.push(child);
     return child;
   }
 
   async #startCompanions(): Promise<void> {
-    for (const child of this.#children) child.start();
+    for (const child of this.#companions) child.start();
     const addresses = [this.#hookAddress, ...this.exporters.map(({ instance }) => instance)];
     for (const address of addresses) {
       await until(
@@ -234,16 +228,13 @@ export class ProcessCluster implements ScenarioCluster {
   /** Starts one more node, which joins through the bootstrap nodes. */
   addNode(): ProcessNode {
     const index = this.#nodes.length;
-    const id = `node-${index + 1}`;
-    const url = `http://${this.#addressesOf(index)[0]}`;
-    const data = join(this.#path, id);
-    mkdirSync(data);
-    this.writeFiles(id, this.#options.files ?? {});
-    const words = [program, 'node', ...this.#nodeArguments(index, id, data)];
-    const { within } = this.#places.at(index);
-    const child = new Child(id, words, join(this.#path, `${id}.log`), within);
-    this.#children.push(child);
-    const node = new ProcessNode(child, url, data);
+    const name = `node-${index + 1}`;
+    this.writeFiles(name, this.#options.files ?? {});
+    const { address: host, within } = this.#places.at(index);
+    const spec = { name, host, within, flags: this.#nodeFlags(index, name) };
+    const child = this.#processes.add(spec, this.#ports.slice(index * portsPerNode));
+    mkdirSync(child.data);
+    const node = new ProcessNode(child);
     this.#nodes.push(node);
     child.start();
     return node;
@@ -258,24 +249,16 @@ export class ProcessCluster implements ScenarioCluster {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(this.#configPath(id), name), text);
   }
 
-  #nodeArguments(index: number, id: string, data: string): string[] {
-    const seeds = Array.from({ length: this.#bootstrapNodes }, (_, seed) => seed).filter(
-      (seed) => seed !== index,
-    );
-    const [web, alertmanager, peers] = this.#addressesOf(index);
+  #nodeFlags(index: number, id: string): string[] {
+    const peers = Array.from({ length: Math.max(index + 1, this.#bootstrapNodes) }, (_, at) => {
+      return `${this.#places.at(at).peerAddress}:${this.#ports[at * portsPerNode + 2]}`;
+    });
     const isWitness = this.#options.hasWitness === true && index === this.#bootstrapNodes - 1;
     return [
-      `--node.id=${id}`,
       `--config.file=${join(this.#configPath(id), 'prometheus.yml')}`,
       `--alertmanager.config.file=${join(this.#configPath(id), 'alertmanager.yml')}`,
-      `--storage.tsdb.path=${data}`,
-      `--web.listen-address=${web}`,
-      `--alertmanager.listen-address=${alertmanager}`,
-      `--cluster.listen-address=${peers}`,
       '--cluster.name=scenario',
-      `--cluster.expect=${this.#bootstrapNodes}`,
-      ...seeds.map((seed) => `--cluster.join=${this.#addressesOf(seed)[2]}`),
-      '--web.enable-remote-write-receiver',
+      ...joinFlags(peers, index, this.#bootstrapNodes),
       ...(isWitness ? ['--cluster.role=witness'] : []),
       // One node with more shard workers than the others, so that both ways of the threads are walked.
       `--workers=${index === 0 ? 2 : 1}`,
@@ -288,12 +271,12 @@ export class ProcessCluster implements ScenarioCluster {
   }
 
   logs(): string {
-    return this.#children.map((child) => child.logTail()).join('\n');
+    return [...this.#companions, ...this.#processes.all].map((child) => child.logTail()).join('\n');
   }
 
   /** Ends every process and removes every file. */
   async close(): Promise<void> {
-    await Promise.all(this.#children.map((child) => child.kill()));
-    rmSync(this.#path, { recursive: true });
+    await Promise.all(this.#companions.map((child) => child.kill()));
+    await this.#processes.close();
   }
 }

@@ -4,7 +4,7 @@ import { after, before, type TestContext, test } from 'node:test';
 import { reportFigure } from '../../src/base/testing/measure.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
-import { cluster as clusterView, query, until } from './api.ts';
+import { cluster as clusterView, query, until } from '../harness/api.ts';
 import { allCopied, runMainJob, type ScenarioNode } from './main_job.ts';
 import { ProcessCluster } from './process_cluster.ts';
 

@@ -4,9 +4,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Labels, type SeriesColumns } from '../../src/model/index.ts';
-import { type PeerNode, startCluster, testDirectory } from '../peers/programs.ts';
+import { until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { randomData, requestsOf } from '../peers/promql/data.ts';
-import { until } from './api.ts';
 
 const nodeCount = 3;
 const deadlineMs = 60_000;
@@ -45,7 +46,7 @@ function queues(): SeriesColumns[] {
   });
 }
 
-async function cpuSeconds({ url }: PeerNode): Promise<number> {
+async function cpuSeconds({ url }: TestNode): Promise<number> {
   const text = await (await fetch(`${url}/metrics`)).text();
   const found = /^process_cpu_seconds_total (\S+)/m.exec(text)?.[1];
   assert.ok(found !== undefined, 'the node counts its processor time');
@@ -53,7 +54,7 @@ async function cpuSeconds({ url }: PeerNode): Promise<number> {
 }
 
 /** So many have used processors since `before`. */
-async function atWork(count: number, nodes: readonly PeerNode[], before: readonly number[]): Promise<void> {
+async function atWork(count: number, nodes: readonly TestNode[], before: readonly number[]): Promise<void> {
   await until(`work at ${count} nodes`, deadlineMs, async () => {
     const now = await Promise.all(nodes.map(cpuSeconds));
     return now.filter((cpu, i) => cpu - (before[i] as number) > busySeconds).length >= count
@@ -63,7 +64,7 @@ async function atWork(count: number, nodes: readonly PeerNode[], before: readonl
 }
 
 /** None uses more for a while than a node that has nothing to do. */
-async function allRest(nodes: readonly PeerNode[]): Promise<void> {
+async function allRest(nodes: readonly TestNode[]): Promise<void> {
   await until('rest at every node', deadlineMs, async () => {
     const before = await Promise.all(nodes.map(cpuSeconds));
     await new Promise((resolve) => setTimeout(resolve, blockRangeMs));
@@ -73,7 +74,7 @@ async function allRest(nodes: readonly PeerNode[]): Promise<void> {
 }
 
 /** By the processor's time, not the wall's: the machine may be busy, and in the end any query is over. */
-async function allStop(nodes: readonly PeerNode[]): Promise<void> {
+async function allStop(nodes: readonly TestNode[]): Promise<void> {
   const before = await Promise.all(nodes.map(cpuSeconds));
   await allRest(nodes);
   const used = (await Promise.all(nodes.map(cpuSeconds))).map((cpu, i) => cpu - (before[i] as number));

@@ -1,13 +1,13 @@
 /** The limits of queries, their statistics, plans and log, of a real node over HTTP. */
+
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { NodeCall } from '../../src/query/node_calls.ts';
+import { until } from '../harness/api.ts';
+import { startNode, testDirectory } from '../harness/nodes.ts';
 import { randomData, requestsOf } from '../peers/promql/data.ts';
-import { until } from './api.ts';
-import { startSingleNode } from './single_node.ts';
 
 const startMs = Math.floor(Date.now() / 60_000) * 60_000 - 40 * 60_000;
 const rules = `groups:
@@ -24,7 +24,7 @@ interface World {
 }
 
 async function start(context: TestContext, flags: readonly string[]): Promise<World> {
-  const directory = mkdtempSync(join(tmpdir(), 'torchring-limits-'));
+  const directory = testDirectory(context);
   const config = (queryLog: string): void =>
     writeFileSync(
       join(directory, 'prometheus.yml'),
@@ -32,8 +32,9 @@ async function start(context: TestContext, flags: readonly string[]): Promise<Wo
     );
   config('query.log');
   writeFileSync(join(directory, 'rules.yml'), rules);
-  const { url } = await startSingleNode(context, directory, [
-    '--web.enable-remote-write-receiver',
+  const { url } = await startNode(context, [
+    `--config.file=${directory}/prometheus.yml`,
+    '--web.enable-lifecycle',
     '--workers=2',
     ...flags,
   ]);

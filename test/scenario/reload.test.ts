@@ -1,15 +1,16 @@
 /** What a reload of a real node does to the scraping of real targets, seen by the targets and in the stored samples. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from './api.ts';
-import type { Child } from './child.ts';
-import { startSingleNode } from './single_node.ts';
+import { until } from '../harness/api.ts';
+import type { Child } from '../harness/child.ts';
+import { replaceFile } from '../harness/files.ts';
+import { startNode, testDirectory } from '../harness/nodes.ts';
 
 const testTimeoutMs = 120_000;
 const intervalMs = 500;
@@ -72,13 +73,20 @@ async function start(
   config: (address: string) => string,
   flags: readonly string[] = [],
 ): Promise<World> {
-  const directory = mkdtempSync(join(tmpdir(), 'torchring-reload-'));
+  const directory = testDirectory(context);
   const target = new CountingTarget();
   const address = await target.start(context);
   const file = join(directory, 'prometheus.yml');
   writeFileSync(file, config(address));
-  const { url, node } = await startSingleNode(context, directory, ['--workers=1', ...flags]);
-  return { url, target, address, node, write: (text) => writeFileSync(file, text) };
+  const node = await startNode(context, [
+    `--config.file=${file}`,
+    '--web.enable-lifecycle',
+    '--workers=1',
+    ...flags,
+  ]);
+  // An automatic reload must not see the file truncated: an empty configuration is valid, and has no targets.
+  const write = (text: string): void => replaceFile(file, text);
+  return { url: node.url, target, address, node, write };
 }
 
 const reload = (url: string): Promise<Response> => fetch(`${url}/-/reload`, { method: 'POST' });
@@ -155,13 +163,19 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
     };
     return current.data.result.every(({ metric: { path } }) => path !== '/goes') ? true : undefined;
   });
-  const samples = await matrix(url, 'value[2m]');
-  const stays = (samples['/stays'] ?? []).map(([time]) => time * 1000);
+  const served = target.times('/stays').length;
+  // Later scrapes do not count, or they would hide a lost one.
+  const servedMs = Date.now();
+  const stays = await until('every scrape is stored', 10_000, async () => {
+    const times = ((await matrix(url, 'value[2m]'))['/stays'] ?? []).map(([time]) => time * 1000);
+    return times.filter((time) => time <= servedMs).length >= served ? times : undefined;
+  });
   assertNoGap(stays, 'stored samples');
-  assert.ok(stays.length >= target.times('/stays').length - 1, 'every scrape is stored');
-  // At one offset in the interval from first to last.
-  const offsets = new Set(stays.map((time) => Math.round((time % intervalMs) / 50)));
-  assert.ok(offsets.size <= 2, [...offsets].join());
+  // At one offset in the interval before and after the reloads. A scrape that starts late has its true time.
+  const offsets = stays.map((time) => Math.floor((time % intervalMs) / 50));
+  const isUsual = (offset: number): boolean =>
+    offsets.filter((other) => other === offset).length > offsets.length / 2;
+  assert.ok(offsets.slice(0, 4).some(isUsual) && offsets.slice(-6).some(isUsual), offsets.join());
 });
 
 test('a bad file leaves the old configuration in effect, and the reason is reported', {

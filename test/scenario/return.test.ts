@@ -1,7 +1,7 @@
 /** A node that is back within seconds gets what it missed, and no shard as a whole; then it has everything that it is to have. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, query, until } from './api.ts';
+import { cluster as clusterView, query, settledTime, until } from '../harness/api.ts';
 import { allCopied, untilUp } from './main_job.ts';
 import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
 
@@ -40,9 +40,19 @@ function sent(nodes: readonly ProcessNode[], field: string): number {
   return lines.reduce((sum, line) => sum + Number(new RegExp(` ${field}=(\\d+)`).exec(line)?.[1]), 0);
 }
 
-/** Undefined when the result says that it lacks something. */
-async function scrapes({ url }: ProcessNode, atSeconds: number): Promise<number | undefined> {
-  const response = await query(url, 'sum(count_over_time(up{job="spread"}[10m]))', atSeconds);
+/**
+ * Counts the scrapes up to `atSeconds`, except those in flight at the kill, which only the killed node has until
+ * anti-entropy has run. Undefined when the result says that it lacks something.
+ */
+async function scrapes(
+  { url }: ProcessNode,
+  inFlight: { readonly fromSeconds: number; readonly toSeconds: number },
+  atSeconds: number,
+): Promise<number | undefined> {
+  const count = (range: string): string => `sum(count_over_time(up{job="spread"}${range}))`;
+  const sinceMs = Math.round((atSeconds - inFlight.toSeconds) * 1000);
+  const expr = `${count(`[10m] @ ${inFlight.fromSeconds}`)} + ${count(`[${sinceMs}ms]`)}`;
+  const response = await query(url, expr, atSeconds);
   if (response.status !== 'success' || response.warnings !== undefined) return undefined;
   return Number(response.data.result[0]?.value[1] ?? 0);
 }
@@ -53,12 +63,14 @@ test('a node that was down for seconds catches up without a shard being copied',
     assert.ok(first !== undefined && second !== undefined && third !== undefined);
     await untilUp(cluster);
     await allWereInSync(cluster.nodes);
+    const fromSeconds = await settledTime(third.url);
     await allCopied(cluster);
     const others = [first, third];
     const samplesBefore = sent(others, 'samples');
     const recordsBefore = sent(others, 'records');
 
     await second.kill();
+    const inFlight = { fromSeconds, toSeconds: Date.now() / 1000 };
     await until('its shards have other owners', changeMs, async () => {
       const { shards } = await clusterView(first.url);
       return shards.some(({ owner }) => owner === second.id) ? undefined : true;
@@ -70,11 +82,13 @@ test('a node that was down for seconds catches up without a shard being copied',
     assert.ok(records > 0);
     assert.equal(sent(others, 'samples') - samplesBefore, 0);
 
-    const atSeconds = Math.floor(Date.now() / 1000) - 2;
-    const expected = await until('a complete answer', changeMs, () => scrapes(third, atSeconds));
+    const atSeconds = await settledTime(third.url);
+    const expected = await until('a complete answer', changeMs, () => scrapes(third, inFlight, atSeconds));
+    assert.ok(expected > 0);
+    await allCopied(cluster);
     await first.kill();
     const found = await until('a complete answer without the other', changeMs, () =>
-      scrapes(second, atSeconds),
+      scrapes(second, inFlight, atSeconds),
     );
     assert.equal(found, expected);
   } catch (error) {

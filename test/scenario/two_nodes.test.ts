@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, query, until } from './api.ts';
+import { cluster as clusterView, query, until } from '../harness/api.ts';
 import { spreadTargets } from './main_job.ts';
 import { ProcessCluster } from './process_cluster.ts';
 
@@ -26,12 +26,14 @@ async function freshTargets(url: string, sinceSeconds: number): Promise<number> 
   return Number(response.data?.result[0]?.value[1] ?? 0);
 }
 
-/** How many targets had been scraped shortly before, and whether the result claims to know of all. */
+/** How many targets were scraped between the two times, and whether the result claims to know of all. */
 async function scrapedAlone(
   url: string,
+  sinceSeconds: number,
   atSeconds: number,
 ): Promise<{ readonly targets: number; readonly isComplete: boolean }> {
-  const response = await query(url, 'count(count_over_time(up{job="spread"}[3s]))', atSeconds).catch(
+  const range = `${Math.round((atSeconds - sinceSeconds) * 1000)}ms`;
+  const response = await query(url, `count(count_over_time(up{job="spread"}[${range}]))`, atSeconds).catch(
     () => undefined,
   );
   const targets = Number(response?.data?.result[0]?.value[1] ?? 0);
@@ -100,7 +102,9 @@ test('the survivor of two takes over everything, and gives it back', async (cont
     // What was scraped alone has to be in the answers of both, or they say that they lack something.
     const backMs = performance.now();
     await until('equal and complete answers at both', returnMs, async () => {
-      const responses = await Promise.all([first, second].map(({ url }) => scrapedAlone(url, aloneSeconds)));
+      const responses = await Promise.all(
+        [first, second].map(({ url }) => scrapedAlone(url, takenOverSeconds, aloneSeconds)),
+      );
       for (const { targets, isComplete } of responses) if (isComplete) assert.equal(targets, spreadTargets);
       const { leader, members } = await clusterView(first.url);
       if (leader === null || members.some(({ shards }) => shards === 0)) return undefined;

@@ -42,7 +42,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/replication': ['src/ingest'],
   'src/remote_storage': ['src/promdata', 'src/scrape', 'src/shards'],
   'src/promdata': ['src/remote'],
-  'src/migrate': ['src/promdata', 'src/scrape', 'src/transfer'],
+  'src/migrate': ['src/backup', 'src/promdata', 'src/scrape', 'src/transfer'],
   'src/transfer': ['src/ingest'],
   'src/backup': ['src/http', 'src/transfer'],
   'src/alerting': ['src/alertmanager', 'src/cluster', 'src/rules'],

@@ -3,15 +3,16 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { type PeerNode, testDirectory } from '../peers/programs.ts';
+import { query, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { testDirectory } from '../harness/nodes.ts';
 import { skipWithoutServices, startService } from '../peers/services.ts';
 import { nativeHistogramBody, protobufType, untilValues } from '../pushgateway/client.ts';
-import { query, until } from '../scenario/api.ts';
 import {
   bitsOf,
   connect,
@@ -21,6 +22,7 @@ import {
   readAll,
   someSeries,
   startAdminCluster,
+  untilInSync,
   writeAll,
 } from './samples.ts';
 
@@ -94,7 +96,7 @@ const filesIn = (directory: string) =>
 
 test('backup and restore', async (context) => {
   const flags = ['--web.enable-pushgateway', '--cluster.shards=4'];
-  const three = (await startAdminCluster(context, 3, flags)) as [PeerNode, PeerNode, PeerNode];
+  const three = (await startAdminCluster(context, 3, flags)) as [TestNode, TestNode, TestNode];
   const from = `--url=${three[0].url}`;
   const source = await connect(context, three);
   await writeAll(source, history);
@@ -102,9 +104,11 @@ test('backup and restore', async (context) => {
   // The Pushgateway keeps writing, but nothing older than its newest sample.
   const newest = await query(three[0].url, 'timestamp(push_time_seconds)');
   const beforeMs = Math.round(Number(newest.data.result[0]?.value[1]) * 1000);
+  // This node may read another replica, which gets that sample later.
+  await untilValues(three[1].url, `timestamp(push_time_seconds) > bool ${beforeMs / 1000}`, [1]);
   const expected = await responses(three[1].url, beforeMs);
   const directory = join(testDirectory(context), 'backups');
-  const two = (await startAdminCluster(context, 2, flags)) as [PeerNode, PeerNode];
+  const two = (await startAdminCluster(context, 2, flags)) as [TestNode, TestNode];
   const to = `--url=${two[0].url}`;
   const deleteSeries = async (url: string, selector: string) => {
     const response = await fetch(`${url}/api/v1/admin/tsdb/delete_series?match[]=${selector}`, {
@@ -122,7 +126,7 @@ test('backup and restore', async (context) => {
       [],
     );
     assert.deepEqual(await silences(two[0].url), await silences(three[0].url));
-    const groups = ({ url }: PeerNode) => json(`${url}/pushgateway/api/v1/metrics`);
+    const groups = ({ url }: TestNode) => json(`${url}/pushgateway/api/v1/metrics`);
     assert.deepEqual(await groups(two[1]), await groups(three[1]));
 
     const id = (await silences(two[0].url))[0]?.id;
@@ -172,9 +176,17 @@ test('backup and restore', async (context) => {
 
   await context.test('a backup that is killed leaves the earlier ones intact', async () => {
     const before = await run(['backup', 'list', directory]);
-    await three[2].stop();
+    // A replica may have left the in-sync set during the restore.
+    await untilInSync(three[0].url, 2);
+    await three[2].kill();
+    // Polling could miss the lock of a backup that is soon done.
+    let hasLocked = false;
+    const watcher = watch(join(directory, 'locks'), () => {
+      hasLocked = true;
+    });
+    context.after(() => watcher.close());
     const { child, ended } = start(['backup', directory, from, '--full']);
-    await until('the backup runs', 60_000, async () => readdirSync(join(directory, 'locks'))[0]);
+    await until('the backup runs', 60_000, async () => hasLocked || undefined);
     child.kill('SIGKILL');
     await ended;
     assert.ok((await run(['backup', 'list', directory])).startsWith(before));

@@ -7,15 +7,16 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { serveProvider } from '../discovery/provider.ts';
-import { type PeerNode, startCluster, testDirectory } from '../peers/programs.ts';
-import { cluster, query, until } from '../scenario/api.ts';
+import { cluster, query, settledTime, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { bitsOf, connect, differing, hourMs, json, readAll, someSeries, writeAll } from './samples.ts';
 
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const torchring = (...words: string[]) => promisify(execFile)(process.execPath, [program, ...words]);
 const instances = Array.from({ length: 12 }, (_, i) => `t${i}`);
 
-async function timesOf({ url }: PeerNode, instance: string): Promise<number[]> {
+async function timesOf({ url }: TestNode, instance: string): Promise<number[]> {
   // With both labels, a query reads only the shard in which it expects the target.
   const expr = encodeURIComponent(`seen{job="live",instance="${instance}"}[1h]`);
   const { data } = await json<{ data: { result: { values: [number, string][] }[] } }>(
@@ -33,13 +34,13 @@ test('a cluster with more shards takes over the history and the targets without 
   const groups = instances.map((instance) => ({ targets: [new URL(exporter).host], labels: { instance } }));
   const job = { job_name: 'live', scrape_interval: '1s', static_configs: groups };
   writeFileSync(configFile, JSON.stringify({ scrape_configs: [job] }));
-  const start = async (...flags: string[]): Promise<PeerNode> => {
+  const start = async (...flags: string[]): Promise<TestNode> => {
     const [node] = await startCluster(context, 1, configFile, ['--web.enable-admin-api', ...flags]);
     await until('every target is scraped twice', 60_000, async () => {
-      const { data } = await query((node as PeerNode).url, 'count_over_time(seen[1h]) >= 2');
+      const { data } = await query((node as TestNode).url, 'count_over_time(seen[1h]) >= 2');
       return data.result.length === instances.length || undefined;
     });
-    return node as PeerNode;
+    return node as TestNode;
   };
   const old = await start('--cluster.shards=2', '--workers=1');
   const span = { fromMs: Date.now() - 30 * hourMs, toMs: Date.now() - 4 * hourMs, stepMs: 300_000 };
@@ -47,7 +48,7 @@ test('a cluster with more shards takes over the history and the targets without 
   await writeAll(await connect(context, [old]), history);
 
   const larger = await start('--cluster.shards=15', '--workers=2', '--cluster.name=larger', '--shadow');
-  const started = new Date();
+  const started = new Date(Math.round((await settledTime(old.url)) * 1000));
   await torchring('backup', backups, `--url=${old.url}`);
   await torchring('restore', backups, `--url=${larger.url}`, `--end=${started.toISOString()}`);
 
@@ -56,7 +57,7 @@ test('a cluster with more shards takes over the history and the targets without 
   assert.deepEqual(differing(restored, await bitsOf(history)), []);
   for (const instance of instances) {
     const [before, after] = [await timesOf(old, instance), await timesOf(larger, instance)];
-    const missing = before.filter((timeMs) => timeMs < started.getTime() - 1_000 && !after.includes(timeMs));
+    const missing = before.filter((timeMs) => timeMs < started.getTime() && !after.includes(timeMs));
     assert.deepEqual(missing, [], instance);
     assert.equal(after[0], before[0], instance);
   }

@@ -11,8 +11,9 @@ import {
   writeHistogram,
 } from '../../src/model/index.ts';
 import type { TransferClient, WriteCounts } from '../../src/transfer/index.ts';
-import { type Cleanup, type PeerNode, startCluster, testDirectory } from '../peers/programs.ts';
-import { cluster, until } from '../scenario/api.ts';
+import { cluster, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 
 export const hourMs = 3_600_000;
 
@@ -102,7 +103,7 @@ export async function writeAll(
   return writer.flush();
 }
 
-export async function connect(context: Cleanup, nodes: readonly PeerNode[]): Promise<TransferClient> {
+export async function connect(context: Cleanup, nodes: readonly TestNode[]): Promise<TransferClient> {
   const client = await openTransfer({ url: nodes.map(({ url }) => url).join(',') });
   context.after(() => client.close());
   return client;
@@ -123,7 +124,7 @@ export async function startAdminCluster(
   context: Cleanup,
   count: number,
   flags: readonly string[] = ['--cluster.shards=4'],
-): Promise<PeerNode[]> {
+): Promise<TestNode[]> {
   const configFile = join(testDirectory(context), 'prometheus.yml');
   writeFileSync(configFile, 'global: {scrape_interval: 2s}\n');
   const nodes = await startCluster(context, count, configFile, [
@@ -131,7 +132,7 @@ export async function startAdminCluster(
     '--web.enable-admin-api',
     ...flags,
   ]);
-  await untilInSync((nodes[0] as PeerNode).url, Math.min(count, 2));
+  await untilInSync((nodes[0] as TestNode).url, Math.min(count, 2));
   return nodes;
 }
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels } from '../../src/model/index.ts';
 import type { StoredRange, WriteCounts } from '../../src/transfer/index.ts';
-import type { PeerNode } from '../peers/programs.ts';
-import { cluster, query, until } from '../scenario/api.ts';
+import { cluster, query, until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
 import {
   bitsOf,
   connect,
@@ -34,7 +34,7 @@ test('history is written and read bit for bit', async (context) => {
   const nodes = await startAdminCluster(context, 3, ['--cluster.shards=4', '--web.enable-otlp-receiver']);
   const client = await connect(context, nodes);
   const expected = await bitsOf(series);
-  const [first, , { url }] = nodes as [PeerNode, PeerNode, PeerNode];
+  const [first, , { url }] = nodes as [TestNode, TestNode, TestNode];
   const step = (Math.floor(nowMs / hourMs) - 50) * 3600;
   const cached = async () => {
     const range = `query=count(m1)&start=${step}&end=${step + 86_400}&step=600`;
@@ -46,7 +46,7 @@ test('history is written and read bit for bit', async (context) => {
     assert.equal(await cached(), undefined);
     let killed: Promise<void> | undefined;
     const onProgress = ({ added }: WriteCounts) => {
-      if (added > samples / 4) killed ??= first.stop();
+      if (added > samples / 4) killed ??= first.kill();
     };
     const { added, present, conflicting } = await writeAll(client, series, { onProgress });
     await killed;

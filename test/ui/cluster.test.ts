@@ -15,7 +15,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
   const open = (path: string, params: Record<string, string> = {}) =>
     page.goto(`${demo.url}${path}?${new URLSearchParams(params)}`);
   const see = (text: string | RegExp, scope: Page | Locator = page) =>
-    scope.getByText(text).first().waitFor();
+    scope.getByText(text).filter({ visible: true }).first().waitFor();
   const press = (name: string, scope: Page | Locator = page) =>
     scope.getByRole('button', { name, exact: true }).first().click();
   const dialog = () => page.getByRole('dialog');
@@ -79,6 +79,12 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     const card = (title: string) => page.locator('section', { hasText: title });
     await card('Growth by job').getByRole('row', { name: 'shop +16' }).waitFor();
     await card('Growth by label of').getByRole('row').nth(1).waitFor();
+    await page.getByLabel('Show the labels of').first().fill('scrape_samples_scr');
+    await page.keyboard.press('ArrowDown');
+    await page.keyboard.press('Enter');
+    await card('Growth by label of scrape_samples_scraped')
+      .getByRole('row', { name: /^job \+/ })
+      .waitFor();
     await card('Metrics that no query').getByRole('link').first().waitFor();
     await card('Top jobs').getByRole('link', { name: 'shop', exact: true }).click();
     await see('16 active series');

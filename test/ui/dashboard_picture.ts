@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePortRange } from '../../src/base/testing/ports.ts';
-import { Child } from '../scenario/child.ts';
+import { Child } from '../harness/child.ts';
 import { launchBrowser, openPage } from './browser.ts';
 
 const path = (relative: string) => fileURLToPath(new URL(`../../${relative}`, import.meta.url));

@@ -1,22 +1,20 @@
 /** Dashboards in a browser, served by a real node under a route prefix. */
+
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
-import { until } from '../scenario/api.ts';
-import { Child, freePorts } from '../scenario/child.ts';
+import { until } from '../harness/api.ts';
+import { TestNodes } from '../harness/nodes.ts';
 import { accessibilityFindings, launchBrowser, openPage, withoutBrowser } from './browser.ts';
 import { hostile, hostileDashboard, shopDashboard, shopHistory } from './dashboard_files.ts';
 
 describe('dashboards', { skip: withoutBrowser }, () => {
   const endMs = Math.floor(Date.now() / 60_000) * 60_000;
   const range = `from=${endMs - 600_000}&to=${endMs}`;
-  let directory: string;
+  let nodes: TestNodes;
   let browser: Browser;
-  let node: Child;
   let url: string;
   let page: Page;
   let errors: string[];
@@ -26,31 +24,20 @@ describe('dashboards', { skip: withoutBrowser }, () => {
   const shows = (title: string, text: string | RegExp) => panel(title).filter({ hasText: text }).waitFor();
   const button = (name: string | RegExp) => page.getByRole('button', { name }).first();
   const write = (name: string, json: object) =>
-    writeFileSync(join(directory, 'dashboards', name), JSON.stringify(json));
+    writeFileSync(join(nodes.directory, 'dashboards', name), JSON.stringify(json));
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'torchring-ui-'));
-    mkdirSync(join(directory, 'dashboards'));
-    writeFileSync(join(directory, 'prometheus.yml'), 'global: {scrape_interval: 15s}');
+    nodes = new TestNodes();
+    mkdirSync(join(nodes.directory, 'dashboards'));
+    nodes.file('prometheus.yml', 'global: {scrape_interval: 15s}');
     write('shop.json', shopDashboard);
-    const [web, alertmanager, peers] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
     const flags = [
-      `--config.file=${directory}/prometheus.yml`,
-      `--storage.tsdb.path=${directory}/data`,
-      `--web.dashboards.path=${directory}/dashboards`,
-      `--web.listen-address=${web}`,
-      `--alertmanager.listen-address=${alertmanager}`,
-      `--cluster.listen-address=${peers}`,
+      `--web.dashboards.path=${nodes.directory}/dashboards`,
       '--web.route-prefix=/prom',
       '--web.dashboards.home=shop',
       '--web.enable-lifecycle',
-      '--web.enable-remote-write-receiver',
-      '--workers=1',
     ];
-    const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
-    node = new Child('node', [program, 'node', ...flags], join(directory, 'node.log'));
-    node.start();
-    url = `http://${web}/prom`;
+    url = `${(await nodes.start({ name: 'node', flags })).url}/prom`;
     const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
     await until('the history is written', 120_000, async () => {
       const response = await fetch(`${url}/api/v1/write`, {
@@ -71,8 +58,7 @@ describe('dashboards', { skip: withoutBrowser }, () => {
 
   after(async () => {
     await browser?.close();
-    await node?.kill();
-    rmSync(directory, { recursive: true, force: true });
+    await nodes.close();
   });
 
   test('the list is searchable and follows a reload, without loading the code of panels', async () => {

@@ -1,18 +1,18 @@
 /** The web UI of an empty node behind TLS, basic authentication, a route prefix and a proxy that rewrites paths. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { hashSync } from 'bcryptjs';
 import type { Browser, Page } from 'playwright-core';
+import { freePorts } from '../../src/base/testing/ports.ts';
+import { until } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
+import { TestNodes } from '../harness/nodes.ts';
 import { skipWithoutPeers, startReal } from '../peers/programs.ts';
-import { until } from '../scenario/api.ts';
-import { Child, freePorts } from '../scenario/child.ts';
 import { accessibilityFindings, launchBrowser, openPage, withoutBrowser } from './browser.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -39,9 +39,9 @@ function rewritingProxy(port: number): Server {
 }
 
 describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
-  let directory: string;
+  let nodes: TestNodes;
   let browser: Browser;
-  let node: Child;
+  let node: TestNode;
   let proxy: Server;
   let nodeUrl: string;
   let url: string;
@@ -60,25 +60,17 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
   }
 
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'torchring-ui-'));
-    const [web = 0, alertmanager, peers, proxyPort] = await freePorts(4);
-    writeFileSync(join(directory, 'prometheus.yml'), '');
-    writeFileSync(join(directory, 'web.yml'), JSON.stringify(webConfig));
+    nodes = new TestNodes();
+    const [proxyPort] = await freePorts(1);
+    nodes.file('prometheus.yml', '');
     const flags = [
-      `--config.file=${directory}/prometheus.yml`,
-      `--web.config.file=${directory}/web.yml`,
-      `--storage.tsdb.path=${directory}/data`,
-      `--web.listen-address=127.0.0.1:${web}`,
-      `--alertmanager.listen-address=127.0.0.1:${alertmanager}`,
-      `--cluster.listen-address=127.0.0.1:${peers}`,
+      `--web.config.file=${nodes.file('web.yml', JSON.stringify(webConfig))}`,
       '--web.route-prefix=/prom',
-      '--workers=1',
     ];
-    node = new Child('node', [`${root}bin/torchring`, 'node', ...flags], join(directory, 'node.log'));
-    node.start();
-    proxy = rewritingProxy(web).listen(proxyPort, '127.0.0.1');
+    node = await nodes.start({ name: 'node', flags, omit: ['web.enable-remote-write-receiver'] });
+    proxy = rewritingProxy(node.webPort).listen(proxyPort, '127.0.0.1');
     await once(proxy, 'listening');
-    nodeUrl = `https://127.0.0.1:${web}`;
+    nodeUrl = `https://${node.address}`;
     url = `http://127.0.0.1:${proxyPort}/tools/metrics`;
     await until('the node is ready', 120_000, async () => (await get('/-/ready')).ok || undefined);
     browser = await launchBrowser();
@@ -91,9 +83,8 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
     assert.deepEqual(errors, []);
   });
   after(async () => {
-    await Promise.all([browser?.close(), node?.kill()]);
+    await Promise.all([browser?.close(), nodes.close()]);
     proxy?.close().closeAllConnections();
-    rmSync(directory, { recursive: true, force: true });
   });
 
   test('works directly and through the proxy, but not without credentials', async () => {

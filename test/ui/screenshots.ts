@@ -1,6 +1,7 @@
 /** `node test/ui/screenshots.ts` retakes the pictures in docs/images on the demo cluster; dashboard_picture.ts takes the README's. */
+import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { query, until } from '../scenario/api.ts';
+import { query, until } from '../harness/api.ts';
 import { launchBrowser, openPage, waitUntilLoaded } from './browser.ts';
 import { startDemoCluster } from './demo_cluster.ts';
 
@@ -31,10 +32,12 @@ try {
     60_000,
     async () => (await query(demo.url, 'sum(up{job="torchring"}) == 3')).data?.result[0],
   );
-  await capture('cluster', '/cluster', /MiB/);
+  // The nodes' graphs need a few points.
+  await setTimeout(30_000);
+  await capture('cluster', '/cluster', /MiB/, 880);
   await demo.nodes[2]?.kill();
   await page.getByText('node-3 is down').waitFor();
-  await capture('failover', '/cluster', /MiB/, 765);
+  await capture('failover', '/cluster', /MiB/, 1060);
 } finally {
   await demo.close();
 }

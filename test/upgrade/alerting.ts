@@ -5,7 +5,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
-import type { TestNode, TestNodes } from '../cluster/test_nodes.ts';
+import type { TestNode } from '../harness/node.ts';
+import type { TestNodes } from '../harness/nodes.ts';
 
 const silence = {
   matchers: [{ name: 'alertname', value: 'Silenced', isRegex: false, isEqual: true }],

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
-import type { TestNode } from '../cluster/test_nodes.ts';
-import { query } from '../scenario/api.ts';
+import { query } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
 
 export const fixturesDirectory: string = join(import.meta.dirname, 'fixtures');
 export const fixtureNode = 'released';

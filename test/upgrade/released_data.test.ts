@@ -3,7 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { currentProgram, TestNodes, waitMs } from '../cluster/test_nodes.ts';
+import { waitMs } from '../harness/child.ts';
+import { currentProgram } from '../harness/node.ts';
+import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 import { assertSilenceExists, fireAlert, startReceiver } from './alerting.ts';
 import {

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import type { AlertView } from '../../src/rules/index.ts';
 import { checkForeignNodeStaysOut } from '../cluster/foreign_node.ts';
-import { currentProgram, memberFlags, type TestNode, TestNodes } from '../cluster/test_nodes.ts';
-import { freePorts } from '../scenario/child.ts';
+import { currentProgram, type TestNode } from '../harness/node.ts';
+import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { assertSilenceExists, createSilence, fireAlert, startReceiver } from './alerting.ts';
 import { firstRelease, installRelease, release } from './release.ts';
 import { Traffic } from './traffic.ts';
@@ -55,7 +56,11 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
   const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const members = await Promise.all(
     ['a', 'b', 'c'].map((name, index) =>
-      nodes.start({ name, program, flags: [...memberFlags(addresses, index), flag] }),
+      nodes.start({
+        name,
+        program,
+        flags: [...memberFlags(addresses, index), flag, '--web.enable-lifecycle'],
+      }),
     ),
   );
   for (const node of members) await node.replicated(3);
@@ -87,6 +92,10 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
     for (const command of [program, currentProgram]) {
       const status = [command, 'cluster', 'status', `--url=${members.at(-1)?.url}`];
       await node.waitFor('cluster status exits with 0', () => run(process.execPath, status).then(() => true));
+    }
+    for (const { url } of members) {
+      const { stdout } = await run(process.execPath, [program, 'cluster', 'reload', `--url=${url}`]);
+      assert.match(stdout, /^([abc] +reloaded +configuration [0-9a-f]+\n){3}$/);
     }
   }
 

@@ -1,9 +1,9 @@
 /** Continuous writes and queries against one node. Nothing is retried: every failure and incomplete result is recorded. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TestNode } from '../cluster/test_nodes.ts';
+import { query } from '../harness/api.ts';
+import type { TestNode } from '../harness/node.ts';
 import { samplesSince, write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
-import { query } from '../scenario/api.ts';
 
 const pauseMs = 200;
 

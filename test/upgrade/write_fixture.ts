@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TestNodes, waitMs } from '../cluster/test_nodes.ts';
+import { waitMs } from '../harness/child.ts';
+import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 import { createSilence, fireAlert, startReceiver } from './alerting.ts';
 import {

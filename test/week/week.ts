@@ -3,22 +3,20 @@
  * through the query API, and what the node's process keeps resident meanwhile. Values are a function of series and
  * time, so every result can be computed.
  */
+
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../src/base/testing/ports.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
-import { until } from '../scenario/api.ts';
-import { Child, freePorts } from '../scenario/child.ts';
+import { TestNode } from '../harness/node.ts';
 
-const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const hourMs = 3_600_000;
 const dayMs: number = 24 * hourMs;
 const intervalMs = 15_000;
 const scrapesPerRequest = 20;
 const seriesPerInstance = 10;
-const readyDeadlineMs = 60_000;
 const retryPauseMs = 200;
 const retriesMax = 300;
 
@@ -42,35 +40,17 @@ export interface WeekOutcome {
 
 class WeekNode {
   readonly url: string;
-  readonly #child: Child;
+  readonly #child: TestNode;
 
   constructor(directory: string, ports: readonly number[]) {
-    const [web, alerts, cluster] = ports.map((port) => `127.0.0.1:${port}`);
     writeFileSync(join(directory, 'prometheus.yml'), 'scrape_configs: []\n');
-    this.url = `http://${web}`;
-    this.#child = new Child(
-      'week',
-      [
-        program,
-        'node',
-        `--config.file=${join(directory, 'prometheus.yml')}`,
-        `--storage.tsdb.path=${join(directory, 'data')}`,
-        `--web.listen-address=${web}`,
-        `--alertmanager.listen-address=${alerts}`,
-        `--cluster.listen-address=${cluster}`,
-        '--web.enable-remote-write-receiver',
-        '--workers=1',
-      ],
-      join(directory, 'node.log'),
-    );
+    this.#child = new TestNode({ name: 'data' }, directory, ports);
+    this.url = this.#child.url;
   }
 
   async start(): Promise<number> {
     const startedMs = performance.now();
-    this.#child.start();
-    await until('the node is ready', readyDeadlineMs, async () => {
-      return (await fetch(`${this.url}/-/ready`)).ok || undefined;
-    });
+    await this.#child.restart();
     return performance.now() - startedMs;
   }
 

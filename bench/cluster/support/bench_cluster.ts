@@ -1,14 +1,14 @@
 /** Nodes of one cluster as processes, each with its default settings, and what all of them together have used. */
+
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import type { ClusterView } from '../../../src/api/index.ts';
 import { freePorts } from '../../../src/base/testing/peer.ts';
-import { type PeerProcess, startProcess } from '../../peers/process.ts';
+import { portsPerNode, TestNode } from '../../../test/harness/node.ts';
+import { joinFlags } from '../../../test/harness/nodes.ts';
+import { type PeerProcess, startMeasured } from '../../peers/process.ts';
 
-const program = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));
-const portsPerNode = 3;
 const settleDeadlineMs = 300_000;
 const lookMs = 500;
 
@@ -18,6 +18,7 @@ export interface BenchClusterOptions {
   readonly nodes: number;
   /** Replicas per shard. */
   readonly copies: number;
+  readonly shards?: number;
 }
 
 export class BenchCluster {
@@ -43,7 +44,7 @@ export class BenchCluster {
     const cluster = new BenchCluster(running, ports, options);
     try {
       await Promise.all(starts);
-      await cluster.settled();
+      await cluster.settled(Math.min(nodes, options.shards ?? nodes));
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -83,22 +84,27 @@ export class BenchCluster {
     this.nodes[index] = await startNode(index, this.#ports, this.#options);
   }
 
-  /**
-   * Resolves when, as every node sees it, so many nodes own the shards, each shard has its replicas, and nothing
-   * moves.
-   */
-  async settled(owners: number = this.nodes.length): Promise<void> {
-    const endMs = performance.now() + settleDeadlineMs;
-    const isSo = ({ shards, movements, frozen }: ClusterView): boolean =>
-      !frozen &&
-      movements.length === 0 &&
-      new Set(shards.map(({ owner }) => owner)).size === owners &&
-      shards.every(({ inSync }) => inSync.length === this.#options.copies);
-    while (!(await Promise.all(this.nodes.map(viewOf))).every((view) => view !== undefined && isSo(view))) {
-      if (performance.now() > endMs)
-        throw new Error(`the shards were not in place within ${settleDeadlineMs} ms`);
-      await sleep(lookMs);
-    }
+  settled(owners: number = this.nodes.length): Promise<void> {
+    return untilSettled(this.nodes, owners, this.#options.copies);
+  }
+}
+
+/** Resolves when, as every node sees it, so many nodes own the shards, each shard has its replicas, and nothing moves. */
+export async function untilSettled(
+  nodes: readonly PeerProcess[],
+  owners: number,
+  copies: number,
+): Promise<void> {
+  const endMs = performance.now() + settleDeadlineMs;
+  const isSo = ({ shards, movements, frozen }: ClusterView): boolean =>
+    !frozen &&
+    movements.length === 0 &&
+    new Set(shards.map(({ owner }) => owner)).size === owners &&
+    shards.every(({ inSync }) => inSync.length === copies);
+  while (!(await Promise.all(nodes.map(viewOf))).every((view) => view !== undefined && isSo(view))) {
+    if (performance.now() > endMs)
+      throw new Error(`the shards were not in place within ${settleDeadlineMs} ms`);
+    await sleep(lookMs);
   }
 }
 
@@ -111,29 +117,18 @@ async function viewOf({ url }: PeerProcess): Promise<ClusterView | undefined> {
   return ((await response.json()) as { readonly data?: ClusterView }).data;
 }
 
-async function startNode(
+function startNode(
   index: number,
   ports: readonly number[],
-  { directory, nodes, copies }: BenchClusterOptions,
+  { directory, nodes, copies, shards }: BenchClusterOptions,
 ): Promise<PeerProcess> {
-  const portOf = (node: number, offset: number): number => ports[node * portsPerNode + offset] as number;
-  const port = portOf(index, 0);
-  const others = Array.from({ length: nodes }, (_, node) => node).filter((node) => node !== index);
+  const addresses = ports.filter((_, at) => at % portsPerNode === 2).map((port) => `127.0.0.1:${port}`);
   const flags = [
-    program,
-    'node',
-    `--node.id=${nodeIdOf(index)}`,
-    `--config.file=${configFileIn(directory)}`,
-    `--storage.tsdb.path=${join(directory, nodeIdOf(index))}`,
-    `--web.listen-address=127.0.0.1:${port}`,
-    `--alertmanager.listen-address=127.0.0.1:${portOf(index, 1)}`,
-    `--cluster.listen-address=127.0.0.1:${portOf(index, 2)}`,
-    `--cluster.expect=${nodes}`,
+    ...joinFlags(addresses, index, nodes),
     `--cluster.replication-factor=${copies}`,
-    ...others.map((node) => `--cluster.join=127.0.0.1:${portOf(node, 2)}`),
-    '--web.enable-remote-write-receiver',
+    ...(shards === undefined ? [] : [`--cluster.shards=${shards}`]),
     '--web.enable-lifecycle',
   ];
-  const logFile = join(directory, `${nodeIdOf(index)}.log`);
-  return startProcess({ program: process.execPath, flags, port, readyPath: '/-/ready', logFile });
+  const spec = { name: nodeIdOf(index), flags, omit: ['workers'] } as const;
+  return startMeasured(new TestNode(spec, directory, ports.slice(index * portsPerNode)));
 }

@@ -1,15 +1,10 @@
 /** A node with nothing to do, started as a user starts it, and what the kernel says of its memory. For Linux. */
-import { type ChildProcess, spawn } from 'node:child_process';
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../../src/base/testing/ports.ts';
+import { singleNode, startMeasured, usageOf } from '../../peers/process.ts';
 
-const program = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));
-const readyDeadlineMs = 60_000;
-const readyIntervalMs = 10;
-const stopDeadlineMs = 15_000;
 const settleDeadlineMs = 30_000;
 const readingIntervalMs = 500;
 /** Memory has settled when so many readings in a row lie within `stillBytes`. */
@@ -38,11 +33,7 @@ function nodeProcess(pid: number): number {
   return Number.isNaN(child) ? pid : nodeProcess(child);
 }
 
-function residentBytes(pid: number): number {
-  const kibibytes = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-  if (kibibytes === undefined) throw new Error(`/proc/${pid}/status has no VmRSS`);
-  return Number(kibibytes) * 1024;
-}
+const residentBytes = (pid: number): number => usageOf(pid).residentBytes;
 
 async function settledBytes(pid: number): Promise<number> {
   const readings: number[] = [];
@@ -55,68 +46,25 @@ async function settledBytes(pid: number): Promise<number> {
   return readings.at(-1) ?? residentBytes(pid);
 }
 
-async function untilReady(url: string, child: ChildProcess, output: () => string): Promise<void> {
-  const deadlineMs = performance.now() + readyDeadlineMs;
-  while (performance.now() < deadlineMs) {
-    if (child.exitCode !== null) throw new Error(`the node ended with ${child.exitCode}:\n${output()}`);
-    const isReady = await fetch(`${url}/-/ready`).then(
-      (response) => response.ok,
-      () => false,
-    );
-    if (isReady) return;
-    await sleep(readyIntervalMs);
-  }
-  throw new Error(`the node was not ready in time:\n${output()}`);
-}
-
 /** Starts a node without targets in `directory`, with the defaults but for addresses and `flags`; `cache` keeps compiled code. */
 export async function startIdleNode(
   directory: string,
   cache: string,
   flags: readonly string[] = [],
 ): Promise<IdleNode> {
-  const config = join(directory, 'prometheus.yml');
-  writeFileSync(config, 'scrape_configs: []\n');
-  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const words = [
-    'node',
-    `--config.file=${config}`,
-    `--storage.tsdb.path=${join(directory, 'data')}`,
-    `--web.listen-address=${addresses[0]}`,
-    `--alertmanager.listen-address=${addresses[1]}`,
-    `--cluster.listen-address=${addresses[2]}`,
-    ...flags,
-  ];
-  const { NODE_OPTIONS: _options, ...inherited } = process.env;
-  const env = { ...inherited, NODE_COMPILE_CACHE: cache };
-  const startedMs = performance.now();
-  const child = spawn(program, words, { env, stdio: ['ignore', 'pipe', 'pipe'] });
-  const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-  let output = '';
-  for (const stream of [child.stdout, child.stderr])
-    stream.on('data', (chunk: Buffer) => {
-      output += chunk.toString();
-    });
-  const stop = async (): Promise<void> => {
-    child.kill('SIGTERM');
-    const late = setTimeout(() => child.kill('SIGKILL'), stopDeadlineMs);
-    await exited;
-    clearTimeout(late);
+  writeFileSync(join(directory, 'prometheus.yml'), 'scrape_configs: []\n');
+  const node = await singleNode(directory, {
+    name: 'data',
+    flags,
+    omit: ['node.id', 'workers', 'web.enable-remote-write-receiver'],
+    environment: { NODE_OPTIONS: undefined, NODE_COMPILE_CACHE: cache },
+  });
+  const { readyMs, pid, stop } = await startMeasured(node);
+  return {
+    readyMs,
+    clusterAddress: node.clusterAddress,
+    settledBytes: () => settledBytes(nodeProcess(pid)),
+    metrics: async () => (await node.get('/metrics')).text(),
+    stop,
   };
-  const url = `http://${addresses[0]}`;
-  try {
-    await untilReady(url, child, () => output);
-    const readyMs = performance.now() - startedMs;
-    const pid = nodeProcess(child.pid ?? 0);
-    return {
-      readyMs,
-      clusterAddress: addresses[2] ?? '',
-      settledBytes: () => settledBytes(pid),
-      metrics: async () => (await fetch(`${url}/metrics`)).text(),
-      stop,
-    };
-  } catch (error) {
-    await stop();
-    throw error;
-  }
 }

@@ -91,7 +91,9 @@ async function inStore(load: EngineLoad, path: string): Promise<{ storage: Stora
   const storage: Storage = {
     async select({ matchers, fromMs, toMs, newestAt }) {
       const { shards } = store;
-      const parts = await Promise.all(shards.map((shard) => shard.select(matchers, fromMs, toMs, newestAt)));
+      const parts = await Promise.all(
+        shards.map((shard) => shard.select(matchers, fromMs, toMs, { newestAt })),
+      );
       return parts.flat().sort((a, b) => a.labels.compare(b.labels));
     },
   };

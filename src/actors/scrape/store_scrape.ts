@@ -35,7 +35,7 @@ export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<
     outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
   for (let isFirst = true; (isFirst && wasOvertaken()) || isPending(); isFirst = false) {
     if (outcome.unavailable > 0) await delay(clock, retryPauseMs);
-    outcome = await router.ingest(batch, { handOverEpoch: epoch });
+    outcome = await router.ingest(batch, { handOverEpoch: epoch, isLate: true });
     isHeld ??= outcome.isHeld;
   }
   return isHeld === undefined ? outcome : { ...outcome, isHeld };

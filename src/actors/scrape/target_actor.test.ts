@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { delay } from '../../base/index.ts';
 import type { IngestOutcome } from '../../ingest/index.ts';
 import { emptyOutcome } from '../../ingest/index.ts';
 import { Labels, type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
@@ -83,10 +84,6 @@ test('when the wall clock is set back the target is scraped within an interval a
   assert.ok(next?.effect === 'timerStarted' && next.delayMs <= intervalMs);
 });
 
-test('targets wait in the run queue for numerous actors, so that they do not hold up appends', () => {
-  assert.equal(targetProps(depsOf(() => new Promise(() => undefined))).isNumerous, true);
-});
-
 test('a target that has moved stays so over a failure of its actor', async () => {
   const { scheduler, system } = testWorld();
   let fail: (error: Error) => void = () => undefined;
@@ -148,7 +145,26 @@ test('a batch is released when it is stored, and not while an append may still r
   assert.deepEqual(deps.released, [batches[0]]);
 });
 
-test('a huge target is not scraped again before its last scrape is stored, or was given up', async () => {
+test('a scrape that is due during the previous one follows it at once', async () => {
+  const { scheduler, system } = testWorld();
+  const startsMs: number[] = [];
+  const deps = depsOf(async (timestampMs) => {
+    if (startsMs.push(timestampMs) === 1) await delay(scheduler.clock, 1.2 * intervalMs);
+    return {
+      batch: new WriteBatchBuilder().finish(),
+      counts: {},
+      exposedSamples: 0,
+    } as unknown as ScrapeResult;
+  });
+  system.spawn(targetProps(deps), 'target');
+  await scheduler.runFor(intervalMs * 3);
+  assert.deepEqual(
+    startsMs.map((ms) => (ms - (startsMs[0] as number)) / intervalMs),
+    [0, 1.2, 2],
+  );
+});
+
+test('a huge target has up to three scrapes waiting, which are stored in order', async () => {
   const batch = { refs: new Uint32Array(300_000) } as unknown as WriteBatch;
   const counts = { scraped: 1, kept: 1, seriesAdded: 0, duplicates: 0, outOfBounds: 0 };
   const pending: { resolve: (outcome: IngestOutcome) => void; reject: (error: Error) => void }[] = [];
@@ -162,14 +178,14 @@ test('a huge target is not scraped again before its last scrape is stored, or wa
     { ingest: () => new Promise((resolve, reject) => pending.push({ resolve, reject })) },
   );
   system.spawn(targetProps(deps), 'target');
-  await scheduler.runFor(intervalMs * 3);
-  assert.equal(scrapes, 1);
+  await scheduler.runFor(intervalMs * 6);
+  assert.deepEqual([scrapes, pending.length], [4, 1]);
   pending[0]?.resolve(emptyOutcome());
   await scheduler.runFor(intervalMs * 2);
-  assert.equal(scrapes, 2);
+  assert.deepEqual([scrapes, pending.length], [5, 2]);
   pending[1]?.reject(new TypeError('bug'));
   await scheduler.runFor(intervalMs * 2);
-  assert.equal(scrapes, 3);
+  assert.deepEqual([scrapes, pending.length], [6, 3]);
 });
 
 test('only refused samples that the target exposed are counted, not added zeros', () => {

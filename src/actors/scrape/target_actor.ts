@@ -4,7 +4,7 @@
  * since few messages ever wait. After a failure the next scrape comes at its usual time.
  */
 import { errorText } from '../../base/index.ts';
-import type { IngestOutcome } from '../../ingest/index.ts';
+import { type IngestOutcome, shortSamplesMax } from '../../ingest/index.ts';
 import type { WriteBatch } from '../../model/index.ts';
 import type { ActorContext, ActorProps, Behavior } from '../../runtime/index.ts';
 import {
@@ -57,19 +57,22 @@ interface TargetLife {
 }
 
 /**
- * Scraping pauses while this many samples wait to be stored. Only targets that are scraped faster than they are
- * stored get here.
+ * Scraping pauses while more than this many samples and scrapes wait to be stored. Creating or spreading the series of a large target
+ * can take several intervals, after which the scrapes that have waited are stored quickly.
  */
 const unstoredSamplesMax = 1 << 18;
+const unstoredScrapesMax = 3;
 
 class TargetBehavior implements Behavior<TargetMessage> {
   readonly #deps: TargetDeps;
   readonly #life: TargetLife;
   #unstoredSamples = 0;
-  #isCatchingUp = false;
+  #unstoredScrapes = 0;
+  /** Resolves when the last scrape has been stored, or has failed to be. */
+  #stored: Promise<void> = Promise.resolve();
   /** Why a limit refused series of the last stored scrape. Shown until the next one is stored. */
   #limitError = '';
-  /** A scheduled scrape that waits for the end of the one out of turn. */
+  /** A scheduled scrape that waits for the end of the previous one, as in Prometheus. */
   #deferredMs: number | undefined;
 
   constructor(deps: TargetDeps, life: TargetLife) {
@@ -87,12 +90,12 @@ class TargetBehavior implements Behavior<TargetMessage> {
     switch (message.type) {
       case 'scrape':
         if (this.#deps.drain?.isDraining !== true) this.#schedule(context, message.scheduledMs);
-        if (this.#isCatchingUp) this.#deferredMs = message.scheduledMs;
+        if (this.#deps.status.isScraping) this.#deferredMs = message.scheduledMs;
         else this.#scrape(message.scheduledMs, context);
         break;
       case 'catchUp':
         if (this.#deps.status.isScraping || this.#deps.status.lastScrapeMs > 0) break;
-        this.#isCatchingUp = this.#scrape(Math.round(context.clock.nowMs()), context);
+        this.#scrape(Math.round(context.clock.nowMs()), context);
         break;
       case 'scraped':
         this.#scraped(message.result, context);
@@ -117,17 +120,15 @@ class TargetBehavior implements Behavior<TargetMessage> {
     context.startTimer('scrape', scheduledMs - nowMs, { type: 'scrape', scheduledMs });
   }
 
-  /** Whether a request is in flight now. */
-  #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): boolean {
+  #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): void {
     const { loop, intervalMs, refusal, timestampToleranceMs, drain } = this.#deps;
-    if (drain?.isDraining === true || this.#life.hasMoved) return false;
-    // The time-out is at most the interval, so an overlap is rare; the one under way counts.
-    if (this.#deps.status.isScraping || this.#unstoredSamples > unstoredSamplesMax) return false;
+    if (drain?.isDraining === true || this.#life.hasMoved) return;
+    if (this.#unstoredSamples > unstoredSamplesMax && this.#unstoredScrapes > unstoredScrapesMax) return;
     const nowMs = context.clock.nowMs();
     const timestampMs = scrapeTimestampMs(nowMs, scheduledMs, intervalMs, timestampToleranceMs);
     if (refusal !== '') {
       this.#scraped(loop().fail(timestampMs, refusal), context);
-      return false;
+      return;
     }
     this.#deps.status.isScraping = true;
     context.pipe(
@@ -135,12 +136,10 @@ class TargetBehavior implements Behavior<TargetMessage> {
       (result) => ({ type: 'scraped', result }),
       (error) => ({ type: 'failed', error }),
     );
-    return true;
   }
 
   #afterScrape(context: ActorContext<TargetMessage>): void {
     const deferredMs = this.#deferredMs;
-    this.#isCatchingUp = false;
     this.#deferredMs = undefined;
     if (this.#life.hasMoved) context.stopSelf();
     else if (deferredMs !== undefined) this.#scrape(deferredMs, context);
@@ -160,10 +159,16 @@ class TargetBehavior implements Behavior<TargetMessage> {
     const { loop, ingest, onStored } = this.#deps;
     const { batch } = result;
     const target = loop().target.url;
-    this.#unstoredSamples += batch.refs.length;
-    ingest(batch).then(
+    const count = (sign: 1 | -1): void => {
+      this.#unstoredSamples += sign * batch.refs.length;
+      this.#unstoredScrapes += sign;
+    };
+    // A long batch is stored in pieces, and the next one must not overtake them.
+    const mustWait = this.#unstoredSamples > shortSamplesMax;
+    count(1);
+    this.#stored = (mustWait ? this.#stored.then(() => ingest(batch)) : ingest(batch)).then(
       (outcome) => {
-        this.#unstoredSamples -= batch.refs.length;
+        count(-1);
         if (outcome.isHeld !== true) loop().release(batch);
         if (outcome.unavailable > 0) {
           const { unavailable: samples, unavailableReason: reason } = outcome;
@@ -173,7 +178,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
         if (!this.#life.hasMoved) this.#noteRefused(result, outcome, context);
       },
       (error: unknown) => {
-        this.#unstoredSamples -= batch.refs.length;
+        count(-1);
         context.log.error({ target, err: errorText(error) }, 'Failed to store a scrape');
       },
     );
@@ -231,7 +236,6 @@ export function targetProps(deps: TargetDeps): ActorProps<TargetMessage> {
   const life: TargetLife = { hasMoved: false };
   return {
     kind: 'target',
-    isNumerous: true,
     create: () => new TargetBehavior(deps, life),
     supervision: { restartsMax: 1_000 },
   };

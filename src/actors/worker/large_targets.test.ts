@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { systemClock } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
-import { spreadingLabels } from './large_targets.ts';
+import type { HostedShards } from '../../shards/index.ts';
+import type { ActiveSeriesRequest } from '../../tsdb/index.ts';
+import { largeTargets, spreadingLabels } from './large_targets.ts';
 
 const of = (labelsAt: (i: number) => Record<string, string>) =>
   spreadingLabels(
@@ -34,4 +37,27 @@ test('metric names and buckets spread nothing, and neither does a label that few
     of((i) => ({ path: i < 300 ? `${i}` : '' })),
     [],
   );
+});
+
+test('a large shard is sampled again only when its size has changed, or after ten minutes', async () => {
+  let [series, nowMs, samples] = [100_000, 0, 0];
+  const stores = [{ stats: () => ({ series }) }, { stats: () => ({ series: 10 }) }];
+  const eachActiveSeries = async ({ visit }: ActiveSeriesRequest) => {
+    samples++;
+    for (let i = 0; i < 2000; i++) visit(Labels.fromRecord({ job: 'a', instance: 'b', path: `${i}` }));
+  };
+  const hosted = {
+    hosted: [0, 1],
+    store: (shard: number) => stores[shard],
+    eachActiveSeries,
+  } as unknown as HostedShards;
+  const sources = { hosted, view: { owns: () => true }, clock: { ...systemClock, monotonicMs: () => nowMs } };
+  const look = async () => [(await largeTargets(sources))[0]?.series, samples];
+  assert.deepEqual(await look(), [100_000, 1]);
+  [series, nowMs] = [101_000, 15_000];
+  assert.deepEqual(await look(), [100_000, 1]);
+  series = 200_000;
+  assert.deepEqual(await look(), [200_000, 2]);
+  nowMs += 601_000;
+  assert.deepEqual(await look(), [200_000, 3]);
 });

@@ -11,6 +11,9 @@ const labelsMax = 3;
 /** No more labels are added once no shard would get more than this fraction. */
 const evenEnough = 1 / 50;
 const activeMs = 5 * 60_000;
+/** Sampling walks all of a shard's series, so it is repeated only after this time or this change of their number. */
+const sampleAgeMsMax = 10 * 60_000;
+const sizeChangeMax = 1 / 20;
 
 export interface LargeTarget {
   readonly job: string;
@@ -27,6 +30,16 @@ interface Sources {
   readonly view: Pick<ClusterView, 'owns'>;
   readonly clock: Clock;
 }
+
+interface Sample {
+  readonly atMs: number;
+  /** Of the shard. */
+  readonly series: number;
+  readonly target: Omit<LargeTarget, 'usualShardSeries'> | undefined;
+}
+
+/** By the shard's store. */
+const lastSamples = new WeakMap<object, Sample>();
 
 function largestGroup(series: readonly Labels[], names: readonly string[]): Labels[] {
   const groups = Map.groupBy(series, (labels) => names.map((name) => labels.get(name)).join('\0'));
@@ -51,32 +64,49 @@ export function spreadingLabels(sample: readonly Labels[]): string[] {
 }
 
 /** From a sample of each large shard that the worker owns. */
-export async function largeTargets({ hosted, view, clock }: Sources): Promise<LargeTarget[]> {
-  const sizes = hosted.hosted
-    .filter((shard) => view.owns(shard))
-    .map((shard) => ({ shard, series: hosted.store(shard)?.stats().series ?? 0 }));
+export async function largeTargets(sources: Sources): Promise<LargeTarget[]> {
+  const { hosted, view, clock } = sources;
+  const sizes = hosted.hosted.flatMap((shard) => {
+    const store = view.owns(shard) ? hosted.store(shard) : undefined;
+    return store === undefined ? [] : [{ shard, store, series: store.stats().series }];
+  });
   const total = sizes.reduce((sum, { series }) => sum + series, 0);
   const found: LargeTarget[] = [];
-  for (const { shard, series } of sizes) {
+  for (const { shard, store, series } of sizes) {
     const usualShardSeries = (total - series) / Math.max(1, sizes.length - 1);
     if (series < Math.max(seriesMin, timesLargerMin * usualShardSeries)) continue;
-    const sample: Labels[] = [];
-    const stride = Math.ceil(series / sampleSize);
-    const matchers = [Matcher.create(MatchType.NotEqual, 'instance', '')];
-    const visit = (labels: Labels): void => void sample.push(labels);
-    await hosted.eachActiveSeries({ shard, matchers, sinceMs: clock.nowMs() - activeMs, stride, visit });
-    const own = largestGroup(sample, ['job', 'instance']);
-    const [first] = own;
-    if (first === undefined || own.length * stride < seriesMin) continue;
-    found.push({
-      ...{
-        job: first.get('job'),
-        instance: first.get('instance'),
-        series: own.length * stride,
-        usualShardSeries,
-      },
-      labels: spreadingLabels(own),
-    });
+    let last = lastSamples.get(store);
+    const nowMs = clock.monotonicMs();
+    if (
+      last === undefined ||
+      nowMs - last.atMs > sampleAgeMsMax ||
+      Math.abs(series - last.series) > last.series * sizeChangeMax
+    ) {
+      last = { atMs: nowMs, series, target: await largestTarget(sources, shard, series) };
+      lastSamples.set(store, last);
+    }
+    if (last.target !== undefined) found.push({ ...last.target, usualShardSeries });
   }
   return found;
+}
+
+async function largestTarget(
+  { hosted, clock }: Sources,
+  shard: number,
+  series: number,
+): Promise<Sample['target']> {
+  const sample: Labels[] = [];
+  const stride = Math.ceil(series / sampleSize);
+  const matchers = [Matcher.create(MatchType.NotEqual, 'instance', '')];
+  const visit = (labels: Labels): void => void sample.push(labels);
+  await hosted.eachActiveSeries({ shard, matchers, sinceMs: clock.nowMs() - activeMs, stride, visit });
+  const own = largestGroup(sample, ['job', 'instance']);
+  const [first] = own;
+  if (first === undefined || own.length * stride < seriesMin) return undefined;
+  return {
+    job: first.get('job'),
+    instance: first.get('instance'),
+    series: own.length * stride,
+    labels: spreadingLabels(own),
+  };
 }

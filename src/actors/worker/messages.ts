@@ -145,7 +145,11 @@ export type WorkerMessage =
       readonly filter: ReportFilter;
       readonly replyTo: ReplyTo<Uint8Array>;
     }
-  | { readonly type: 'seriesLimits'; readonly limits: readonly SeriesLimit[] }
+  | {
+      readonly type: 'seriesLimits';
+      readonly limits: readonly SeriesLimit[];
+      readonly fullGroups: readonly string[];
+    }
   /** See NodeClock. */
   | { readonly type: 'clock'; readonly clusterOriginMs: number | undefined; readonly confirmedUpToMs: number }
   /** `nodeBytes` is the size of all stores of the node. */

@@ -1,6 +1,7 @@
 /** Keeps a worker's series quotas in step with the policy, with the shards that it owns, and with the series that end. */
+import { isDeepStrictEqual } from 'node:util';
 import { type Clock, errorText, type Logger } from '../../base/index.ts';
-import type { SeriesLimit } from '../../model/index.ts';
+import type { Labels, SeriesLimit } from '../../model/index.ts';
 import type { ClusterView, HostedShards } from '../../shards/index.ts';
 import type { Census, GroupUse, SeriesQuotas } from '../../tsdb/index.ts';
 
@@ -8,12 +9,18 @@ import type { Census, GroupUse, SeriesQuotas } from '../../tsdb/index.ts';
 const activeMs = 5 * 60_000;
 /** After a count, the next one waits this many times as long as it took. */
 const restFactor = 50;
+/** A count that waited behind large appends is slow, and has counted their series twice, so its size limits the wait too. */
+const restMsPerSeriesMax = 0.1;
+/** The series of a shard that is being handed off are in no count, so the leader waits for them, at most this long. */
+const handoffWaitMs = 10_000;
 
 export interface QuotaReport {
-  /** Changes with the limits and the owned shards, so that a grant for the previous ones is ignored. */
+  /** A grant applies only if it follows the last report, and the limits and owned shards are still the same. */
   readonly id: string;
   /** The limits as JSON. Empty while the series have not been counted under them and the present shards. */
   readonly countedFor: string;
+  /** The owned shards whose series are all in the count. */
+  readonly shards: readonly number[];
   readonly share: number;
   readonly groups: readonly GroupUse[];
 }
@@ -23,8 +30,8 @@ export type Grants = Readonly<Record<string, readonly (readonly [key: string, al
 
 interface Deps {
   readonly quotas: SeriesQuotas;
-  readonly hosted: Pick<HostedShards, 'eachActiveSeries'>;
-  readonly view: Pick<ClusterView, 'owns'>;
+  readonly hosted: Pick<HostedShards, 'eachActiveSeries' | 'ownOf'>;
+  readonly view: Pick<ClusterView, 'owns' | 'awaitsHandoff'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -35,7 +42,7 @@ export class SeriesLimiter {
   readonly #shards: readonly number[];
   #limits: readonly SeriesLimit[] = [];
   /** What the quotas should count, and what they have counted. */
-  #wanted = { limits: '[]', owned: '' };
+  #wanted = { limits: '[]', owned: [] as number[], complete: [] as number[] };
   #counted = this.#wanted;
   #generation = 0;
   #isCounting = false;
@@ -48,37 +55,43 @@ export class SeriesLimiter {
   }
 
   /** Called every few seconds while there are limits, and when the shard table changes. */
-  update(limits: readonly SeriesLimit[] = this.#limits): void {
-    const { quotas, view, clock } = this.#deps;
+  update(limits: readonly SeriesLimit[] = this.#limits, fullGroups?: readonly string[]): void {
+    const { quotas, hosted, view, clock } = this.#deps;
+    if (fullGroups !== undefined) quotas.fullGroups = new Set(fullGroups);
     if (limits.length === 0 && this.#limits.length === 0) return;
     this.#limits = limits;
-    const owned = this.#shards.filter((shard) => view.owns(shard));
+    const owned = hosted.ownOf(this.#shards).filter((shard) => view.owns(shard));
     quotas.share = owned.length / this.#shards.length;
-    const wanted = { limits: JSON.stringify(limits), owned: owned.join() };
-    if (wanted.limits !== this.#wanted.limits || wanted.owned !== this.#wanted.owned) {
+    const complete = owned.filter((shard) => !view.awaitsHandoff(shard, handoffWaitMs));
+    const wanted = { limits: JSON.stringify(limits), owned, complete };
+    if (!isDeepStrictEqual(wanted, this.#wanted)) {
       this.#wanted = wanted;
       this.#generation++;
+      quotas.hasCurrentGrant = false;
     }
     if (this.#counted !== this.#wanted || clock.monotonicMs() >= this.#dueMs) void this.#count();
   }
 
   report(grants: Grants = {}): QuotaReport {
     const { quotas } = this.#deps;
-    const id = `${this.#name}/${this.#generation}`;
-    const granted = grants[id];
+    const granted = grants[`${this.#name}/${this.#generation}`];
+    const id = `${this.#name}/${++this.#generation}`;
     if (granted !== undefined) quotas.grant(new Map(granted));
     const countedFor = this.#counted === this.#wanted ? this.#counted.limits : '';
-    return { id, countedFor, share: quotas.share, groups: quotas.report() };
+    return { id, countedFor, shards: this.#counted.complete, share: quotas.share, groups: quotas.report() };
   }
 
   async #count(): Promise<void> {
     if (this.#isCounting) return;
-    const { quotas, hosted, view, clock, log } = this.#deps;
-    const census: Census = async (matchers, visit) => {
-      for (const shard of this.#shards) {
-        if (view.owns(shard))
-          await hosted.eachActiveSeries({ shard, matchers, sinceMs: clock.nowMs() - activeMs, visit });
-      }
+    const { quotas, hosted, clock, log } = this.#deps;
+    let visited = 0;
+    const census: Census = async (matchers, count) => {
+      const visit = (labels: Labels): void => {
+        visited++;
+        count(labels);
+      };
+      const request = { matchers, sinceMs: clock.nowMs() - activeMs, includesUnconfirmed: true, visit };
+      for (const shard of this.#wanted.owned) await hosted.eachActiveSeries({ shard, ...request });
     };
     this.#isCounting = true;
     const beganMs = clock.monotonicMs();
@@ -86,13 +99,14 @@ export class SeriesLimiter {
       do {
         const wanted = this.#wanted;
         if (wanted.limits !== this.#counted.limits) await quotas.configure(this.#limits, census);
-        else await quotas.recount(census, wanted.owned !== this.#counted.owned);
+        else await quotas.recount(census, () => this.#wanted !== this.#counted);
         this.#counted = wanted;
       } while (this.#counted !== this.#wanted);
     } catch (error) {
       log.warn({ err: errorText(error) }, 'Failed to count the series for series_limits; retrying');
     }
     this.#isCounting = false;
-    this.#dueMs = clock.monotonicMs() + restFactor * (clock.monotonicMs() - beganMs);
+    const endMs = clock.monotonicMs();
+    this.#dueMs = endMs + Math.min(restFactor * (endMs - beganMs), restMsPerSeriesMax * visited);
   }
 }

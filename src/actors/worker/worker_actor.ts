@@ -161,6 +161,12 @@ class WorkerBehavior implements Behavior<Message> {
   #followCluster(state: ClusterState): void {
     const { view, connections, scrapes, handOver, replication } = this.#parts;
     view.update(state);
+    const hasTable = view.table.version > 0;
+    this.#parts.hosted.follow({
+      rules: state.history,
+      hasQuorum: hasTable && view.hasQuorum,
+      allowsLongBlocks: hasTable && view.hasVersion('0.3'),
+    });
     this.#parts.limiter.update();
     connections.reconcile();
     replication.reconcile();
@@ -172,7 +178,7 @@ class WorkerBehavior implements Behavior<Message> {
   #followMonitors(message: Extract<WorkerMessage, { type: 'clock' | 'retention' | 'seriesLimits' }>): void {
     const { clock, hosted, limiter } = this.#parts;
     if (message.type === 'seriesLimits') {
-      limiter.update(message.limits);
+      limiter.update(message.limits, message.fullGroups);
       return;
     }
     if (message.type === 'clock') {

@@ -10,7 +10,7 @@ import {
   verifyBackup,
 } from '../../backup/index.ts';
 import { errorText, systemClock } from '../../base/index.ts';
-import { counted, Progress } from '../../migrate/index.ts';
+import { counted, Progress, shownBytes } from '../../migrate/index.ts';
 import type { TransferClient } from '../../transfer/index.ts';
 import {
   addLocation,
@@ -18,7 +18,6 @@ import {
   contentsOf,
   type LocationValues,
   reporterOf,
-  shownBytes,
   withRepository,
 } from '../backup_options.ts';
 import type { Cli } from '../command.ts';

@@ -4,8 +4,10 @@ import { parseGoDuration } from '../../config/index.ts';
 import { type CheckKind, runCheck } from '../check.ts';
 import { checkDashboards } from '../check_dashboards.ts';
 import { checkDiscovery } from '../check_discovery.ts';
+import { previewPolicy } from '../check_policy.ts';
 import type { Cli } from '../command.ts';
-import { addNames } from '../options.ts';
+import { withCluster } from '../history_options.ts';
+import { addNames, httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
 
 const checkDescriptions: Readonly<Record<CheckKind, string>> = {
   config: 'Check prometheus.yml files, and the rule files that they name',
@@ -16,7 +18,10 @@ const checkDescriptions: Readonly<Record<CheckKind, string>> = {
   policy: 'Check policy files',
 };
 
-interface CheckValues {
+const previewDescription =
+  'Also show what retention and downsampling would remove from the cluster of this node. Requires --web.enable-admin-api.';
+
+interface CheckValues extends Partial<QueriedNodeValues> {
   readonly syntaxOnly?: boolean;
   readonly compat: '3.5' | 'latest';
   readonly enableFeature: readonly string[];
@@ -27,7 +32,7 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
     .command('check')
     .description('Validate configuration files; exits with 1 if one is invalid');
   for (const kind of Object.keys(checkDescriptions) as CheckKind[]) {
-    check
+    const command = check
       .command(kind)
       .description(checkDescriptions[kind])
       .argument('<files...>', 'files to check')
@@ -48,8 +53,16 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
           compatibility: values.compat,
           enabledFeatures: values.enableFeature,
         };
-        cli.setExitCode(await run(kind, files, options, cli));
+        const exitCode = await run(kind, files, options, cli);
+        cli.setExitCode(exitCode);
+        const { url } = values;
+        if (exitCode !== 0 || url === undefined) return;
+        await withCluster({ ...values, url }, cli, async (client, progress) => {
+          for (const file of files) await previewPolicy(file, client, progress, cli);
+          return true;
+        });
       });
+    if (kind === 'policy') command.option(urlOption[0], previewDescription).option(...httpConfigOption);
   }
   check
     .command('dashboards')

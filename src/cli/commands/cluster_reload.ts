@@ -23,19 +23,21 @@ async function reloadAll(node: QueriedNode): Promise<readonly ReloadResult[]> {
 
 function report(results: readonly ReloadResult[], isJson: boolean, cli: Cli): number {
   const width = Math.max(...results.map(({ node }) => node.length));
-  const lines = results.map(
-    ({ node, status, error, configHash }) =>
-      `${node.padEnd(width)}  ${status.padEnd(8)}  ${error ?? `configuration ${configHash}`}`,
-  );
+  const lines = results.map(({ node, status, error, configHash, policyHash }) => {
+    const policy = policyHash === undefined ? '' : `, policy ${policyHash}`;
+    return `${node.padEnd(width)}  ${status.padEnd(8)}  ${error ?? `configuration ${configHash}${policy}`}`;
+  });
   cli.out(`${isJson ? JSON.stringify({ nodes: results }, null, 2) : lines.join('\n')}\n`);
   const failed = results.filter(({ status }) => status !== 'reloaded').length;
-  const hashes = new Set(
-    results.flatMap(({ role, configHash }) => (role === 'witness' ? [] : (configHash ?? []))),
-  );
+  const compared = results.filter(({ role, status }) => role !== 'witness' && status === 'reloaded');
+  const hashes = new Set(compared.map(({ configHash }) => configHash));
+  const policies = new Set(compared.map(({ policyHash }) => policyHash));
   if (failed > 0) cli.error(`${failed} of ${results.length} nodes did not reload.\n`);
   if (hashes.size > 1)
     cli.error('The nodes have different files; "torchring cluster status" lists the differences.\n');
-  return failed > 0 || hashes.size > 1 ? 1 : 0;
+  if (policies.size > 1)
+    cli.error('The nodes have different policy files; a policy takes effect when more than half have it.\n');
+  return failed > 0 || hashes.size > 1 || policies.size > 1 ? 1 : 0;
 }
 
 export function registerReload(cluster: Command, cli: Cli): void {

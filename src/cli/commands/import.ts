@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { systemClock } from '../../base/index.ts';
 import { importSamples } from '../../migrate/index.ts';
+import { addS3Options, type LocationValues, s3OptionsOf } from '../backup_options.ts';
 import type { Cli } from '../command.ts';
 import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from '../history_options.ts';
 
 type Pairs = readonly (readonly [string, string])[];
 
-interface ImportValues extends SelectionValues {
+interface ImportValues extends SelectionValues, LocationValues {
   readonly label?: Pairs;
   readonly replicaLabel?: readonly string[];
   readonly normalizeLeQuantile?: boolean;
@@ -21,7 +22,7 @@ const sources = [
     'prometheus',
     'Import the blocks and the WAL of Prometheus 2.x or 3.x, or the blocks of Thanos or Mimir',
     '<dir>',
-    'a data directory, a snapshot or a block; it is only read',
+    'a data directory, a snapshot, a block or s3://BUCKET/PREFIX; it is only read',
   ],
   [
     'openmetrics',
@@ -37,7 +38,7 @@ export function register(program: Command, cli: Cli): void {
     const command = parent.command(format).description(description).argument(argument, meaning);
     addSelectionOptions(command);
     if (format === 'prometheus') {
-      command.option(
+      addS3Options(command).option(
         '--replica-label <name>',
         'Merge the series that differ only in this label into one without it. Repeatable.',
         addReplicaLabel,
@@ -71,6 +72,7 @@ export function register(program: Command, cli: Cli): void {
               ...selectionOf(values),
               format,
               path,
+              s3: s3OptionsOf(values),
               labels,
               replicaLabels,
               normalizes,

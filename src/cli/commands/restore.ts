@@ -9,7 +9,7 @@ import {
   type SampleFilter,
   totalOf,
 } from '../../backup/index.ts';
-import { counted, type Progress, shownTime } from '../../migrate/index.ts';
+import { counted, type Progress, shownBytes, shownTime } from '../../migrate/index.ts';
 import { formatDuration } from '../../model/index.ts';
 import { parseSelector } from '../../promql/language.ts';
 import type { ClusterInfo, StateItem, TransferClient } from '../../transfer/index.ts';
@@ -19,7 +19,6 @@ import {
   contentsOf,
   type LocationValues,
   reporterOf,
-  shownBytes,
   withRepository,
 } from '../backup_options.ts';
 import type { Cli } from '../command.ts';

@@ -2,6 +2,7 @@
 import { createWriteStream, existsSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, errorText } from '../../base/index.ts';
+import { Summary, summaryAt } from '../../model/index.ts';
 import type { TimeRange } from '../../promdata/index.ts';
 import type { Selection, TransferClient } from '../../transfer/index.ts';
 import { dayMs } from '../import/source.ts';
@@ -29,12 +30,14 @@ export async function exportSamples(
   const days = await selectionsByDay(client, options);
   const output = openOutput(options, clock);
   progress.begin('Exporting', days.flat().length);
-  let [done, samples] = [0, 0];
+  let [done, samples, points] = [0, 0, 0];
   try {
     for (const day of days) {
       for (const selection of day) {
         for await (const series of client.read(selection)) {
           if (series.timestamps.length > 0) samples += await output.add(series);
+          for (let i = 0; series.summaries !== undefined && i < series.timestamps.length; i++)
+            if (summaryAt(series.summaries, i, Summary.Count) > 0) points++;
           progress.update(done, samples);
         }
         progress.update(++done, samples);
@@ -42,6 +45,11 @@ export async function exportSamples(
       output.endDay();
     }
     for (const warning of await output.finish()) progress.say(`Warning: ${warning}`);
+    if (points > 0) {
+      progress.say(
+        `Warning: Wrote only the last sample of ${counted(points, 'downsampled interval')}. Their sums, extremes and counter resets are kept only by a backup.`,
+      );
+    }
   } catch (error) {
     output.abandon();
     throw new Error(`the export is incomplete: ${errorText(error)}`, { cause: error });

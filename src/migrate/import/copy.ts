@@ -2,11 +2,14 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '../../base/index.ts';
 import type { SeriesWriter, TransferClient, WriteCounts } from '../../transfer/index.ts';
-import type { Progress } from '../progress.ts';
+import { type Progress, shownBytes } from '../progress.ts';
 import { countSamples } from './count.ts';
 import type { Findings } from './findings.ts';
 import { emptyTally, type ResumeFile, type Tally } from './resume_file.ts';
 import { groupCount, type Part } from './source.ts';
+
+/** `activity` is what the import does other than reading. */
+type OnProgress = (share: number, activity?: string) => void;
 
 /** Reading is synchronous. After this many samples it lets the requests in flight advance. */
 const samplesPerTurn = 100_000;
@@ -27,6 +30,8 @@ export class Copy {
   readonly #options: CopyOptions;
   readonly #writer: SeriesWriter;
   readonly #total: number;
+  /** The cluster's count for a part's time range when it was found to have all of the part. */
+  readonly #completeCounts = new Map<Part, number>();
   #savedMs: number;
   #sent = 0;
 
@@ -50,9 +55,15 @@ export class Copy {
     for (const part of parts) {
       const tally = resume.tallyOf(part);
       for (const [where, reason] of tally.damage) findings.onDamage(where, reason);
-      await this.#writePart(part, tally, () =>
-        progress.update(done + Math.min(tally.samples, part.samples), this.#sent),
-      );
+      const onProgress: OnProgress = (_, activity) =>
+        progress.update(done + Math.min(tally.samples, part.samples), this.#sent, activity);
+      const isNew = tally.groups < groupCount;
+      await this.#writePart(part, tally, onProgress);
+      if (isNew && part.fetch !== undefined) {
+        // Looking up its samples at the end would download it again.
+        await this.flush();
+        await this.#missing(part, tally, onProgress);
+      }
       done += part.samples;
     }
     await this.flush();
@@ -72,11 +83,12 @@ export class Copy {
     const incomplete = new Map<Part, number>();
     let done = 0;
     for (const part of parts) {
-      const onProgress = (share: number): void => progress.update(done + share * part.samples);
+      const onProgress: OnProgress = (share, activity) =>
+        progress.update(done + share * part.samples, undefined, activity);
       const tally = resume.tallyOf(part);
       if ((await this.#missing(part, tally, onProgress)) > 0) {
         progress.say(`The cluster lacks samples of ${part.name}; importing them again.`);
-        await this.#writePart(part, Object.assign(tally, emptyTally()), () => onProgress(0));
+        await this.#writePart(part, Object.assign(tally, emptyTally()), onProgress);
         await this.flush();
         const missing = await this.#missing(part, tally, onProgress);
         if (missing > 0) incomplete.set(part, missing);
@@ -86,11 +98,12 @@ export class Copy {
     return incomplete;
   }
 
-  async #writePart(part: Part, tally: Tally, onTurn: () => void): Promise<void> {
+  async #writePart(part: Part, tally: Tally, onProgress: OnProgress): Promise<void> {
     const { clock, findings, saveIntervalMs } = this.#options;
     while (tally.groups < groupCount) {
       const known = findings.damage.size;
-      await this.#send(part, tally.groups, this.#writer, tally, onTurn);
+      await fetchPart(part, onProgress);
+      await this.#send(part, tally.groups, this.#writer, tally, () => onProgress(0));
       tally.damage.push(...[...findings.damage].slice(known));
       tally.groups++;
       if (clock.monotonicMs() - this.#savedMs >= saveIntervalMs) await this.flush();
@@ -122,15 +135,25 @@ export class Copy {
    * Equal counts suffice. A cluster that has other samples in the same time range, such as its own scrapes, has a higher
    * count, which proves nothing; then every sample is looked up.
    */
-  async #missing(part: Part, tally: Tally, onProgress: (share: number) => void): Promise<number> {
+  async #missing(part: Part, tally: Tally, onProgress: OnProgress): Promise<number> {
     if (tally.samples === 0) return 0;
     const { client, selectors } = this.#options;
-    if ((await countSamples(client, tally, selectors, onProgress)) === tally.samples) return 0;
+    const count = await countSamples(client, tally, selectors, onProgress);
+    if (count === tally.samples || count === this.#completeCounts.get(part)) return 0;
+    await fetchPart(part, onProgress);
     const checker = client.writer({ isCheckOnly: true });
     const checked = emptyTally();
     for (let group = 0; group < groupCount; group++) {
       await this.#send(part, group, checker, checked, () => onProgress(checked.samples / tally.samples));
     }
-    return (await checker.flush()).added;
+    const { added } = await checker.flush();
+    if (added === 0) this.#completeCounts.set(part, count);
+    return added;
   }
+}
+
+async function fetchPart({ name, fetch }: Part, onProgress: OnProgress): Promise<void> {
+  await fetch?.((bytes, total) =>
+    onProgress(0, `downloaded ${shownBytes(bytes)} of ${shownBytes(total)} for ${name}`),
+  );
 }

@@ -1,18 +1,20 @@
-/** Reads one group's series from the blocks of a day, so that each series comes once and has each sample once. */
+/** Reads one group's series from the blocks of a day, so that each sample comes once. A series comes once for its raw samples and once for its downsampled ones. */
 import { compareBytes, type Labels, type SeriesColumns } from '../../model/index.ts';
 import { type Block, Samples, type SeriesEntry, type TimeRange } from '../../promdata/index.ts';
+import { chunkPoints, downsampledColumns, type Point } from './downsampled.ts';
 import { mergeReplicas } from './replicas.ts';
 import type { Scope } from './scope.ts';
 
 /** One block's selected series of one group, ordered by labels. */
 export interface Run {
   readonly block: Block;
+  /** The times to import, which matter for a downsampled block. */
+  readonly ranges: readonly TimeRange[];
   readonly entries: Iterator<SeriesEntry, undefined>;
 }
 
 /** What one block has of a series. */
-interface Piece {
-  readonly block: Block;
+interface Piece extends Omit<Run, 'entries'> {
   readonly entry: SeriesEntry;
 }
 
@@ -52,6 +54,30 @@ export class DayReader {
   }
 
   #columns(labels: Labels, pieces: readonly Piece[], range: TimeRange, margined: TimeRange): SeriesColumns[] {
+    const { raw, downsampled } = Object.groupBy(pieces, ({ block }) =>
+      block.meta.resolutionMs > 0 ? 'downsampled' : 'raw',
+    );
+    return [
+      raw && this.#raw(labels, raw, range, margined),
+      downsampled && this.#downsampled(labels, downsampled, range),
+    ].filter((columns) => columns !== undefined);
+  }
+
+  #downsampled(labels: Labels, pieces: readonly Piece[], range: TimeRange): SeriesColumns | undefined {
+    const pointsOf = ({ block, entry, ranges }: Piece): Point[] =>
+      block
+        .readAggregates(entry, this.#scope.findings.onDamage)
+        .flatMap((chunk) => chunkPoints(chunk, block.meta.resolutionMs))
+        .filter(({ timeMs }) => ranges.some(({ minMs, maxMs }) => timeMs >= minMs && timeMs <= maxMs));
+    return downsampledColumns(labels, this.#replicasOf(pieces).flat().map(pointsOf), range);
+  }
+
+  #raw(
+    labels: Labels,
+    pieces: readonly Piece[],
+    range: TimeRange,
+    margined: TimeRange,
+  ): SeriesColumns | undefined {
     const replicas = this.#replicasOf(pieces).map((own, number) => {
       const samples = this.#samples[number] ?? new Samples();
       this.#samples[number] = samples;
@@ -62,7 +88,7 @@ export class DayReader {
     });
     const merged = mergeReplicas(replicas);
     if (margined !== range) merged.restrict(0, range, []);
-    return merged.length > 0 ? [merged.columns(labels)] : [];
+    return merged.length > 0 ? merged.columns(labels) : undefined;
   }
 
   /** Ordered by the replicas' names, so that every day prefers the same one. */
@@ -89,7 +115,7 @@ function* seriesOf(runs: readonly Run[]): Generator<Piece[]> {
     const pieces: Piece[] = [];
     for (const head of heads) {
       if (head.entry?.labels.compare(labels) !== 0) continue;
-      pieces.push({ block: head.block, entry: head.entry });
+      pieces.push({ block: head.block, ranges: head.ranges, entry: head.entry });
       head.entry = head.entries.next().value;
     }
     yield pieces;

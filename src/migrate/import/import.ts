@@ -1,8 +1,10 @@
 /** `torchring import`: reads a source, reports what it found, writes it to the cluster and verifies the result. */
 import { resolve } from 'node:path';
+import { type Bucket, openBucket, type S3Options } from '../../backup/index.ts';
 import { type Clock, errorText } from '../../base/index.ts';
 import type { TransferClient } from '../../transfer/index.ts';
 import { counted, type Progress, shownTime } from '../progress.ts';
+import { openBucketSource } from './bucket_source.ts';
 import { Copy } from './copy.ts';
 import { countSamples } from './count.ts';
 import { Findings } from './findings.ts';
@@ -15,7 +17,9 @@ import type { Source } from './source.ts';
 
 export interface ImportOptions extends ImportSelection {
   readonly format: 'prometheus' | 'openmetrics';
+  /** For the format `prometheus`, also `s3://BUCKET/PREFIX`. */
   readonly path: string;
+  readonly s3?: S3Options;
   readonly isDryRun: boolean;
   /** Where the progress is saved. */
   readonly stateDirectory: string;
@@ -36,11 +40,27 @@ const overlapProbeMs = 600_000;
 
 /** Resolves with whether everything selected was readable and is in the cluster. Rejects with a message for the user. */
 export async function importSamples(options: ImportOptions, context: ImportContext): Promise<boolean> {
+  const { format, path, s3 = {} } = options;
+  const bucket = format === 'prometheus' ? await openBucket(path, s3, context.clock) : undefined;
+  try {
+    return await importFrom(bucket, options, context);
+  } finally {
+    await bucket?.close();
+  }
+}
+
+async function importFrom(
+  bucket: Bucket | undefined,
+  options: ImportOptions,
+  context: ImportContext,
+): Promise<boolean> {
   const { client, progress, print } = context;
   const findings = new Findings((where, reason) => progress.say(`Error: ${where} is damaged: ${reason}`));
   const scope = new Scope(options, client, findings);
   const open = options.format === 'prometheus' ? openPrometheus : openOpenMetrics;
-  const source = await open(options.path, scope, progress);
+  const source = await (bucket === undefined
+    ? open(options.path, scope, progress)
+    : openBucketSource(bucket, scope, progress));
   try {
     if (options.format === 'prometheus' && source.parts.length > 0) await warnOfOverlap(client, findings);
     for (const line of planLines(source, scope, client.info)) progress.say(line);
@@ -72,7 +92,14 @@ async function copyAndVerify(
 ): Promise<boolean> {
   const { clock, progress, print } = context;
   const { path, selectors, range, labels, normalizes, saveIntervalMs = saveIntervalMsDefault } = options;
-  const command = [resolve(path), selectors, range, labels, normalizes, options.replicaLabels];
+  const command = [
+    path.startsWith('s3://') ? path : resolve(path),
+    selectors,
+    range,
+    labels,
+    normalizes,
+    options.replicaLabels,
+  ];
   const resume = new ResumeFile(options.stateDirectory, command, (text) => progress.say(`Warning: ${text}`));
   const copy = new Copy({ ...context, parts, selectors, findings, resume, saveIntervalMs });
   const resumed = copy.samples;

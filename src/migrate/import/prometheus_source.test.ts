@@ -106,7 +106,7 @@ test('overlapping blocks are merged, and blocks that a compaction replaced are i
   const child = writeBlock(directory, 2, [1, 3, 9], { compaction: { parents: [metaOf(parent)] } });
   writeBlock(directory, 3, [3, 4]);
   writeBlock(directory, 4, [5], { compaction: { deletable: true } });
-  writeBlock(directory, 5, [6], { thanos: { downsample: { resolution: 300_000 } } });
+
   cpSync(parent, `${parent}.tmp-for-deletion`, { recursive: true });
   const source = openPrometheus(directory, testScope(), noProgress);
   const series = [0, 1, 2].flatMap((group) =>

@@ -1,8 +1,10 @@
 /** A Prometheus data directory, snapshot or block as the source of an import. */
 import { errorText } from '../../base/index.ts';
-import { type Block, DataDirectory } from '../../promdata/index.ts';
-import { counted, type Progress } from '../progress.ts';
+import { DataDirectory } from '../../promdata/index.ts';
+import type { Progress } from '../progress.ts';
 import { BlockParts } from './block_parts.ts';
+import { describeBlocks, warnAboutDownsampled, warnAboutMarked, warnAboutReplicas } from './block_report.ts';
+import { withRanges } from './coverage.ts';
 import { headBytes, readHead } from './head_part.ts';
 import type { Scope } from './scope.ts';
 import { SeriesSorter } from './series_sorter.ts';
@@ -22,18 +24,27 @@ export function openPrometheus(
     for (const opened of [directory, sorter, lists]) opened.close();
   };
   try {
-    const { minMs, maxMs } = scope.selected;
-    const blocks = directory.blocks.filter(({ meta }) => meta.minTimeMs <= maxMs && meta.maxTimeMs >= minMs);
-    const bytes = blocks.reduce((sum, block) => sum + block.bytes, 0);
+    const selected = directory.blocks.filter(({ meta }) => scope.mayAdmit(meta));
+    const blocks = withRanges(
+      selected.map((block) => ({ block, meta: block.meta })),
+      scope,
+    );
+    const bytes = blocks.reduce((sum, { block }) => sum + block.bytes, 0);
     progress.begin('Reading the WAL', headBytes(directory));
     const head = readHead(directory, scope, sorter, (done) => progress.update(done));
     progress.begin('Reading the indexes', bytes);
-    const { parts } = new BlockParts(blocks, scope, lists, (done) => progress.update(done));
-    const external = externalNames(blocks);
-    warnAboutSkipped(directory, scope);
-    warnAboutReplicas(external, head !== undefined, scope);
-    const labelled = external.length === 0 ? '' : ` with the external labels ${external.join(', ')}`;
-    const description = `${counted(blocks.length, 'block')}${labelled}${head === undefined ? '' : ' and the WAL'}`;
+    const days = new BlockParts((position) => blocks[position]?.block, scope, lists);
+    let scanned = 0;
+    for (const { block, ranges } of blocks) {
+      days.scan(block, ranges, (share) => progress.update(scanned + share * block.bytes));
+      scanned += block.bytes;
+    }
+    const { parts } = days;
+    const metas = blocks.map(({ meta }) => meta);
+    warnAboutDownsampled(blocks, scope);
+    warnAboutMarked(directory.markedForDeletion, scope);
+    warnAboutReplicas(metas, head !== undefined, scope);
+    const description = `${describeBlocks(metas)}${head === undefined ? '' : ' and the WAL'}`;
     return { description, bytes, parts: head === undefined ? parts : [head, ...parts], close };
   } catch (error) {
     close();
@@ -52,43 +63,4 @@ function openDirectory(path: string, { findings }: Scope): DataDirectory {
   throw new Error(
     `${path} has no Prometheus blocks and no WAL; give the --storage.tsdb.path of Prometheus, or a snapshot`,
   );
-}
-
-function warnAboutSkipped({ downsampled, markedForDeletion }: DataDirectory, { findings }: Scope): void {
-  if (downsampled.length > 0) {
-    findings.warnings.add(
-      `Skipping ${counted(downsampled.length, 'downsampled block')}, such as ${downsampled[0]}: only raw samples are imported.`,
-    );
-  }
-  if (markedForDeletion.length > 0) {
-    findings.warnings.add(
-      `Skipping ${counted(markedForDeletion.length, 'block')} marked for deletion, such as ${markedForDeletion[0]}.`,
-    );
-  }
-}
-
-function warnAboutReplicas(
-  external: readonly string[],
-  hasWal: boolean,
-  { findings, replicaLabels }: Scope,
-): void {
-  for (const name of external.filter((name) => /replica/i.test(name) && !replicaLabels.includes(name))) {
-    findings.warnings.add(
-      `Each value of the external label ${name} gets its own series. If they are replicas of one server, import with --replica-label=${name}.`,
-    );
-  }
-  if (replicaLabels.length === 0) return;
-  if (!findings.hasReplicas)
-    findings.warnings.add(
-      `--replica-label has no effect: no series in a block has ${replicaLabels.join(' or ')}.`,
-    );
-  if (hasWal)
-    findings.warnings.add(
-      '--replica-label does not apply to the samples in the WAL. Import a snapshot to merge those too.',
-    );
-}
-
-function externalNames(blocks: readonly Block[]): string[] {
-  const names = blocks.flatMap(({ meta }) => meta.externalLabels.flat.filter((_, at) => at % 2 === 0));
-  return [...new Set(names)].sort();
 }

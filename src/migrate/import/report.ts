@@ -22,6 +22,7 @@ export function planLines(
       `Found about ${samples} from ${shownTime(findings.minMs)} to ${shownTime(findings.maxMs)} in ${source.description}.`,
     );
   }
+  if (source.needs !== undefined) lines.push(source.needs);
   const warnings = [...findings.warnings];
   if (findings.expired > 0) {
     const samples = `about ${counted(Math.ceil(findings.expired), 'sample')}`;

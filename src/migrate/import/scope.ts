@@ -7,7 +7,7 @@ import {
   matchesAll,
   parseFloatText,
 } from '../../model/index.ts';
-import type { TimeRange } from '../../promdata/index.ts';
+import type { BlockMeta, TimeRange } from '../../promdata/index.ts';
 import { parseSelector } from '../../promql/language.ts';
 import { formatOpenMetricsFloat } from '../../scrape/index.ts';
 import type { Findings } from './findings.ts';
@@ -57,6 +57,17 @@ export class Scope {
     this.#selection = selection;
     this.#matchers = selection.selectors.map((selector) => parseSelector(selector));
     this.#destination = destination;
+  }
+
+  /** False if the block's time range or external labels rule out everything in it. */
+  mayAdmit({ minTimeMs, maxTimeMs, externalLabels }: BlockMeta): boolean {
+    const agrees = (matchers: readonly Matcher[]): boolean =>
+      matchesAll(
+        matchers.filter(({ name }) => externalLabels.get(name) !== ''),
+        externalLabels,
+      );
+    const isInRange = minTimeMs <= this.selected.maxMs && maxTimeMs >= this.selected.minMs;
+    return isInRange && (this.#matchers.length === 0 || this.#matchers.some(agrees));
   }
 
   /** The labels under which a series of the source is imported, or undefined if it is not. */

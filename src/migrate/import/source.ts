@@ -12,6 +12,8 @@ export interface Part {
   readonly key: string;
   /** An estimate. */
   readonly samples: number;
+  /** If present, makes the part readable until another is fetched. `onProgress` receives the bytes downloaded and to download. */
+  readonly fetch?: (onProgress: (bytes: number, total: number) => void) => Promise<void>;
   /** Can be called again. The columns are valid until the next series. */
   read(group: number): Iterable<SeriesColumns>;
 }
@@ -23,6 +25,8 @@ export interface Source {
   readonly bytes: number;
   /** Newest first, because recent history is what users look at first. */
   readonly parts: readonly Part[];
+  /** What the import will need, for the user. */
+  readonly needs?: string;
   close(): void;
 }
 

@@ -1,9 +1,8 @@
 /** Append-only byte partitions of any total size. What exceeds the memory budget is compressed into a temporary file. */
-import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { closeSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { ByteWriter, errorText } from '../../base/index.ts';
+import { ByteWriter } from '../../base/index.ts';
+import { temporaryFileError, withTemporaryPath } from './temporary_file.ts';
 
 export const spillBytesDefault: number = 24 * 1024 * 1024;
 const fastest = { params: { [constants.ZSTD_c_compressionLevel]: 1 }, chunkSize: 64 * 1024 };
@@ -67,7 +66,7 @@ export class Spill {
 
   #flush(): void {
     try {
-      this.#descriptor ??= anonymousFile();
+      this.#descriptor ??= withTemporaryPath((path) => openSync(path, 'w+'));
       for (const partition of this.#partitions.values()) {
         const { buffer } = partition;
         if (buffer === undefined) continue;
@@ -79,20 +78,8 @@ export class Spill {
         this.#fileBytes += compressed.length;
       }
     } catch (error) {
-      throw new Error(
-        `cannot write a temporary file in ${tmpdir()}; set TMPDIR to another directory: ${errorText(error)}`,
-      );
+      throw temporaryFileError(error);
     }
     this.#bufferedBytes = 0;
-  }
-}
-
-/** It has no name, so the space is freed however the process ends. */
-function anonymousFile(): number {
-  const directory = mkdtempSync(join(tmpdir(), 'torchring-import-'));
-  try {
-    return openSync(join(directory, 'spill'), 'w+');
-  } finally {
-    rmSync(directory, { recursive: true });
   }
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { isStaleNaN, Labels, setStaleNaN } from '../../model/index.ts';
 import { BlockWriter } from '../../promdata/index.ts';
@@ -89,9 +89,23 @@ test('blocks marked for deletion are skipped with a warning', (context) => {
   const directory = temporaryDirectory(context);
   writeBlock(directory, {}, [scrapes(0, 30)]);
   writeFileSync(join(writeBlock(directory, {}, [scrapes(45, 90)]), 'deletion-mark.json'), '{}');
+  mkdirSync(join(directory, 'markers'));
+  const name = basename(writeBlock(directory, {}, [scrapes(105, 150)]));
+  writeFileSync(join(directory, 'markers', `${name}-deletion-mark.json`), '{}');
   const { series, warnings } = imported(directory);
   assert.deepEqual(series, { x: scrapes(0, 30) });
-  assert.match(warnings, /Skipping 1 block marked for deletion/);
+  assert.match(warnings, /Skipping 2 blocks marked for deletion/);
+});
+
+test('one shard of a split compaction does not replace its parent', (context) => {
+  const directory = temporaryDirectory(context);
+  const parent = writeBlock(directory, {}, [scrapes(0, 30), { a: '1' }], [scrapes(0, 30), { a: '2' }]);
+  const shard = writeBlock(directory, { __compactor_shard_id__: '1_of_2' }, [scrapes(0, 30), { a: '1' }]);
+  writeFileSync(
+    join(shard, 'meta.json'),
+    JSON.stringify({ ...metaOf(shard), compaction: { parents: [metaOf(parent)] } }),
+  );
+  assert.deepEqual(imported(directory).series, { 'x{a="1"}': scrapes(0, 30), 'x{a="2"}': scrapes(0, 30) });
 });
 
 test('replicas stay apart unless their label is named, and both mistakes get a warning', (context) => {

@@ -40,7 +40,7 @@ interface Deps {
   readonly random: Random;
   readonly deletions: Pick<Deletions, 'make' | 'record'>;
   /** How long samples are kept; 0: for ever. */
-  readonly retentionMs: number;
+  readonly retentionMs: () => number;
 }
 
 export class Admin {
@@ -77,7 +77,7 @@ export class Admin {
     // Samples stored after this moment are not deleted.
     const missed = { selectors, fromMs, toMs: Math.min(toMs, nowMs) };
     try {
-      await deletions.record(key, missed, nowMs + (retentionMs > 0 ? retentionMs : longestMs));
+      await deletions.record(key, missed, nowMs + (retentionMs() || longestMs));
     } catch (error) {
       throwFailed([...away.map(({ id }) => `node ${id} is down`), errorText(error)]);
     }

@@ -1,7 +1,9 @@
 /** What the bulk transfer endpoint needs from the node. */
 import { type Clock, CodedError } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
+import { keptMs, longestRetentionMs } from '../../model/index.ts';
 import {
+  type ClusterInfo,
   coordinateTransfer,
   requestDeadlineMs,
   transferKind,
@@ -10,6 +12,7 @@ import {
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';
+import { policyInForce } from '../policy/policy_agreement.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import type { Admin } from './admin.ts';
 import { type StateServices, stateKeeper } from './transfer_state.ts';
@@ -30,8 +33,18 @@ export function transferBackend(
   { flags, clock }: { readonly flags: ParsedNodeFlags; readonly clock: Clock },
   node: Node,
 ): (request: Uint8Array, audit: (action: string) => void) => Promise<Uint8Array> {
-  const retention = (): ReturnType<typeof storageSettings> =>
-    storageSettings(node.config().prometheus.storage, flags);
+  const retentionOf = (
+    cluster: ClusterNode,
+  ): Pick<ClusterInfo, 'retentionMs' | 'nodeRetentionMs' | 'retentionBytes'> => {
+    const { prometheus, policy } = node.config();
+    const { retentionMs: nodeRetentionMs, retentionBytes } = storageSettings(prometheus.storage, flags);
+    const inForceMs = longestRetentionMs(policyInForce(cluster)?.policy ?? {});
+    return {
+      retentionMs: keptMs(nodeRetentionMs, inForceMs, longestRetentionMs(policy)),
+      nodeRetentionMs,
+      retentionBytes,
+    };
+  };
   return async (request, audit) => {
     const action = auditedActions[transferRequestType(request)];
     if (action !== undefined) audit(action);
@@ -43,7 +56,7 @@ export function transferBackend(
     return coordinateTransfer(request, {
       cluster,
       clock,
-      retention,
+      retention: () => retentionOf(cluster),
       execute,
       state: stateKeeper(services, clock),
     });

@@ -16,7 +16,7 @@ import {
 import type { ClusterNode, Member } from '../../cluster/index.ts';
 import { type ActorRef, type ActorSystem, type NodeLink, type ReplyTo, settle } from '../../runtime/index.ts';
 import { KeyPlacement } from '../../shards/index.ts';
-import { type ConfigSummary, differences } from './config_summary.ts';
+import { type ConfigSummary, differences, digestOf } from './config_summary.ts';
 import type { LoadedConfig } from './load_config.ts';
 
 const kind = 'config';
@@ -25,12 +25,21 @@ const checkDelayMs = 2_000;
 const summaryDeadlineMs = 5_000;
 const reloadDeadlineMs = 60_000;
 
+/** The policy is no part of the configuration's hash, because nodes agree on it through Raft. */
+type Hashes = Pick<ReloadResult, 'configHash' | 'policyHash'>;
+
+const hashesOf = ({ hash, policy }: LoadedConfig): Hashes => ({
+  configHash: hash,
+  ...(Object.keys(policy).length > 0 && { policyHash: digestOf(policy) }),
+});
+
 type Message =
   | {
       readonly type: 'summary';
       readonly replyTo: ReplyTo<Pick<LoadedConfig, 'hash' | 'summary'>>;
     }
-  | { readonly type: 'reload'; readonly replyTo: ReplyTo<string> };
+  /** Release 0.2.0 neither sends nor reads `withPolicy`: its response is the configuration's hash alone. */
+  | { readonly type: 'reload'; readonly withPolicy?: true; readonly replyTo: ReplyTo<Hashes | string> };
 
 interface Deps {
   readonly cluster: Pick<
@@ -89,7 +98,7 @@ export class ConfigAgreement {
     if (message.type === 'summary') message.replyTo.ok({ hash, summary });
     else
       settle(
-        reload().then(() => config().hash),
+        reload().then(() => (message.withPolicy ? hashesOf(config()) : config().hash)),
         message.replyTo,
       );
   }
@@ -117,11 +126,16 @@ export class ConfigAgreement {
     const { id: node, role } = member.meta;
     if (!isUp(member)) return { node, role, status: 'down', error: 'the node is down or unreachable' };
     try {
-      const configHash = await this.#ref(node).ask<string>(
-        (replyTo) => ({ type: 'reload', replyTo }),
+      const hashes = await this.#ref(node).ask<Hashes | string>(
+        (replyTo) => ({ type: 'reload', withPolicy: true, replyTo }),
         reloadDeadlineMs,
       );
-      return { node, role, status: 'reloaded', configHash };
+      return {
+        node,
+        role,
+        status: 'reloaded',
+        ...(typeof hashes === 'string' ? { configHash: hashes } : hashes),
+      };
     } catch (error) {
       return { node, role, status: 'failed', error: errorText(error) };
     }

@@ -224,5 +224,5 @@ test("the jobs' placement labels reach the cluster in a fixed order", async () =
     { job: 'a', labels: ['le'] },
     { job: 'b', labels: ['code', 'path'] },
   ];
-  assert.deepEqual(world.placements, [[rules, 86_400_000]]);
+  assert.deepEqual(world.placements, [[rules, 86_400_000 + 8_640_000]]);
 });

@@ -23,7 +23,7 @@ import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';
 import type { PolicyAgreement } from '../policy/policy_agreement.ts';
 import type { QueryLog } from '../query_log.ts';
-import { storageSettings } from '../storage/storage_settings.ts';
+import { longestKeptMs, storageSettings } from '../storage/storage_settings.ts';
 import type { PrometheusConfig } from './config.ts';
 import type { LoadedConfig } from './load_config.ts';
 import { remoteStorageSettings } from './remote_storage_settings.ts';
@@ -128,7 +128,7 @@ export class ConfigApplier {
     rules.configure(config.ruleGroups, this.#ruleOptions(config.prometheus));
     alerts.configure(config.alertmanager);
     this.#unsubscribe ??= this.#followCluster();
-    this.#setPlacement(config.prometheus);
+    this.#setPlacement(config);
     this.#parts.policy.configure(config.policy);
     this.#bringInLine();
   }
@@ -138,13 +138,17 @@ export class ConfigApplier {
     return this.#flags.isShadow ? { ...config, remoteWrite: [], tracing: undefined } : config;
   }
 
-  #setPlacement({ scrapeConfigs, storage }: PrometheusConfig): void {
+  #setPlacement({ prometheus: { scrapeConfigs, storage }, policy }: LoadedConfig): void {
     const rules = scrapeConfigs
       .filter(({ placementLabels }) => placementLabels.length > 0)
       .map(({ jobName, placementLabels }) => ({ job: jobName, labels: placementLabels }))
       .sort((a, b) => compareBytes(a.job, b.job));
-    const { retentionMs } = storageSettings(storage, this.#flags);
-    this.#parts.cluster.setPlacementRules(rules, retentionMs > 0 ? retentionMs : Number.POSITIVE_INFINITY);
+    const retentionMs = longestKeptMs(storageSettings(storage, this.#flags, policy), this.#parts.cluster);
+    // Blocks outlive the retention by up to a tenth of it.
+    this.#parts.cluster.setPlacementRules(
+      rules,
+      retentionMs > 0 ? retentionMs + Math.ceil(retentionMs / 10) : Number.POSITIVE_INFINITY,
+    );
   }
 
   /** Updates workers that run another configuration: they started meanwhile, or accepted one that others refused. */
@@ -198,7 +202,7 @@ export class ConfigApplier {
       settleMs: settleIntervals * slowestMs,
       evaluationIntervalMs: prometheus.global.evaluationIntervalMs,
       timestampToleranceMs: scrapeAdjustTimestamps ? scrapeTimestampToleranceMs : 0,
-      storage: storageSettings(prometheus.storage, this.#flags),
+      storage: storageSettings(prometheus.storage, this.#flags, config.policy),
       remoteStorage: remoteStorageSettings(prometheus, this.#flags),
       tracing: prometheus.tracing,
     };

@@ -1,6 +1,7 @@
 /** The cluster state that is sent to the shard workers. */
 
 import { type ClusterNode, type MemberMeta, memberHasVersion, type ShardTable } from '../../cluster/index.ts';
+import { historyOf } from '../../policy/index.ts';
 import type { ClusterState, StreamListeners } from '../../shards/index.ts';
 import { policyInForce } from '../policy/policy_agreement.ts';
 
@@ -19,6 +20,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     ({ state, meta }) => (state === 'alive' || state === 'suspect') && serves(meta),
   );
   const unlisted = members.filter((one) => cluster.hasUnlistedData(one) && one.state !== 'forgotten');
+  const inForce = policyInForce(cluster);
   return {
     ...{ self, table, isFrozen, isProvisional },
     clusterId: members.find(({ meta }) => meta.id === self)?.meta.groupId ?? '',
@@ -26,7 +28,8 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
     unlisted: unlisted.map(({ meta }) => meta.id),
     version: cluster.version,
-    policy: policyInForce(cluster)?.policy,
+    policy: inForce?.policy,
+    history: inForce && historyOf(inForce),
     memberVersions: new Map(members.map(({ meta }) => [meta.id, meta.protocolMax])),
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.diskOf(id)])),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { Labels } from '../../model/index.ts';
 import { parsePolicy } from '../../policy/index.ts';
 import { RefusedSeries, SeriesQuotas } from '../../tsdb/index.ts';
-import { divide, grantsFor } from './allowances.ts';
+import { areComplete, divide, fullGroupsOf, grantsFor } from './allowances.ts';
 
 const maxSeries = 1000;
 const { seriesLimits = [] } = parsePolicy(
@@ -32,11 +32,17 @@ class Worker {
 function round(workers: readonly Worker[], between: (i: number) => void): void {
   const reports = workers.map(({ quotas, grant }, i) => {
     if (grant !== undefined) quotas.grant(new Map(grant));
-    const report = { id: String(i), countedFor: 'limits', share: quotas.share, groups: quotas.report() };
+    const report = {
+      id: String(i),
+      countedFor: 'limits',
+      shards: [i],
+      share: quotas.share,
+      groups: quotas.report(),
+    };
     between(i);
     return report;
   });
-  const grants = grantsFor(reports, 'limits');
+  const grants = grantsFor(reports);
   for (const [i, worker] of workers.entries()) worker.grant = grants.get(String(i));
 }
 
@@ -68,12 +74,14 @@ test('property: the workers never exceed the limit together, and soon use all of
   await fc.assert(holds, { seed: 1, numRuns: 100 });
 });
 
-test('nothing is granted while a shard is unreported or a worker counts under other limits', () => {
-  const groups = [{ key: '0', maxSeries, active: 400, allowance: 500, wanted: 1 }];
-  const a = { id: 'a', countedFor: 'limits', share: 0.5, groups };
-  assert.equal(grantsFor([a, { ...a, id: 'b' }], 'limits').size, 2);
-  assert.equal(grantsFor([a], 'limits').size, 0);
-  assert.equal(grantsFor([a, { ...a, id: 'b', countedFor: '' }], 'limits').size, 0);
+test('reports are incomplete while a shard is in none or in two, or a worker counts under other limits', () => {
+  const a = { id: 'a', countedFor: 'limits', shards: [0, 1], share: 0.5, groups: [] };
+  const b = { ...a, id: 'b', shards: [2, 3] };
+  assert.equal(areComplete([a, b], 'limits', 4), true);
+  assert.equal(areComplete([a], 'limits', 4), false);
+  assert.equal(areComplete([a, { ...b, shards: [1, 2] }], 'limits', 4), false);
+  assert.equal(areComplete([a, { ...b, shards: [1, 2, 3] }], 'limits', 4), false);
+  assert.equal(areComplete([a, { ...b, countedFor: '' }], 'limits', 4), false);
 });
 
 test('an invalid limit is refused with its line', () => {
@@ -101,7 +109,7 @@ test('a huge demand does not starve a small one', () => {
       ],
       1000,
     ),
-    [980, 20],
+    [935, 65],
   );
 });
 
@@ -117,4 +125,77 @@ test("a refusal names nothing of another sender's series", async () => {
     refusal({ __name__: 'own' }, new RefusedSeries()),
     /metric "own" of job "api" has the most of them\./,
   );
+});
+
+test('without a grant, a worker adds nothing to a full group, whatever else the policy changes', async () => {
+  const before = new Worker();
+  await before.quotas.configure(seriesLimits, async (_, visit) => visit(series));
+  const other = { match: [], per: [], maxSeries: 1e6 };
+  const changed = [other, ...seriesLimits.map((limit) => ({ ...limit, maxSeries: 1200 }))];
+  for (const [fullGroups, expected] of [
+    [before.quotas.report().map(({ key }) => key), 0],
+    [[], 300],
+  ] as const) {
+    const worker = new Worker();
+    Object.assign(worker.quotas, { share: 0.25, fullGroups: new Set(fullGroups) });
+    await worker.quotas.configure(changed, async () => undefined);
+    worker.scrape(500);
+    assert.equal(worker.active, expected);
+  }
+});
+
+test('a worker keeps its room through a change of the limits, and adds its share of a raise', async () => {
+  const other = { match: [], per: [], maxSeries: 1e6 };
+  for (const [max, expected] of [
+    [1000, 130],
+    [2000, 380],
+    [800, 100],
+  ] as const) {
+    const worker = new Worker();
+    const census = async (_: unknown, visit: (labels: Labels) => void) => {
+      for (let i = 0; i < worker.active; i++) visit(series);
+    };
+    const { quotas } = worker;
+    quotas.share = 0.25;
+    await quotas.configure(seriesLimits, census);
+    worker.scrape(100);
+    const keys = quotas.report().map(({ key }) => key);
+    quotas.grant(new Map(keys.map((key) => [key, 130])));
+    Object.assign(quotas, { fullGroups: new Set(keys), hasCurrentGrant: false });
+    await quotas.configure([other, ...seriesLimits.map((limit) => ({ ...limit, maxSeries: max }))], census);
+    worker.scrape(500);
+    assert.equal(worker.active, expected);
+  }
+});
+
+test('a burst that was refused and never returns leaves room for the other workers', () => {
+  const burst = { share: 0.5, active: 100, allowance: 500, wanted: 1e6 };
+  assert.deepEqual(divide([burst, { share: 0.5, active: 0, allowance: 0, wanted: 0 }], 1000), [960, 40]);
+});
+
+test('of two entries for the same groups the lower applies', async () => {
+  const worker = new Worker();
+  worker.quotas.share = 1;
+  const limits = [300, 200, 400].flatMap((max) =>
+    seriesLimits.map((limit) => ({ ...limit, maxSeries: max })),
+  );
+  await worker.quotas.configure(limits, async () => undefined);
+  worker.scrape(500);
+  assert.equal(worker.active, 200);
+});
+
+test('a group is full from 90 % of its limit, refused series included, until it falls below 80 %', () => {
+  const isFull = (active: number, wanted: number, before: string[]) => {
+    const groups = [{ key: 'k', maxSeries, active: active / 2, wanted: wanted / 2, allowance: 0 }];
+    const report = { id: '', countedFor: '', shards: [], share: 0.5, groups };
+    return fullGroupsOf([report, report], before).includes('k');
+  };
+  assert.deepEqual([isFull(880, 0, []), isFull(920, 0, []), isFull(500, 500, [])], [false, true, true]);
+  assert.deepEqual([isFull(820, 0, ['k']), isFull(780, 0, ['k'])], [true, false]);
+});
+
+test('the keys of the full groups take at most 64 KiB', () => {
+  const group = { maxSeries, active: maxSeries, wanted: 0, allowance: 0 };
+  const groups = Array.from({ length: 5000 }, (_, i) => ({ ...group, key: `${i}`.padStart(29, '0') }));
+  assert.equal(fullGroupsOf([{ id: '', countedFor: '', shards: [], share: 1, groups }], []).length, 2048);
 });

@@ -10,13 +10,20 @@ interface Use {
 }
 
 const tolerance = 1e-6;
+/** Fractions of its limit at which a group becomes full, and below which it no longer is. */
+const [fullFrom, fullUntil] = [0.9, 0.8];
+/** This fraction of the room that is left until a group is full goes to all workers, because a refused burst may never return. */
+const sharedRoom = 0.1;
+/** Bytes of the full groups' keys, which are one Raft entry. */
+const fullBytesMax = 64 << 10;
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 
 /** Free series go first to the workers that refuse some, and the rest to all by their shards. */
 function targetsOf(uses: readonly Use[], maxSeries: number): number[] {
   const total = sum(uses.map(({ active }) => active));
-  if (total >= maxSeries) return uses.map(({ active }) => (total === 0 ? 0 : (active * maxSeries) / total));
-  let free = maxSeries - total;
+  if (total >= maxSeries) return uses.map(({ active }) => (active * maxSeries) / total);
+  const shared = sharedRoom * Math.max(0, fullFrom * maxSeries - total);
+  let free = maxSeries - total - shared;
   const served = new Map<Use, number>();
   // In equal parts, so that a huge demand does not starve a small one.
   for (const [at, use] of uses.toSorted((a, b) => a.wanted - b.wanted).entries()) {
@@ -24,7 +31,7 @@ function targetsOf(uses: readonly Use[], maxSeries: number): number[] {
     served.set(use, part);
     free -= part;
   }
-  return uses.map((use) => use.active + (served.get(use) as number) + free * use.share);
+  return uses.map((use) => use.active + (served.get(use) as number) + (free + shared) * use.share);
 }
 
 /** An allowance is raised only by what no worker holds, because a worker may use its own until it hears of the cut. */
@@ -40,10 +47,35 @@ export function divide(uses: readonly Use[], maxSeries: number): number[] {
   return allowances.map((allowance) => Math.round(allowance * 1e6) / 1e6);
 }
 
-/** By the ID of each report. Empty unless the reports cover every shard once, and were counted under these limits. */
-export function grantsFor(reports: readonly QuotaReport[], limits: string): Map<string, [string, number][]> {
-  const isWhole = Math.abs(sum(reports.map(({ share }) => share)) - 1) < tolerance;
-  if (!isWhole || reports.some(({ countedFor }) => countedFor !== limits)) return new Map();
+/** Whether the reports cover every shard once, and were counted under these limits. */
+export function areComplete(reports: readonly QuotaReport[], limits: string, shardCount: number): boolean {
+  const shards = reports.flatMap((report) => report.shards);
+  return (
+    shards.length === shardCount &&
+    new Set(shards).size === shardCount &&
+    reports.every(({ countedFor }) => countedFor === limits)
+  );
+}
+
+/** The sorted keys of the groups that are near their limit, counting refused series, by complete reports. */
+export function fullGroupsOf(reports: readonly QuotaReport[], before: readonly string[]): string[] {
+  const used = new Map<string, number>();
+  for (const { key, active, wanted, maxSeries } of reports.flatMap(({ groups }) => groups))
+    used.set(key, (used.get(key) ?? 0) + (active + wanted) / maxSeries);
+  const wasFull = new Set(before);
+  const full = [...used].filter(([key, part]) => part >= (wasFull.has(key) ? fullUntil : fullFrom));
+  let bytes = 0;
+  return full
+    .map(([key]) => key)
+    .sort()
+    .filter((key) => {
+      bytes += Buffer.byteLength(JSON.stringify(key)) + 1;
+      return bytes <= fullBytesMax;
+    });
+}
+
+/** By the ID of each of the complete reports. */
+export function grantsFor(reports: readonly QuotaReport[]): Map<string, [string, number][]> {
   const grants = new Map(reports.map(({ id }) => [id, [] as [string, number][]]));
   const byWorker = reports.map(({ groups }) => new Map(groups.map((group) => [group.key, group])));
   const groups = new Map(

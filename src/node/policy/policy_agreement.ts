@@ -13,7 +13,14 @@ import {
   type Timer,
 } from '../../base/index.ts';
 import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
-import { emptyPolicy, type Policy } from '../../policy/index.ts';
+import {
+  type ChangedPolicy,
+  changeTo,
+  emptyPolicy,
+  historyOf,
+  isUndone,
+  type Policy,
+} from '../../policy/index.ts';
 import { digestOf } from '../config/config_summary.ts';
 
 const inForceKey = 'in-force';
@@ -22,8 +29,7 @@ const retryMs = 1_000;
 /** Nodes reload one after the other, so a difference is reported only when it lasts. */
 const differenceToleranceMs = 60_000;
 
-export interface PolicyInForce {
-  readonly policy: Policy;
+export interface PolicyInForce extends ChangedPolicy {
   readonly digest: string;
   /** When it was proposed. */
   readonly sinceMs: number;
@@ -86,6 +92,22 @@ export class PolicyAgreement {
   }
 
   problems(): Problem[] {
+    return [...this.#differingFile(), ...this.#pendingChange()];
+  }
+
+  #pendingChange(): Problem[] {
+    const inForce = policyInForce(this.#cluster);
+    if (inForce === undefined) return [];
+    const { graceEndMs } = historyOf(inForce);
+    if (this.#clock.nowMs() >= graceEndMs) return [];
+    const end = new Date(graceEndMs).toISOString();
+    const message = isUndone(inForce)
+      ? `The change of the policy is undone. Only samples that its longer retention kept may be removed, from ${end} on`
+      : `The policy's retention or downsampling has changed, and may remove stored samples from ${end} on`;
+    return [{ code: 'history_change_pending', severity: 'warning', message }];
+  }
+
+  #differingFile(): Problem[] {
     const own = this.#own;
     const digest = policyInForce(this.#cluster)?.digest ?? digestOf(emptyPolicy);
     if (own === undefined || own.digest === digest) return [];
@@ -148,8 +170,10 @@ export class PolicyAgreement {
     const votes = active.filter(({ id }) => voteOf(id) === own.digest).length;
     if (votes * 2 <= active.length || policyInForce(cluster)?.digest === own.digest) return [];
     const forgotten = members.filter(({ status }) => status === 'forgotten');
+    const sinceMs = Math.floor(this.#clock.nowMs());
+    const historyChange = changeTo(own.policy, policyInForce(cluster), sinceMs);
     return [
-      putJson('policy', inForceKey, { ...own, sinceMs: Math.floor(this.#clock.nowMs()) }, neverMs),
+      putJson('policy', inForceKey, { ...own, sinceMs, historyChange }, neverMs),
       ...forgotten.map(({ id }): EntryUpdate => ({ space: 'policy', remove: votePrefix + id })),
     ];
   }

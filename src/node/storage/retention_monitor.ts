@@ -78,7 +78,7 @@ export class RetentionMonitor {
     const evidence = own.length > 0 ? own : [...this.#reports.values()].flat();
     clock.confirmedUpToMs = Math.max(...evidence.map(({ confirmedMs }) => confirmedMs));
     const nodeBytes = own.reduce((sum, { bytes }) => sum + bytes, 0);
-    const uneven = table === undefined ? [] : unevenRetention(table, this.#reports);
+    const uneven = table === undefined ? [] : unevenRetention(table, this.#reports, clock.nowMs());
     for (const worker of workers.running) worker.tell({ type: 'retention', uneven, nodeBytes });
   }
 }

@@ -1,9 +1,12 @@
 /** What the configuration file says of storage, over what the flags say: the file may change while the node runs. */
 import { statfsSync } from 'node:fs';
-import { formatDuration } from '../../model/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../model/index.ts';
+import { historyOf } from '../../policy/index.ts';
 import type { StoreSettings } from '../../tsdb/index.ts';
 import type { StorageConfig } from '../config/config_types.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
+import { policyInForce } from '../policy/policy_agreement.ts';
 
 type Retention = StorageConfig['retention'];
 type RetentionFlags = Pick<ParsedNodeFlags, 'retentionTimeMs' | 'retentionSizeBytes'>;
@@ -26,15 +29,24 @@ function effectiveRetention({ retention }: StorageConfig, flags: RetentionFlags)
 export function storageSettings(
   storage: StorageConfig,
   flags: RetentionFlags & Pick<ParsedNodeFlags, 'storagePath'> & { readonly isAgent?: boolean },
+  policyFile: HistoryRules = {},
 ): StoreSettings {
   const { timeMs, sizeBytes, percentage } = effectiveRetention(storage, flags);
   return {
     retentionMs: timeMs,
+    policyFileLongestMs: longestRetentionMs(policyFile),
     retentionBytes:
       percentage > 0 ? Math.ceil((fileSystemBytes(flags.storagePath) * percentage) / 100) : sizeBytes,
     outOfOrderWindowMs: Math.max(storage.outOfOrderTimeWindowMs, flags.isAgent === true ? agentWindowMs : 0),
     exemplarsMax: Math.max(0, storage.maxExemplars),
   };
+}
+
+/** The longest that this node may keep any series, under its own policy file or the cluster's; 0: no limit. */
+export function longestKeptMs(settings: StoreSettings, cluster: Pick<ClusterNode, 'keyed'>): number {
+  const history = historyOf(policyInForce(cluster) ?? { policy: {} });
+  const { retentionMs, policyFileLongestMs = 0 } = settings;
+  return keptMs(retentionMs, policyFileLongestMs, longestRetentionMs(history), history.formerLongestMs);
 }
 
 function fileSystemBytes(path: string): number {

@@ -4,6 +4,7 @@ import { Deletions } from '../../replication/index.ts';
 import { Admin, actOnStores } from '../backends/admin.ts';
 import { keepDeclared } from '../peers/declaration.ts';
 import { ClusterPeers } from '../peers/peer_calls.ts';
+import { longestKeptMs } from '../storage/storage_settings.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface StorageServices {
@@ -37,7 +38,7 @@ export function wireStorage(context: ClusterContext, onCaughtUp: () => void): St
     random,
     deletions,
     isAdminAllowed,
-    ...storage,
+    retentionMs: () => longestKeptMs(storage, cluster),
   });
   return { deletions, admin };
 }

@@ -3,7 +3,7 @@
 import { identityOf } from '../../cluster/index.ts';
 import { ClusterOptionError, type ClusterTlsFiles } from '../../rpc/index.ts';
 import { hostAndPort } from '../../web/index.ts';
-import type { StorageConfig } from '../config/config_types.ts';
+import type { LoadedConfig } from '../config/load_config.ts';
 import { portsInRange, seedAddresses } from '../flags/cluster_flags.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
@@ -31,7 +31,7 @@ export function tlsFiles(flags: ParsedNodeFlags): ClusterTlsFiles | undefined {
 }
 
 /** Opens the data directory and lays the shards out over its stores. Throws CodedError. */
-export function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): WorkerSettings {
+export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: LoadedConfig): WorkerSettings {
   const workers = workerCount(flags.workers, flags.clusterRole);
   const identity = openDataDirectory({
     path: flags.storagePath,
@@ -49,7 +49,7 @@ export function workerSettings(flags: ParsedNodeFlags, storage: StorageConfig): 
     version,
     dataPath: flags.storagePath,
     layout: { shards, stores, workers: Math.min(workers, stores) },
-    storage: storageSettings(storage, flags),
+    storage: storageSettings(prometheus.storage, flags, policy),
     fsync: flags.storageFsync,
     minFreeBytes: flags.storageMinFreeBytes,
     engine: flags.storageEngine,

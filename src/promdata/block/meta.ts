@@ -9,13 +9,16 @@ export interface BlockMeta {
   readonly maxTimeMs: number;
   /** The average, for estimates. */
   readonly samplesPerChunk: number;
-  /** The blocks that this one was compacted from. Prometheus deletes them soon after. */
+  /** 0 if unknown. */
+  readonly samples: number;
+  /** The blocks that this one replaces. Prometheus deletes them soon after. */
   readonly parents: readonly string[];
   /** Everything in it was deleted. */
   readonly isDeletable: boolean;
   /** It holds all in-order samples of its time range, so that the WAL's samples before its end are obsolete. */
   readonly endsHead: boolean;
-  readonly isDownsampled: boolean;
+  /** Of a block that Thanos has downsampled; otherwise 0. */
+  readonly resolutionMs: number;
   /** Thanos keeps them here and not in the series. Without those that Mimir and Cortex use for their own bookkeeping. */
   readonly externalLabels: Labels;
 }
@@ -55,15 +58,23 @@ export function parseMeta(text: string): BlockMeta {
   // Prometheus 2.1 wrote version 2, with the same fields.
   if (version !== 1 && version !== 2) throw new DamageError(`unsupported version ${version}`);
   const average = Number(stats?.numSamples) / Number(stats?.numChunks);
+  const resolutionMs = Number(thanos?.downsample?.resolution ?? 0);
+  if (!Number.isSafeInteger(resolutionMs) || resolutionMs < 0)
+    throw new DamageError('the resolution is invalid');
+  // Mimir splits the parents' series among several blocks, of which some may not be uploaded yet. A downsampled block
+  // has the parents of its original.
+  const replaces = resolutionMs === 0 && thanos?.labels?.['__compactor_shard_id__'] === undefined;
+  const parents = replaces ? compaction?.parents : [];
   return {
     ulid,
     minTimeMs: minTime,
     maxTimeMs: maxTime,
     samplesPerChunk: Number.isFinite(average) && average > 0 ? average : usualSamplesPerChunk,
-    parents: listOf<{ ulid?: unknown } | null>(compaction?.parents).map((parent) => String(parent?.ulid)),
+    samples: Math.max(0, Number(stats?.numSamples) || 0),
+    parents: listOf<{ ulid?: unknown } | null>(parents).map((parent) => String(parent?.ulid)),
     isDeletable: compaction?.deletable === true,
     endsHead: !listOf(compaction?.hints).some((hint) => partialHints.includes(hint)),
-    isDownsampled: Number(thanos?.downsample?.resolution) > 0,
+    resolutionMs,
     externalLabels: externalLabelsOf(thanos?.labels ?? {}),
   };
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { ByteWriter } from '../../base/index.ts';
 import { Labels, type SeriesColumns } from '../../model/index.ts';
 import { chunkAt } from '../../remote/index.ts';
+import { chunkFileName } from '../block/block.ts';
 import { SourceFile } from '../source_file.ts';
 import { IndexWriter } from './index_writer.ts';
 import { OutputFile, writeChecksum, writeUint32, written } from './output_file.ts';
@@ -154,7 +155,7 @@ export class BlockWriter {
   }
 
   #chunkFile(number: number): OutputFile {
-    const file = new OutputFile(join(this.#temporary, 'chunks', String(number + 1).padStart(6, '0')));
+    const file = new OutputFile(join(this.#temporary, 'chunks', chunkFileName(number)));
     writeUint32(file.writer(), chunkFileMagic);
     file.writer().raw(Uint8Array.of(1, 0, 0, 0));
     return file;

@@ -3,28 +3,48 @@
  * module, each of which begins with its own version byte. texts: varint count, then length-prefixed UTF-8. sets:
  * varint count, then per set: varint labels, then per label varint name, varint value.
  */
-import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
+import { atOnce, ByteFormatError, ByteReader, ByteWriter, endsStep, type Steps } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 
 const labelSetsVersion = 1;
 
 export function writeLabelTable(writer: ByteWriter, sets: readonly Labels[]): void {
+  atOnce(writeLabelTableInSteps(writer, sets));
+}
+
+export function* writeLabelTableInSteps(writer: ByteWriter, sets: readonly Labels[]): Steps<void> {
   const refs = new Map<string, number>();
-  for (const { flat } of sets) for (const text of flat) if (!refs.has(text)) refs.set(text, refs.size);
+  for (let i = 0; i < sets.length; i++) {
+    for (const text of (sets[i] as Labels).flat) if (!refs.has(text)) refs.set(text, refs.size);
+    if (endsStep(i)) yield;
+  }
   writer.varint(refs.size);
-  for (const text of refs.keys()) writer.text(text);
+  let written = 0;
+  for (const text of refs.keys()) {
+    writer.text(text);
+    if (endsStep(written++)) yield;
+  }
   writer.varint(sets.length);
-  for (const { flat, size } of sets) {
+  for (let i = 0; i < sets.length; i++) {
+    const { flat, size } = sets[i] as Labels;
     writer.varint(size);
     for (const text of flat) writer.varint(refs.get(text) as number);
+    if (endsStep(i)) yield;
   }
 }
 
 /** Throws ByteFormatError on a table that is malformed. */
 export function readLabelTable(reader: ByteReader): Labels[] {
+  return atOnce(readLabelTableInSteps(reader));
+}
+
+export function* readLabelTableInSteps(reader: ByteReader): Steps<Labels[]> {
   const textCount = boundedCount(reader);
   const texts: string[] = [];
-  for (let i = 0; i < textCount; i++) texts.push(reader.text());
+  for (let i = 0; i < textCount; i++) {
+    texts.push(reader.text());
+    if (endsStep(i)) yield;
+  }
   const setCount = boundedCount(reader);
   const sets: Labels[] = [];
   for (let i = 0; i < setCount; i++) {
@@ -36,6 +56,7 @@ export function readLabelTable(reader: ByteReader): Labels[] {
       flat.push(text);
     }
     sets.push(Labels.fromSortedFlat(flat));
+    if (endsStep(i)) yield;
   }
   return sets;
 }

@@ -4,29 +4,44 @@
  *     version, label table, then per series:
  *     varint samples, flags, timestamps as zigzag varints of their deltas' deltas, without flag 4 values as 64-bit floats;
  *     with flag 1 histograms: varint how many, then per histogram varint samples skipped since the last one, histogram;
- *     with flag 2 start times: zigzag varints of how far they lie before their sample's time, plus one; 0 for unknown
+ *     with flag 2 start times: zigzag varints of how far they lie before their sample's time, plus one; 0 for unknown;
+ *     with flag 8 the summaries of a downsampled series as 64-bit floats
  */
-import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
-import { type FloatHistogram, readHistogram, type SeriesColumns, writeHistogram } from '../../model/index.ts';
+import { atOnce, ByteFormatError, ByteReader, ByteWriter, endsStep, type Steps } from '../../base/index.ts';
+import {
+  type FloatHistogram,
+  readHistogram,
+  type SeriesColumns,
+  summaryFields,
+  writeHistogram,
+} from '../../model/index.ts';
 import { withoutBuckets } from '../eval/bucketless.ts';
 import { Column } from '../types.ts';
-import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
+import { boundedCount, checkVersion, readLabelTableInSteps, writeLabelTableInSteps } from './label_table.ts';
 
 const seriesVersion = 2;
-const flags = { histograms: 1, startTimes: 2, noValues: 4 } as const;
-const flagsMax = flags.histograms | flags.startTimes | flags.noValues;
+const flags = { histograms: 1, startTimes: 2, noValues: 4, summaries: 8 } as const;
+const flagsMax = flags.histograms | flags.startTimes | flags.noValues | flags.summaries;
 
 /** `unneeded` as in SelectRequest; values that are left out are read as 0. */
 export function encodeSeries(series: readonly SeriesColumns[], unneeded = 0): Uint8Array<ArrayBuffer> {
+  return atOnce(encodeSeriesInSteps(series, unneeded));
+}
+
+export function* encodeSeriesInSteps(
+  series: readonly SeriesColumns[],
+  unneeded = 0,
+): Steps<Uint8Array<ArrayBuffer>> {
   let samples = 0;
   for (const { timestamps } of series) samples += timestamps.length;
   const writer = new ByteWriter(64 + series.length * 64 + samples * 11);
   writer.u8(seriesVersion);
-  writeLabelTable(
+  yield* writeLabelTableInSteps(
     writer,
     series.map(({ labels }) => labels),
   );
-  for (const one of series) {
+  for (const [at, one] of series.entries()) {
+    if (endsStep(at)) yield;
     const { timestamps, values, histograms } = unneeded & Column.buckets ? withoutBuckets(one) : one;
     const startTimes = unneeded & Column.startTimes ? undefined : one.startTimes;
     // Any NaN may be a stale marker.
@@ -35,21 +50,29 @@ export function encodeSeries(series: readonly SeriesColumns[], unneeded = 0): Ui
     writer.u8(
       (histograms === undefined ? 0 : flags.histograms) |
         (startTimes === undefined ? 0 : flags.startTimes) |
+        (one.summaries === undefined ? 0 : flags.summaries) |
         (hasValues ? 0 : flags.noValues),
     );
     writeTimestamps(writer, timestamps);
     if (hasValues) writer.column(values);
     if (histograms !== undefined) writeHistograms(writer, histograms);
     if (startTimes !== undefined) writeStartTimes(writer, startTimes, timestamps);
+    if (one.summaries !== undefined) writer.column(one.summaries);
   }
   return writer.finish();
 }
 
 /** Throws ByteFormatError on bytes that are no series of a known version. */
 export function decodeSeries(bytes: Uint8Array): SeriesColumns[] {
+  return atOnce(decodeSeriesInSteps(bytes));
+}
+
+export function* decodeSeriesInSteps(bytes: Uint8Array): Steps<SeriesColumns[]> {
   const reader = new ByteReader(bytes);
   checkVersion(reader, seriesVersion, 'series');
-  return readLabelTable(reader).map((labels) => {
+  const series: SeriesColumns[] = [];
+  for (const labels of yield* readLabelTableInSteps(reader)) {
+    if (endsStep(series.length)) yield;
     const count = boundedCount(reader);
     const set = reader.u8();
     if (set > flagsMax) throw new ByteFormatError(`series flags ${set} exceed ${flagsMax}`);
@@ -57,14 +80,16 @@ export function decodeSeries(bytes: Uint8Array): SeriesColumns[] {
     const values = (set & flags.noValues) === 0 ? reader.floats(count) : new Float64Array(count);
     const histograms = (set & flags.histograms) === 0 ? undefined : readHistograms(reader, count);
     const startTimes = (set & flags.startTimes) === 0 ? undefined : readStartTimes(reader, timestamps);
-    return {
+    series.push({
       labels,
       timestamps,
       values,
       ...(histograms === undefined ? {} : { histograms }),
       ...(startTimes === undefined ? {} : { startTimes }),
-    };
-  });
+      ...((set & flags.summaries) !== 0 && { summaries: reader.floats(count * summaryFields) }),
+    });
+  }
+  return series;
 }
 
 function writeTimestamps(writer: ByteWriter, timestamps: Float64Array): void {

@@ -99,6 +99,14 @@ export function runMixedWindows(
   };
 }
 
+/** All samples of the series as one window with the given times. */
+export function wholeWindow(series: RangeSeries, { startMs, endMs, stepMs }: Window): MixedWindow {
+  const window = split(series);
+  for (const one of [window.floats, window.histograms])
+    Object.assign(one, { to: one.timestamps.length, startMs, endMs, stepMs });
+  return window;
+}
+
 function split({ timestamps, values, histograms, startTimes }: RangeSeries): MixedWindow {
   const floatIndexes: number[] = [];
   const histogramIndexes: number[] = [];

@@ -19,7 +19,7 @@ import { Column, type RemoteSource, type SelectRequest, type Storage } from '../
 import { bucketlessSelectors, withoutBuckets } from './bucketless.ts';
 import { vectorBytes } from './column_bytes.ts';
 import type { QueryContext } from './context.ts';
-import { type Grid, instantReach, lookupsOf, rangeReach, subqueryGrid } from './grid.ts';
+import { type Grid, instantReach, lookupsOf, rangeReach, subqueryGrid, type TimeRange } from './grid.ts';
 
 /** What the enclosing expressions tell a storage about a selector's use. */
 interface Hints {
@@ -73,7 +73,7 @@ export async function prefetch(
   const reads = [...plan.reads.values()].map(async ({ request, nodes, unneeded }) => {
     const reading = new MemoryScope(context.dataMemory.charge);
     const series = await sources.storage.select(
-      { ...request, unneeded, ...memory, charge: reading.charge },
+      { ...request, unneeded, ...memory, charge: reading.charge, pace: context },
       signal,
     );
     reading.resize(0);
@@ -113,7 +113,10 @@ class ReadPlan {
     if (grid.steps === 0) this.#nothing(expr);
     else if (expr.kind === 'vector') {
       const reach = instantReach(expr, grid, times, options.lookbackMs);
-      const needed = expr.extension === 'smoothed' ? {} : { newestAt: lookupsOf(expr, grid, times) };
+      const needed =
+        expr.extension === 'smoothed'
+          ? {}
+          : { newestAt: lookupsOf(expr, grid, times), ...sampledOf(reach, grid, options.lookbackMs) };
       this.#add(expr, { matchers: expr.matchers, ...reach, stepMs: grid.stepMs, ...needed, ...hints });
     } else if (expr.kind === 'matrix') {
       const rangeMs = resolveDuration(expr.range, times, 'positive');
@@ -121,7 +124,16 @@ class ReadPlan {
       const { matchers, extension } = expr.selector;
       const isOneWindow = grid.steps === 1 && extension === undefined;
       const needed = isOneWindow && readsTotals.has(hints.func ?? '') && { takesTotals: true };
-      this.#add(expr.selector, { matchers, ...reach, stepMs: grid.stepMs, rangeMs, ...needed, ...hints });
+      const sampled = extension === undefined && sampledOf(reach, grid, rangeMs);
+      this.#add(expr.selector, {
+        matchers,
+        ...reach,
+        stepMs: grid.stepMs,
+        rangeMs,
+        ...needed,
+        ...sampled,
+        ...hints,
+      });
     } else if (expr.kind === 'subquery') {
       this.visit(expr.expr, subqueryGrid(expr, grid, times, options.subqueryStepMs), {});
     } else this.#inner(expr, grid, hints);
@@ -172,10 +184,10 @@ class ReadPlan {
 
   #add(node: VectorSelector, request: SelectRequest): void {
     const matchers = request.matchers.map((matcher) => matcher.toString()).join(',');
-    const { fromMs, toMs, newestAt } = request;
+    const { fromMs, toMs, newestAt, sampled } = request;
     const kind = newestAt === undefined ? 'all' : `${newestAt.stepMs}x${newestAt.steps}`;
     // Whatever is done with the samples, they are the same: the hints are those of the first that needs every sample.
-    const key = `${fromMs} ${toMs} ${kind} ${matchers}`;
+    const key = `${fromMs} ${toMs} ${kind} ${sampled?.lengthMs}/${sampled?.stepMs} ${matchers}`;
     const read = this.reads.get(key);
     const unneeded =
       (readsNoValues.has(request.func ?? '') ? Column.values : 0) |
@@ -190,6 +202,16 @@ class ReadPlan {
   }
 }
 
+/** For steps that are far enough apart to leave most samples unread. */
+function sampledOf(
+  { fromMs, toMs }: TimeRange,
+  { stepMs }: Grid,
+  lengthMs: number,
+): Pick<SelectRequest, 'sampled'> {
+  const isSparse = toMs - fromMs >= lengthMs && lengthMs * 2 <= stepMs;
+  return isSparse ? { sampled: { firstMs: fromMs, lengthMs, stepMs } } : {};
+}
+
 function aggregateHints(expr: AggregateExpr): Hints {
   return { func: expr.op, grouping: expr.grouping, by: !expr.without };
 }
@@ -202,8 +224,8 @@ const seriesBytes = 200;
 export function bytesOfSeries(series: readonly SeriesColumns[]): number {
   let bytes = 0;
   let times: Float64Array | undefined;
-  for (const { timestamps, values, histograms } of series) {
-    bytes += values.byteLength + seriesBytes;
+  for (const { timestamps, values, histograms, summaries } of series) {
+    bytes += values.byteLength + (summaries?.byteLength ?? 0) + seriesBytes;
     if (timestamps !== times) bytes += timestamps.byteLength;
     times = timestamps;
     if (histograms !== undefined) bytes += histograms.length * histogramBytes;

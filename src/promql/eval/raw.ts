@@ -1,7 +1,7 @@
 /**
  * The raw series that were fetched for a selector, and what must be seen to before they are used.
  */
-import { type FloatHistogram, isStaleNaN, type SeriesColumns } from '../../model/index.ts';
+import { isStaleNaN, pickPoints, pointsOf, type SeriesColumns, seriesOfPoints } from '../../model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { VectorSelector } from '../parse/tree.ts';
 import type { Evaluator } from './context.ts';
@@ -22,31 +22,13 @@ export function isStale({ values, histograms }: SeriesColumns, index: number): b
 
 /** The series without its staleness markers; itself when it has none. */
 export function withoutStale(columns: SeriesColumns): SeriesColumns {
-  const { values, timestamps, histograms, startTimes } = columns;
+  const { values, histograms } = columns;
   if (histograms === undefined && !hasNaN(values)) return columns;
-  let kept = 0;
-  for (let i = 0; i < values.length; i++) if (!isStale(columns, i)) kept++;
-  if (kept === values.length) return columns;
-  const keptTimestamps = new Float64Array(kept);
-  const keptValues = new Float64Array(kept);
-  const keptHistograms: (FloatHistogram | null)[] = [];
-  const keptStartTimes = new Float64Array(kept);
-  let at = 0;
-  for (let i = 0; i < values.length; i++) {
-    if (isStale(columns, i)) continue;
-    keptTimestamps[at] = timestamps[i] as number;
-    keptValues[at] = values[i] as number;
-    if (histograms !== undefined) keptHistograms.push(histograms[i] ?? null);
-    if (startTimes !== undefined) keptStartTimes[at] = startTimes[i] as number;
-    at++;
-  }
-  return {
-    labels: columns.labels,
-    timestamps: keptTimestamps,
-    values: keptValues,
-    ...(histograms === undefined ? {} : { histograms: keptHistograms }),
-    ...(startTimes === undefined ? {} : { startTimes: keptStartTimes }),
-  };
+  const kept: number[] = [];
+  for (let i = 0; i < values.length; i++) if (!isStale(columns, i)) kept.push(i);
+  return kept.length === values.length
+    ? columns
+    : seriesOfPoints(columns.labels, pickPoints(pointsOf(columns), kept));
 }
 
 /** Only NaN is not at least this. To call Number.isNaN for each value makes garbage until the caller is compiled in full. */

@@ -2,10 +2,11 @@
  * Instant selectors: at each step the newest sample inside the lookback window, nothing when that is a staleness
  * marker.
  */
-import { type FloatHistogram, isStaleNaN, type Labels, type SeriesColumns } from '../../model/index.ts';
+import { isStaleNaN, type Labels, type SeriesColumns } from '../../model/index.ts';
 import type { VectorSelector } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { dueNowAndThen, type Evaluator, type QueryContext } from './context.ts';
+import { DownsamplingNotes } from './downsampling_notes.ts';
 import { interpolate } from './extended.ts';
 import { type Grid, lookupMs, type Shift, shiftOf } from './grid.ts';
 import { SeriesNotes } from './notes.ts';
@@ -57,12 +58,14 @@ async function eachSelected(
     take(series);
   };
   const isDue = dueNowAndThen(evaluator);
+  const lookup = { grid, shift, lookbackMs, notes: new DownsamplingNotes(context.annotations, node.span) };
   for (const columns of seriesOf(node, evaluator)) {
     if (output === 'values' && node.extension === 'smoothed')
-      smoothSeries(columns, grid, shift, node, context, takeStepped);
-    else if (output === 'values' && columns.histograms === undefined)
+      smoothSeries(columns, lookup, node, context, takeStepped);
+    else if (output === 'values' && columns.histograms === undefined && columns.summaries === undefined)
       stepFloats(columns, windows.of(columns.timestamps), cells, takeStepped);
-    else stepSeries(columns, grid, shift, lookbackMs, output, takeStepped);
+    else if (output === 'values') stepMixed(columns, lookup, takeStepped);
+    else stepTimes(columns, lookup, output, takeStepped);
     if (isDue()) await context.pause();
   }
 }
@@ -70,20 +73,27 @@ async function eachSelected(
 /** Takes the series and its sample count separately, to avoid allocating an object per series. */
 type TakeStepped = (series: StepSeries, count: number) => void;
 
+/** Where the steps of a selector look. */
+interface Lookup {
+  readonly grid: Grid;
+  readonly shift: Shift;
+  readonly lookbackMs: number;
+  readonly notes: DownsamplingNotes;
+}
+
 /** `smoothed`: the value at the step, between the samples around it; before the first there is none. */
 function smoothSeries(
   all: SeriesColumns,
-  grid: Grid,
-  shift: Shift,
+  lookup: Lookup,
   node: VectorSelector,
-  { annotations, options }: QueryContext,
+  { annotations }: QueryContext,
   take: TakeStepped,
 ): void {
   const columns = withoutStale(all);
-  const { lookbackMs } = options;
+  const { grid, shift, lookbackMs } = lookup;
   if (columns.histograms !== undefined) {
     const notes = new SeriesNotes(annotations, node.span, columns.labels.metricName);
-    const series = smoothMixed(columns, grid, shift, lookbackMs, notes);
+    const series = smoothMixed(columns, grid, shift, lookbackMs, notes, lookup.notes);
     take(series, samplesOf(series));
     return;
   }
@@ -97,26 +107,15 @@ function smoothSeries(
     while (next < timestamps.length && (timestamps[next] as number) < atMs) next++;
     const after = timestamps[next] ?? Number.POSITIVE_INFINITY;
     const before = next > 0 ? (timestamps[next - 1] as number) : Number.NEGATIVE_INFINITY;
+    const continues = after !== atMs && lookup.notes.continuesTo(columns, next, atMs, lookbackMs);
     if (after === atMs) values[step] = columns.values[next] as number;
-    else if (before <= atMs - lookbackMs) continue;
-    else if (after > atMs + lookbackMs) values[step] = columns.values[next - 1] as number;
+    else if (before <= atMs - lookbackMs && !continues) continue;
+    else if (after > atMs + lookbackMs && !continues) values[step] = columns.values[next - 1] as number;
     else values[step] = interpolate(columns, next - 1, atMs, false);
     present[step] = 1;
     count++;
   }
   take({ labels: columns.labels, values, present }, count);
-}
-
-function stepSeries(
-  columns: SeriesColumns,
-  grid: Grid,
-  shift: Shift,
-  lookbackMs: number,
-  output: SelectorOutput,
-  take: TakeStepped,
-): void {
-  if (output === 'values') stepMixed(columns, columns.histograms ?? [], grid, shift, lookbackMs, take);
-  else stepTimes(columns, grid, shift, lookbackMs, output, take);
 }
 
 /** A view of fewer samples costs more than copying them. */
@@ -181,9 +180,7 @@ function stepStale(
 /** Calls `take` for each step that has a sample, with the sample's index. */
 function eachStep(
   columns: SeriesColumns,
-  grid: Grid,
-  shift: Shift,
-  lookbackMs: number,
+  { grid, shift, lookbackMs, notes }: Lookup,
   take: (step: number, index: number) => void,
 ): void {
   const { timestamps } = columns;
@@ -192,48 +189,42 @@ function eachStep(
     const atMs = lookupMs(grid, shift, step);
     while (next < timestamps.length && (timestamps[next] as number) <= atMs) next++;
     const index = next - 1;
-    if (index < 0 || (timestamps[index] as number) <= atMs - lookbackMs) continue;
+    if (index < 0) continue;
+    const continues = notes.continuesTo(columns, next, atMs, lookbackMs);
+    if ((timestamps[index] as number) <= atMs - lookbackMs && !continues) continue;
     if (!isStale(columns, index)) take(step, index);
   }
 }
 
-/** A series that has histograms, perhaps beside floats. */
-function stepMixed(
-  columns: SeriesColumns,
-  samples: readonly (FloatHistogram | null)[],
-  grid: Grid,
-  shift: Shift,
-  lookbackMs: number,
-  take: TakeStepped,
-): void {
-  const values = new Float64Array(grid.steps);
-  const present = new Uint8Array(grid.steps);
-  const histograms = noHistograms(grid.steps);
+/** A series that is downsampled or has histograms, perhaps beside floats. */
+function stepMixed(columns: SeriesColumns, lookup: Lookup, take: TakeStepped): void {
+  const { steps } = lookup.grid;
+  const values = new Float64Array(steps);
+  const present = new Uint8Array(steps);
+  const histograms = columns.histograms && noHistograms(steps);
   let count = 0;
-  eachStep(columns, grid, shift, lookbackMs, (step, index) => {
-    const histogram = samples[index] ?? null;
-    histograms[step] = histogram;
+  eachStep(columns, lookup, (step, index) => {
+    const histogram = columns.histograms?.[index] ?? null;
+    if (histograms !== undefined) histograms[step] = histogram;
     if (histogram === null) values[step] = columns.values[index] as number;
     present[step] = 1;
     count += histogram === null ? 1 : histogramSize(histogram);
   });
-  take({ labels: columns.labels, values, present, histograms }, count);
+  take({ labels: columns.labels, values, present, ...(histograms && { histograms }) }, count);
 }
 
 /** Floats and histograms alike; a start time that is not known is 0. */
 function stepTimes(
   columns: SeriesColumns,
-  grid: Grid,
-  shift: Shift,
-  lookbackMs: number,
+  lookup: Lookup,
   output: 'timestamps' | 'startTimes',
   take: TakeStepped,
 ): void {
-  const values = new Float64Array(grid.steps);
-  const present = new Uint8Array(grid.steps);
+  const values = new Float64Array(lookup.grid.steps);
+  const present = new Uint8Array(lookup.grid.steps);
   const times = columns[output];
   let count = 0;
-  eachStep(columns, grid, shift, lookbackMs, (step, index) => {
+  eachStep(columns, lookup, (step, index) => {
     values[step] = (times?.[index] ?? 0) / 1000;
     present[step] = 1;
     count++;

@@ -2,8 +2,9 @@
  * `smoothed` instant selectors of series that have native histograms: the histogram at the step, between the samples
  * around it. Where floats are among those nothing is.
  */
-import { CounterResetHint, type FloatHistogram, type SeriesColumns } from '../../model/index.ts';
+import { CounterResetHint, type FloatHistogram, lowerBound, type SeriesColumns } from '../../model/index.ts';
 import type { StepSeries } from '../types.ts';
+import type { DownsamplingNotes } from './downsampling_notes.ts';
 import { interpolate } from './extended.ts';
 import { type Grid, lookupMs, type Shift } from './grid.ts';
 import { interpolateHistograms } from './histogram_interpolation.ts';
@@ -17,6 +18,7 @@ export function smoothMixed(
   shift: Shift,
   lookbackMs: number,
   notes: SeriesNotes,
+  downsampling: DownsamplingNotes,
 ): StepSeries {
   const { labels, timestamps } = columns;
   const values = new Float64Array(grid.steps);
@@ -28,7 +30,10 @@ export function smoothMixed(
     const atMs = lookupMs(grid, shift, step);
     while (to < timestamps.length && (timestamps[to] as number) <= atMs + lookbackMs) to++;
     while (from < to && (timestamps[from] as number) <= atMs - lookbackMs) from++;
-    const value = smoothedAt(columns, from, to, atMs, notes);
+    const next = lowerBound(timestamps, from, to, atMs + 1);
+    const value = downsampling.continuesTo(columns, next, atMs, lookbackMs)
+      ? smoothedAt(columns, next - 1, next + 1, atMs, notes)
+      : smoothedAt(columns, from, to, atMs, notes);
     if (value === undefined) continue;
     present[step] = 1;
     if (typeof value === 'number') values[step] = value;

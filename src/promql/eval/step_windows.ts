@@ -33,6 +33,8 @@ const extrapolationReach = 1.1;
 const zeroMargin = 1 + 1e-9;
 /** Windows of so few steps are found anew sooner than remembered. */
 const fewSteps = 16;
+/** A series with a sample for fewer than one in so many steps is short-lived: few others share its times. */
+const shortLifeShare = 8;
 /** Columns of so few V8 has in its heap, where they cost next to nothing. */
 const heapSteps = 8;
 /** Steps of all windows that a cache remembers: 40 MB with the distances. */
@@ -44,6 +46,9 @@ export class StepWindows {
   /** Samples `from[step] <= i < to[step]` lie in (end - range, end]. */
   readonly from: Int32Array;
   readonly to: Int32Array;
+  /** Only the windows of `firstStep <= step < endStep` can have samples: few, for a short-lived series. */
+  firstStep = 0;
+  endStep = 0;
   /** The most samples that a window has. */
   windowMax = 0;
   /** Each window has samples and ends one behind that of the step before: the last ones lie side by side. */
@@ -90,9 +95,10 @@ export class StepWindows {
     let from = 0;
     let to = 0;
     let windowMax = 0;
-    let isPaced = grid.steps > 0;
+    this.#findSpan();
+    let isPaced = grid.steps > 0 && this.endStep - this.firstStep === grid.steps;
     let isEvenlyPaced = isPaced;
-    for (let step = 0; step < grid.steps; step++) {
+    for (let step = this.firstStep, { endStep } = this; step < endStep; step++) {
       const endMs = lookupMs(grid, shift, step);
       const startMs = endMs - rangeMs;
       to = firstAfter(timestamps, to, length, endMs, stride);
@@ -108,11 +114,39 @@ export class StepWindows {
     this.isEvenlyPaced = isPaced && isEvenlyPaced;
   }
 
+  /** Sets the windows before the first sample and after the last. */
+  #findSpan(): void {
+    const { timestamps, rangeMs } = this;
+    const { length } = timestamps;
+    const { steps } = this.#grid;
+    this.firstStep = 0;
+    this.endStep = steps;
+    if (steps <= fewSteps || length === 0) return;
+    this.firstStep = this.#firstStepFrom(timestamps[0] as number);
+    this.endStep = this.#firstStepFrom((timestamps[length - 1] as number) + rangeMs + 1);
+    for (const edge of [this.from, this.to]) {
+      if (this.firstStep > 0) edge.fill(0, 0, this.firstStep);
+      if (this.endStep < steps) edge.fill(length, this.endStep);
+    }
+  }
+
+  /** The first step whose window ends at `timeMs` or later. */
+  #firstStepFrom(timeMs: number): number {
+    let low = 0;
+    let high = this.#grid.steps;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (lookupMs(this.#grid, this.#shift, middle) < timeMs) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
   /** The samples of all windows, and of the last. */
   get samples(): number {
     if (this.#samples === undefined) {
       let samples = 0;
-      for (let step = 0; step < this.from.length; step++) {
+      for (let step = this.firstStep; step < this.endStep; step++) {
         samples += (this.to[step] as number) - (this.from[step] as number);
       }
       this.#samples = samples;
@@ -132,7 +166,8 @@ export class StepWindows {
     const { from, to } = this;
     const present = this.#present[samplesMin - 1] as Uint8Array;
     let count = 0;
-    for (let step = 0; step < present.length; step++) {
+    if (this.endStep - this.firstStep < present.length) present.fill(0);
+    for (let step = this.firstStep, { endStep } = this; step < endStep; step++) {
       const isPresent = (to[step] as number) - (from[step] as number) >= samplesMin;
       present[step] = isPresent ? 1 : 0;
       if (isPresent) count++;
@@ -152,8 +187,7 @@ export class StepWindows {
 
   #findDistances({ sampled, toStart, toEnd, factor, ratePerSecond, zeroShare }: EdgeDistances): void {
     const { timestamps, from: froms, to: tos, rangeMs } = this;
-    const { steps } = this.#grid;
-    for (let step = 0; step < steps; step++) {
+    for (let step = this.firstStep, { endStep } = this; step < endStep; step++) {
       const from = froms[step] as number;
       const to = tos[step] as number;
       if (to - from < 2) continue;
@@ -201,21 +235,22 @@ function distancesOf(steps: number): EdgeDistances {
 
 /**
  * Caches the ranges of timestamp columns, up to a limit, since the series of one target need not be adjacent. The key
- * is the first and last timestamp, which rarely collide. Streamed series with few steps reuse one instance to avoid
- * garbage.
+ * is the first and last timestamp, which rarely collide. Streamed series with few steps or a short life reuse one
+ * instance to avoid garbage.
  */
 export class StepWindowsCache {
   readonly #grid: Grid;
   readonly #shift: Shift;
   readonly #rangeMs: number;
   readonly #sizeMax: number;
-  readonly #isReused: boolean;
+  readonly #isPassing: boolean;
   readonly #byEnds = new Map<number, StepWindows>();
   #last: StepWindows | undefined;
+  #reused: StepWindows | undefined;
 
   /** `isPassing`: the result for a series is not used after the next one is requested. */
   constructor(grid: Grid, shift: Shift, rangeMs: number, isPassing: boolean) {
-    this.#isReused = isPassing && grid.steps <= fewSteps;
+    this.#isPassing = isPassing;
     this.#grid = grid;
     this.#shift = shift;
     this.#rangeMs = rangeMs;
@@ -224,11 +259,15 @@ export class StepWindowsCache {
 
   of(timestamps: Float64Array): StepWindows {
     if (this.#last?.timestamps === timestamps) return this.#last;
-    if (this.#isReused && this.#last !== undefined) {
-      this.#last.lookAt(timestamps);
-      return this.#last;
-    }
     const { length } = timestamps;
+    const { steps } = this.#grid;
+    if (this.#isPassing && (steps <= fewSteps || length * shortLifeShare < steps)) {
+      if (this.#reused === undefined)
+        this.#reused = new StepWindows(timestamps, this.#grid, this.#shift, this.#rangeMs);
+      else this.#reused.lookAt(timestamps);
+      this.#last = this.#reused;
+      return this.#reused;
+    }
     const ends = length === 0 ? 0 : (timestamps[0] as number) + (timestamps[length - 1] as number) * length;
     let windows = this.#byEnds.get(ends);
     if (windows === undefined || !isSame(windows.timestamps, timestamps)) {

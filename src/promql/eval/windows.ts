@@ -2,12 +2,18 @@
  * Range vectors: for each series and step the samples inside (end - range, end], shown to a kernel as a window
  * over the series' columns, without copying. Staleness markers are taken out once per series.
  */
-import { CounterResetHint, type FloatHistogram, type SeriesColumns } from '../../model/index.ts';
+import {
+  CounterResetHint,
+  type FloatHistogram,
+  type SeriesColumns,
+  summaryFields,
+} from '../../model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import { resolveDuration } from '../parse/durations.ts';
 import { type Expr, type MatrixSelector, type SubqueryExpr, unwrapParens } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { dueNowAndThen, type Evaluator } from './context.ts';
+import { DownsamplingNotes } from './downsampling_notes.ts';
 import type { Extension } from './extended.ts';
 import { type Grid, lookupMs, type Shift, shiftOf, subqueryGrid } from './grid.ts';
 import { seriesOf, withoutStale } from './raw.ts';
@@ -105,6 +111,11 @@ export async function evaluateRange(
   const node = unwrapParens(expr);
   if (node.kind === 'matrix') {
     const series = seriesOf(node.selector, evaluator).map(withoutStale);
+    const notes = new DownsamplingNotes(evaluator.context.annotations, node.span);
+    for (const one of series) {
+      const at = one.summaries?.findIndex((field) => field !== 0) ?? -1;
+      if (at >= 0) notes.approximate('a range selector', one, Math.floor(at / summaryFields));
+    }
     return { ...selectorShape(node, evaluator), series };
   }
   if (node.kind !== 'subquery') throw noRange(node);

@@ -36,7 +36,12 @@ function absence(found: readonly StepSeries[], expr: Expr, { grid }: Evaluator):
   return { type: 'vector', series: [{ labels: impliedLabels(expr), values, present }] };
 }
 
-const anySample = { floats: () => true, mixed: () => 1, usesStartTimes: false };
+const anySample = {
+  floats: () => true,
+  mixed: () => 1,
+  usesStartTimes: false,
+  summaries: 'present',
+} as const;
 
 export const absenceFunctions: FunctionFamily<'absent' | 'absent_over_time'> = {
   absent: {
@@ -52,7 +57,7 @@ export const absenceFunctions: FunctionFamily<'absent' | 'absent_over_time'> = {
     evaluate: async (call, evaluator) => {
       const arg = argument(call, 0);
       const accept = (range: RangeShape): void => checkExtension(call, range, []);
-      const run = { kernels: anySample, args: [], span: call.span, accept };
+      const run = { func: call.func, kernels: anySample, args: [], span: call.span, accept };
       const found = await allWindowed(arg, evaluator, run);
       return absence(found, arg, evaluator);
     },

@@ -51,17 +51,21 @@ const value = fc.oneof(
   { weight: 8, arbitrary: fc.integer({ min: -50, max: 1000 }) },
   { weight: 1, arbitrary: fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY, 1e308, -1e308, 0, -0, 1e17) },
 );
-const series = fc.array(fc.tuple(fc.integer({ min: 1, max: 40_000 }), value), { maxLength: 60 });
+const gapMs = fc.oneof(
+  { weight: 8, arbitrary: fc.integer({ min: 1, max: 40_000 }) },
+  { weight: 1, arbitrary: fc.integer({ min: 1, max: 1_000_000 }) },
+);
+const series = fc.array(fc.tuple(gapMs, value), { maxLength: 60 });
 const grids = fc.record({
   startMs: fc.integer({ min: 0, max: 100_000 }),
   stepMs: fc.integer({ min: 1, max: 60_000 }),
-  steps: fc.integer({ min: 0, max: 40 }),
+  steps: fc.integer({ min: 0, max: 60 }),
 });
 
 function columnsOf(list: readonly [number, number][]): { timestamps: Float64Array; values: Float64Array } {
   let atMs = 0;
-  const timestamps = Float64Array.from(list, ([gapMs]) => {
-    atMs += gapMs;
+  const timestamps = Float64Array.from(list, ([gap]) => {
+    atMs += gap;
     return atMs;
   });
   return { timestamps, values: Float64Array.from(list, ([, one]) => one) };

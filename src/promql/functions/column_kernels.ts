@@ -78,8 +78,8 @@ function fillPaced(run: Extrapolation, values: Float64Array): void {
 
 function fillWindows(run: Extrapolation, values: Float64Array): void {
   const { samples, windows, factors, shares } = run;
-  const { from: froms, to: tos } = windows;
-  for (let step = 0, steps = values.length; step < steps; step++) {
+  const { from: froms, to: tos, firstStep, endStep } = windows;
+  for (let step = firstStep; step < endStep; step++) {
     const from = froms[step] as number;
     const to = tos[step] as number;
     if (to - from < 2) continue;
@@ -92,9 +92,9 @@ function fillWindows(run: Extrapolation, values: Float64Array): void {
 
 function fillWithResets(run: Extrapolation, resets: readonly number[], values: Float64Array): void {
   const { samples, windows, factors, shares } = run;
-  const { from: froms, to: tos } = windows;
+  const { from: froms, to: tos, firstStep, endStep } = windows;
   let nextReset = 0;
-  for (let step = 0, steps = values.length; step < steps; step++) {
+  for (let step = firstStep; step < endStep; step++) {
     const from = froms[step] as number;
     const to = tos[step] as number;
     if (to - from < 2) continue;
@@ -181,8 +181,8 @@ function withResets(
 export function lastTwoColumn(isRate: boolean): ColumnKernel {
   return {
     samplesMin: 2,
-    fill: (samples, { timestamps, from: froms, to: tos }, values) => {
-      for (let step = 0, steps = values.length; step < steps; step++) {
+    fill: (samples, { timestamps, from: froms, to: tos, firstStep, endStep }, values) => {
+      for (let step = firstStep; step < endStep; step++) {
         const to = tos[step] as number;
         if (to - (froms[step] as number) < 2) continue;
         const last = samples[to - 1] as number;
@@ -204,8 +204,8 @@ export function sumColumn(
     samplesMin: 1,
     scan: RunningSums.withoutNaN,
     ofTotal: (sum, count) => (isMean ? sum / count : sum),
-    fill: (samples, { from: froms, to: tos }, values, sums = RunningSums.of(samples)) => {
-      for (let step = 0, steps = values.length; step < steps; step++) {
+    fill: (samples, { from: froms, to: tos, firstStep, endStep }, values, sums = RunningSums.of(samples)) => {
+      for (let step = firstStep; step < endStep; step++) {
         const from = froms[step] as number;
         const to = tos[step] as number;
         if (to === from) continue;
@@ -225,12 +225,12 @@ export function sumColumn(
 export function extremumColumn(isMax: boolean): ColumnKernel {
   return {
     samplesMin: 1,
-    fill: (samples, { from: froms, to: tos }, values) => {
+    fill: (samples, { from: froms, to: tos, firstStep, endStep }, values) => {
       let best = Number.NaN;
       let bestAt = -1;
       let seen = 0;
       let hasBothZeros = false;
-      for (let step = 0, steps = values.length; step < steps; step++) {
+      for (let step = firstStep; step < endStep; step++) {
         const from = froms[step] as number;
         const to = tos[step] as number;
         if (to === from) continue;

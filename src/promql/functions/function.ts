@@ -23,6 +23,7 @@ import { type CallExpr, type Expr, type Span, unwrapParens } from '../parse/tree
 import type { StepSeries } from '../types.ts';
 import type { ColumnKernel } from './column_kernels.ts';
 import type { FunctionName } from './signatures.ts';
+import type { SummaryUse } from './summarized_windows.ts';
 import { eachWindowed } from './windowed_series.ts';
 
 export interface FunctionSpec {
@@ -119,6 +120,8 @@ export interface WindowFunctionOptions {
   readonly column?: ColumnKernel;
   /** Series with start times are also for `mixed`, if queries use start times. */
   readonly usesStartTimes?: boolean;
+  /** Default: the result is approximate on downsampled data. */
+  readonly summaries?: SummaryUse;
 }
 
 /** Histograms give no result, and an annotation if the range also has floats. */
@@ -156,6 +159,7 @@ export function windowed(kernel: WindowKernel, options: WindowFunctionOptions = 
     column: options.column,
     mixed: options.mixed ?? ignoringHistograms(kernel),
     usesStartTimes: options.usesStartTimes === true,
+    summaries: options.summaries,
   };
   const run = async (
     call: CallExpr,
@@ -165,7 +169,7 @@ export function windowed(kernel: WindowKernel, options: WindowFunctionOptions = 
   ): Promise<readonly Float64Array[]> => {
     const args = await otherArguments(call, rangeAt, evaluator);
     const accept = (range: RangeShape): void => checkExtension(call, range, options.extensions ?? []);
-    const job = { kernels, args, span: argumentSpan(call, 0), cells, accept };
+    const job = { func: call.func, kernels, args, span: argumentSpan(call, 0), cells, accept };
     await eachWindowed(argument(call, rangeAt), evaluator, job, take);
     return args;
   };

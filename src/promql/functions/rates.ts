@@ -80,6 +80,7 @@ export const rateFunctions: FunctionFamily<
     extensions: both,
     mixed: extrapolatedMixed(true, true),
     column: extrapolatedColumn(true, true),
+    summaries: 'rate',
     usesStartTimes: true,
   }),
   increase: windowed(extrapolated(true, false), {
@@ -87,12 +88,14 @@ export const rateFunctions: FunctionFamily<
     extensions: both,
     mixed: extrapolatedMixed(true, false),
     column: extrapolatedColumn(true, false),
+    summaries: 'increase',
     usesStartTimes: true,
   }),
   delta: windowed(extrapolated(false, false), {
     extensions: both,
     mixed: extrapolatedMixed(false, false),
     column: extrapolatedColumn(false, false),
+    summaries: 'increase',
   }),
   irate: windowed(ofLastTwo(true), {
     mixed: ofLastTwoMixed(true),
@@ -100,6 +103,11 @@ export const rateFunctions: FunctionFamily<
     usesStartTimes: true,
   }),
   idelta: windowed(ofLastTwo(false), { mixed: ofLastTwoMixed(false), column: lastTwoColumn(false) }),
-  resets: windowed(resets, { extensions: ['anchored'], mixed: resetsMixed, usesStartTimes: true }),
-  changes: windowed(changes, { extensions: ['anchored'], mixed: changesMixed }),
+  resets: windowed(resets, {
+    extensions: ['anchored'],
+    mixed: resetsMixed,
+    summaries: 'steps',
+    usesStartTimes: true,
+  }),
+  changes: windowed(changes, { extensions: ['anchored'], mixed: changesMixed, summaries: 'steps' }),
 };

@@ -4,6 +4,7 @@
  */
 import { assert } from '../../base/index.ts';
 import type { Evaluator } from '../eval/context.ts';
+import { DownsamplingNotes } from '../eval/downsampling_notes.ts';
 import { type MixedKernel, runMixedWindows } from '../eval/mixed_windows.ts';
 import { SeriesNotes } from '../eval/notes.ts';
 import { withoutStale } from '../eval/raw.ts';
@@ -21,6 +22,7 @@ import {
 import type { Expr, Span } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import type { ColumnKernel } from './column_kernels.ts';
+import { type Results, SummarizedWindows, type SummaryUse } from './summarized_windows.ts';
 
 /** What is done with each series. */
 export interface SeriesKernels {
@@ -29,9 +31,11 @@ export interface SeriesKernels {
   readonly column?: ColumnKernel | undefined;
   readonly mixed: MixedKernel;
   readonly usesStartTimes: boolean;
+  readonly summaries?: SummaryUse | undefined;
 }
 
 export interface WindowedRun {
+  readonly func: string;
   readonly kernels: SeriesKernels;
   /** The other arguments, a column each. */
   readonly args: readonly Float64Array[];
@@ -77,6 +81,7 @@ class SeriesRunner {
   readonly #windows: StepWindowsCache;
   readonly #column: ColumnKernel | undefined;
   readonly #usesStartTimes: boolean;
+  #downsampling: DownsamplingNotes | undefined;
 
   constructor({ range, isRaw }: RangeSource, evaluator: Evaluator, run: WindowedRun, take: TakeSeries) {
     const { grid, context } = evaluator;
@@ -94,6 +99,7 @@ class SeriesRunner {
     const isMixed =
       columns.histograms !== undefined || (this.#usesStartTimes && columns.startTimes !== undefined);
     if (columns.summedSamples !== undefined) this.#total(columns, columns.summedSamples);
+    else if (columns.summaries !== undefined) this.#summarized(this.#clean(columns), isMixed);
     else if (isMixed) this.#mixed(this.#clean(columns));
     else if (this.#column === undefined) this.#floats(this.#clean(columns));
     else this.#whole(columns, this.#column);
@@ -170,6 +176,44 @@ class SeriesRunner {
     context.hold(samplesOf(series));
     context.holdBriefly(lastCount);
     this.#give(series, columns.dropName);
+  }
+
+  #summarized(all: RangeSeries, isMixed: boolean): void {
+    const { context, grid, counts } = this.#evaluator;
+    const { func, kernels, args, span, cells } = this.#run;
+    const { startTimes, ...rest } = all;
+    const columns = this.#usesStartTimes && startTimes !== undefined ? all : rest;
+    const range = this.#range;
+    const notes = new SeriesNotes(context.annotations, span, columns.labels.metricName);
+    let results: Results;
+    if (isMixed) {
+      const { values, present, histograms } = runMixedWindows(columns, range, grid, kernels.mixed, args, {
+        notes,
+        counts,
+      });
+      results = { values, present, ...(histograms && { histograms }) };
+    } else {
+      results = cells.next();
+      runWindows(columns, range, grid, kernels.floats, args, { ...results, counts });
+    }
+    this.#downsampling ??= new DownsamplingNotes(context.annotations, span);
+    const mixed = isMixed ? { kernel: kernels.mixed, notes } : undefined;
+    const run = {
+      func,
+      use: kernels.summaries,
+      floats: kernels.floats,
+      mixed,
+      args,
+      range,
+      grid,
+      notes: this.#downsampling,
+    };
+    if (columns.summaries !== undefined)
+      new SummarizedWindows(columns, columns.summaries, run).correct(results);
+    if (!results.present.includes(1)) return;
+    const series = { labels: columns.labels, ...results };
+    context.hold(samplesOf(series));
+    this.#give(series, undefined);
   }
 
   #give(series: StepSeries, dropName: boolean | undefined): void {

@@ -12,6 +12,8 @@ export interface Extent {
   readonly endMs: number;
   /** Sorted by labels. */
   readonly series: readonly MatrixSeries[];
+  /** About downsampled data in any of the steps. */
+  readonly infos: readonly string[];
 }
 
 const seriesBytes = 200;

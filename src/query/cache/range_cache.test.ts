@@ -20,6 +20,9 @@ class World {
   readonly cache: RangeCache;
   remembered = 0;
   hasWarning = false;
+  /** Of steps before this time. */
+  info = { beforeMs: 0, text: '' };
+  lastInfos: readonly string[] = [];
 
   constructor(bytesMax = 1 << 20) {
     const clock: Clock = { ...systemClock, nowMs: () => this.nowMs };
@@ -56,11 +59,12 @@ class World {
       async (fromMs): Promise<QueryResult> => ({
         value: { type: 'matrix', series: this.evaluate(fromMs, endMs, stepMs) },
         warnings: this.hasWarning ? ['incomplete'] : [],
-        infos: [],
+        infos: fromMs < this.info.beforeMs ? [this.info.text] : [],
         stats: {} as QueryResult['stats'],
       }),
     );
     assert.ok(result.value.type === 'matrix');
+    this.lastInfos = result.infos;
     return result.value.series;
   }
 }
@@ -101,6 +105,17 @@ test('incomplete results are not cached, and a restarted source invalidates the 
   world.places[1] = new PastChanges();
   await world.ask(startMs, endMs, minuteMs);
   assert.equal(world.remembered, 51);
+});
+
+test('steps of downsampled data are cached with their infos', async () => {
+  const world = new World();
+  const startMs = world.nowMs - 60 * minuteMs;
+  world.info = {
+    beforeMs: startMs + 1,
+    text: 'the range was widened to the 5m resolution of downsampled data',
+  };
+  for (let i = 0; i < 2; i++) await world.ask(startMs, world.nowMs, minuteMs);
+  assert.deepEqual([world.remembered, world.lastInfos], [51, [world.info.text]]);
 });
 
 test('memory is bounded', async () => {

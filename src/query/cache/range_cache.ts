@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../base/index.ts';
 import { changedSince, type PastChangeList } from '../../model/index.ts';
-import type { QueryResult } from '../../promql/index.ts';
+import { isDownsamplingInfo, type QueryResult } from '../../promql/index.ts';
 import { type Extent, Extents, joined, type Marks, within } from './extents.ts';
 
 /** Twice what the stores call the present (`presentMs`), for clocks that differ. */
@@ -69,10 +69,11 @@ export class RangeCache {
     if (rest.value.type !== 'matrix') return rest;
     const before = known?.series ?? [];
     const series = joined(within(before, startMs, fromMs - 1), rest.value.series);
-    // Annotations would have to be cached with the steps that caused them.
-    if (rest.warnings.length === 0 && rest.infos.length === 0)
-      this.#keep(key, marks, range, settled, series, known);
-    return { ...rest, value: { type: 'matrix', series } };
+    const infos = [...new Set([...(known?.infos ?? []), ...rest.infos])];
+    // Other annotations would have to be cached with the steps that caused them.
+    if (rest.warnings.length === 0 && infos.every(isDownsamplingInfo))
+      this.#keep(key, marks, range, settled, { series, infos }, known);
+    return { ...rest, infos, value: { type: 'matrix', series } };
   }
 
   /** The cached steps from `startMs` on that are still valid. */
@@ -102,20 +103,20 @@ export class RangeCache {
     marks: Marks,
     range: CachedRange,
     settled: number,
-    now: Extent['series'],
+    { series: now, infos }: Pick<Extent, 'series' | 'infos'>,
     known?: Extent,
   ): void {
     const { startMs, endMs, stepMs } = range;
     const lastMs = lastStep(startMs, settled, stepMs);
     let series = within(now, startMs, lastMs);
-    let extent: Extent = { marks, startMs, endMs: lastMs, series };
+    let extent: Extent = { marks, startMs, endMs: lastMs, series, infos };
     if (known !== undefined) {
       // Steps more than one range length before the start are dropped.
       const olderMs = startMs - known.startMs <= endMs - startMs ? known.startMs : startMs;
       const youngerMs = Math.max(lastMs, known.endMs);
       series = joined(within(known.series, olderMs, startMs - 1), series);
       series = joined(series, within(known.series, lastMs + 1, youngerMs));
-      extent = { marks, startMs: olderMs, endMs: youngerMs, series };
+      extent = { marks, startMs: olderMs, endMs: youngerMs, series, infos };
     }
     this.#extents.set(key, extent);
   }

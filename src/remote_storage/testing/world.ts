@@ -45,7 +45,11 @@ export class TestNode {
       hosted: {
         hosted: [...stores.keys()],
         store: (shard) => stores[shard],
-        saveNotes: (shard) => this.append(batchOf(), { mayWait: true }, shard),
+        change: async (shard) => {
+          // As a mailbox would, so that nothing relies on the notes being stored at once.
+          await sleep(0);
+          await this.append(batchOf(), { mayWait: true }, shard);
+        },
       },
       ...{ registry: this.registry, clock: systemClock, log: silentLogger, workers: 1, version: '1.2.3' },
       metadata: () => this.metadata,

@@ -150,6 +150,22 @@ for (const [title, more] of [
   });
 }
 
+test('an edited entry repeats nothing, although its position is not stored yet', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  const node = await TestNode.start(context, writeConfig(receiver.url));
+  const nowMs = Date.now();
+  await node.own().append(batchOf([{ __name__: 'm' }, nowMs - 2, 1], [{ __name__: 'm' }, nowMs - 1, 1]));
+  await eventually(async () => (await node.metric('samples_total')) === 2);
+  await eventually(async () => (await node.metric('samples_pending')) === 0);
+  node.writer.configure([writeConfig(receiver.url, { headers: { token: 'new' } })], labels);
+  await node.append(batchOf([{ __name__: 'm' }, nowMs, 1]));
+  await node.writer.flush();
+  assert.equal(
+    receiver.requests.reduce((sum, { samples }) => sum + samples, 0),
+    3,
+  );
+});
+
 test('an entry catches up after a restart without the entry before it', async (context) => {
   const { receiver, node, tenant, recover } = await twoTenants(context);
   node.crash();

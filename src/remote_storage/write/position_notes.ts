@@ -6,7 +6,7 @@
 import { type BatchMetadata, notePrefix } from '../../model/index.ts';
 import { joinPositions, type Position, parsePosition, positionJson } from './position.ts';
 
-type Notes = ReadonlyMap<string, BatchMetadata>;
+export type Notes = ReadonlyMap<string, BatchMetadata>;
 
 export interface Destination {
   readonly name: string;

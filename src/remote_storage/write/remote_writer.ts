@@ -9,12 +9,12 @@ import { urlDigest, withNames } from '../names.ts';
 import type { LabelSettings } from './chunk_builder.ts';
 import { WriteMetrics } from './metrics.ts';
 import { type Position, type Range, TimeRanges } from './position.ts';
-import { isPositionNote, PositionNotes } from './position_notes.ts';
+import { isPositionNote, type Notes, PositionNotes } from './position_notes.ts';
 import { Queue, type QueueDeps } from './queue.ts';
 
 export interface WriterDeps extends Omit<QueueDeps, 'metrics'> {
   readonly view: Pick<ClusterView, 'owns' | 'sampleEpoch' | 'hasOthers'>;
-  readonly hosted: Pick<HostedShards, 'hosted' | 'store' | 'saveNotes'>;
+  readonly hosted: Pick<HostedShards, 'hosted' | 'store' | 'change'>;
   readonly registry: Registry;
   /** In place of `takeoverWaitMs`. */
   readonly takeoverWaitMs?: number;
@@ -47,26 +47,38 @@ export class RemoteWriter {
     Problems.of(deps.registry).watch(() => this.#queues.flatMap((queue) => queue.problems()));
   }
 
-  /** Queues with unchanged settings keep running. The others start again at their stored positions. */
+  /** Queues with unchanged settings keep running. The others start again where their predecessors are. */
   configure(configs: readonly RemoteWriteConfig[], labels: LabelSettings): void {
     const named = withNames(configs, remoteWriteConfig.initial());
     const kept = named.map((config) =>
       this.#queues.find((queue) => isDeepStrictEqual([queue.config, queue.labels], [config, labels])),
     );
-    void this.#savePositions();
+    const notes = new Map([...this.#observed.keys()].map((store) => [store, this.#exactNotes(store)]));
     for (const queue of this.#queues) if (!kept.includes(queue)) queue.close();
     this.#queues = named.map((config, i) => kept[i] ?? new Queue(config, labels, this.#deps));
     this.#notes = new PositionNotes(
       named.map(({ name, url }, i) => ({ name, ...(configs[i]?.name === '' && { url: urlDigest(url) }) })),
     );
-    this.reconcile();
+    this.reconcile(notes);
     // Records the new set of entries, so that the next reload can tell an added entry from an edited one.
     for (const store of this.#observed.keys()) void this.#savePosition(store, { isForced: true });
     this.#saveLater();
   }
 
-  /** To be called when the shard table changes, and when a shard is opened. */
-  reconcile(): void {
+  /** The shard's position notes as they will be once its actor has stored what the feeds have sent. */
+  #exactNotes(store: ShardReader): Notes {
+    const positions = new Map<string, Position>();
+    for (const queue of this.#queues) {
+      const feed = queue.feedOf(store.shard);
+      if (feed !== undefined) positions.set(queue.config.name, feed.position);
+    }
+    const stored = [...store.metadata().values()].filter(isPositionNote);
+    const exact = this.#notes.write(store.metadata(), positions, this.#deps.clock.nowMs());
+    return new Map([...stored, ...exact].map((note) => [note.metric, note]));
+  }
+
+  /** To be called when the shard table changes, and when a shard is opened. `unstored` notes replace a shard's own. */
+  reconcile(unstored?: ReadonlyMap<ShardReader, Notes>): void {
     const { view, hosted } = this.#deps;
     for (const [store, { epoch }] of this.#observed) {
       if (this.#queues.length > 0 && view.owns(store.shard) && view.sampleEpoch(store.shard) === epoch)
@@ -83,7 +95,8 @@ export class RemoteWriter {
       this.#observed.set(store, ownership);
       for (const queue of this.#queues) {
         if (queue.feedOf(shard) !== undefined) continue;
-        queue.attach(store, this.#notes.read(store.metadata()).get(queue.config.name), ownership.sendsFromMs);
+        const positions = this.#notes.read(unstored?.get(store) ?? store.metadata());
+        queue.attach(store, positions.get(queue.config.name), ownership.sendsFromMs);
       }
       store.observer ??= {
         accepted: (parts, series) => this.#accepted(store, parts, series),
@@ -188,9 +201,8 @@ export class RemoteWriter {
       .filter((feed) => isForced || feed.hasAdvanced);
     if (feeds.length === 0) return undefined;
     for (const feed of feeds) feed.wantRewrite();
-    return this.#deps.hosted
-      .saveNotes(store.shard, this.#observed.get(store)?.epoch ?? 0)
-      .catch(() => undefined);
+    const epoch = this.#observed.get(store)?.epoch ?? 0;
+    return this.#deps.hosted.change(store.shard, { type: 'saveNotes', epoch }).catch(() => undefined);
   }
 }
 

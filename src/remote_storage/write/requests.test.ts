@@ -132,7 +132,7 @@ test('a retry waits for Retry-After, and metadata is sent periodically', async (
   node.metadata.set('m', { metric: 'm', type: 'summary', help: 'Help.', unit: 'seconds' });
   receiver.fail(429, { 'retry-after': '1' });
   await node.append(one('m'));
-  await eventually(() => receiver.requests.length > 0);
+  await eventually(() => receiver.requests.some(({ samples }) => samples > 0));
   receiver.intercept = undefined;
   await eventually(() => receiver.count === 1 && receiver.metadata.length > 0);
   const [first, second] = receiver.requests.filter(({ samples }) => samples > 0);

@@ -103,9 +103,9 @@ export class ShardFeed {
   accept(parts: SampleParts, series: () => Iterable<NewSeries>, range: Range): Position | undefined {
     const [fromMs, toMs] = range;
     if (parts.count > 0 || parts.exemplars !== undefined) this.#enqueue(parts, series, range);
-    if (this.#isRewriteWanted) return this.#position();
+    if (this.#isRewriteWanted) return this.#positionToStore();
     if (parts.count === 0 || this.#stored?.covers(fromMs, toMs) === true) return undefined;
-    if (this.#stored === undefined) return this.#position();
+    if (this.#stored === undefined) return this.#positionToStore();
     this.#stored.add(fromMs, toMs);
     this.hasAdvanced = true;
     return { sinceMs: this.#sinceMs, unsent: this.#stored };
@@ -233,7 +233,7 @@ export class ShardFeed {
       if (bytes > readSamplesMax * 8 && this.#readSpanMs > 1) throw new ReadTooLarge();
     };
     const exemplars = sendsExemplars ? this.store.exemplars([everySeries], ...range) : [];
-    const stored = await this.store.select(everySeries, ...range, undefined, undefined, charge);
+    const stored = await this.store.select(everySeries, ...range, { charge });
     if (stored.length > 0 && this.#readSpanMs > readSpanMsMax) {
       // A long span only serves to cross a gap: reading starts over at its end.
       this.#putBack([stored.reduce((min, one) => Math.min(min, one.timestamps[0] ?? min), range[1]), toMs]);
@@ -266,15 +266,20 @@ export class ShardFeed {
     this.#deps.buffers[chunk.arrivedMs === undefined ? 'read' : 'accepted'] += sign * chunk.weight;
   }
 
-  #position(): Position {
+  get position(): Position {
     const unsent = new TimeRanges(this.#backlog.list);
     if (this.#reading !== undefined) unsent.add(...this.#reading);
     // Covers the samples to come, so that they need no new position.
     unsent.add(Math.min(this.#newestMs, this.#deps.clock.nowMs()) + 1, never);
     for (const chunk of this.#queue) unsent.add(...chunk.unsent);
-    this.#stored = unsent;
+    return { sinceMs: this.#sinceMs, unsent };
+  }
+
+  #positionToStore(): Position {
+    const { position } = this;
+    this.#stored = position.unsent;
     this.#isRewriteWanted = false;
     this.hasAdvanced = false;
-    return { sinceMs: this.#sinceMs, unsent };
+    return position;
   }
 }

@@ -91,7 +91,7 @@ export class Replica02 implements Replica {
       }
     };
     await fill(sliceAt(range.fromMs), sliceAt(range.toMs));
-    return { fromMs, digests, isDeleting: false };
+    return { fromMs, digests, stage: { id: 0, beforeMs: 0 }, isDeleting: false };
   }
 
   groupDigests(range: TimeRange): Promise<Digests> {

@@ -112,6 +112,15 @@ test('a follower that does not know the stream gets the definitions again, once'
   assert.deepEqual(owner.settled, ['1', '2']);
 });
 
+test('a follower that is too slow to store a record gets it again without the definitions', () => {
+  const owner = new Owner();
+  owner.deliver('ok');
+  owner.write();
+  owner.deliver('failed');
+  owner.runTimers();
+  assert.deepEqual([owner.deliver('ok'), owner.settled], [['1/1'], ['1']]);
+});
+
 test('a lost record is waited for until the follower has left, and is caught up from the WAL', () => {
   const owner = new Owner();
   owner.write();

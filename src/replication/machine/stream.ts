@@ -65,7 +65,7 @@ export function sendRecord(
 
 export function onDelivered(state: ReplicaState, sent: Sent, delivery: Delivery): void {
   const { follower, stream, record } = sent;
-  if (delivery === 'unknownStream') resend(state, sent);
+  if (delivery === 'unknownStream') resend(state, sent, true);
   else if (delivery === 'ok' || delivery === 'lost') {
     check(state, --follower.inFlight >= 0, 'each frame is delivered once');
     if (delivery === 'ok') markStored(state, follower, record);
@@ -78,15 +78,18 @@ export function onDelivered(state: ReplicaState, sent: Sent, delivery: Delivery)
     });
 }
 
-/** A beginning that failed is repeated with the next record that fails. */
-export function resend(state: ReplicaState, { follower, stream, record }: Sent): void {
+/**
+ * A stream begins again only when the follower says that it `isUnknown`, as it does after a beginning that failed. A follower
+ * that is merely slow would be slowed further by the definitions of all series.
+ */
+export function resend(state: ReplicaState, { follower, stream, record }: Sent, isUnknown = false): void {
   follower.inFlight--;
   if (record === undefined) return;
   if (++record.attempts > attemptsMax) {
     markLost(state, follower, record);
     return;
   }
-  if (stream === follower.stream) beginStream(state, follower);
+  if (isUnknown && stream === follower.stream) beginStream(state, follower);
   send(state, follower, record);
 }
 

@@ -145,7 +145,7 @@ export class AntiEntropy {
     const result = isWanted ? await job.reconciliation.attempt().catch(failed) : 'equal';
     if (result !== 'blocked') job.attempts++;
     job.dueMs = clock.monotonicMs() + retryMs[job.trigger];
-    if (result === 'equal' || job.attempts >= attemptsMax) this.#jobs.delete(job);
+    if (result === 'equal' || result === 'partial' || job.attempts >= attemptsMax) this.#jobs.delete(job);
   }
 
   #add(trigger: Job['trigger'], shard: number, range: TimeRange): void {

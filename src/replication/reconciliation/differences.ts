@@ -1,5 +1,5 @@
 /** Where two replicas differ: first by their digests, then sample by sample. */
-import { type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
+import { Summary, summaryAt, type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
 import {
   compareMetricFirst,
   type Digests,
@@ -21,7 +21,8 @@ export interface Difference extends TimeRange {
 const keysOf = (ours: Digests, theirs: Digests): number[] =>
   [...new Set([...ours.keys(), ...theirs.keys()])].sort((a, b) => a - b);
 
-export function differingGroups(ours: Digests, theirs: Digests): Set<number> {
+/** The keys whose digests differ, ascending. */
+export function differingKeys(ours: Digests, theirs: Digests): Set<number> {
   return new Set(keysOf(ours, theirs).filter((group) => !isSameDigest(ours.get(group), theirs.get(group))));
 }
 
@@ -117,7 +118,10 @@ async function* paired(
   }
 }
 
-function addDiffering(a: StoredSeries, b: StoredSeries, add: AddSample): void {
+function addDiffering(a: StoredSeries, b: StoredSeries, addSample: AddSample): void {
+  // Summaries are exchanged in blocks.
+  const add: AddSample = (series, i, epoch) =>
+    summaryAt(series.summaries, i, Summary.Count) === 0 ? addSample(series, i, epoch) : undefined;
   const [aWords, bWords] = [wordsOf(a.values), wordsOf(b.values)];
   for (let i = 0, j = 0; i < a.timestamps.length || j < b.timestamps.length; ) {
     const aMs = a.timestamps[i] ?? Infinity;

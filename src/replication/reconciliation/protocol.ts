@@ -15,7 +15,7 @@ export const compareKind = 'compare';
 
 const formatVersion = 2;
 /** The index is the wire value. */
-const methods = ['sliceDigests', 'groupDigests', 'series', 'shareBlocks'] as const;
+const methods = ['sliceDigests', 'groupDigests', 'series', 'shareBlocks', 'dayDigests'] as const;
 /** A page of series ends with the series that reaches this. */
 const pageSamples = 100_000;
 const pageSeries = 5_000;
@@ -29,7 +29,7 @@ export interface Request extends TimeRange {
   readonly epoch: number;
   /** Names a read of series, so that each page continues where the last one ended. */
   readonly read: number;
-  /** Only in the first request of a read. */
+  /** Of a read, only in its first request. */
   readonly groups: readonly number[];
 }
 
@@ -46,8 +46,11 @@ export class RemoteReplica implements Replica {
   }
 
   async sliceDigests(range: TimeRange): Promise<SliceDigests> {
-    const reader = await this.#call('sliceDigests', range);
-    return { fromMs: reader.varint(), isDeleting: reader.u8() === 1, digests: readDigests(reader) };
+    return readSliceDigests(await this.#call('sliceDigests', range));
+  }
+
+  async dayDigests(range: TimeRange): Promise<SliceDigests> {
+    return readSliceDigests(await this.#call('dayDigests', range));
   }
 
   async groupDigests(range: TimeRange): Promise<Digests> {
@@ -63,8 +66,8 @@ export class RemoteReplica implements Replica {
     }
   }
 
-  async shareBlocks(range: TimeRange): Promise<number> {
-    return (await this.#call('shareBlocks', range)).varint();
+  async shareBlocks(range: TimeRange, groups?: ReadonlySet<number>): Promise<number> {
+    return groups?.size === 0 ? 0 : (await this.#call('shareBlocks', range, [...(groups ?? [])])).varint();
   }
 
   async #call(
@@ -79,6 +82,12 @@ export class RemoteReplica implements Replica {
     for (const number of [shard, epoch, range.fromMs, range.toMs, read, ...groups]) writer.varint(number);
     return new ByteReader(await this.#send(writer.finish()));
   }
+}
+
+function readSliceDigests(reader: ByteReader): SliceDigests {
+  const [fromMs, isDeleting] = [reader.varint(), reader.u8() === 1];
+  const stage = { id: reader.u32(), beforeMs: reader.varint() };
+  return { fromMs, isDeleting, stage, digests: readDigests(reader) };
 }
 
 /** Throws CodedError `bad_batch`. */
@@ -108,13 +117,16 @@ export class Responder {
 
   async respond(request: Request, replica: LocalReplica): Promise<Uint8Array<ArrayBuffer>> {
     const writer = new ByteWriter();
-    if (request.method === 'sliceDigests') {
-      const { fromMs, isDeleting, digests } = await replica.sliceDigests(request);
+    const groups = request.groups.length === 0 ? undefined : new Set(request.groups);
+    if (request.method === 'sliceDigests' || request.method === 'dayDigests') {
+      const { fromMs, isDeleting, stage, digests } = await replica[request.method](request);
       writer.varint(fromMs);
       writer.u8(isDeleting ? 1 : 0);
+      writer.u32(stage.id);
+      writer.varint(stage.beforeMs);
       writeDigests(writer, digests);
     } else if (request.method === 'groupDigests') writeDigests(writer, await replica.groupDigests(request));
-    else if (request.method === 'shareBlocks') writer.varint(await replica.shareBlocks(request));
+    else if (request.method === 'shareBlocks') writer.varint(await replica.shareBlocks(request, groups));
     else await this.#writePage(writer, request, replica);
     return writer.finish();
   }

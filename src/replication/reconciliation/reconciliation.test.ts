@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry, seededRandom, silentLogger } from '../../base/index.ts';
-import { Labels, Matcher, MatchType, type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
+import {
+  type HistoryRules,
+  Labels,
+  Matcher,
+  MatchType,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../model/index.ts';
 import { execute, okResponse } from '../../query/index.ts';
 import { ClusterView } from '../../shards/index.ts';
 import {
@@ -9,9 +16,11 @@ import {
   openStoreDirectory,
   ReplicaBatches,
   type ShardStore,
+  type StoreDirectory,
   type TimeRange,
 } from '../../tsdb/index.ts';
 import { batchOf, ManualClock, printColumns, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
+import { dayMs, importSeries, matching, sampledSeries } from '../../tsdb/testing/history_store.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { AntiEntropy } from './anti_entropy.ts';
 import { compareKind } from './protocol.ts';
@@ -27,6 +36,7 @@ class Node {
   readonly damage = { deletedAtMs: Number.NEGATIVE_INFINITY };
   retainedFromMs = Number.NEGATIVE_INFINITY;
   pagesRead = 0;
+  directory!: StoreDirectory;
   store!: ShardStore;
   antiEntropy!: AntiEntropy;
 
@@ -78,6 +88,7 @@ class Pair {
         'store',
         storeOptions({ openEngine, retentionMs: 0, clock: pair.clock }),
       );
+      node.directory = directory;
       node.store = await directory.openShard(0);
       for (let fromMs = beginMs; fromMs < nowMs; fromMs += 2 * hourMs) {
         const builder = new WriteBatchBuilder();
@@ -113,6 +124,7 @@ class Pair {
       hosted: {
         hosted: [0],
         isMine: () => true,
+        stageOf: () => node.directory.stage,
         store: () => node.store,
         retainedFromMs: async () => node.retainedFromMs,
         damage,
@@ -132,7 +144,7 @@ class Pair {
     }
     assert.ok(this.#is02);
     const context = {
-      engine: { memoryFor: () => undefined },
+      engine: { memoryFor: () => undefined, paceFor: () => undefined },
       shards: { select: ({ fromMs, toMs }: TimeRange) => store.select([], fromMs, toMs) },
       startDeadline: () => undefined,
       checkTable: () => undefined,
@@ -282,7 +294,7 @@ test('a large difference is read in pages of one pass', async () => {
     toMs: beginMs + 24 * hourMs - 1,
   });
   for (const _ of [1, 2]) await reconciliation.attempt();
-  assert.equal(pair.requests, 2 + 1 + 3, 'slices twice, groups, and three pages');
+  assert.equal(pair.requests, 1 + 2 + 1 + 1 + 3, 'days, slices twice, groups, summaries, and three pages');
   assert.equal(pair.b.pagesRead, 2 * pagesOn(pair.b));
   assert.equal(await reconciliation.attempt(), 'equal');
   assert.equal(await pair.a.counted('merged_samples'), 760 * 288);
@@ -352,3 +364,75 @@ test('a replica reconciles the last two minutes after its start and after a chan
   }
   assert.deepEqual([await pair.b.counted('merged_samples'), await pair.b.counted('differences')], [2, 0]);
 });
+
+const historyFromMs = beginMs - 60 * dayMs;
+const ofHistory = (name: string, isKept: (timeMs: number) => boolean = () => true) =>
+  sampledSeries({ __name__: name }, historyFromMs, historyFromMs + 40 * dayMs, 5 * minuteMs, (timeMs) =>
+    isKept(timeMs) ? (timeMs / minuteMs) % 977 : undefined,
+  );
+
+async function applyRules(
+  pair: Pair,
+  node: Node,
+  rules: HistoryRules,
+  compacts = true,
+  allowsLongBlocks = true,
+): Promise<void> {
+  const inForce = { ...rules, graceEndMs: 0, formerLongestMs: 0 };
+  node.directory.follow({ rules: inForce, hasQuorum: true, allowsLongBlocks });
+  pair.clock.advance(minuteMs);
+  if (compacts) await node.directory.maintain();
+}
+
+test('long blocks are compared by day with day blocks, and a missing day is sent alone', async () => {
+  const pair = await Pair.open();
+  const lostMs = historyFromMs + 20 * dayMs;
+  await importSeries(pair.a.store, [ofHistory('h')]);
+  await importSeries(pair.b.store, [ofHistory('h', (timeMs) => timeMs < lostMs || timeMs >= lostMs + dayMs)]);
+  await applyRules(pair, pair.a, {});
+  assert.ok(pair.a.store.stats().blocks < 10);
+  const before = pair.b.store.stats().samples;
+  assert.deepEqual(await pair.reconcile(), ['different', 'different', 'equal']);
+  assert.deepEqual([pair.blocksShared, pair.b.store.stats().samples - before], [1, 288]);
+  await applyRules(pair, pair.b, {});
+  await pair.reconcile();
+  pair.a.pagesRead = pair.b.pagesRead = 0;
+  assert.deepEqual([await pair.reconcile(), pair.a.pagesRead, pair.b.pagesRead], [['equal'], 0, 0]);
+});
+
+const historyRules: HistoryRules = {
+  retention: [{ match: matching('short'), timeMs: 35 * dayMs }],
+  downsampling: [{ match: matching('coarse'), afterMs: 30 * dayMs, resolutionMs: hourMs }],
+};
+
+test('a replica that has yet to apply the policy, or to learn of it, does not differ', async () => {
+  const pair = await Pair.open();
+  for (const { store } of [pair.a, pair.b])
+    await importSeries(store, [ofHistory('coarse'), ofHistory('short')]);
+  await applyRules(pair, pair.a, historyRules);
+  assert.ok(pair.a.store.stats().samples < pair.b.store.stats().samples / 2);
+  assert.deepEqual(await pair.reconcile(), ['partial']);
+  await applyRules(pair, pair.b, historyRules, false);
+  assert.equal(pair.a.directory.stage.id, pair.b.directory.stage.id);
+  assert.deepEqual(await pair.reconcile(), ['equal']);
+  await pair.b.directory.maintain();
+  assert.equal(pair.a.store.stats().samples, pair.b.store.stats().samples);
+  assert.deepEqual([await pair.reconcile(), await pair.a.counted('differences')], [['equal'], 0]);
+});
+
+for (const allowsLongBlocks of [true, false])
+  test(`replicas that downsampled different samples end with the fuller summaries, in ${allowsLongBlocks ? 'long' : 'day'} blocks`, async () => {
+    const pair = await Pair.open();
+    const lacks = (atMs: number) => (timeMs: number) => timeMs !== historyFromMs + atMs;
+    await importSeries(pair.a.store, [ofHistory('coarse', lacks(2 * dayMs + 20 * minuteMs))]);
+    await importSeries(pair.b.store, [ofHistory('coarse', lacks(5 * dayMs + 3 * hourMs))]);
+    for (const node of [pair.a, pair.b]) await applyRules(pair, node, historyRules, true, allowsLongBlocks);
+    assert.equal((await pair.reconcile()).at(-1), 'equal');
+    const [a, b] = await Promise.all([pair.a, pair.b].map(({ store }) => store.select([], 0, beginMs - 1)));
+    assert.deepEqual(a, b);
+    const { timestamps = [], summaries } = a?.[0] ?? {};
+    const samples = Array.from(timestamps, (_, i) => summaries?.[i * 7] || 1).reduce(
+      (sum, count) => sum + count,
+    );
+    assert.equal(samples, 40 * 288);
+  });

@@ -5,6 +5,7 @@ import type { HostedShards } from '../../shards/index.ts';
 import {
   addSamples,
   type BlockCopy,
+  compactedBlockRangeMs,
   type Digests,
   digestSliceMs,
   type StoredSeries,
@@ -20,6 +21,8 @@ export interface SliceDigests {
   /** Earlier slices are left out, because the replica's retention does not keep them. */
   readonly fromMs: number;
   readonly digests: Digests;
+  /** How far the policy has removed and downsampled samples. Replicas at different stages agree only from `beforeMs` on. */
+  readonly stage: { readonly id: number; readonly beforeMs: number };
   /** Series were deleted lately, so the replica refuses the other requests. */
   readonly isDeleting: boolean;
 }
@@ -27,12 +30,17 @@ export interface SliceDigests {
 export interface Replica {
   /** By slice of time. `ours` are the requester's digests. */
   sliceDigests(range: TimeRange, ours: Digests): Promise<SliceDigests>;
+  /** The same by day, each under its first slice. Absent for release 0.2.0. */
+  dayDigests?(range: TimeRange): Promise<SliceDigests>;
   /** By `groupOf` the series. */
   groupDigests(range: TimeRange): Promise<Digests>;
   /** In the order of `compareMetricFirst`. */
   series(range: TimeRange, groups: ReadonlySet<number>): AsyncIterable<StoredSeries>;
-  /** Sends the blocks that lie within the range to the other replicas, unchanged. Resolves with their number. */
-  shareBlocks(range: TimeRange): Promise<number>;
+  /**
+   * Sends the range to the other replicas as blocks, and resolves with their number. With `groups`, only the downsampled
+   * series of those.
+   */
+  shareBlocks(range: TimeRange, groups?: ReadonlySet<number>): Promise<number>;
 }
 
 /** One of 4,096 groups. */
@@ -44,13 +52,19 @@ export const comparableFromMs = (retainedFromMs: number): number =>
 
 export async function digestsByGroup(all: AsyncIterable<StoredSeries>): Promise<Digests> {
   const digests: Digests = new Map();
-  for await (const { labels, timestamps: times, values } of all)
-    addSamples(digests, groupOf(labels), { labels, times, values, count: times.length }, 0, times.length);
+  for await (const { labels, timestamps: times, values, summaries } of all)
+    addSamples(
+      digests,
+      groupOf(labels),
+      { labels, times, values, summaries, count: times.length },
+      0,
+      times.length,
+    );
   return digests;
 }
 
 export interface LocalDeps {
-  readonly hosted: Pick<HostedShards, 'store' | 'retainedFromMs'> & {
+  readonly hosted: Pick<HostedShards, 'store' | 'retainedFromMs' | 'stageOf'> & {
     readonly damage: Pick<HostedShards['damage'], 'deletedAtMs'>;
   };
   /** Resolves when all in-sync replicas have the block. */
@@ -76,12 +90,21 @@ export class LocalReplica implements Replica {
     if (this.isDeleting) throw new CodedError('unavailable', 'series were deleted within the last minute');
   }
 
-  async sliceDigests(range: TimeRange): Promise<SliceDigests> {
+  sliceDigests(range: TimeRange): Promise<SliceDigests> {
+    return this.#digests(range, digestSliceMs);
+  }
+
+  dayDigests(range: TimeRange): Promise<SliceDigests> {
+    return this.#digests(range, compactedBlockRangeMs);
+  }
+
+  async #digests(range: TimeRange, unitMs: number): Promise<SliceDigests> {
     const { hosted } = this.#deps;
     const fromMs = Math.max(range.fromMs, comparableFromMs(await hosted.retainedFromMs(this.#shard)));
     const store = fromMs > range.toMs ? undefined : hosted.store(this.#shard);
-    const digests = (await store?.scan.digests({ fromMs, toMs: range.toMs })) ?? new Map();
-    return { fromMs, digests, isDeleting: this.isDeleting };
+    const { id, beforeMs } = hosted.stageOf(this.#shard);
+    const digests = (await store?.scan.digests({ fromMs, toMs: range.toMs }, unitMs)) ?? new Map();
+    return { fromMs, digests, stage: { id, beforeMs }, isDeleting: this.isDeleting };
   }
 
   groupDigests(range: TimeRange): Promise<Digests> {
@@ -96,9 +119,14 @@ export class LocalReplica implements Replica {
     }
   }
 
-  async shareBlocks({ fromMs, toMs }: TimeRange): Promise<number> {
+  async shareBlocks(range: TimeRange, groups?: ReadonlySet<number>): Promise<number> {
+    const store = this.#deps.hosted.store(this.#shard);
+    const copies =
+      groups === undefined
+        ? store?.copyBlocks(range.fromMs, range.toMs)
+        : store?.scan.copies(range, (labels) => groups.has(groupOf(labels)));
     let blocks = 0;
-    for await (const copy of this.#deps.hosted.store(this.#shard)?.copyBlocks(fromMs, toMs) ?? []) {
+    for await (const copy of copies ?? []) {
       this.assertNotDeleting();
       await this.#deps.shareBlock(this.#shard, copy);
       blocks++;

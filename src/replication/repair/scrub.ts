@@ -34,7 +34,7 @@ export class Scrub {
   /** From 0 to 1. */
   progress = 0;
   comparedShards = 0;
-  /** Shards with a replica that was down, out of sync or still being written to. */
+  /** Shards with a replica that was down, out of sync, still being written to or at another stage of the policy. */
   readonly skippedShards: Set<number> = new Set();
   readonly findings: string[] = [];
   readonly #deps: ScrubDeps;
@@ -67,7 +67,7 @@ export class Scrub {
       for (const [i, one] of open.entries()) {
         const result = await this.#attempt(one, Math.max(this.progress, 0.5 + i / open.length / 2));
         if (result === 'different') left.push(one);
-        if (result === 'blocked') this.skippedShards.add(one.shard);
+        if (result === 'blocked' || result === 'partial') this.skippedShards.add(one.shard);
         else if (attempt === 1) this.comparedShards++;
       }
       open = left;

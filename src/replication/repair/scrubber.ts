@@ -58,9 +58,11 @@ export class Scrubber {
     if (repaired.length > 0) this.#nextSuspicionMs = deps.clock.monotonicMs() + suspicionIntervalMs;
     if (!repaired.some(({ request }) => request?.resumesVerification)) return;
     const { findings } = this.#start(true);
-    for (const { files, incidents } of repaired)
+    for (const { files, assessed } of repaired)
       findings.push(
-        `${files.name}: ${incidents.at(-1)?.causes[0] ?? 'a read failed'}; the damaged data is quarantined`,
+        assessed === undefined
+          ? `${files.name}: a read returned damaged data, which was gone when the store was opened again; check the disk and the memory`
+          : `${files.name}: ${assessed.causes[0]}; the damaged data is quarantined`,
       );
   }
 
@@ -157,7 +159,7 @@ export class Scrubber {
   readonly #checkStore = async ({ directory, integrity }: GuardedStore, scope: CheckScope): Promise<void> => {
     const { log, onRepairNeeded, signal } = this.#deps;
     const { files, unassessed } = integrity;
-    // A shard that opened late may have recorded damage, which only a start assesses.
+    // An interrupted check, or a shard that opened late, may have recorded damage, which only a start assesses.
     const request = (await directory.check(scope)) ?? (unassessed && { tables: [], shards: [] });
     if (request === undefined) return;
     // On a full disk the store could not be opened again.

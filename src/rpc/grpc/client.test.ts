@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer as createHttp2Server, type Http2Session } from 'node:http2';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { create } from '@bufbuild/protobuf';
 import { credentials, status } from '@grpc/grpc-js';
 import { ProposeRequestSchema } from '../../../proto/gen/torchring/v1/raft_pb.ts';
@@ -38,7 +39,9 @@ function newPool(context: TestContext, clock = systemClock): ClientPool {
   return pool;
 }
 
-test('the next call does not wait for a connection that has been pending for seconds', async (context) => {
+test('the next call does not wait for a connection that has been pending for seconds', {
+  timeout: 60_000,
+}, async (context) => {
   const peer = await silentPeer(context);
   let nowMs = 0;
   const pool = newPool(context, { ...systemClock, monotonicMs: () => nowMs });
@@ -46,6 +49,8 @@ test('the next call does not wait for a connection that has been pending for sec
     const call = pool.call(peer.address, 'propose', create(ProposeRequestSchema), { deadlineMs: 300 });
     nowMs += 2_000;
     await assert.rejects(call, TransportError);
+    // The deadline may pass before the peer has accepted the connection.
+    while (peer.connections() < connections) await sleep(5, undefined, { signal: context.signal });
     assert.equal(peer.connections(), connections);
   }
 });

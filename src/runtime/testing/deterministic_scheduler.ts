@@ -33,7 +33,7 @@ export class DeterministicScheduler implements Scheduler {
       run();
       return false;
     };
-    this.schedule({ runTurn: once, turnTook: () => {}, turnMessages: 1 });
+    this.schedule({ kind: 'task', runTurn: once, turnTook: () => {}, turnMessages: 1 });
   }
 
   /** One turn of one ready actor; false when none is ready. */

@@ -7,9 +7,11 @@ import { assert, type Clock, type Random, type Timer } from '../../base/index.ts
 interface Due {
   readonly atMs: number;
   readonly order: number;
-  readonly run: () => void;
+  run: () => void;
   state: 'waiting' | 'cancelled' | 'done';
 }
+
+const doNothing = (): void => undefined;
 
 export class VirtualClock implements Clock {
   readonly #startMs: number;
@@ -44,6 +46,8 @@ export class VirtualClock implements Clock {
       cancel: () => {
         if (due.state !== 'waiting') return;
         due.state = 'cancelled';
+        // It stays in the heap, where it must not keep a whole request alive.
+        due.run = doNothing;
         this.#cancelled++;
       },
     };

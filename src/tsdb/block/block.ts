@@ -11,27 +11,34 @@ import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
 import type { BlockHeader } from './block_header.ts';
 import { type BlockDeps, BlockSource, type PageKey } from './block_source.ts';
 import type { Sized } from './byte_cache.ts';
+import { ChunkDecoder, isSampled, type WantedTimes } from './chunk_decoder.ts';
 import { ColumnArena } from './column_arena.ts';
 import { damaged, isMismatch } from './errors.ts';
 import type { PageEntry } from './index_builder.ts';
 import { IndexReader, type SeriesInfo } from './index_reader.ts';
 import { timesPagesFrom } from './keys.ts';
 import { readsAtOnceMax } from './limits.ts';
-import type { Ordinals } from './ordinals.ts';
 import type { Pace } from './pace.ts';
-import { concatParts, plainPart, type SeriesPart, withOptional } from './series_part.ts';
+import { concatParts, type SeriesPart } from './series_part.ts';
 
 const allTimes = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY] as const;
+const everything: WantedTimes = { fromMs: allTimes[0], toMs: allTimes[1] };
+/** The labels that a pass over the block holds at a time. */
+const describedAtOnce = 4096;
 
 /** About what labels, their key and their hash take in memory. */
 const describedBytes = 500;
 
-/** A page, and which of the series asked for, `[from, end)`, are in it. */
+/** A page, and which of the series asked for, `[from, end)`, may be in it. */
 interface WantedPage {
   readonly number: number;
   readonly entry: PageEntry;
   readonly from: number;
   readonly end: number;
+}
+
+interface OpenPage extends WantedPage {
+  readonly decoder: ChunkDecoder;
 }
 
 /** Series whose ordinals ascend, and the pages that have their samples. */
@@ -42,10 +49,8 @@ interface Matched {
 
 const noneMatched: Matched = { series: [], pages: [] };
 
-export interface Selection {
+export interface Selection extends WantedTimes {
   readonly matchers: readonly Matcher[];
-  readonly fromMs: number;
-  readonly toMs: number;
   /** Columns are cut from it, if there is any. */
   readonly memory?: PartMemory | undefined;
   readonly charge?: ChargeRead | undefined;
@@ -99,13 +104,11 @@ export class Block {
     const { matchers, fromMs, toMs } = selection;
     const matched = this.source.known<Matched>(key) ?? (await this.#match(matchers, key, pace));
     if (matched.series.length === 0) return [];
+    const pages = matched.pages.filter(({ entry }) => isWanted(entry, selection));
     if (fromMs <= this.header.minTimeMs && toMs >= this.header.maxTimeMs)
-      return this.#read(matched, selection, pace);
-    const series = matched.series.filter(
-      ({ minTimeMs, maxTimeMs }) => minTimeMs <= toMs && maxTimeMs >= fromMs,
-    );
-    const pages = wantedPages(await this.index.pages(), 0, series, fromMs, toMs);
-    return this.#read({ series, pages }, selection, pace);
+      return this.#read({ series: matched.series, pages }, selection, pace);
+    const series = matched.series.filter((one) => isWanted(one, selection));
+    return this.#read({ series, pages: wantedPages(pages, series) }, selection, pace);
   }
 
   /** Queries come again with the same matchers, and then want the same label sets, whose keys they have made. */
@@ -115,21 +118,21 @@ export class Block {
       if (ordinals.length === 0) return { value: noneMatched, bytes: 0 };
       await pace.pause();
       const series = await this.index.describe(ordinals, ...allTimes, pace);
-      const pages = wantedPages(await this.index.pages(), 0, series, ...allTimes);
+      const pages = wantedPages(numbered(await this.index.pages()), series);
       return { value: { series, pages }, bytes: series.length * describedBytes };
     });
   }
 
-  /** The whole block, a few pages in memory at a time, past the cache. */
-  stream(pace: Pace): AsyncGenerator<SeriesPart> {
-    return this.#stream(pace, readsAtOnceMax, (error) => Promise.reject(error));
+  /** All series in the block's order, a few pages in memory at a time, past the cache. */
+  stream(pace: Pace, wanted: WantedTimes = everything): AsyncGenerator<SeriesPart> {
+    return this.#stream(pace, wanted, { pages: readsAtOnceMax, onError: (error) => Promise.reject(error) });
   }
 
   /** Like `stream`, but skips the pages that are damaged, or whose part of the index is. */
   salvage(pace: Pace): AsyncGenerator<SeriesPart> {
-    return this.#stream(pace, 1, (error) =>
-      isMismatch(error) ? Promise.resolve([]) : Promise.reject(error),
-    );
+    const onError = (error: unknown): Promise<never[]> =>
+      isMismatch(error) ? Promise.resolve([]) : Promise.reject(error);
+    return this.#stream(pace, everything, { pages: 1, onError });
   }
 
   /** Reads every page, without decoding the samples. Throws BlockError. */
@@ -141,41 +144,46 @@ export class Block {
     }
   }
 
+  /** A page is open from its first series to its last. A series is decoded when its turn comes. */
   async *#stream(
     pace: Pace,
-    pagesAtOnce: number,
-    onError: (error: unknown) => Promise<never[]>,
+    wanted: WantedTimes,
+    { pages: atOnce, onError }: { pages: number; onError: (error: unknown) => Promise<never[]> },
   ): AsyncGenerator<SeriesPart> {
-    const pages = await this.index.pages().catch(onError);
+    const waiting = numbered(await this.index.pages().catch(onError))
+      .filter(({ entry }) => isWanted(entry, wanted))
+      .sort((a, b) => a.entry.firstOrdinal - b.entry.firstOrdinal);
     const times = new TimesColumns();
     const arena = new ColumnArena();
-    let held: SeriesPart | undefined;
-    for (let from = 0; from < pages.length; from += pagesAtOnce) {
-      const some = pages.slice(from, from + pagesAtOnce);
-      const series = await this.index.describe(ordinalsOf(some), ...allTimes, pace).catch(onError);
-      const wanted = wantedPages(some, from, series, ...allTimes);
-      for (const [i, page] of (await this.#open(wanted, times, false).catch(onError)).entries()) {
-        for (const part of this.#readPage(page, wanted[i] as WantedPage, series, times, allTimes)) {
-          if (held === undefined) held = part;
-          else if (held.labels.equals(part.labels)) held = concatParts([held, part], arena);
-          else {
-            yield held;
-            held = part;
-          }
+    let open: OpenPage[] = [];
+    for (let at = 0, ordinal = 0; at < waiting.length; at += atOnce) {
+      const some = waiting.slice(at, at + atOnce);
+      for (const [i, page] of (await this.#open(some, times, false).catch(onError)).entries())
+        open.push({
+          ...(some[i] as WantedPage),
+          decoder: new ChunkDecoder(page, this.header, times, wanted, arena),
+        });
+      // Series before the next page's first are complete.
+      const end = waiting[at + atOnce]?.entry.firstOrdinal ?? this.header.series;
+      for (; ordinal < end; ordinal = Math.min(end, ordinal + describedAtOnce)) {
+        const ordinals = new Uint32Array(Math.min(describedAtOnce, end - ordinal)).map((_, i) => ordinal + i);
+        for (const series of await this.index
+          .describe(ordinals, wanted.fromMs, wanted.toMs, pace)
+          .catch(onError)) {
+          const chunks = open.flatMap(({ decoder, number }) => this.#decode(decoder, number, series) ?? []);
+          if (chunks.length > 0) yield joinedChunks(chunks, arena);
+          const rest = pace.pause();
+          if (rest !== undefined) await rest;
         }
-        await pace.pause();
       }
+      open = open.filter(({ entry }) => entry.lastOrdinal >= end);
     }
-    if (held !== undefined) yield held;
   }
 
-  async #read(
-    { series, pages: wanted }: Matched,
-    { fromMs, toMs, memory, charge }: Selection,
-    pace: Pace,
-  ): Promise<SeriesPart[]> {
-    const parts: SeriesPart[] = [];
-    const arena = memory === undefined ? undefined : new ColumnArena(memory);
+  async #read({ series, pages: wanted }: Matched, selection: Selection, pace: Pace): Promise<SeriesPart[]> {
+    const { memory, charge } = selection;
+    const chunks = new Array<SeriesPart[] | undefined>(series.length);
+    const arena = new ColumnArena(memory);
     const times = new TimesColumns();
     const open = (from: number): Page[] | Promise<Page[]> => {
       const some = wanted.slice(from, from + readsAtOnceMax);
@@ -192,18 +200,20 @@ export class Block {
         if (rest !== undefined) await rest;
         // Throws if a block that is read concurrently has exceeded the limit.
         charge?.(0);
-        const read = this.#readPage(
-          pages[i] as Page,
-          wanted[from + i] as WantedPage,
-          series,
-          times,
-          [fromMs, toMs],
-          arena,
-        );
-        charge?.(sampleBytes(read));
-        append(parts, read, arena);
+        const { number, from: first, end } = wanted[from + i] as WantedPage;
+        const decoder = new ChunkDecoder(pages[i] as Page, this.header, times, selection, arena);
+        for (let k = first; k < end; k++) {
+          const chunk = this.#decode(decoder, number, series[k] as SeriesInfo);
+          if (chunk === undefined) continue;
+          const read = [chunk];
+          charge?.(sampleBytes(read));
+          if (chunks[k] === undefined) chunks[k] = read;
+          else chunks[k]?.push(chunk);
+        }
       }
     }
+    const parts: SeriesPart[] = [];
+    for (const ofSeries of chunks) if (ofSeries !== undefined) parts.push(joinedChunks(ofSeries, arena));
     return parts;
   }
 
@@ -246,29 +256,18 @@ export class Block {
     return pages;
   }
 
-  #readPage(
-    page: Page,
-    { number, from, end }: WantedPage,
-    series: readonly SeriesInfo[],
-    times: TimesColumns,
-    range: readonly [fromMs: number, toMs: number],
-    arena?: ColumnArena,
-  ): SeriesPart[] {
+  #decode(decoder: ChunkDecoder, page: number, series: SeriesInfo): SeriesPart | undefined {
     try {
-      return readPage(page, this.header, series.slice(from, end), times, ...range, arena);
+      return decoder.read(series);
     } catch (cause) {
       if (!(cause instanceof PageFormatError)) throw cause;
-      throw damaged(this.source.name(`page ${number}`), 'it contradicts itself', cause);
+      throw damaged(this.source.name(`page ${page}`), 'it contradicts itself', cause);
     }
   }
 }
 
 function isExpected(page: Page, { firstOrdinal, lastOrdinal }: PageEntry): boolean {
-  return (
-    page.count === lastOrdinal - firstOrdinal + 1 &&
-    page.ordinal(0) === firstOrdinal &&
-    page.ordinal(page.count - 1) === lastOrdinal
-  );
+  return page.count > 0 && page.ordinal(0) === firstOrdinal && page.ordinal(page.count - 1) === lastOrdinal;
 }
 
 function openPageSized(bytes: Uint8Array): Sized<Page> {
@@ -281,125 +280,31 @@ function openTimesPageSized(bytes: Uint8Array): Sized<Uint8Array> {
   return { value, bytes: value.length };
 }
 
-/** The ordinals of all series of consecutive pages. */
-function ordinalsOf(pages: readonly PageEntry[]): Ordinals {
-  const first = pages[0]?.firstOrdinal ?? 0;
-  const count = (pages.at(-1)?.lastOrdinal ?? -1) - first + 1;
-  const ordinals = new Uint32Array(count);
-  for (let i = 0; i < count; i++) ordinals[i] = first + i;
-  return ordinals;
+function numbered(pages: readonly PageEntry[]): WantedPage[] {
+  return pages.map((entry, number) => ({ number, entry, from: 0, end: 0 }));
 }
 
-/** The pages, numbered from `firstNumber`, that hold samples in range of any of the series, whose ordinals ascend. */
-function wantedPages(
-  pages: readonly PageEntry[],
-  firstNumber: number,
-  series: readonly SeriesInfo[],
-  fromMs: number,
-  toMs: number,
-): WantedPage[] {
+function isWanted(
+  { minTimeMs, maxTimeMs }: Pick<PageEntry, 'minTimeMs' | 'maxTimeMs'>,
+  { fromMs, toMs, sampled }: WantedTimes,
+): boolean {
+  return minTimeMs <= toMs && maxTimeMs >= fromMs && isSampled(sampled, minTimeMs, maxTimeMs);
+}
+
+/** The pages that may have any of the series, whose ordinals ascend. */
+function wantedPages(pages: readonly WantedPage[], series: readonly SeriesInfo[]): WantedPage[] {
+  const ordinals = Float64Array.from(series, ({ ordinal }) => ordinal);
   const wanted: WantedPage[] = [];
-  let from = 0;
-  for (const [i, entry] of pages.entries()) {
-    while (from < series.length && (series[from] as SeriesInfo).ordinal < entry.firstOrdinal) from++;
-    let end = from;
-    while (end < series.length && (series[end] as SeriesInfo).ordinal <= entry.lastOrdinal) end++;
-    if (end === from || entry.minTimeMs > toMs || entry.maxTimeMs < fromMs) continue;
-    wanted.push({ number: firstNumber + i, entry, from, end });
+  for (const { number, entry } of pages) {
+    const from = lowerBound(ordinals, 0, ordinals.length, entry.firstOrdinal);
+    const end = lowerBound(ordinals, from, ordinals.length, entry.lastOrdinal + 1);
+    if (from < end) wanted.push({ number, entry, from, end });
   }
   return wanted;
 }
 
-/** A long series continues at the beginning of the next page. */
-function append(parts: SeriesPart[], read: readonly SeriesPart[], arena: ColumnArena | undefined): void {
-  const [first] = read;
-  const last = parts.at(-1);
-  const continues = first !== undefined && last !== undefined && first.labels === last.labels;
-  if (continues) parts[parts.length - 1] = concatParts([last, first], arena ?? new ColumnArena());
-  for (const part of continues ? read.slice(1) : read) parts.push(part);
-}
-
-/** Of a column of times those in a range, `[begin, end)`: for all series that have them one and the same array. */
-interface Span {
-  /** Of the whole column. */
-  readonly count: number;
-  readonly begin: number;
-  readonly end: number;
-  readonly times: Float64Array;
-}
-
-function spanOf(all: Float64Array, fromMs: number, toMs: number): Span {
-  const count = all.length;
-  const begin = lowerBound(all, 0, count, fromMs);
-  const end = lowerBound(all, begin, count, toMs + 1);
-  return { count, begin, end, times: end - begin === count ? all : all.subarray(begin, end) };
-}
-
-/** The samples in range of series that are all in this page; values are views of one column, which may be of a given arena. */
-function readPage(
-  page: Page,
-  from: BlockHeader,
-  series: readonly SeriesInfo[],
-  shared: TimesColumns,
-  fromMs: number,
-  toMs: number,
-  given?: ColumnArena,
-): SeriesPart[] {
-  const firstOrdinal = page.ordinal(0);
-  let samples = 0;
-  for (const { ordinal } of series) samples += page.samples(ordinal - firstOrdinal);
-  const arena = given ?? new ColumnArena();
-  const values = given?.take(samples) ?? new Float64Array(samples);
-  const spans = new Map<number, Span>();
-  const epochsByKey = new Map<number, Float64Array | undefined>();
-  const parts: SeriesPart[] = [];
-  let used = 0;
-  let at = 0;
-  for (const { ordinal, labels } of series) {
-    const i = ordinal - firstOrdinal;
-    const key = page.timesKey(i);
-    const count = page.samples(i);
-    let span = spans.get(key);
-    if (span === undefined || span.count !== count) {
-      span = spanOf(
-        page.times(i, shared, (length) => arena.take(length)),
-        fromMs,
-        toMs,
-      );
-      spans.set(key, span);
-    }
-    page.values(i, values, at);
-    const epochsKey = page.epochsKey(i);
-    let epochs = epochsByKey.get(epochsKey);
-    if (epochsKey !== 0 && epochs?.length !== count) {
-      epochs = page.epochs(i);
-      epochsByKey.set(epochsKey, epochs);
-    }
-    const { begin, end, times } = span;
-    if (begin < end) {
-      const column = values.subarray(at + begin, at + end);
-      const histograms = page.histograms(i);
-      const startTimes = page.startTimes(i);
-      if (histograms === undefined && startTimes === undefined && epochs === undefined)
-        parts.push(plainPart(labels, times, column, from));
-      else {
-        const part = { labels, times, values: column, from, epochs: epochs?.subarray(begin, end) };
-        parts.push(withOptional(part, histograms?.slice(begin, end), startTimes?.subarray(begin, end)));
-      }
-      used += end - begin;
-    }
-    at += count;
-  }
-  // A few samples must not keep the columns of all alive.
-  if (given !== undefined || used * 2 >= samples) return parts;
-  const own = new ColumnArena();
-  return parts.map((part) => copied(part, own));
-}
-
-function copied(part: SeriesPart, arena: ColumnArena): SeriesPart {
-  const times = arena.take(part.times.length);
-  const values = arena.take(part.times.length);
-  times.set(part.times);
-  values.set(part.values);
-  return { ...part, times, values };
+/** The chunks of a series may be in pages of any order. */
+function joinedChunks(chunks: SeriesPart[], arena: ColumnArena): SeriesPart {
+  if (chunks.length > 1) chunks.sort((a, b) => (a.times[0] as number) - (b.times[0] as number));
+  return concatParts(chunks, arena);
 }

@@ -1,6 +1,6 @@
 /**
  * What a shard has on the disk when it is opened: headers of blocks, tombstones, and keys that a crash left without a
- * header, which are swept away. Values of pages and index chunks are not read.
+ * header, which are swept away. Pages are not looked at until the shard changes.
  */
 import { assert, errorText, type Logger } from '../../base/index.ts';
 import { entriesOf, type StoreEngine } from '../engine.ts';
@@ -13,11 +13,13 @@ import {
   blockKey,
   blockKeyRange,
   generationMax,
+  isSameBlock,
   KeyKind,
   kindRange,
   parseBlockKey,
   parseTombstoneKey,
 } from './keys.ts';
+import { chunkBytesMax } from './limits.ts';
 import { decodeTombstone, type Tombstone } from './tombstone.ts';
 
 export interface Catalog {
@@ -27,6 +29,8 @@ export interface Catalog {
   /** Blocks whose header can't be read: not served, and left where they are. */
   readonly damaged: readonly BlockId[];
   readonly generations: Generations;
+  /** Deletes pages without a header. To be called before a generation is taken. */
+  readonly sweepPages: () => Promise<void>;
 }
 
 /** Gives out generations of blocks that start together; one is never used twice. */
@@ -56,10 +60,9 @@ export async function openCatalog(
   const headers: BlockHeader[] = [];
   const damagedIds: BlockId[] = [];
   const known = new Set<string>();
-  for await (const id of blockIds(shard, KeyKind.Index, engine)) {
+  for await (const [id, value] of firstEntries(shard, engine)) {
     generations.used(id);
     const key = blockKey(shard, KeyKind.Index, id, 0);
-    const value = await engine.get(key);
     if (value === undefined) {
       await beforeSweep?.(id);
       await engine.clear(blockKeyRange(shard, KeyKind.Index, id));
@@ -73,21 +76,48 @@ export async function openCatalog(
       log.error({ shard, ...id, reason: errorText(error) }, 'Skipping an unreadable block');
     }
   }
-  for await (const id of blockIds(shard, KeyKind.Page, engine)) {
-    generations.used(id);
-    if (known.has(nameOf(id))) continue;
-    await beforeSweep?.(id);
-    await engine.clear(blockKeyRange(shard, KeyKind.Page, id));
-  }
-  return { headers, tombstones: await readTombstones(shard, engine), damaged: damagedIds, generations };
+  const sweepPages = async (): Promise<void> => {
+    for await (const id of blocksWithPages(shard, engine)) {
+      generations.used(id);
+      if (known.has(nameOf(id))) continue;
+      await beforeSweep?.(id);
+      await engine.clear(blockKeyRange(shard, KeyKind.Page, id));
+    }
+  };
+  const tombstones = await readTombstones(shard, engine);
+  return { headers, tombstones, damaged: damagedIds, generations, sweepPages };
 }
 
-/** The blocks that have any key of this kind, jumping from one to the next. */
-async function* blockIds(
+/** Index entries that are read at first. Small blocks are then read many at a time, and of large ones only the header. */
+const entriesAtOnce = 16;
+
+/** Each block that has index keys, with its header if it has one, in one pass that skips the rest of large indexes. */
+async function* firstEntries(
   shard: number,
-  kind: typeof KeyKind.Index | typeof KeyKind.Page,
   engine: StoreEngine,
-): AsyncGenerator<BlockId> {
+): AsyncGenerator<readonly [BlockId, Uint8Array | undefined]> {
+  let { from, to } = kindRange(shard, KeyKind.Index);
+  let last: BlockId | undefined;
+  for (let limit = entriesAtOnce; ; ) {
+    let [count, bytes] = [0, 0];
+    for await (const [key, value] of entriesOf(engine, { from, to }, { limit })) {
+      count++;
+      const id = parseBlockKey(key);
+      bytes += value.length;
+      from = id === undefined ? behind(key) : blockKeyRange(shard, KeyKind.Index, id).to;
+      if (id === undefined || (last !== undefined && isSameBlock(id, last))) continue;
+      last = { startMs: id.startMs, generation: id.generation };
+      yield [last, id.number === 0 ? value : undefined];
+    }
+    if (count < limit) return;
+    // The next blocks are likely to be of the same size.
+    limit = bytes < chunkBytesMax && limit > 1 ? Math.min(limit * 2, 256) : 1;
+  }
+}
+
+/** Jumps from one block to the next. */
+async function* blocksWithPages(shard: number, engine: StoreEngine): AsyncGenerator<BlockId> {
+  const kind = KeyKind.Page;
   let { from, to } = kindRange(shard, kind);
   for (let key = await engine.firstKey({ from, to }); key !== undefined; ) {
     const id = parseBlockKey(key);

@@ -32,7 +32,7 @@ async function filledSet(disk = new MemoryDisk()): Promise<BlockSet> {
 const samplesOf = async (set: BlockSet): Promise<string[]> => shown(await set.select([], ...everything));
 
 async function firstCopy(set: BlockSet, take: (copy: BlockCopy) => Promise<void>): Promise<void> {
-  for await (const copy of set.copies(new Set())) {
+  for await (const copy of set.copies.except(new Set())) {
     await take(copy);
     return;
   }
@@ -77,8 +77,8 @@ test('only the very same block is known again, whoever has flushed it', async ()
   }
   const unknown = async (): Promise<number[]> => {
     const starts: number[] = [];
-    for await (const { head } of holder.copies(new Set()))
-      if (!(await owner.has(head))) starts.push(readHead(head).startMs / W);
+    for await (const { head } of holder.copies.except(new Set()))
+      if (!(await owner.copies.has(head))) starts.push(readHead(head).startMs / W);
     return starts;
   };
   assert.deepEqual(await unknown(), [1, 2]);
@@ -101,23 +101,38 @@ test('a block with deletions comes as series, and what is deleted on the way is 
   await from.delete([isDown], 0, W - 1);
   const copied = new Set<BlockHeader>();
   const to = await openSet();
-  for await (const copy of from.copies(copied)) {
+  for await (const copy of from.copies.except(copied)) {
     const intake = await to.receive(copy.head);
     // It is on its way to this one already.
-    if (copied.size === 0) await to.delete([isDown], W, 2 * W - 1);
+    if (copied.size === 1) await to.delete([isDown], W, 2 * W - 1);
     for await (const piece of copy.pieces()) await intake?.put(piece);
     await intake?.end();
   }
-  assert.equal(copied.size, 2);
-  let series = 0;
-  for await (const { labels } of from.exportSeries(({ header }) => !copied.has(header))) {
-    assert.equal(labels.get('__name__'), 'up');
-    series++;
-  }
-  assert.equal(series, 400);
+  assert.equal(copied.size, 3);
+  const ofFirst = await to.select([], 0, W - 1);
+  assert.deepEqual(new Set(ofFirst.map(({ labels }) => labels.metricName)), new Set(['up']));
+  assert.equal(ofFirst.length, 400);
   assert.equal((await to.select([isDown], W, 2 * W - 1)).length, 0);
   assert.equal((await to.select([isDown], 2 * W, 3 * W)).length, 400);
 });
+
+for (const when of ['before', 'during']) {
+  test(`samples deleted ${when} a copy are left out, although compaction replaces their block meanwhile`, async () => {
+    const from = await openSet();
+    for (const at of [0, 1])
+      await from.flush({ startMs: at * W, epoch: 1, series: [oneSeries(up, [at * W, 1], [at * W + 1, 2])] });
+    if (when === 'before') await from.delete([isUp], W, W);
+    const samples: number[] = [];
+    for await (const copy of from.copies.except(new Set())) {
+      if (samples.push(copy.samples) > 1) continue;
+      if (when === 'during') await from.delete([isUp], W, W);
+      assert.equal(await from.compact(0), true);
+    }
+    assert.deepEqual(samples, [2, 1]);
+    await from.compact(0);
+    assert.equal(from.stats().tombstones, 0);
+  });
+}
 
 test('a crash on the way leaves nothing', async () => {
   const disk = new MemoryDisk();
@@ -126,6 +141,7 @@ test('a crash on the way leaves nothing', async () => {
   assert.ok(disk.keys.length > 0);
   const set = await openSet(disk);
   assert.equal(set.stats().blocks, 0);
+  await set.compact(0);
   assert.deepEqual(disk.keys, []);
 });
 

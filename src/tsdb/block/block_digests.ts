@@ -2,13 +2,18 @@
  * The digests of a block's samples. They are stored behind its header and read when needed. A block of an earlier release,
  * or one copied from another node, is decoded once to get them.
  */
-import { addBySlice, type Digests } from '../digest.ts';
+import { addBySlice, type Digests, digestSliceMs } from '../digest.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import type { Block } from './block.ts';
 import { decodeHeaderDigests, headerPut } from './block_header.ts';
 import { openChunk, Section } from './chunk_frame.ts';
 import { blockKey, KeyKind } from './keys.ts';
+import { compactedBlockRangeMs, isLong } from './limits.ts';
 import type { Pace } from './pace.ts';
+
+/** A block longer than a day has a digest for each day, so that its header stays small. */
+export const digestUnitMs = (block: { readonly lengthMs: number }): number =>
+  isLong(block) ? compactedBlockRangeMs : digestSliceMs;
 
 export class BlockDigests {
   readonly #engine: StoreEngine;
@@ -21,7 +26,7 @@ export class BlockDigests {
     this.#rewriteHeader = rewriteHeader;
   }
 
-  /** By slice, including samples that a tombstone hides. The caller holds the block. Throws BlockError. */
+  /** By `digestUnitMs`, including samples that a tombstone hides. The caller holds the block. Throws BlockError. */
   async of(block: Block, pace: Pace): Promise<Digests> {
     const stored = this.#unstored.has(block) ? undefined : await this.#read(block);
     if (stored !== undefined) return stored;
@@ -40,7 +45,8 @@ export class BlockDigests {
 
   async #compute(block: Block, pace: Pace): Promise<Digests> {
     const digests: Digests = new Map();
-    for await (const part of block.stream(pace)) addBySlice(digests, { ...part, count: part.times.length });
+    for await (const part of block.stream(pace))
+      addBySlice(digests, { ...part, count: part.times.length }, digestUnitMs(block.header));
     // Not awaited: the write may have to wait for a compaction.
     this.#rewriteHeader(block, headerPut(block.source.shard, block.header, digests)).then(
       () => this.#unstored.delete(block),

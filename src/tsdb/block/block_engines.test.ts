@@ -8,7 +8,7 @@ import { testedEngines } from '../testing/tested_engines.ts';
 import { BlockSet } from './block_set.ts';
 import { blockRangeMs } from './limits.ts';
 import { ArrayModel, printColumns, printExport, type Row, seriesOf } from './testing/array_model.ts';
-import { blockDeps, copyBlocks, everything, openSet } from './testing/fixtures.ts';
+import { blockDeps, copyBlocks, everything, openSet, storedSeries } from './testing/fixtures.ts';
 
 const shard = 5;
 const metricA = Matcher.create(MatchType.Equal, '__name__', 'm1');
@@ -69,7 +69,7 @@ for (const tested of testedEngines) {
           assert.deepEqual(printColumns(await set.select([], ...everything)), whole);
           const part = [[metricA], blockRangeMs + 100_000, 2 * blockRangeMs + 50_000] as const;
           assert.deepEqual(printColumns(await set.select(...part)), model.print(...part));
-          assert.deepEqual(await printExport(set.exportSeries()), whole);
+          assert.deepEqual(await printExport(storedSeries(set)), whole);
         };
         await check();
         await set.delete([metricA], 30_000, blockRangeMs + 200_000);

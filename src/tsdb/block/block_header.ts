@@ -47,7 +47,14 @@ export interface BlockHeader {
   readonly sections: Readonly<Record<ChunkSection, SectionDirectory>>;
   /** Of all chunks of the index, which have one of each page; 0 in blocks that were written before there was any. */
   readonly checksum: number;
+  /** The coarsest of its summaries; absent if no series is downsampled. */
+  readonly resolutionMs?: number;
+  /** Identifies the downsampling rules that were applied to all its series; absent if there were none. */
+  readonly downsampledAs?: number;
 }
+
+/** Precedes the fields of downsampling. The digests, which may follow in its place, never begin with it. */
+const downsamplingTag = 0;
 
 /** Different for every block that a shard ever has. */
 export function nameOfBlock({ startMs, generation, sequence }: BlockHeader): string {
@@ -87,6 +94,12 @@ export function encodeHeader(header: BlockHeader, digests?: Digests): Uint8Array
     }
   }
   writer.u32(header.checksum);
+  const { resolutionMs = 0, downsampledAs = 0 } = header;
+  if (resolutionMs !== 0 || downsampledAs !== 0) {
+    writer.u8(downsamplingTag);
+    writer.varint(resolutionMs);
+    writer.u32(downsampledAs);
+  }
   if (digests !== undefined) writeDigests(writer, digests);
   return writer.finish();
 }
@@ -94,7 +107,7 @@ export function encodeHeader(header: BlockHeader, digests?: Digests): Uint8Array
 /** Throws BlockError (`window_damaged`). */
 export function decodeHeader(startMs: number, generation: number, payload: Uint8Array): BlockHeader {
   try {
-    return readHeader(startMs, generation, new ByteReader(payload));
+    return readHeader(startMs, generation, payload, new ByteReader(payload));
   } catch (cause) {
     throw damaged(`header of the block at ${startMs} ms`, 'it can not be read', cause);
   }
@@ -104,7 +117,7 @@ export function decodeHeader(startMs: number, generation: number, payload: Uint8
 export function decodeHeaderDigests({ startMs }: BlockHeader, payload: Uint8Array): Digests | undefined {
   try {
     const reader = new ByteReader(payload);
-    readHeader(startMs, 0, reader);
+    readHeader(startMs, 0, payload, reader);
     return reader.remaining > 0 ? readDigests(reader) : undefined;
   } catch (cause) {
     throw damaged(`header of the block at ${startMs} ms`, 'its digests cannot be read', cause);
@@ -116,7 +129,12 @@ function counts(header: BlockHeader): number[] {
   return [series, samples, names, pairs, pages, pageBytes, indexBytes];
 }
 
-function readHeader(startMs: number, generation: number, reader: ByteReader): BlockHeader {
+function readHeader(
+  startMs: number,
+  generation: number,
+  payload: Uint8Array,
+  reader: ByteReader,
+): BlockHeader {
   const lengthMs = reader.varint() * 1000;
   const sequence = reader.varint();
   const epoch = reader.varint();
@@ -144,7 +162,17 @@ function readHeader(startMs: number, generation: number, reader: ByteReader): Bl
   };
   const checksum = reader.remaining > 0 ? reader.u32() : 0;
   const range = { startMs, generation, lengthMs, sequence, epoch, minTimeMs, maxTimeMs, checksum };
-  return { ...range, series, samples, names, pairs, pages, pageBytes, indexBytes, sections };
+  const header = { ...range, series, samples, names, pairs, pages, pageBytes, indexBytes, sections };
+  if (payload[payload.length - reader.remaining] !== downsamplingTag) return header;
+  reader.u8();
+  return { ...header, ...downsamplingFields(reader.varint(), reader.u32()) };
+}
+
+export function downsamplingFields(
+  resolutionMs: number,
+  downsampledAs = 0,
+): Pick<BlockHeader, 'resolutionMs' | 'downsampledAs'> {
+  return { ...(resolutionMs !== 0 && { resolutionMs }), ...(downsampledAs !== 0 && { downsampledAs }) };
 }
 
 function readFirstItems(reader: ByteReader): number[] {

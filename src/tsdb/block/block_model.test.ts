@@ -25,7 +25,7 @@ import {
   type Row,
   seriesOf,
 } from './testing/array_model.ts';
-import { copyBlocks, everything, openSet } from './testing/fixtures.ts';
+import { copyBlocks, everything, openSet, storedSeries } from './testing/fixtures.ts';
 
 const names = ['a', 'b', 'c'];
 const bitPatterns = [0n, 0x8000000000000000n, 0x3ff0000000000000n, 0x7ff0000000000002n, 0x7ff8000000000001n];
@@ -331,7 +331,7 @@ class World {
     await this.#refusedOr(async () =>
       assert.deepEqual(printColumns(await set.select([], ...everything)), expected),
     );
-    await this.#refusedOr(async () => assert.deepEqual(await printExport(set.exportSeries()), expected));
+    await this.#refusedOr(async () => assert.deepEqual(await printExport(storedSeries(set)), expected));
     const isWhole = await this.#refusedOr(() => this.#change(set, step.change));
     this.faults.damage = undefined;
     await this.#follow(step.change, before, isWhole);
@@ -358,7 +358,7 @@ class World {
     const asked = over.map(({ rows, ...rest }) => ({ ...rest, columns: columnsOf(rows) }));
     const found = await set.select(matchers, fromMs, toMs, asked);
     assert.deepEqual(printColumns(found), this.model.print(matchers, fromMs, toMs, layers));
-    assert.deepEqual(await printExport(set.exportSeries()), expected);
+    assert.deepEqual(await printExport(storedSeries(set)), expected);
   }
 }
 

@@ -8,7 +8,7 @@ import type { FlushSeries } from './block_writer.ts';
 import { ByteCache } from './byte_cache.ts';
 import { blockRangeMs } from './limits.ts';
 import type { Overlay } from './select_blocks.ts';
-import { everything, inOrder, oneSeries, openSet, shown } from './testing/fixtures.ts';
+import { everything, inOrder, oneSeries, openSet, shown, storedSeries } from './testing/fixtures.ts';
 
 const equal = (name: string, value: string): Matcher => Matcher.create(MatchType.Equal, name, value);
 const a = { __name__: 'up', job: 'a' };
@@ -276,7 +276,7 @@ test('a series that fills several pages comes back as one', async () => {
   assert.equal(other?.timestamps.length, 1);
   assert.equal((await set.select([], 900_000, 1_000_000))[0]?.timestamps.length, 1001);
   const exported: (readonly [string, number])[] = [];
-  for await (const one of set.exportSeries()) exported.push([`${one.labels}`, one.times.length]);
+  for await (const one of storedSeries(set)) exported.push([`${one.labels}`, one.times.length]);
   assert.deepEqual(exported, [
     ['up{job="a"}', 20_000],
     ['up{job="b"}', 1],
@@ -299,7 +299,7 @@ test('a series of more pages than are read at once is exported and joined as one
   await set.flush({ startMs: 0, epoch: 1, series: [long] });
   await set.flush({ startMs: 0, epoch: 1, series: [oneSeries(a, [1, 1])] });
   const lengths: number[] = [];
-  for await (const one of set.exportSeries()) lengths.push(one.times.length);
+  for await (const one of storedSeries(set)) lengths.push(one.times.length);
   assert.deepEqual(lengths, [80_000, 1]);
   await set.compact(0);
   const [joined, ...others] = await set.select([], ...everything);

@@ -9,34 +9,37 @@ import type { Labels, Matcher, SeriesColumns } from '../../model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation } from '../engine.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
+import { Stage } from '../retention/stage.ts';
 import { Block } from './block.ts';
 import { type Catalog, type Generations, openCatalog } from './block_catalog.ts';
-import { type BlockCopy, BlockIntake, copyOfBlock, isHeadOf, readHead } from './block_copy.ts';
+import { BlockCopies } from './block_copies.ts';
+import { BlockIntake, copyOfBlock, readHead } from './block_copy.ts';
 import { BlockDigests } from './block_digests.ts';
-import { type BlockHeader, compareBlocks, headerRemoval, nameOfBlock } from './block_header.ts';
+import { type BlockHeader, headerRemoval, nameOfBlock } from './block_header.ts';
 import type { BlockSetDeps } from './block_set_deps.ts';
 import { type BlockStats, statsOf } from './block_stats.ts';
-import type { ExportedSeries, FlushRequest, IsWanted, ReceiveHooks, SpanPlan } from './block_types.ts';
+import type { FlushRequest, ReceiveHooks, SpanPlan } from './block_types.ts';
 import { BlockWriter, type FlushPlan, type SeriesSource } from './block_writer.ts';
 import { countCardinality } from './cardinality.ts';
-import { epochOf, mergedStream, planCompaction } from './compaction.ts';
+import { epochOf, mergedStream } from './compaction.ts';
+import { Compactor } from './compactor.ts';
 import { BlockError, blockErrorCodes, isDamage } from './errors.ts';
 import { isSameBlock, KeyKind, kindRange, tombstoneKey } from './keys.ts';
 import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
-import { blockRangeMs, compactedBlockRangeMs, importedEpoch, tombstonesMax } from './limits.ts';
+import { blockRangeMs, longestBlockMs, tombstonesMax } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
+import { neighbourReachMs, withNeighbours } from './neighbours.ts';
 import { Pace } from './pace.ts';
 import { mayMatch, type Overlay, selectBlocks } from './select_blocks.ts';
 import { type ReadOptions, selectTotals } from './select_totals.ts';
 import { SharedFindings } from './shared_findings.ts';
 import { covers, createTombstone, type Tombstone, tombstonePut } from './tombstone.ts';
 
-/** How long compaction leaves blocks alone that it could not read. */
-const blockedMs = 3_600_000;
-
 export class BlockSet {
   readonly shard: number;
   readonly digests: BlockDigests;
+  readonly copies: BlockCopies;
+  readonly compactor: Compactor;
   readonly #deps: BlockSetDeps;
   #blocks: readonly Block[] = [];
   #tombstones: readonly Tombstone[] = [];
@@ -51,17 +54,19 @@ export class BlockSet {
   #unwritten: readonly Tombstone[] = [];
   #tombstoneNumber = 0;
   #damaged = 0;
+  /** Set until the pages that a crash may have left are deleted. */
+  #sweepPages: Catalog['sweepPages'] | undefined;
   #changing: Promise<unknown> = Promise.resolve();
   #changes = 0;
   /** A write failed, so that what is on the disk is not known; it is read again before the next change. */
   #isUncertain = false;
   /** The block being received from another replica. */
   #arriving: BlockIntake | undefined;
+  /** The blocks of each streaming read. Their tombstones stay, even if compaction has replaced them. */
+  readonly #streamed = new Set<readonly Block[]>();
   readonly #retiring = new Set<Promise<void>>();
   readonly #metrics: BlockMetrics | undefined;
   readonly #gauges: SetGauges;
-  /** Blocks that compaction could not read, and when it tries again. */
-  readonly #blockedUntilMs = new WeakMap<Block, number>();
 
   private constructor(shard: number, deps: BlockSetDeps, generations: Generations) {
     this.shard = shard;
@@ -69,6 +74,8 @@ export class BlockSet {
     this.#generations = generations;
     this.#metrics = deps.metrics;
     this.#gauges = new SetGauges(deps.metrics);
+    this.copies = new BlockCopies(this, deps.engine);
+    this.compactor = new Compactor(deps.history);
     this.digests = new BlockDigests(deps.engine, (block, put) =>
       this.#exclusively(async () => {
         if (this.#shown.includes(block)) await this.#writing(() => deps.engine.write([put], false));
@@ -97,7 +104,8 @@ export class BlockSet {
 
   /** Whether a series that passes the matchers may have a sample in the range, both ends included. Reads nothing. */
   mayMatch(matchers: readonly Matcher[], fromMs: number, toMs: number): boolean {
-    return mayMatch(this.#within(fromMs, toMs), matchers);
+    const reachMs = neighbourReachMs(this.#blocks, fromMs, toMs);
+    return mayMatch(this.#within(fromMs - reachMs, toMs + reachMs), matchers);
   }
 
   /**
@@ -110,50 +118,26 @@ export class BlockSet {
     fromMs: number,
     toMs: number,
     overlays: readonly Overlay[] = [],
-    { memory, charge, takesTotals = false }: ReadOptions = {},
+    { memory, charge, sampled, takesTotals = false, takesNeighbours = false }: ReadOptions = {},
   ): Promise<SeriesColumns[]> {
-    const select = takesTotals ? selectTotals : selectBlocks;
-    return this.reading(fromMs, toMs, (all, tombstones, pace) =>
-      select(all, tombstones, { matchers, fromMs, toMs, overlays, memory, charge }, pace),
+    const reachMs = takesNeighbours ? neighbourReachMs(this.#blocks, fromMs, toMs) : 0;
+    const select = takesTotals && reachMs === 0 ? selectTotals : selectBlocks;
+    const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled };
+    const found = this.reading(wanted.fromMs, wanted.toMs, (all, _, pace) =>
+      select(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays, memory, charge }, pace),
     );
+    return reachMs === 0 ? found : found.then((series) => withNeighbours(series, fromMs, toMs));
   }
 
-  /**
-   * Every series of every block, block by block in the order of time, without what was deleted; blocks are those of
-   * the first `next`. Samples of one instant may come several times: the higher epoch wins, and within one epoch the
-   * first that comes. Blocks that are not wanted are left out. Throws BlockError (`window_damaged`).
-   */
-  async *exportSeries(isWanted?: IsWanted): AsyncGenerator<ExportedSeries> {
-    const tombstones = this.#tombstones;
-    const pace = this.#pace();
-    for await (const block of this.#held(isWanted)) {
-      const { epoch } = block.header;
-      const merged = this.#countingDamage(mergedStream([block], tombstones, pace));
-      for await (const series of merged) yield { ...series, epoch };
-    }
+  /** The deletions that compaction has not applied yet. */
+  get deletions(): readonly Tombstone[] {
+    return this.#tombstones;
   }
 
-  /** Blocks that no deletion applies to and `copied` has not, for another replica's `receive`; puts them into `copied`. */
-  copies(copied: Set<BlockHeader>): AsyncGenerator<BlockCopy> {
-    return this.#countingDamage(this.#copies(copied));
-  }
-
-  async *#copies(copied: Set<BlockHeader>): AsyncGenerator<BlockCopy> {
-    const isWhole = ({ header }: Block): boolean => !copied.has(header) && !this.hasDeletions(header);
-    for await (const block of this.#held(isWhole)) {
-      const copy = await copyOfBlock(block, this.#deps.engine);
-      yield { ...copy, pieces: () => this.#countingDamage(copy.pieces()) };
-      // What was deleted since is in the copy: it comes again, as series.
-      if (isWhole(block)) copied.add(block.header);
-    }
-  }
-
-  /** Yields the blocks in time order, and asks about each when its turn comes. */
-  #held(isWanted: IsWanted = () => true): AsyncGenerator<Block> {
-    return this.streaming(-Infinity, Infinity, async function* (blocks) {
-      const inOrder = blocks.toSorted((a, b) => compareBlocks(a.header, b.header));
-      for (const block of inOrder) if (await isWanted(block)) yield block;
-    });
+  /** What results from this time on leave out: the deletions, and what has expired by selector. */
+  hiding(fromMs: number): readonly Tombstone[] {
+    const expiries = this.#deps.history?.expiries(fromMs) ?? [];
+    return expiries.length === 0 ? this.#tombstones : [...this.#tombstones, ...expiries];
   }
 
   /** As `reading`, for a read that yields its results. */
@@ -164,14 +148,16 @@ export class BlockSet {
   ): AsyncGenerator<T> {
     const blocks = this.#shown.filter((block) => block.overlaps(fromMs, toMs));
     for (const { source } of blocks) source.enter();
+    this.#streamed.add(blocks);
     try {
-      yield* this.#countingDamage(read(blocks, this.#tombstones, this.#pace()));
+      yield* this.countingDamage(read(blocks, this.#tombstones, this.#pace()));
     } finally {
+      this.#streamed.delete(blocks);
       for (const { source } of blocks) source.leave();
     }
   }
 
-  async *#countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
+  async *countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
     try {
       yield* items;
     } catch (error) {
@@ -185,8 +171,9 @@ export class BlockSet {
    * (`window_damaged`).
    */
   async receive(head: Uint8Array, { before, after }: ReceiveHooks = {}): Promise<BlockIntake | undefined> {
-    if (await this.has(head)) return undefined;
+    if (await this.copies.has(head)) return undefined;
     const foreign = readHead(head);
+    if (this.#sweepPages !== undefined) await this.#exclusively(async () => undefined);
     const generation = this.#generations.take(foreign.startMs);
     const header = { ...foreign, generation, sequence: ++this.#sequence };
     const block = new Block(this.shard, header, this.#deps);
@@ -212,20 +199,6 @@ export class BlockSet {
     return this.#tombstones.some((one) => covers(one, header));
   }
 
-  /** Whether there is the same block as a copied one. What can't be read is not, nor an import that was deleted from. */
-  async has(head: Uint8Array): Promise<boolean> {
-    const { startMs, epoch } = readHead(head);
-    const isIntact = (header: BlockHeader): boolean => epoch !== importedEpoch || !this.hasDeletions(header);
-    try {
-      for await (const block of this.#held(({ header }) => header.startMs === startMs && isIntact(header)))
-        if (await isHeadOf(head, block, this.#deps.engine)) return true;
-    } catch (error) {
-      this.#countDamage(error);
-      if (!isDamage(error)) throw error;
-    }
-    return false;
-  }
-
   /** What can't be deleted now is swept before the next change. */
   async #abandonArriving(): Promise<void> {
     const intake = this.#arriving;
@@ -235,9 +208,9 @@ export class BlockSet {
     });
   }
 
-  /** Whether there is a block, or one on its way, that the deletion applies to. */
+  /** Whether there is a block, or one that is being received or streamed, that the deletion applies to. */
   #isOfUse(tombstone: Tombstone): boolean {
-    const headers = this.#blocks.map(({ header }) => header);
+    const headers = [this.#blocks, ...this.#streamed].flat().map(({ header }) => header);
     if (this.#arriving !== undefined) headers.push(this.#arriving.header);
     return headers.some((header) => covers(tombstone, header));
   }
@@ -258,7 +231,9 @@ export class BlockSet {
   /** As `labels`, if that needs no read. Returns whether it did. */
   addKnownLabels(query: LabelQuery, found: FoundLabels): boolean {
     const all = this.#within(query.fromMs, query.toMs);
-    return all.blocks.length === 0 || (this.#tombstones.length === 0 && addKnownLabels(all, query, found));
+    const isHidden = (one: Tombstone): boolean => all.blocks.some(({ header }) => covers(one, header));
+    if (all.blocks.length === 0) return true;
+    return !this.hiding(query.fromMs).some(isHidden) && addKnownLabels(all, query, found);
   }
 
   /** The most frequent metrics, labels and pairs of the newest block; undefined when there is no block. */
@@ -296,20 +271,19 @@ export class BlockSet {
     this.#unwritten = this.#unwritten.filter((one) => one !== tombstone);
   }
 
-  /** Compacts the oldest group that is due; false if none is. An unreadable group throws, then waits an hour. */
+  /** Compacts one group that is due; false if none is. An unreadable group throws, then waits an hour. */
   compact(nowMs: number): Promise<boolean> {
     const sequence = ++this.#sequence;
     return this.#exclusively(async () => {
+      const group = await this.compactor.next(this.#shown, this.#tombstones, nowMs, this.#pace());
       await this.#forgetTombstones();
-      const isBlocked = (block: Block): boolean => (this.#blockedUntilMs.get(block) ?? nowMs) > nowMs;
-      const group = planCompaction(this.#shown, this.#tombstones, nowMs, isBlocked);
       if (group.length === 0) return false;
       const isCleanup = group.some(({ header }) => this.hasDeletions(header));
       try {
         await timed(this.#deps, 'compactionSeconds', () => this.#join(group, sequence), isCleanup);
       } catch (error) {
         this.#countDamage(error);
-        if (isDamage(error)) for (const block of group) this.#blockedUntilMs.set(block, nowMs + blockedMs);
+        if (isDamage(error)) this.compactor.noteUnreadable(group, nowMs);
         throw error;
       }
       await this.#forgetTombstones();
@@ -319,13 +293,15 @@ export class BlockSet {
 
   /** Drops blocks that hold nothing at or behind `floorMs`; gives their bytes. */
   dropBefore(floorMs: number): Promise<number> {
+    if (this.#changes === 0 && !this.#isUncertain && this.oldestEndMs > floorMs) return Promise.resolve(0);
     const choose = (): Block[] => this.#blocks.filter(({ endMs }) => endMs <= floorMs);
     return this.#drop(choose, this.#metrics?.timeRetentions);
   }
 
-  /** Drops the blocks that end first, and all that end with them; gives their bytes, 0 when there were none. */
-  dropOldest(): Promise<number> {
-    const choose = (): Block[] => this.#blocks.filter(({ endMs }) => endMs === this.oldestEndMs);
+  /** Drops the blocks that end by `throughMs`, or else first; gives their bytes, 0 when there were none. */
+  dropOldest(throughMs?: number): Promise<number> {
+    const choose = (): Block[] =>
+      this.#blocks.filter(({ endMs }) => endMs <= (throughMs ?? this.oldestEndMs));
     return this.#drop(choose, this.#metrics?.sizeRetentions);
   }
 
@@ -385,7 +361,8 @@ export class BlockSet {
     await Promise.all(this.#retiring);
   }
 
-  #adopt({ headers, tombstones, damaged }: Catalog): void {
+  #adopt({ headers, tombstones, damaged, sweepPages }: Catalog): void {
+    this.#sweepPages = sweepPages;
     const known = new Map(this.#blocks.map((block) => [nameOfBlock(block.header), block]));
     // Tombstones that are not written yet.
     const outOfOrder = this.#unwritten.filter(
@@ -412,6 +389,7 @@ export class BlockSet {
     const run = async (): Promise<T> => {
       try {
         await this.#ascertain();
+        await this.#sweep();
         return await change();
       } finally {
         this.#changes--;
@@ -422,6 +400,12 @@ export class BlockSet {
     // The caller hears of a failure; the next change begins either way.
     this.#changing = result.catch(() => undefined);
     return result;
+  }
+
+  /** Not at the start, where it would cost a read for each block. */
+  async #sweep(): Promise<void> {
+    await this.#sweepPages?.();
+    this.#sweepPages = undefined;
   }
 
   async #ascertain(): Promise<void> {
@@ -441,13 +425,19 @@ export class BlockSet {
   async #join(group: readonly Block[], sequence: number): Promise<void> {
     const startMs = Math.min(...group.map(({ header }) => header.startMs));
     const lengthMs = Math.max(...group.map(({ endMs }) => endMs)) - startMs;
-    assert(lengthMs <= compactedBlockRangeMs, `a window of ${lengthMs} ms is too long`);
-    const epoch = epochOf(group);
+    assert(lengthMs <= longestBlockMs, `a block of ${lengthMs} ms is too long`);
+    const { history, closing } = this.#deps;
+    const stage = history?.stage ?? Stage.none;
     const tombstones = this.#tombstones;
+    const span = { startMs, lengthMs, epoch: epochOf(group), sequence, alongside: [] };
     // Changes are serialized, so nothing retires the group while it is read.
-    await this.#write({ startMs, lengthMs, epoch, sequence, alongside: [] }, group, (pace) =>
-      mergedStream(group, tombstones, pace),
-    );
+    await this.#write({ ...span, downsampledAs: stage.markOf(span) }, group, async function* (pace) {
+      for await (const series of stage.applied(mergedStream(group, tombstones, pace))) {
+        closing?.throwIfAborted();
+        yield series;
+      }
+    });
+    if (startMs < stage.beforeMs) history?.noteRewritten(startMs);
   }
 
   async #write(
@@ -505,6 +495,7 @@ export class BlockSet {
     for (const { source, header } of blocks) {
       const retiring = source
         .retire()
+        .then(() => this.#deps.onRetired?.(this.shard, header))
         .catch((error: unknown) => {
           this.#isUncertain = true;
           const fields = { shard: this.shard, startMs: header.startMs, reason: errorText(error) };
@@ -565,8 +556,8 @@ export class BlockSet {
     toMs: number,
     list: (listing: Listing, all: SharedFindings) => Promise<T>,
   ): Promise<T> {
-    return this.reading(fromMs, toMs, (all, tombstones, pace) =>
-      list({ blocks: all.blocks, tombstones, matchers, fromMs, toMs, pace }, all),
+    return this.reading(fromMs, toMs, (all, _, pace) =>
+      list({ blocks: all.blocks, tombstones: this.hiding(fromMs), matchers, fromMs, toMs, pace }, all),
     );
   }
 

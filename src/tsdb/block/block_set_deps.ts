@@ -1,5 +1,7 @@
 import type { Clock, Logger } from '../../base/index.ts';
 import type { StoreEngine } from '../engine.ts';
+import type { History } from '../retention/history.ts';
+import type { BlockHeader } from './block_header.ts';
 import type { ByteCache } from './byte_cache.ts';
 import type { BlockMetrics } from './metrics.ts';
 
@@ -12,6 +14,12 @@ export interface BlockSetDeps {
   /** Lets other business of the thread run; called between slices of long work. */
   readonly breathe: () => Promise<void>;
   readonly metrics?: BlockMetrics;
+  /** Without it, nothing expires by selector or is downsampled, and no block is longer than a day. */
+  readonly history?: History;
+  /** Ends a compaction that is under way. */
+  readonly closing?: AbortSignal;
+  /** The keys of a replaced or expired block were deleted. */
+  readonly onRetired?: (shard: number, header: BlockHeader) => void;
   /** A read of one of the shard's blocks failed. */
   readonly onDamage?: (shard: number) => void;
 }

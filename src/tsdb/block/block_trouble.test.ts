@@ -13,7 +13,15 @@ import { ByteCache } from './byte_cache.ts';
 import { blockRangeMs } from './limits.ts';
 import { blockMetrics } from './metrics.ts';
 import { printExport } from './testing/array_model.ts';
-import { copyBlocks, everything, inOrder, oneSeries, openSet, shown } from './testing/fixtures.ts';
+import {
+  copyBlocks,
+  everything,
+  inOrder,
+  oneSeries,
+  openSet,
+  shown,
+  storedSeries,
+} from './testing/fixtures.ts';
 
 const W = blockRangeMs;
 const equal = (name: string, value: string): Matcher => Matcher.create(MatchType.Equal, name, value);
@@ -75,7 +83,7 @@ test('a damaged page that an export or a copy comes upon is counted, too', async
   const value = disk.value(pageKeys(disk)[0] ?? '') ?? new Uint8Array(0);
   value[100] = (value[100] ?? 0) ^ 1;
   const damaged = { code: 'window_damaged' };
-  await assert.rejects(printExport(set.exportSeries()), damaged);
+  await assert.rejects(printExport(storedSeries(set)), damaged);
   await assert.rejects(copyBlocks(set, await openSet()), damaged);
   assert.equal((await figures(registry))['torchring_tsdb_damaged_reads_total'], 2);
 });
@@ -147,7 +155,7 @@ test('compaction and export leave the pages of queries in the cache, and read se
   for (let round = 0; round < 2; round++) await set.flush({ startMs: 0, epoch: 1, series: noisySeries(0) });
   const pages = set.blocks().reduce((sum, header) => sum + header.pages, 0);
   let exported = 0;
-  for await (const { times } of set.exportSeries()) exported += times.length;
+  for await (const { times } of storedSeries(set)) exported += times.length;
   assert.equal(exported, 2 * 1000 * 60);
   const { bytes } = cache;
   trips = 0;

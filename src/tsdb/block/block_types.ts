@@ -1,7 +1,5 @@
-/** What goes into a set of blocks, and what comes out of it series by series. */
-import type { FloatHistogram, Labels } from '../../model/index.ts';
+/** What goes into a set of blocks. */
 import type { KeyOperation } from '../engine.ts';
-import type { Block } from './block.ts';
 import type { BlockCopy } from './block_copy.ts';
 import type { BlockHeader } from './block_header.ts';
 import type { SeriesSource } from './block_writer.ts';
@@ -17,21 +15,6 @@ export interface FlushRequest {
   readonly alongside?: readonly KeyOperation[];
 }
 
-/** Whether a block is to be exported. */
-export type IsWanted = (block: Block) => boolean;
-
-/** One series of one block, as `exportSeries` gives it. */
-export interface ExportedSeries {
-  /** Under which its samples were written, unless `epochs` has that of each. */
-  readonly epoch: number;
-  readonly epochs?: Float64Array | undefined;
-  readonly labels: Labels;
-  readonly times: Float64Array;
-  readonly values: Float64Array;
-  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
-  readonly startTimes?: Float64Array | undefined;
-}
-
 export interface ReceiveHooks {
   /** Called when all of a copied block has come, before anybody reads it. */
   readonly before?: (header: BlockHeader, copy: BlockCopy) => Promise<void>;
@@ -45,5 +28,6 @@ export interface SpanPlan {
   readonly lengthMs: number;
   readonly epoch: number;
   readonly sequence: number;
+  readonly downsampledAs?: number;
   readonly alongside: readonly KeyOperation[];
 }

@@ -86,7 +86,9 @@ test('the header is written last, alone synced, and before it there is no block'
     ['0003490000000000000000000000'],
   );
   disk.delete('0003490000000000000000000000');
-  assert.equal((await openSet(disk)).stats().blocks, 0);
+  const opened = await openSet(disk);
+  assert.equal(opened.stats().blocks, 0);
+  await opened.compact(0);
   assert.deepEqual(disk.keys, []);
 });
 

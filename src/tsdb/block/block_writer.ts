@@ -4,16 +4,25 @@
  */
 import { crc32 } from 'node:zlib';
 import { AssertionError, assert } from '../../base/index.ts';
-import type { FloatHistogram, Labels } from '../../model/index.ts';
+import { type FloatHistogram, type Labels, Summary, summaryAt } from '../../model/index.ts';
 import { addBySlice, type Digests } from '../digest.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import { PageBuilder } from '../page/page_builder.ts';
 import { SharedTimes } from '../page/shared_times.ts';
-import { type BlockHeader, type ChunkSection, chunkSections, headerPut } from './block_header.ts';
+import { TimesEncoder } from '../page/times_encoder.ts';
+import { absentDaysOf } from './absent_days.ts';
+import { digestUnitMs } from './block_digests.ts';
+import {
+  type BlockHeader,
+  type ChunkSection,
+  chunkSections,
+  downsamplingFields,
+  headerPut,
+} from './block_header.ts';
 import { frameChunk, Section } from './chunk_frame.ts';
 import { IndexBuilder } from './index_builder.ts';
 import { blockKey, KeyKind, timesPagesFrom } from './keys.ts';
-import { blockSamplesMax, pageBytesTarget } from './limits.ts';
+import { blockSamplesMax, isLong, pageBytesTarget } from './limits.ts';
 import { compareMetricFirst } from './order.ts';
 import type { Pace } from './pace.ts';
 
@@ -28,6 +37,7 @@ export interface FlushSeries {
   readonly startTimes?: Float64Array | undefined;
   /** Absent where all samples have the epoch of the block. */
   readonly epochs?: Float64Array | undefined;
+  readonly summaries?: Float64Array | undefined;
 }
 
 /** Undefined marks a point where the producer may pause. */
@@ -42,7 +52,23 @@ export interface FlushPlan {
   readonly epoch: number;
   /** The block will only be copied, which leaves its digests behind. */
   readonly skipsDigests?: boolean;
+  readonly downsampledAs?: number | undefined;
 }
+
+/** A page that is being filled. */
+interface OpenPage {
+  readonly builder: PageBuilder;
+  firstOrdinal: number;
+  lastOrdinal: number;
+  minTimeMs: number;
+  maxTimeMs: number;
+}
+
+/**
+ * In a block longer than a day, the n-th chunks of neighbouring series share a page, so that a query of a short range
+ * reads as few pages as in a short block. Shorter blocks fill one page at a time, as all releases expect.
+ */
+const openPagesOfLongBlock = 32;
 
 /** Values handed to the engine at once. */
 const batchBytesMax: number = 1024 * 1024;
@@ -53,14 +79,13 @@ export class BlockWriter {
   readonly #pace: Pace;
   readonly #index: IndexBuilder;
   readonly #sharedTimes = new SharedTimes();
-  readonly #page = new PageBuilder(this.#sharedTimes);
+  readonly #timesEncoder = new TimesEncoder();
+  readonly #pages: OpenPage[] = [];
   readonly #digests: Digests | undefined;
   #pending: KeyOperation[] = [];
   #pendingBytes = 0;
   #previous: Labels | undefined;
-  #firstOrdinal = 0;
-  #pageMinMs = Number.POSITIVE_INFINITY;
-  #pageMaxMs = Number.NEGATIVE_INFINITY;
+  #resolutionMs = 0;
   #minTimeMs = Number.POSITIVE_INFINITY;
   #maxTimeMs = Number.NEGATIVE_INFINITY;
   #samples = 0;
@@ -89,7 +114,7 @@ export class BlockWriter {
       if (one !== undefined && one.count > 0) await this.#add(one);
       await this.#pace.pause();
     }
-    await this.#closePage();
+    for (const page of this.#pages) await this.#closePage(page);
     if (this.#samples === 0) {
       if (alongside.length > 0) await this.#engine.write(alongside, true);
       return undefined;
@@ -111,41 +136,47 @@ export class BlockWriter {
       throw new AssertionError(`series ${labels} comes behind ${this.#previous}`);
     this.#previous = labels;
     const ordinal = this.#index.seriesCount;
-    this.#index.addSeries(labels, firstMs, lastMs);
-    if (this.#digests !== undefined) addBySlice(this.#digests, series);
+    this.#index.addSeries(labels, firstMs, lastMs, absentDaysOf(times, count, startMs));
+    if (this.#digests !== undefined) addBySlice(this.#digests, series, digestUnitMs(this.#plan));
+    for (let i = 0; series.summaries !== undefined && i < count; i++)
+      this.#resolutionMs = Math.max(this.#resolutionMs, summaryAt(series.summaries, i, Summary.ResolutionMs));
     this.#samples += count;
     this.#minTimeMs = Math.min(this.#minTimeMs, firstMs);
     this.#maxTimeMs = Math.max(this.#maxTimeMs, lastMs);
     for (let from = 0; from < count; from += blockSamplesMax) {
       const to = Math.min(from + blockSamplesMax, count);
-      // A page holds a series once; its next chunk begins the next page.
-      if (from > 0) {
-        await this.#closePage();
-        await this.#pace.pause();
+      const page = this.#openPage(from / blockSamplesMax);
+      // A page holds a series once.
+      if (page.lastOrdinal === ordinal) await this.#closePage(page);
+      if (page.builder.count === 0) {
+        page.firstOrdinal = ordinal;
+        page.minTimeMs = Number.POSITIVE_INFINITY;
+        page.maxTimeMs = Number.NEGATIVE_INFINITY;
       }
-      if (this.#page.count === 0) this.#firstOrdinal = ordinal;
-      this.#page.add(ordinal, series, from, to);
-      this.#pageMinMs = Math.min(this.#pageMinMs, times[from] as number);
-      this.#pageMaxMs = Math.max(this.#pageMaxMs, times[to - 1] as number);
+      page.builder.add(ordinal, series, from, to);
+      page.lastOrdinal = ordinal;
+      page.minTimeMs = Math.min(page.minTimeMs, times[from] as number);
+      page.maxTimeMs = Math.max(page.maxTimeMs, times[to - 1] as number);
+      if (page.builder.size >= pageBytesTarget) await this.#closePage(page);
+      if (to < count) await this.#pace.pause();
     }
-    if (this.#page.size >= pageBytesTarget) await this.#closePage();
   }
 
-  async #closePage(): Promise<void> {
-    if (this.#page.count === 0) return;
+  #openPage(chunk: number): OpenPage {
+    const at = isLong(this.#plan) ? chunk % openPagesOfLongBlock : 0;
+    this.#pages[at] ??= {
+      builder: new PageBuilder(this.#sharedTimes, this.#timesEncoder),
+      ...{ firstOrdinal: -1, lastOrdinal: -1, minTimeMs: 0, maxTimeMs: 0 },
+    };
+    return this.#pages[at];
+  }
+
+  async #closePage({ builder, ...entry }: OpenPage): Promise<void> {
+    if (builder.count === 0) return;
     const times = this.#sharedTimes.close();
     if (times !== undefined) await this.#putPage(timesPagesFrom + times.number, times.bytes);
-    const bytes = this.#page.finish();
-    this.#index.addPage({
-      firstOrdinal: this.#firstOrdinal,
-      lastOrdinal: this.#index.seriesCount - 1,
-      minTimeMs: this.#pageMinMs,
-      maxTimeMs: this.#pageMaxMs,
-      bytes: bytes.length,
-      crc: crc32(bytes),
-    });
-    this.#pageMinMs = Number.POSITIVE_INFINITY;
-    this.#pageMaxMs = Number.NEGATIVE_INFINITY;
+    const bytes = builder.finish();
+    this.#index.addPage({ ...entry, bytes: bytes.length, crc: crc32(bytes) });
     await this.#putPage(this.#index.pageCount - 1, bytes);
   }
 
@@ -191,6 +222,7 @@ export class BlockWriter {
       pageBytes: this.#pageBytes,
       indexBytes: this.#indexBytes,
       checksum: this.#checksum,
+      ...downsamplingFields(this.#resolutionMs, this.#plan.downsampledAs),
       sections: {
         [Section.Names]: next(Section.Names),
         [Section.Pairs]: next(Section.Pairs),

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { Matcher, MatchType } from '../../model/index.ts';
 import type { BlockHeader } from './block_header.ts';
-import { planCompaction } from './compaction.ts';
+import { planCompaction as plan } from './compaction_plan.ts';
 import { blockRangeMs, compactedBlockRangeMs } from './limits.ts';
 import { covers, type Tombstone } from './tombstone.ts';
 
@@ -12,6 +12,17 @@ interface Planned {
 }
 
 const perDay = compactedBlockRangeMs / blockRangeMs;
+
+function planCompaction(
+  all: readonly Planned[],
+  deletions: readonly Tombstone[],
+  nowMs: number,
+  isBlocked: (one: Planned) => boolean = () => false,
+  lengthMaxMs: number = compactedBlockRangeMs,
+): Planned[] {
+  const isDirty = ({ header }: Planned): boolean => deletions.some((one) => covers(one, header));
+  return plan(all, { nowMs, isDirty, isBlocked, lengthMaxMs: () => lengthMaxMs });
+}
 
 function blockOf(startMs: number, lengthMs: number, epoch: number, sequence: number): Planned {
   const range = { startMs, lengthMs, minTimeMs: startMs, maxTimeMs: startMs + lengthMs - 1 };
@@ -50,7 +61,14 @@ const nowAt = fc.nat({ max: 6 * perDay });
 function tombstoneOf(from: number, length: number, throughSequence: number, number: number): Tombstone {
   const matchers = [Matcher.create(MatchType.Equal, 'a', 'b')];
   const fromMs = from * blockRangeMs;
-  return { number, matchers, fromMs, toMs: fromMs + length * blockRangeMs, throughSequence };
+  return {
+    spared: new WeakSet(),
+    number,
+    matchers,
+    fromMs,
+    toMs: fromMs + length * blockRangeMs,
+    throughSequence,
+  };
 }
 
 const endOf = ({ header }: Planned): number => header.startMs + header.lengthMs;

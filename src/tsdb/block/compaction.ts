@@ -1,71 +1,21 @@
 /**
- * Plans compactions and streams their series. Overlapping blocks are merged, blocks with deletions are rewritten, and
- * the blocks of a finished day become one. Samples of different epochs keep their own, so that conflicts with later
- * handoffs resolve as before.
+ * Merges the series of blocks, as compaction writes them. Samples of different epochs keep their own, so that conflicts
+ * with later handoffs resolve as before.
  */
 
 import type { BlockHeader } from './block_header.ts';
 import type { FlushSeries } from './block_writer.ts';
 import { ColumnArena } from './column_arena.ts';
-import { blockRangeMs, compactedBlockRangeMs } from './limits.ts';
 import { compareMetricFirst } from './order.ts';
 import type { Pace } from './pace.ts';
 import { comparePrecedence, mergeParts, type SeriesPart, withEpochs } from './series_part.ts';
 import { covers, type Tombstone, withoutDeleted } from './tombstone.ts';
-
-interface Compactable {
-  readonly header: BlockHeader;
-}
 
 /** A block, or the head in the place of one. */
 export interface SeriesLayer {
   readonly header: Pick<BlockHeader, 'epoch' | 'sequence' | 'minTimeMs' | 'maxTimeMs'>;
   /** In the order of `compareMetricFirst`. */
   stream(pace: Pace): AsyncGenerator<SeriesPart>;
-}
-
-/**
- * The oldest group of blocks that is to be rewritten as one block; empty when there is nothing to do. Groups with a
- * block that `isBlocked` are left alone.
- */
-export function planCompaction<T extends Compactable>(
-  blocks: readonly T[],
-  tombstones: readonly Tombstone[],
-  nowMs: number,
-  isBlocked: (block: T) => boolean = () => false,
-): T[] {
-  const days = new Map<number, T[]>();
-  for (const block of blocks) {
-    const day = Math.floor(block.header.startMs / compactedBlockRangeMs);
-    days.set(day, [...(days.get(day) ?? []), block]);
-  }
-  for (const day of [...days.keys()].sort((a, b) => a - b)) {
-    for (const group of groupsOfDay(days.get(day) ?? [], (day + 1) * compactedBlockRangeMs, nowMs)) {
-      const isDirty = group.some(({ header }) => tombstones.some((tombstone) => covers(tombstone, header)));
-      if ((group.length > 1 || isDirty) && !group.some(isBlocked)) return group;
-    }
-  }
-  return [];
-}
-
-/** Blocks of one day that belong together, the oldest first. */
-function groupsOfDay<T extends Compactable>(blocks: readonly T[], dayEndMs: number, nowMs: number): T[][] {
-  const byStart = [...blocks].sort((a, b) => a.header.startMs - b.header.startMs);
-  // The last block of a day is flushed some time after the day's end.
-  return dayEndMs + blockRangeMs <= nowMs ? [byStart] : overlapping(byStart);
-}
-
-/** Splits blocks, sorted by their start, where no block crosses. */
-function overlapping<T extends Compactable>(byStart: readonly T[]): T[][] {
-  const groups: T[][] = [];
-  let endMs = Number.NEGATIVE_INFINITY;
-  for (const block of byStart) {
-    const { startMs, lengthMs } = block.header;
-    if (startMs >= endMs) groups.push([block]);
-    else groups.at(-1)?.push(block);
-    endMs = Math.max(endMs, startMs + lengthMs);
-  }
-  return groups;
 }
 
 /** The highest under which samples of the blocks were written. */

@@ -3,12 +3,11 @@
  * its rank by (name, value), so that a series' labels are an ascending list of numbers, a label's values are
  * neighbours, and no text is stored twice for one name. docs/formats/block-index.md draws the sections.
  */
-import { assert, ByteWriter } from '../../base/index.ts';
+import { assert, ByteWriter, sortInSteps } from '../../base/index.ts';
 import { compareBytes, type Labels } from '../../model/index.ts';
 import type { ChunkSection } from './block_header.ts';
 import { Section } from './chunk_frame.ts';
 import { chunkBytesMax } from './limits.ts';
-import { sortInSlices } from './order.ts';
 import { writeOrdinals } from './ordinals.ts';
 
 /** One index value, not yet framed. */
@@ -39,6 +38,7 @@ interface SeriesEntry {
   readonly pairs: readonly Pair[];
   readonly minTimeMs: number;
   readonly maxTimeMs: number;
+  readonly absentDays: number;
 }
 
 /** Room that an item may take beyond the chunk's target; a longer single text has a chunk of its own. */
@@ -75,7 +75,7 @@ export class IndexBuilder {
   }
 
   /** Gives the series the next ordinal. */
-  addSeries(labels: Labels, minTimeMs: number, maxTimeMs: number): void {
+  addSeries(labels: Labels, minTimeMs: number, maxTimeMs: number, absentDays: number): void {
     const ordinal = this.#series.length;
     const pairs: Pair[] = [];
     for (const [name, value] of labels) {
@@ -83,7 +83,7 @@ export class IndexBuilder {
       pair.ordinals.push(ordinal);
       pairs.push(pair);
     }
-    this.#series.push({ pairs, minTimeMs, maxTimeMs });
+    this.#series.push({ pairs, minTimeMs, maxTimeMs, absentDays });
   }
 
   addPage(page: PageEntry): void {
@@ -96,7 +96,7 @@ export class IndexBuilder {
     let rank = 0;
     for (const name of [...this.#names.keys()].sort(compareBytes)) {
       const unsorted = [...(this.#names.get(name)?.values() ?? [])];
-      const sorting = sortInSlices(unsorted, (a, b) => compareBytes(a.value, b.value));
+      const sorting = sortInSteps(unsorted, (a, b) => compareBytes(a.value, b.value));
       let step = sorting.next();
       for (; step.done !== true; step = sorting.next()) yield undefined;
       for (const pair of step.value) pair.rank = rank++;
@@ -128,7 +128,7 @@ export class IndexBuilder {
   *#seriesChunks(): Generator<IndexChunk | undefined> {
     const chunks = new Chunker(Section.Series);
     const entry = new ByteWriter(64);
-    for (const [ordinal, { pairs, minTimeMs, maxTimeMs }] of this.#series.entries()) {
+    for (const [ordinal, { pairs, minTimeMs, maxTimeMs, absentDays }] of this.#series.entries()) {
       if (ordinal % itemsAtOnce === 0) yield undefined;
       entry.reset();
       entry.varint(minTimeMs - this.#startMs);
@@ -140,6 +140,7 @@ export class IndexBuilder {
         entry.varint(rank - previous);
         previous = rank;
       }
+      if (absentDays !== 0) entry.varint(absentDays);
       const full = chunks.begin(ordinal, entry.length);
       if (full !== undefined) yield full;
       chunks.writer.block(entry.bytes.subarray(0, entry.length));

@@ -74,6 +74,7 @@ export class PostingsChunk {
 export class SeriesChunk {
   readonly #payload: Uint8Array;
   readonly #startMs: number;
+  /** Of each entry's length. */
   readonly #offsets: number[] = [];
 
   constructor(payload: Uint8Array, startMs: number) {
@@ -81,9 +82,8 @@ export class SeriesChunk {
     this.#startMs = startMs;
     const reader = new ByteReader(payload);
     while (reader.remaining > 0) {
-      const size = reader.varint();
       this.#offsets.push(payload.length - reader.remaining);
-      reader.raw(size);
+      reader.raw(reader.varint());
     }
   }
 
@@ -92,11 +92,12 @@ export class SeriesChunk {
   }
 
   /** Time range, and the numbers of the label pairs, ascending, in `pairs`. */
-  read(position: number, pairs: number[]): { minTimeMs: number; maxTimeMs: number } {
+  read(position: number, pairs: number[]): { minTimeMs: number; maxTimeMs: number; absentDays: number } {
     const offset = this.#offsets[position];
     if (offset === undefined)
       throw new ByteFormatError(`no series at ${position} of ${this.#offsets.length}`);
-    const reader = new ByteReader(this.#payload.subarray(offset));
+    const reader = new ByteReader(this.#payload.subarray(offset, this.#offsets[position + 1]));
+    reader.varint();
     const minTimeMs = this.#startMs + reader.varint();
     const maxTimeMs = minTimeMs + reader.varint();
     const count = reader.varint();
@@ -107,7 +108,7 @@ export class SeriesChunk {
       pair += reader.varint();
       pairs[i] = pair;
     }
-    return { minTimeMs, maxTimeMs };
+    return { minTimeMs, maxTimeMs, absentDays: reader.remaining > 0 ? reader.varint() : 0 };
   }
 }
 

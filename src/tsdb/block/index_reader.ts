@@ -4,6 +4,7 @@
  */
 import type { Matcher } from '../../model/index.ts';
 import { compareBytes, Labels, MatchType } from '../../model/index.ts';
+import { presentTimes, type SeriesTimes } from './absent_days.ts';
 import { chunkOf, firstChunkOf } from './block_header.ts';
 import { type BlockSource, trusting } from './block_source.ts';
 import { Section } from './chunk_frame.ts';
@@ -108,8 +109,9 @@ export class IndexReader {
   async describe(ordinals: Ordinals, fromMs: number, toMs: number, pace: Pace): Promise<SeriesInfo[]> {
     const kept: { ordinal: number; minTimeMs: number; maxTimeMs: number; pairs: number[] }[] = [];
     const neededChunks = new Set<number>();
-    await this.#eachSeries(ordinals, pace, (ordinal, minTimeMs, maxTimeMs, pairs) => {
-      if (minTimeMs > toMs || maxTimeMs < fromMs) return;
+    await this.#eachSeries(ordinals, pace, (ordinal, times, pairs) => {
+      if (!times.some((one) => one.minTimeMs <= toMs && one.maxTimeMs >= fromMs)) return;
+      const [{ minTimeMs }, { maxTimeMs }] = [times[0] as SeriesTimes, times.at(-1) as SeriesTimes];
       kept.push({ ordinal, minTimeMs, maxTimeMs, pairs });
       for (const pair of pairs) neededChunks.add(this.#pairChunkOf(pair));
     });
@@ -144,7 +146,7 @@ export class IndexReader {
     const firstPairs = names.map(({ firstPair }) => firstPair);
     const spans: { id: number; minTimeMs: number; maxTimeMs: number }[] = [];
     const lastOf = new Map<number, (typeof spans)[number]>();
-    await this.#eachSeries(ordinals, pace, (_, minTimeMs, maxTimeMs, pairs) => {
+    const add = ({ minTimeMs, maxTimeMs }: SeriesTimes, pairs: readonly number[]): void => {
       for (const pair of pairs) {
         if (pair < wanted.first || pair >= wanted.end) continue;
         const id = name === undefined ? chunkOf(firstPairs, pair) : pair;
@@ -158,6 +160,9 @@ export class IndexReader {
         spans.push(span);
         lastOf.set(id, span);
       }
+    };
+    await this.#eachSeries(ordinals, pace, (_, times, pairs) => {
+      for (const one of times) add(one, pairs);
     });
     const texts = name === undefined ? names.map((entry) => entry.name) : await this.labelValues(name, pace);
     return mapPaced(
@@ -170,7 +175,7 @@ export class IndexReader {
   async #eachSeries(
     ordinals: Ordinals,
     pace: Pace,
-    take: (ordinal: number, minTimeMs: number, maxTimeMs: number, pairs: number[]) => void,
+    take: (ordinal: number, times: readonly SeriesTimes[], pairs: number[]) => void,
   ): Promise<void> {
     const { firstItems } = this.#header.sections[Section.Series];
     for (let at = 0; at < ordinals.length; ) {
@@ -181,8 +186,10 @@ export class IndexReader {
       trusting('series table', () => {
         for (; at < ordinals.length && (ordinals[at] as number) < end; at++) {
           const pairs: number[] = [];
-          const { minTimeMs, maxTimeMs } = chunk.read((ordinals[at] as number) - first, pairs);
-          take(ordinals[at] as number, minTimeMs, maxTimeMs, pairs);
+          const entry = chunk.read((ordinals[at] as number) - first, pairs);
+          const times =
+            entry.absentDays === 0 ? [entry] : presentTimes(entry, entry.absentDays, this.#header.startMs);
+          take(ordinals[at] as number, times, pairs);
         }
       });
       await pace.pause();

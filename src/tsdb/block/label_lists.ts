@@ -2,12 +2,12 @@
  * Label sets, names and values of what several blocks hold, without reading a page. Where every series of a block
  * counts, names and values come from its dictionary and no series is looked at.
  */
+import { sortInSteps } from '../../base/index.ts';
 import type { Labels, Matcher } from '../../model/index.ts';
 import type { FoundLabels, LabelQuery } from '../label_query.ts';
 import { type Block, selectionKey } from './block.ts';
 import type { LabelSpan } from './index_reader.ts';
 import { blocksAtOnceMax } from './limits.ts';
-import { sortInSlices } from './order.ts';
 import { mapAtOnce, mapPaced, type Pace } from './pace.ts';
 import type { SharedFindings } from './shared_findings.ts';
 import { covers, deletesAll, type Tombstone } from './tombstone.ts';
@@ -36,7 +36,11 @@ export async function listSeries(listing: Listing): Promise<Labels[]> {
     const ordinals = await index.find(matchers, pace);
     let steps = 0;
     for (const series of await index.describe(ordinals, fromMs, toMs, pace)) {
-      if (!deletesAll(series.labels, series, active)) found.set(series.labels.key(), series.labels);
+      const asked = {
+        minTimeMs: Math.max(fromMs, series.minTimeMs),
+        maxTimeMs: Math.min(toMs, series.maxTimeMs),
+      };
+      if (!deletesAll(series.labels, asked, active)) found.set(series.labels.key(), series.labels);
       if (active.length > 0 || ++steps % stepsAtOnce === 0) await pace.pause();
     }
   }
@@ -80,16 +84,13 @@ export async function listLabels(
   }
   addSpans(spans, listing, found);
   if (reading.length > 0) await mapAtOnce(reading, blocksAtOnceMax, (read) => read());
-  else if (tombstones.length === 0) all.keep(key, { value: spans, bytes: bytesOfSpans(spans) });
+  else all.keep(key, { value: spans, bytes: bytesOfSpans(spans) });
 }
 
 async function addUndeleted(name: string | undefined, listing: Listing, found: FoundLabels): Promise<void> {
   let steps = 0;
   for (const labels of await listSeries(listing)) {
-    for (const [label, value] of labels) {
-      if (name === undefined) found.add(label);
-      else if (label === name) found.add(value);
-    }
+    found.addOf(labels, name);
     if (++steps % stepsAtOnce === 0) await listing.pace.pause();
   }
 }
@@ -150,7 +151,7 @@ export async function sortedBy<T>(
 }
 
 async function sortPaced<T>(items: readonly T[], compare: (a: T, b: T) => number, pace: Pace): Promise<T[]> {
-  const sorting = sortInSlices(items, compare);
+  const sorting = sortInSteps([...items], compare);
   let step = sorting.next();
   for (; step.done !== true; step = sorting.next()) await pace.pause();
   return step.value;

@@ -4,16 +4,15 @@
  */
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter, type Clock } from '../../base/index.ts';
-import type { SeriesColumns } from '../../model/index.ts';
-import { Block } from './block.ts';
-import { type BlockCopy, BlockIntake, copyOfBlock, readHead } from './block_copy.ts';
+import { pointsOf, type SeriesColumns, Summary, summaryAt } from '../../model/index.ts';
+import { type BlockCopy, BlockIntake, readHead } from './block_copy.ts';
 import type { BlockHeader } from './block_header.ts';
-import { BlockWriter, type FlushSeries } from './block_writer.ts';
-import { ByteCache } from './byte_cache.ts';
+import type { FlushSeries } from './block_writer.ts';
 import { ColumnArena } from './column_arena.ts';
 import { damaged } from './errors.ts';
 import { HeapEngine } from './heap_engine.ts';
 import { blockRangeMs, compactedBlockRangeMs, importedEpoch } from './limits.ts';
+import { blockIn, copyOfSeries } from './memory_block.ts';
 import { compareMetricFirst } from './order.ts';
 import { Pace } from './pace.ts';
 import { columnsOf, partOf } from './select_blocks.ts';
@@ -22,8 +21,8 @@ import { mergeParts, type SeriesPart } from './series_part.ts';
 /** "TRBK" */
 const magic = 0x4b425254;
 const formatVersion = 1;
-/** For the index, which is read in order. */
-const cacheBytes = 4 << 20;
+/** Of a block with downsampled series, which earlier releases must refuse. */
+const downsampledVersion = 2;
 
 /** Whole two-hour ranges within one UTC day. */
 export interface BlockSpan {
@@ -45,22 +44,14 @@ export async function encodeBlock(
   series: Series,
   { clock, breathe }: Pausing,
 ): Promise<Uint8Array<ArrayBuffer> | undefined> {
-  const engine = new HeapEngine();
-  const plan = {
-    startMs,
-    lengthMs,
-    shard: 0,
-    generation: 0,
-    sequence: 0,
-    epoch: importedEpoch,
-    skipsDigests: true,
-  };
-  const header = await new BlockWriter(plan, engine, new Pace(clock, breathe)).write(toFlush(series));
-  if (header === undefined) return undefined;
-  const { head, pieces } = await copyOfBlock(blockIn(engine, header), engine);
+  const span = { startMs, lengthMs, epoch: importedEpoch };
+  const copy = await copyOfSeries(span, toFlush(series), new Pace(clock, breathe));
+  if (copy === undefined) return undefined;
+  const { head, pieces } = copy;
+  const header = readHead(head);
   const writer = new ByteWriter(header.pageBytes + header.indexBytes + 1024);
   writer.u32(magic);
-  writer.u8(formatVersion);
+  writer.u8(header.resolutionMs === undefined ? formatVersion : downsampledVersion);
   writer.block(head);
   for await (const piece of pieces()) writer.block(piece);
   writer.u32(crc32(writer.bytes.subarray(0, writer.length)));
@@ -68,12 +59,9 @@ export async function encodeBlock(
 }
 
 async function* toFlush(series: Series): AsyncGenerator<FlushSeries> {
-  for await (const { labels, timestamps: times, values, histograms, startTimes } of series)
-    yield { labels, times, values, count: times.length, histograms, startTimes };
+  for await (const one of series)
+    yield { ...pointsOf(one), labels: one.labels, count: one.timestamps.length };
 }
-
-const blockIn = (engine: HeapEngine, header: BlockHeader): Block =>
-  new Block(0, header, { engine, cache: new ByteCache(cacheBytes) });
 
 /** Parts of one series as one; of several samples with one timestamp the first stays. */
 export function mergeColumns(parts: readonly SeriesColumns[]): SeriesColumns {
@@ -118,7 +106,7 @@ export class PortableBlock {
     for await (const part of blockIn(engine, header).stream(new Pace(clock, breathe))) {
       const isInOrder = previous === undefined || compareMetricFirst(previous.labels, part.labels) < 0;
       const hasOrderedTimes = part.times === previous?.times || ascendsWithin(part.times, header);
-      if (!isInOrder || !hasOrderedTimes || part.epochs !== undefined)
+      if (!isInOrder || !hasOrderedTimes || !hasDisjointSummaries(part, header) || part.epochs !== undefined)
         throw invalid(`series ${part.labels} is out of order or out of range`);
       previous = part;
       samples += part.times.length;
@@ -138,6 +126,15 @@ function ascendsWithin(times: Float64Array, header: BlockHeader): boolean {
   return previousMs <= maxTimeMs && maxTimeMs < startMs + lengthMs;
 }
 
+function hasDisjointSummaries({ times, summaries }: SeriesPart, { resolutionMs = 0 }: BlockHeader): boolean {
+  for (let i = 0; summaries !== undefined && i < times.length; i++) {
+    const afterMs = (times[i] as number) - summaryAt(summaries, i, Summary.SpanMs);
+    const isWithinHeader = summaryAt(summaries, i, Summary.ResolutionMs) <= resolutionMs;
+    if (!isWithinHeader || afterMs < (times[i - 1] ?? Number.NEGATIVE_INFINITY)) return false;
+  }
+  return true;
+}
+
 /** The head, then the pieces. */
 function sectionsOf(bytes: Uint8Array): Uint8Array[] {
   const content = bytes.subarray(0, Math.max(0, bytes.length - 4));
@@ -145,7 +142,8 @@ function sectionsOf(bytes: Uint8Array): Uint8Array[] {
     const reader = new ByteReader(content);
     if (reader.u32() !== magic) throw new ByteFormatError('it is not a block');
     const version = reader.u8();
-    if (version !== formatVersion) throw new ByteFormatError(`format version ${version} is not supported`);
+    if (version !== formatVersion && version !== downsampledVersion)
+      throw new ByteFormatError(`format version ${version} is not supported`);
     if (new ByteReader(bytes.subarray(content.length)).u32() !== crc32(content))
       throw new ByteFormatError('checksum mismatch');
     const sections: Uint8Array[] = [];

@@ -1,6 +1,12 @@
 /** Merges the series of several blocks of a shard, without deleted samples. */
 
-import type { Labels, Matcher, PartMemory, SeriesColumns } from '../../model/index.ts';
+import {
+  type Labels,
+  type Matcher,
+  type PartMemory,
+  type SeriesColumns,
+  seriesOfPoints,
+} from '../../model/index.ts';
 import { type Block, type Selection, selectionKey } from './block.ts';
 import { ColumnArena } from './column_arena.ts';
 import { sortedBy } from './label_lists.ts';
@@ -153,17 +159,12 @@ function isFilled({ timestamps }: SeriesColumns): boolean {
 }
 
 export function partOf(
-  { labels, timestamps, values, histograms, startTimes }: SeriesColumns,
+  { labels, timestamps, values, histograms, startTimes, summaries }: SeriesColumns,
   from: Precedence,
 ): SeriesPart {
-  return { labels, times: timestamps, values, from, epochs: undefined, histograms, startTimes };
+  return { labels, times: timestamps, values, from, epochs: undefined, histograms, startTimes, summaries };
 }
 
-export function columnsOf({ labels, times, values, histograms, startTimes }: SeriesPart): SeriesColumns {
-  if (histograms === undefined && startTimes === undefined) return { labels, timestamps: times, values };
-  return {
-    ...{ labels, timestamps: times, values },
-    ...(histograms === undefined ? {} : { histograms }),
-    ...(startTimes === undefined ? {} : { startTimes }),
-  };
+export function columnsOf(part: Omit<SeriesPart, 'from'>): SeriesColumns {
+  return seriesOfPoints(part.labels, part);
 }

@@ -25,9 +25,11 @@ type Totals = readonly Total[] | null;
 /** About what a total and its labels take in the cache. */
 const totalBytes = 600;
 
-export interface ReadOptions extends Pick<Selection, 'memory' | 'charge'> {
+export interface ReadOptions extends Pick<Selection, 'memory' | 'charge' | 'sampled'> {
+  /** A downsampled series may come with a point on either side of the range, where an interval crosses its edge. */
+  readonly takesNeighbours?: boolean | undefined;
   /** The reader can use a sum in place of a series' samples. */
-  readonly takesTotals?: boolean;
+  readonly takesTotals?: boolean | undefined;
 }
 
 /** One sample at `toMs` for each series, in no order (see `SeriesColumns.summedSamples`), or else the samples themselves. */
@@ -42,6 +44,7 @@ async function exactTotals(
 ): Promise<SeriesColumns[] | undefined> {
   const { matchers, fromMs, toMs, overlays } = selection;
   const candidates = candidatesOf(all, selectionKey(matchers));
+  if (candidates.some(({ header }) => header.resolutionMs !== undefined)) return undefined;
   const isWhole = (block: Block): boolean =>
     block.header.minTimeMs >= fromMs &&
     block.header.maxTimeMs <= toMs &&

@@ -3,7 +3,16 @@
  * within one epoch the older block.
  */
 import { assert } from '../../base/index.ts';
-import { type FloatHistogram, type Labels, lowerBound } from '../../model/index.ts';
+import {
+  type FloatHistogram,
+  type Labels,
+  lowerBound,
+  Summary,
+  sliceSummaries,
+  summaryAt,
+  summaryFields,
+  unitePoints,
+} from '../../model/index.ts';
 import type { ColumnArena } from './column_arena.ts';
 
 /** Columns of equal length, ascending in time; moved by whole ranges or by bits, never through arithmetic. */
@@ -14,6 +23,8 @@ export interface SeriesPart {
   readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
   /** In ms, 0 where unknown; absent where none is known. */
   readonly startTimes?: Float64Array | undefined;
+  /** Absent where no point is downsampled. */
+  readonly summaries?: Float64Array | undefined;
   /** Of the block, or what stands for one. */
   readonly from: Precedence;
   /** The epoch of each sample; absent where it is that of the block. */
@@ -27,7 +38,16 @@ export function plainPart(
   values: Float64Array,
   from: Precedence,
 ): SeriesPart {
-  return { labels, times, values, from, epochs: undefined, histograms: undefined, startTimes: undefined };
+  return {
+    labels,
+    times,
+    values,
+    from,
+    epochs: undefined,
+    histograms: undefined,
+    startTimes: undefined,
+    summaries: undefined,
+  };
 }
 
 /** What decides between two samples for one instant. */
@@ -70,8 +90,8 @@ export function mergeParts(parts: readonly SeriesPart[], arena: ColumnArena): Se
   return concatParts(clusters, arena);
 }
 
-function startOf({ times }: SeriesPart): number {
-  return times[0] as number;
+function startOf({ times, summaries }: SeriesPart): number {
+  return (times[0] as number) - Math.max(0, summaryAt(summaries, 0, Summary.SpanMs) - 1);
 }
 
 function endOf({ times }: SeriesPart): number {
@@ -107,9 +127,9 @@ export function concatParts(parts: readonly SeriesPart[], arena: ColumnArena): S
   if (parts.length === 1) return first;
   let count = 0;
   let isPlain = true;
-  for (const { times, histograms, startTimes, epochs } of parts) {
+  for (const { times, histograms, startTimes, epochs, summaries } of parts) {
     count += times.length;
-    if (histograms !== undefined || startTimes !== undefined || epochs !== undefined) isPlain = false;
+    if ((histograms ?? startTimes ?? epochs ?? summaries) !== undefined) isPlain = false;
   }
   const values = arena.take(count);
   let at = 0;
@@ -126,14 +146,22 @@ function joinedExtras(parts: readonly SeriesPart[], count: number): Partial<Seri
   const hasStarts = parts.some((part) => part.startTimes !== undefined);
   const startTimes = hasStarts ? new Float64Array(count) : undefined;
   const epochs = parts.every((part) => part.epochs !== undefined) ? new Float64Array(count) : undefined;
+  const hasSummaries = parts.some((part) => part.summaries !== undefined);
+  const summaries = hasSummaries ? new Float64Array(count * summaryFields) : undefined;
   let at = 0;
   for (const part of parts) {
+    if (part.summaries !== undefined) summaries?.set(part.summaries, at * summaryFields);
     if (part.epochs !== undefined) epochs?.set(part.epochs, at);
     if (part.startTimes !== undefined) startTimes?.set(part.startTimes, at);
     at += part.times.length;
   }
   const hasHistograms = parts.some((part) => part.histograms !== undefined);
-  return { startTimes, epochs, histograms: hasHistograms ? parts.flatMap(histogramsOf) : undefined };
+  return {
+    startTimes,
+    epochs,
+    summaries,
+    histograms: hasHistograms ? parts.flatMap(histogramsOf) : undefined,
+  };
 }
 
 /** The part without the samples between the two times, both included; undefined when none is left. */
@@ -146,33 +174,35 @@ export function cutOut(
   const from = lowerBound(part.times, 0, part.times.length, fromMs);
   const to = lowerBound(part.times, from, part.times.length, toMs + 1);
   if (from === to) return part;
-  const kept = [range(part, 0, from), range(part, to, part.times.length)].filter(
+  const kept = [slicePart(part, 0, from), slicePart(part, to, part.times.length)].filter(
     ({ times }) => times.length > 0,
   );
   return kept.length === 0 ? undefined : concatParts(kept, arena);
 }
 
 /** With columns that say something; others are left out. */
-export function withOptional(
+function withOptional(
   part: SeriesPart,
   histograms: readonly (FloatHistogram | null)[] | undefined,
   startTimes: Float64Array | undefined,
 ): SeriesPart {
-  const { labels, times, values, from, epochs } = part;
+  const { labels, times, values, from, epochs, summaries } = part;
   return {
-    ...{ labels, times, values, from, epochs },
+    ...{ labels, times, values, from, epochs, summaries },
     histograms: histograms?.some((one) => one !== null) === true ? histograms : undefined,
     startTimes: startTimes?.some((time) => time !== 0) === true ? startTimes : undefined,
   };
 }
 
-function range(part: SeriesPart, from: number, to: number): SeriesPart {
+/** The samples `[from, to)`, as views. */
+export function slicePart(part: SeriesPart, from: number, to: number): SeriesPart {
   const { times, values, histograms, startTimes } = part;
   const columns = {
     ...part,
     times: times.subarray(from, to),
     values: values.subarray(from, to),
     epochs: part.epochs?.subarray(from, to),
+    summaries: sliceSummaries(part.summaries, from, to),
   };
   return withOptional(columns, histograms?.slice(from, to), startTimes?.subarray(from, to));
 }
@@ -183,6 +213,7 @@ function histogramsOf(part: SeriesPart): readonly (FloatHistogram | null)[] {
 
 /** Either both have per-sample epochs, which decide conflicts, or neither has, and `a` wins. */
 function mergeTwo(a: SeriesPart, b: SeriesPart, arena: ColumnArena): SeriesPart {
+  if ((a.summaries ?? b.summaries) !== undefined) return { ...a, ...unitePoints(a, b) };
   const times = arena.take(a.times.length + b.times.length);
   const values = arena.take(times.length);
   const out = words(values);

@@ -5,16 +5,14 @@ import type { BlockSet } from './block_set.ts';
 export async function enforceSize(
   sets: readonly BlockSet[],
   bytesMax: number,
-  onDrop?: (endMs: number) => void,
+  drop: (set: BlockSet, endMs: number) => Promise<number> = (set, endMs) => set.dropOldest(endMs),
 ): Promise<number> {
   let dropped = 0;
   let held = sets.reduce((sum, { bytes }) => sum + bytes, 0);
   while (held > bytesMax) {
     const oldest = sets.reduce((a, b) => (b.oldestEndMs < a.oldestEndMs ? b : a));
-    const endMs = oldest.oldestEndMs;
-    const freed = await oldest.dropOldest();
+    const freed = await drop(oldest, oldest.oldestEndMs);
     if (freed === 0) break;
-    onDrop?.(endMs);
     dropped += freed;
     held = sets.reduce((sum, { bytes }) => sum + bytes, 0);
   }

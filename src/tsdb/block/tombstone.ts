@@ -3,7 +3,16 @@
  * writing had begun, so later samples stay.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
-import { type Labels, Matcher, MatchType, matchesAll } from '../../model/index.ts';
+import {
+  type Labels,
+  lowerBound,
+  Matcher,
+  MatchType,
+  matchesAll,
+  sliceSummaries,
+  summarizedAfterMs,
+  summaryFields,
+} from '../../model/index.ts';
 import type { KeyOperation } from '../engine.ts';
 import type { BlockHeader } from './block_header.ts';
 import { frameChunk, Section } from './chunk_frame.ts';
@@ -13,14 +22,26 @@ import { tombstoneKey } from './keys.ts';
 import { tombstoneMatchersMax } from './limits.ts';
 import { cutOut, type SeriesPart } from './series_part.ts';
 
-export interface Tombstone {
-  readonly number: number;
+/** The series that pass `matchers`, but none of the lists in `except`. */
+export interface SeriesSet {
   readonly matchers: readonly Matcher[];
+  readonly except?: readonly (readonly Matcher[])[];
+}
+
+/** Retention by selector hides samples through tombstones too. Those are not stored, and cover every block. */
+export interface Tombstone extends SeriesSet {
+  readonly number: number;
   /** Both ends are deleted. */
   readonly fromMs: number;
   readonly toMs: number;
   /** The sequence of the last block that it covers. */
   readonly throughSequence: number;
+  /** The headers of blocks whose index has shown that it takes nothing from them. */
+  readonly spared: WeakSet<object>;
+}
+
+export function isInSet({ matchers, except }: SeriesSet, labels: Labels): boolean {
+  return matchesAll(matchers, labels) && except?.some((others) => matchesAll(others, labels)) !== true;
 }
 
 const matchTypes = [MatchType.Equal, MatchType.NotEqual, MatchType.Regexp, MatchType.NotRegexp];
@@ -28,12 +49,12 @@ const matchTypes = [MatchType.Equal, MatchType.NotEqual, MatchType.Regexp, Match
 const timeMsMax: number = 2 ** 52 - 1;
 
 /** Throws BlockError (`window_bad_deletion`). Times beyond all samples' are brought to where they can be stored. */
-export function createTombstone(fields: Tombstone): Tombstone {
+export function createTombstone(fields: Omit<Tombstone, 'spared'>): Tombstone {
   const { matchers } = fields;
   const fromMs = clampTime(Math.ceil(fields.fromMs));
   const toMs = clampTime(Math.floor(fields.toMs));
   assertDeletion(matchers, fromMs, toMs);
-  return { ...fields, fromMs, toMs };
+  return { ...fields, fromMs, toMs, spared: new WeakSet() };
 }
 
 /** Throws BlockError (`window_bad_deletion`). */
@@ -75,7 +96,7 @@ export function decodeTombstone(number: number, payload: Uint8Array): Tombstone 
       if (type === undefined) throw new ByteFormatError('no such type of matcher');
       matchers.push(Matcher.create(type, reader.text(), reader.text()));
     }
-    return { number, matchers, fromMs, toMs, throughSequence };
+    return { number, matchers, fromMs, toMs, throughSequence, spared: new WeakSet() };
   } catch (cause) {
     throw damaged(`tombstone ${number}`, 'it can not be read', cause);
   }
@@ -87,7 +108,8 @@ export function covers(
   block: Pick<BlockHeader, 'sequence' | 'minTimeMs' | 'maxTimeMs'>,
 ): boolean {
   const isOlder = block.sequence <= tombstone.throughSequence;
-  return isOlder && block.minTimeMs <= tombstone.toMs && block.maxTimeMs >= tombstone.fromMs;
+  const overlaps = block.minTimeMs <= tombstone.toMs && block.maxTimeMs >= tombstone.fromMs;
+  return isOlder && overlaps && !tombstone.spared.has(block);
 }
 
 /** What the deletions leave of the part; undefined when nothing. */
@@ -97,11 +119,22 @@ export function withoutDeleted(
   arena: ColumnArena,
 ): SeriesPart | undefined {
   let left: SeriesPart | undefined = part;
-  for (const { matchers, fromMs, toMs } of tombstones) {
+  for (const tombstone of tombstones) {
     if (left === undefined) return undefined;
-    if (matchesAll(matchers, part.labels)) left = cutOut(left, fromMs, toMs, arena);
+    if (isInSet(tombstone, part.labels))
+      left = cutOut(withoutSummaryOf(left, tombstone.toMs), tombstone.fromMs, tombstone.toMs, arena);
   }
   return left;
+}
+
+/** The first point after a deleted time keeps only its own value if it summarizes that time. */
+function withoutSummaryOf(part: SeriesPart, deletedMs: number): SeriesPart {
+  const { times, summaries } = part;
+  if (summaries === undefined) return part;
+  const point = lowerBound(times, 0, times.length, deletedMs + 1);
+  if (point === times.length || summarizedAfterMs(times, summaries, point) >= deletedMs) return part;
+  const left = summaries.slice().fill(0, point * summaryFields, (point + 1) * summaryFields);
+  return { ...part, summaries: sliceSummaries(left, 0, times.length) };
 }
 
 /** Whether one deletion takes everything between the two times from the series. */
@@ -111,8 +144,7 @@ export function deletesAll(
   tombstones: readonly Tombstone[],
 ): boolean {
   return tombstones.some(
-    ({ matchers, fromMs, toMs }) =>
-      fromMs <= range.minTimeMs && toMs >= range.maxTimeMs && matchesAll(matchers, labels),
+    (one) => one.fromMs <= range.minTimeMs && one.toMs >= range.maxTimeMs && isInSet(one, labels),
   );
 }
 

@@ -72,6 +72,7 @@ class BlockRepair {
     const remove = (id: BlockId): Promise<void> => this.#removeHeaderless(id);
     const catalog = await openCatalog(shard, engine, log, remove).catch(ignoreDamage);
     if (catalog === undefined) return this.#removeAll();
+    await catalog.sweepPages();
     for (const id of catalog.damaged) await remove(id);
     for (const header of catalog.headers) {
       const cause = await blockDamage(shard, header, this.#deps, async () => this.#pace.pause());

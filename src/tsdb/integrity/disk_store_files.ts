@@ -15,6 +15,8 @@ import {
   probeWrite,
   quarantineRoot,
   replaceFile,
+  type TableDamage,
+  type TableInfo,
   unlessMissing,
 } from '../../disk/index.ts';
 import { type EngineName, engineNamed } from '../engines.ts';
@@ -80,12 +82,15 @@ export class DiskStoreFiles implements StoreFiles {
     return checkLogs(this.#path);
   }
 
-  async checkTables(pause: (done: number) => Promise<void>): Promise<Omit<RepairRequest, 'shards'>> {
+  async checkTables(
+    pause: (done: number) => Promise<void>,
+    record: RecordDamage,
+  ): Promise<Omit<RepairRequest, 'shards'>> {
     const listed = await this.#listTables();
     if (typeof listed === 'string') return { tables: [], rebuildReason: listed };
     const tables: string[] = [];
     for (const [i, table] of listed.entries()) {
-      if ((await checkTableFile(this.#path, table)) !== undefined) tables.push(table.name);
+      if ((await this.#quarantineIfDamaged(table, record)) !== undefined) tables.push(table.name);
       await pause((i + 1) / listed.length);
     }
     return { tables };
@@ -100,16 +105,20 @@ export class DiskStoreFiles implements StoreFiles {
     for (const table of tables) {
       if (budget <= 0 && !requested.includes(table.name)) continue;
       budget -= table.bytes;
-      const damage = await checkTableFile(this.#path, table);
-      if (damage === undefined) continue;
-      const findings = damage.lostKeys.map(
-        ({ first, last }): Finding => ({ kind: 'keys', first: hex(first), last: hex(last) }),
-      );
-      const id = await record(damage.reason, findings);
-      const path = join(this.#path, table.name);
-      await unlessMissing(linkOrCopy(path, join(this.quarantinePath(id), table.name)));
-      await replaceFile(path, damage.replacement);
+      const damage = await this.#quarantineIfDamaged(table, record);
+      if (damage !== undefined) await replaceFile(join(this.#path, table.name), damage.replacement);
     }
+  }
+
+  async #quarantineIfDamaged(table: TableInfo, record: RecordDamage): Promise<TableDamage | undefined> {
+    const damage = await checkTableFile(this.#path, table);
+    if (damage === undefined) return undefined;
+    const findings = damage.lostKeys.map(
+      ({ first, last }): Finding => ({ kind: 'keys', first: hex(first), last: hex(last) }),
+    );
+    const id = await record(damage.reason, findings);
+    await unlessMissing(linkOrCopy(join(this.#path, table.name), join(this.quarantinePath(id), table.name)));
+    return damage;
   }
 
   /** RocksDB has another table format, and verifies checksums itself on every read. */

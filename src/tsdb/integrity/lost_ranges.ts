@@ -1,7 +1,7 @@
 /** Estimates which samples of a shard a finding affects. Lost data cannot be read, so the estimate errs on the wide side. */
 
 import { KeyKind, kindRange } from '../block/keys.ts';
-import { blockRangeMs, compactedBlockRangeMs } from '../block/limits.ts';
+import { blockRangeMs, longestBlockMs } from '../block/limits.ts';
 import type { KeyRange } from '../engine.ts';
 import { shardRange, WalKeyKind } from '../wal/keys.ts';
 import type { Finding, TimeRange } from './incident.ts';
@@ -31,7 +31,7 @@ export function mayAffectBlocks(finding: Finding, shard: number): boolean {
 export function blockRange(startMs: number): TimeRange {
   return {
     fromMs: startMs,
-    toMs: (Math.floor(startMs / compactedBlockRangeMs) + 1) * compactedBlockRangeMs - 1,
+    toMs: (Math.floor(startMs / longestBlockMs) + 1) * longestBlockMs - 1,
   };
 }
 

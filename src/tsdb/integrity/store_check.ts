@@ -7,6 +7,7 @@ import { kindRange, shardRange, storeKey, WalKeyKind } from '../wal/keys.ts';
 import { blockDamage } from './block_repair.ts';
 import type { RepairRequest } from './incident.ts';
 import type { StoreFiles } from './store_files.ts';
+import type { StoreIntegrity } from './store_integrity.ts';
 
 export interface CheckScope {
   readonly shards: readonly number[];
@@ -16,13 +17,13 @@ export interface CheckScope {
 
 /** Verifies all table files, and the blocks and WAL of the given shards. Resolves with undefined when all are intact. */
 export async function checkStore(
-  files: StoreFiles,
+  { files, record }: StoreIntegrity,
   blocks: ReadonlyMap<number, BlockSet>,
   deps: BlockSetDeps,
   { shards, pause }: CheckScope,
 ): Promise<RepairRequest | undefined> {
   await flushDamagedLogs(files, deps);
-  const found = await files.checkTables((done) => pause(done / 2));
+  const found = await files.checkTables((done) => pause(done / 2), record);
   const damaged: number[] = [];
   let { rebuildReason } = found;
   for (const [i, shard] of shards.entries()) {

@@ -25,8 +25,14 @@ export interface StoreFiles {
   quarantine(incidentId: string, name: string, contents: Uint8Array | AsyncIterable<string>): Promise<void>;
 
   checkLogs(): Promise<readonly DamagedLog[]>;
-  /** Verifies all table files, also while the store is open. `pause` is awaited after each, with the share that is done. */
-  checkTables(pause: (done: number) => Promise<void>): Promise<Omit<RepairRequest, 'shards'>>;
+  /**
+   * Verifies all table files, also while the store is open. `pause` is awaited after each, with the share that is done.
+   * A damaged one is recorded and quarantined at once, because a compaction can rewrite it before the store closes.
+   */
+  checkTables(
+    pause: (done: number) => Promise<void>,
+    record: RecordDamage,
+  ): Promise<Omit<RepairRequest, 'shards'>>;
   /** While the store is closed: verifies the newest tables and the requested ones, and replaces the damaged. */
   repairTables(requested: readonly string[], record: RecordDamage): Promise<void>;
   /** While the store is closed: quarantines all of it and builds a new one from the readable keys. */

@@ -31,7 +31,9 @@ export class StoreIntegrity {
   readonly suspects: Set<number | 'files'> = new Set();
   readonly #deps: Deps;
   readonly #corruptions: Counter;
+  readonly #counted = new Set<string>();
   #request: RepairRequest | undefined;
+  #assessed: Incident | undefined;
   #isChecked = false;
   #saved: Promise<void> = Promise.resolve();
 
@@ -40,7 +42,7 @@ export class StoreIntegrity {
     this.#deps = deps;
     this.#corruptions = reusedMetrics(deps.registry).counter(
       'torchring_tsdb_corruptions_total',
-      'Damaged files, blocks and WAL ranges found while opening a store.',
+      'Damaged files, blocks and WAL ranges found while opening or checking a store.',
     );
   }
 
@@ -52,6 +54,11 @@ export class StoreIntegrity {
   /** Set when the store was opened to repair damage that was found at run time. */
   get request(): RepairRequest | undefined {
     return this.#request;
+  }
+
+  /** What this opening of the store has found and repaired. */
+  get assessed(): Incident | undefined {
+    return this.#assessed;
   }
 
   /** Checks and repairs the files before the engine first opens them. */
@@ -111,7 +118,7 @@ export class StoreIntegrity {
       return await open();
     } catch (error) {
       if (!isCorruption(error)) throw error;
-      const { tables } = await this.files.checkTables(() => Promise.resolve());
+      const { tables } = await this.files.checkTables(() => Promise.resolve(), this.record);
       await this.#repairFiles(tables.length > 0 ? { tables } : { tables, rebuildReason: errorText(error) });
       return open();
     }
@@ -128,9 +135,13 @@ export class StoreIntegrity {
         'Found damaged data; checking the rest of the store',
       );
     }
-    this.#corruptions.inc();
-    if (incident.causes.length < causesMax) incident.causes.push(cause);
-    incident.findings.push(...findings);
+    // A table is found by a check, and again by the repair that follows it.
+    if (!this.#counted.has(cause)) this.#corruptions.inc();
+    this.#counted.add(cause);
+    const { causes, findings: known } = incident;
+    if (causes.length < causesMax && !causes.includes(cause)) causes.push(cause);
+    const knownTexts = new Set(known.map((finding) => JSON.stringify(finding)));
+    known.push(...findings.filter((finding) => !knownTexts.has(JSON.stringify(finding))));
     await this.save(incident);
     return incident.id;
   };
@@ -178,6 +189,7 @@ export class StoreIntegrity {
       );
       incident.losses = losses;
       incident.findings = [];
+      this.#assessed = incident;
       await this.save(incident);
       const { id, causes } = incident;
       const range = losses.length === 0 ? 'none' : formatRange(losses);

@@ -22,23 +22,19 @@ export interface EpochColumns {
 }
 
 export class HeadReader {
+  readonly matches: MatchCache;
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
   readonly #column = new SampleColumn();
   readonly #labels: RecentLabels;
-  readonly #matches: MatchCache;
   readonly #chunks: ChunkReader;
 
   constructor(index: HeadIndex, samples: HeadSamples) {
     this.#index = index;
     this.#samples = samples;
     this.#labels = new RecentLabels(index);
-    this.#matches = new MatchCache(index);
+    this.matches = new MatchCache(index);
     this.#chunks = samples.chunks.reader();
-  }
-
-  matchCount(shard: number, matchers: readonly Matcher[]): number {
-    return this.#matches.find(shard, matchers).slots.length;
   }
 
   /** With `newestAt` samples of floats that are not the newest at any of these instants may be left out. */
@@ -53,7 +49,7 @@ export class HeadReader {
     const from = Math.max(fromMs, this.#index.table.get(shard, Cell.floorMs));
     const response: SeriesColumns[] = [];
     if (from > toMs) return response;
-    const { slots, labels } = this.#matches.find(shard, matchers);
+    const { slots, labels } = this.matches.find(shard, matchers);
     // True for most shards when a query selects few series.
     if (slots.length === 0) return response;
     const keepsLabels = labels.length > 0;

@@ -93,6 +93,7 @@ const zeroWords = new Uint32Array(2);
 export class HeadStore {
   readonly snapshots: HeadSnapshots;
   readonly churn: HeadChurn;
+  readonly matches: HeadReader['matches'];
   readonly #options: HeadOptions;
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
@@ -115,6 +116,7 @@ export class HeadStore {
     this.#outOfOrder = new OutOfOrderIntake(this.#samples, options.outOfOrderSamplesMax);
     this.#reader = new HeadReader(this.#index, this.#samples);
     this.#flushing = new HeadFlush(this.#index, this.#samples);
+    this.matches = this.#reader.matches;
     this.churn = new HeadChurn(this.#index);
     this.snapshots = new HeadSnapshots(this.#index, this.#samples);
   }
@@ -369,7 +371,7 @@ export class HeadStore {
 
   /** How many series pass, with samples at any time. */
   matchCount(shard: number, matchers: readonly Matcher[]): number {
-    return this.#reader.matchCount(shard, matchers);
+    return this.matches.count(shard, matchers);
   }
 
   /**

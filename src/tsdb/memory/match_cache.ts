@@ -3,13 +3,16 @@
  * is matched and put in order once, until series come to the shard or leave it. Bounded by the series it names; what was
  * asked for longest ago goes first.
  */
+import { type Steps, sortInSteps } from '../../base/index.ts';
 import { type Labels, type Matcher, MatchType, metricNameLabel } from '../../model/index.ts';
 import type { HeadIndex } from './head_index.ts';
 import { compareLabels } from './series_order.ts';
 import type { ShardState } from './shard_table.ts';
 
-/** All entries together: 4 MB. */
-const slotsMax = 1 << 20;
+/** All entries together: 16 MB. */
+const slotsMax = 1 << 22;
+/** More series than this take too long to sort without a pause. */
+const sortedAtOnceMax = 1 << 15;
 /** What an entry without slots counts as. */
 const entrySlots = 64;
 
@@ -70,12 +73,55 @@ export class MatchCache {
       return known;
     }
     if (known !== undefined) this.#remove(shard, known);
-    const matched = this.#index.match(shard, matchers).sort((a, b) => compareLabels(this.#index, a, b));
-    const slots = Uint32Array.from(matched);
+    const matched = inFormerOrder(this.#index.match(shard, matchers), known?.slots);
+    const slots = Uint32Array.from(matched.sort((a, b) => compareLabels(this.#index, a, b)));
     const entry: Entry = { state, changes: state.changes, slots, labels: [] };
     this.#holdLabels(entry, slots.length);
     this.#add(shard, entry);
     return entry;
+  }
+
+  /** Does not sort the series of a large shard. */
+  count(shard: number, matchers: readonly Matcher[]): number {
+    const known = this.isLarge(shard) ? this.#entry(shard, matchers) : this.find(shard, matchers);
+    return known?.slots.length ?? this.#index.match(shard, matchers).length;
+  }
+
+  /** Whether `sort` may have something to do. */
+  isLarge(shard: number): boolean {
+    return this.#index.seriesCount(shard) > sortedAtOnceMax;
+  }
+
+  /** Puts a large selection in order, so that `find` takes linear time even if some series come or go first. */
+  *sort(shard: number, matchers: readonly Matcher[]): Steps<void> {
+    const state = this.#index.table.find(shard);
+    if (state === undefined || this.#entry(shard, matchers) !== undefined) return;
+    const { changes, generation } = state;
+    const matched = this.#index.match(shard, matchers);
+    const former = this.#former(shard, matchers)?.slots;
+    if (matched.length - (former?.length ?? 0) <= sortedAtOnceMax) return;
+    const steps = sortInSteps(matched, (a, b) => compareLabels(this.#index, a, b));
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) {
+      yield;
+      // A slot that was given back has no labels.
+      if (this.#index.table.find(shard) !== state || state.generation !== generation) return;
+    }
+    this.#select(matchers);
+    const known = this.#selection.byShard.get(shard);
+    if (known !== undefined) this.#remove(shard, known);
+    this.#add(shard, { state, changes, slots: Uint32Array.from(step.value), labels: [] });
+  }
+
+  #former(shard: number, matchers: readonly Matcher[]): Entry | undefined {
+    const selection = matchers === this.#matchers ? this.#selection : this.#selections.get(textOf(matchers));
+    return selection?.byShard.get(shard);
+  }
+
+  /** The shard's entry, if it is up to date. */
+  #entry(shard: number, matchers: readonly Matcher[]): Entry | undefined {
+    const [known, state] = [this.#former(shard, matchers), this.#index.table.find(shard)];
+    return known?.state === state && known?.changes === state?.changes ? known : undefined;
   }
 
   #namesUnknownMetric(matchers: readonly Matcher[]): boolean {
@@ -98,7 +144,7 @@ export class MatchCache {
   }
 
   #select(matchers: readonly Matcher[]): void {
-    const text = matchers.map((matcher) => matcher.toString()).join(',');
+    const text = textOf(matchers);
     const selection = this.#selections.get(text) ?? { byShard: new Map(), size: 0 };
     this.#selections.delete(text);
     this.#selections.set(text, selection);
@@ -108,7 +154,7 @@ export class MatchCache {
 
   #add(shard: number, entry: Entry): void {
     const size = sizeOf(entry);
-    if (size > slotsMax / 4) {
+    if (size > slotsMax / 2) {
       this.#heldLabels -= entry.labels.length;
       return;
     }
@@ -132,4 +178,20 @@ export class MatchCache {
   }
 }
 
+const textOf = (matchers: readonly Matcher[]): string => matchers.join();
 const sizeOf = ({ slots }: Entry): number => slots.length + entrySlots;
+
+/** Many slots in the order that they had, followed by the new ones. Sorting that takes about one comparison for each. */
+function inFormerOrder(matched: number[], former: Uint32Array | undefined): number[] {
+  if (former === undefined || matched.length <= sortedAtOnceMax) return matched;
+  const isLeft = new Uint8Array(matched.reduce((a, b) => Math.max(a, b)) + 1);
+  for (const slot of matched) isLeft[slot] = 1;
+  const ordered: number[] = [];
+  for (const slots of [former, matched]) {
+    for (const slot of slots) {
+      if (isLeft[slot] === 1) ordered.push(slot);
+      isLeft[slot] = 0;
+    }
+  }
+  return ordered;
+}

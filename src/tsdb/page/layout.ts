@@ -5,6 +5,9 @@ export const pageVersion = 2;
 /** The version of pages with samples of several epochs; all other pages stay readable without support for it. */
 export const epochsVersion = 3;
 
+/** The version of pages with downsampled series. */
+export const summariesVersion = 4;
+
 export const compressionNone = 0;
 export const compressionZstd = 1;
 
@@ -30,6 +33,8 @@ export const Column = {
   StartTimes: 5,
   /** 0: all samples have the block's. From version 3 on. */
   Epochs: 6,
+  /** 0: no point has a summary. From version 4 on. */
+  Summaries: 7,
 } as const;
 export type Column = (typeof Column)[keyof typeof Column];
 
@@ -37,6 +42,7 @@ export const directoryColumns: Readonly<Record<number, number>> = {
   1: 5,
   [pageVersion]: 6,
   [epochsVersion]: 7,
+  [summariesVersion]: 8,
 };
 
 /** Number and checksum of a page of times that the page refers to, u32 each, after the directory. */

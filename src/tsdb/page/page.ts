@@ -19,6 +19,7 @@ import {
   timesPageBytes,
   timesPagesMax,
 } from './layout.ts';
+import { decodeSummaries } from './summaries.ts';
 import type { TimesColumns } from './times_columns.ts';
 
 /** A page of times that a page refers to. */
@@ -63,6 +64,21 @@ export class Page {
   /** The ordinal of series `i` in `[0, count)`; they ascend. */
   ordinal(i: number): number {
     return this.#entry(Column.Ordinal, i);
+  }
+
+  /** The place of the series with this ordinal; -1 if the page has no chunk of it. */
+  find(ordinal: number): number {
+    // Most pages have all series between their first and their last.
+    let high = Math.min(ordinal - this.ordinal(0), this.count - 1);
+    if (high >= 0 && this.ordinal(high) === ordinal) return high;
+    for (let low = 0; low <= high; ) {
+      const middle = (low + high) >>> 1;
+      const found = this.ordinal(middle);
+      if (found === ordinal) return middle;
+      if (found < ordinal) low = middle + 1;
+      else high = middle - 1;
+    }
+    return -1;
   }
 
   samples(i: number): number {
@@ -119,6 +135,19 @@ export class Page {
   /** The epoch of each sample; undefined when all have the block's. Throws PageFormatError. */
   epochs(i: number): Float64Array | undefined {
     return this.#integers(Column.Epochs, i);
+  }
+
+  /** Given all times and values of series `i`. Throws PageFormatError. */
+  summaries(i: number, times: Float64Array, values: Float64Array): Float64Array | undefined {
+    const at = this.#entry(Column.Summaries, i);
+    return at === 0 ? undefined : decodeSummaries(this.#body, at, times, values);
+  }
+
+  /** Whether series `i` has only times and float values. */
+  isPlain(i: number): boolean {
+    for (let column: number = Column.Histograms; column < this.#columns; column++)
+      if (this.#entry(column as Column, i) !== 0) return false;
+    return true;
   }
 
   #integers(name: Column, i: number): Float64Array | undefined {

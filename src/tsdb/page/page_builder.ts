@@ -3,7 +3,7 @@
  * are stored once in a page, and once in a block where it shares them.
  */
 import { assert, ByteWriter } from '../../base/index.ts';
-import type { FloatHistogram } from '../../model/index.ts';
+import { type FloatHistogram, sliceSummaries } from '../../model/index.ts';
 import { encodeValues } from '../codec/values.ts';
 import { packFrame } from './frame.ts';
 import { encodeHistograms } from './histograms.ts';
@@ -17,10 +17,12 @@ import {
   seriesSamplesMax,
   sharedFlag,
   sharedOffsetBits,
+  summariesVersion,
   timesPageBytes,
   timesPagesMax,
 } from './layout.ts';
 import { type SharedPlace, SharedTimes } from './shared_times.ts';
+import { encodeSummaries } from './summaries.ts';
 import { TimesEncoder } from './times_encoder.ts';
 
 /** Samples of one series. */
@@ -33,6 +35,7 @@ export interface SeriesBlock {
   readonly startTimes?: Float64Array | undefined;
   /** Absent where all samples have the epoch of the block. */
   readonly epochs?: Float64Array | undefined;
+  readonly summaries?: Float64Array | undefined;
 }
 
 /** Where a block is, for the next one to be compared with. */
@@ -46,7 +49,7 @@ const none = -1;
 
 export class PageBuilder {
   readonly #shared: SharedTimes;
-  readonly #encoder = new TimesEncoder();
+  readonly #encoder: TimesEncoder;
   readonly #ordinals: number[] = [];
   readonly #samples: number[] = [];
   /** Offsets among the blocks, or references. */
@@ -55,14 +58,16 @@ export class PageBuilder {
   readonly #histogramsAt: number[] = [];
   readonly #startTimesAt: number[] = [];
   readonly #epochsAt: number[] = [];
+  readonly #summariesAt: number[] = [];
   readonly #blocks = new ByteWriter(64 * 1024);
   readonly #timesByChecksum = new Map<number, BlockPlace>();
   readonly #timesPages: number[] = [];
   #version = pageVersion;
 
   /** Pages of one block have one `shared`, whose page is closed before each of theirs. */
-  constructor(shared: SharedTimes = new SharedTimes()) {
+  constructor(shared: SharedTimes = new SharedTimes(), encoder: TimesEncoder = new TimesEncoder()) {
     this.#shared = shared;
+    this.#encoder = encoder;
   }
 
   /** Series added since the last finish. */
@@ -101,8 +106,19 @@ export class PageBuilder {
     this.#histogramsAt.push(this.#addHistograms(histograms, from, to));
     const isKnown = startTimes?.subarray(from, to).some((time) => time !== 0) === true;
     this.#startTimesAt.push(isKnown ? this.#addTimes(startTimes, from, to, false) : none);
-    if (epochs !== undefined) this.#version = epochsVersion;
+    if (epochs !== undefined) this.#version = Math.max(this.#version, epochsVersion);
     this.#epochsAt.push(epochs === undefined ? none : this.#addTimes(epochs, from, to, false));
+    this.#summariesAt.push(this.#addSummaries(block, from, to));
+  }
+
+  #addSummaries({ times, values, summaries: all }: SeriesBlock, from: number, to: number): number {
+    const summaries = sliceSummaries(all, from, to);
+    if (summaries === undefined) return none;
+    this.#version = summariesVersion;
+    const at = this.#blocks.length;
+    const chunk = { times: times.subarray(from, to), values: values.subarray(from, to), summaries };
+    encodeSummaries(chunk, this.#blocks);
+    return at;
   }
 
   #addTimes(times: Float64Array, from: number, to: number, mayShare: boolean): number {
@@ -166,7 +182,8 @@ export class PageBuilder {
     words.set(this.#valuesAt.map(offset), Column.Values * count);
     words.set(this.#histogramsAt.map(offset), Column.Histograms * count);
     words.set(this.#startTimesAt.map(offset), Column.StartTimes * count);
-    if (this.#version === epochsVersion) words.set(this.#epochsAt.map(offset), Column.Epochs * count);
+    if (this.#version >= epochsVersion) words.set(this.#epochsAt.map(offset), Column.Epochs * count);
+    if (this.#version >= summariesVersion) words.set(this.#summariesAt.map(offset), Column.Summaries * count);
     for (const [i, page] of this.#timesPages.entries()) {
       words[tableAt / 4 + i * 2] = page;
       words[tableAt / 4 + i * 2 + 1] = this.#shared.checksum(page);
@@ -184,6 +201,7 @@ export class PageBuilder {
       this.#histogramsAt,
       this.#startTimesAt,
       this.#epochsAt,
+      this.#summariesAt,
       this.#timesPages,
     ]) {
       column.length = 0;

@@ -4,6 +4,7 @@ import { type SteppedClock, steppedClock } from '../../base/testing/stepped_cloc
 import type { ShardStore } from '../shard/shard_store.ts';
 import { openStoreDirectory, type StoreDirectory, type StoreOptions } from '../shard/store_directory.ts';
 import type { AppendOutcome } from '../shard/verdicts.ts';
+import { diskError } from '../testing/faulty_disk.ts';
 import { batchOf, ManualClock, storeOptions } from '../testing/fixtures.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 
@@ -14,7 +15,7 @@ const dayMs = 24 * hourMs;
 class Store {
   readonly uptime = new ManualClock();
   readonly clock: SteppedClock = steppedClock(this.uptime, 1000 * dayMs + hourMs);
-  readonly #disk = new MemoryDisk();
+  readonly disk = new MemoryDisk();
   directory!: StoreDirectory;
   shard!: ShardStore;
 
@@ -22,7 +23,7 @@ class Store {
   async restart(stepMs = 0, changes: Partial<StoreOptions> = {}): Promise<void> {
     await this.directory?.close();
     this.clock.offsetMs += stepMs;
-    const own = { clock: this.clock, openEngine: this.#disk.openEngine, retentionMs: 35 * dayMs };
+    const own = { clock: this.clock, openEngine: this.disk.openEngine, retentionMs: 35 * dayMs };
     this.directory = await openStoreDirectory(
       'store',
       storeOptions({ ...own, distrustsClock: true, ...changes }),
@@ -125,6 +126,36 @@ test('the retention size counts the WAL', async (context) => {
   }
 });
 
+test('a sample that lost a conflict is deleted with its block by the retention size', async (context) => {
+  const store = await withMonth(context);
+  const read = async (): Promise<number[]> =>
+    (await store.shard.select([], 0, store.clock.nowMs())).flatMap(({ values }) => [...values]);
+  const nowMs = store.clock.nowMs();
+  const late = batchOf([{ __name__: 'm' }, store.shard.stats().minTimeMs, 2]);
+  assert.equal((await store.shard.append(late, { epoch: 1, nowMs, bypassOutOfOrder: true })).appended, 1);
+  assert.deepEqual(await read(), Array(30).fill(1));
+  const { blocksBytes, walBytes } = store.shard.stats();
+  const retentionBytes = blocksBytes + walBytes - 1;
+  store.directory.configure({ retentionMs: 0, retentionBytes, outOfOrderWindowMs: 0, exemplarsMax: 0 });
+  await store.run(0);
+  assert.deepEqual(await read(), Array(29).fill(1));
+  await store.restart();
+  assert.deepEqual(await read(), Array(29).fill(1));
+});
+
+test('the retention size drops a block although there is no room to flush its out-of-order samples', async (context) => {
+  const store = await withMonth(context);
+  const late = batchOf([{ __name__: 'm' }, store.shard.stats().minTimeMs, 2]);
+  await store.shard.append(late, { epoch: 1, nowMs: store.clock.nowMs(), bypassOutOfOrder: true });
+  await store.run(0);
+  const { blocks, blocksBytes, walBytes } = store.shard.stats();
+  const retentionBytes = blocksBytes + walBytes - 1;
+  store.directory.configure({ retentionMs: 0, retentionBytes, outOfOrderWindowMs: 0, exemplarsMax: 0 });
+  store.disk.nextWriteError = diskError('ENOSPC');
+  await store.run(0);
+  assert.equal(store.shard.stats().blocks, blocks - 1);
+});
+
 test('a selection over its memory limit ends before all blocks are read', async (context) => {
   const { shard, clock } = await withMonth(context);
   let held = 0;
@@ -132,9 +163,6 @@ test('a selection over its memory limit ends before all blocks are read', async 
     held += bytes;
     if (held > 40) throw new RangeError('too large');
   };
-  await assert.rejects(
-    async () => shard.select([], 0, clock.nowMs(), undefined, undefined, charge),
-    RangeError,
-  );
+  await assert.rejects(async () => shard.select([], 0, clock.nowMs(), { charge }), RangeError);
   assert.equal(held, 48);
 });

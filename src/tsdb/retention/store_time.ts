@@ -15,18 +15,25 @@ interface State {
   readonly deletion: ConfirmedTime;
   readonly flush: ConfirmedTime;
   expiredBeforeMs?: number;
+  /** See `History.confirmedLongestMs`. */
+  longestMs?: number;
   /** Set by deletions ahead of the retention time: by a size limit of `bytesMax`, or by an agent without one. */
   early?: { readonly beforeMs: number; readonly bytesMax?: number | undefined };
 }
 
+interface Rules {
+  readonly retentionMs: number;
+  confirmedLongestMs?: number;
+}
+
 export class StoreTime {
   readonly #clock: Clock;
-  readonly #rules: { readonly retentionMs: number };
+  readonly #rules: Rules;
   #state: State | undefined;
   #advancedAtMs: number;
   #deletesFromMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock, rules: { readonly retentionMs: number }) {
+  constructor(clock: Clock, rules: Rules) {
     this.#clock = clock;
     this.#rules = rules;
     this.#advancedAtMs = clock.monotonicMs();
@@ -37,6 +44,7 @@ export class StoreTime {
     try {
       const state = JSON.parse(new TextDecoder().decode(await engine.get(storeKey('T')))) as State;
       if (isValid(state.deletion) && isValid(state.flush)) this.#state = state;
+      this.#rules.confirmedLongestMs = state.longestMs ?? 0;
     } catch {
       this.#state = undefined;
     }
@@ -55,6 +63,7 @@ export class StoreTime {
   record(): KeyOperation[] {
     const state = this.#advanced();
     if (state === undefined) return [];
+    state.longestMs = this.#rules.confirmedLongestMs ?? 0;
     return [{ type: 'put', key: storeKey('T'), value: new TextEncoder().encode(JSON.stringify(state)) }];
   }
 

@@ -46,6 +46,8 @@ export interface AdmitRules {
   readonly outOfOrderWindowMs: number;
   /** Already accepted by another node: merged at any age, never out of order. */
   readonly merge: boolean;
+  /** Whether the limits on new series apply. */
+  readonly checksNewSeries: boolean;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
 }
@@ -232,7 +234,7 @@ export class Admission {
     // See delta_totals.ts.
     if (batch.startTimes?.[i] === deltaStartTime) return SampleVerdict.outOfOrder;
     if (rules.isRepeated && this.#isThere(place, batch, i)) return SampleVerdict.duplicate;
-    const { merge, outOfOrderWindowMs } = rules;
+    const { merge, checksNewSeries, outOfOrderWindowMs } = rules;
     const isCurrent = timeMs >= bounds.minValidMs;
     const mayBeOutOfOrder = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
     if (!isCurrent && !mayBeOutOfOrder && timeMs < bounds.flushedEarlyMs) return SampleVerdict.tooOld;
@@ -240,8 +242,9 @@ export class Admission {
     let ref = refs[series] as number;
     if (ref < 0 || !this.#head.isOf(ref, place.shard)) {
       const labels = batch.series.at(series) as Labels;
-      ref = merge ? -1 : this.#head.find(place.shard, labels);
-      const verdict = ref < 0 && !merge ? this.#judgeNewSeries(labels, batch, i, rules) : SampleVerdict.ok;
+      ref = checksNewSeries ? this.#head.find(place.shard, labels) : -1;
+      const verdict =
+        ref < 0 && checksNewSeries ? this.#judgeNewSeries(labels, batch, i, rules) : SampleVerdict.ok;
       if (ref < 0 && verdict === SampleVerdict.ok) ref = this.#head.ref(place.shard, labels);
       refs[series] = ref;
       if (ref < 0) return verdict === SampleVerdict.ok ? SampleVerdict.limited : verdict;
@@ -274,13 +277,14 @@ export class Admission {
     return verdictOf[verdict] as SampleVerdict;
   }
 
-  #judgeNewSeries(labels: Labels, batch: WriteBatch, i: number, { isRuleResult }: AdmitRules): SampleVerdict {
+  #judgeNewSeries(labels: Labels, batch: WriteBatch, i: number, rules: AdmitRules): SampleVerdict {
+    const { isRuleResult, merge } = rules;
     const { freeSlots } = this.#head.churn;
     const reserve = this.#reserve?.isUnderPressure(freeSlots) === true ? this.#reserve : undefined;
     const quotas = this.#quotas?.hasLimits === true ? this.#quotas : undefined;
     if (reserve === undefined && quotas === undefined) return SampleVerdict.ok;
-    // The series was refused, or has long ended: its staleness marker would hide nothing.
-    if (isStaleNaN(batch.values, i)) return SampleVerdict.duplicate;
+    // The series was refused, or has long ended: its staleness marker would hide nothing. A late one may precede a handoff.
+    if (!merge && isStaleNaN(batch.values, i)) return SampleVerdict.duplicate;
     this.#overLimit ??= new RefusedSeries();
     const overLimit = isRuleResult ? undefined : quotas?.refusalOf(labels, this.#overLimit);
     const refusal = overLimit ?? reserve?.take({ labels, isRuleResult, freeSlots });
@@ -361,12 +365,12 @@ export class Admission {
     place: AdmitPlace,
     batch: WriteBatch,
     refs: Int32Array,
-    { merge }: AdmitRules,
+    { merge, checksNewSeries }: AdmitRules,
     outcome: AppendOutcome,
   ): NonNullable<SampleParts['exemplars']>[number][] {
     const taken: NonNullable<SampleParts['exemplars']>[number][] = [];
     for (const exemplar of batch.exemplars ?? []) {
-      if (merge) this.#resolve(place.shard, batch, refs, exemplar.ref);
+      if (!checksNewSeries) this.#resolve(place.shard, batch, refs, exemplar.ref);
       const ref = refs[exemplar.ref] as number;
       const isThere = ref >= 0 && this.#head.isOf(ref, place.shard);
       const id = !isThere ? 0 : merge ? this.#idOf(place, ref, batch, exemplar.ref) : this.#head.idOf(ref);

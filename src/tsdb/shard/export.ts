@@ -1,9 +1,5 @@
-/**
- * Exports the data that cannot be sent as blocks, as write batches: blocks in time order, then the head. Each batch
- * holds one epoch, because the epoch decides conflicts at the receiver.
- */
+/** Exports a shard's head as write batches. Each holds one epoch, because the epoch decides conflicts at the receiver. */
 import { type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
-import type { ExportedSeries } from '../block/block_types.ts';
 import type { HeadExport } from '../memory/head_export.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 
@@ -13,14 +9,8 @@ export interface ExportedBatch extends WriteBatch {
 }
 
 /** Batches of at most `samplesMax` samples. Nothing may be flushed until the last one. */
-export async function* exportShard(
-  shard: number,
-  head: HeadStore,
-  flushed: AsyncIterable<ExportedSeries>,
-  samplesMax: number,
-): AsyncGenerator<ExportedBatch> {
+export function* exportHead(shard: number, head: HeadStore, samplesMax: number): Generator<ExportedBatch> {
   const batches = new Batches(samplesMax);
-  for await (const one of flushed) yield* batches.add({ ...one, count: one.times.length });
   for (const one of head.exportSeries(shard)) yield* batches.add(one);
   yield* batches.rest();
 }

@@ -1,28 +1,27 @@
 /** Where in time a shard has samples, told without reading any. */
 
-import { compareBlocks } from '../block/block_header.ts';
+import { type BlockHeader, compareBlocks } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import { compactedBlockRangeMs } from '../block/limits.ts';
+import type { Tombstone } from '../block/tombstone.ts';
 import type { HeadStore } from '../memory/head_store.ts';
 
-/** A block, or a part of the head. */
+/** A day of a block, or a part of the head. */
 export interface Extent {
   readonly minTimeMs: number;
   readonly maxTimeMs: number;
-  /** Identifies the samples, on any replica. Undefined for the head and for a block with a pending deletion. */
+  /** The newest sample of the whole block; for the head, `maxTimeMs`. */
+  readonly lastMs: number;
+  /** Identifies the visible samples. Undefined for the head. */
   readonly content: string | undefined;
 }
 
 export function extentsOf(shard: number, head: HeadStore, blocks: BlockSet): Extent[] {
+  const hiding = blocks.hiding(Number.NEGATIVE_INFINITY);
   const stored = blocks
     .blocks()
     .toSorted(compareBlocks)
-    .map((header) => {
-      const { minTimeMs, maxTimeMs, epoch, samples, pageBytes, checksum } = header;
-      const isKnown = checksum !== 0 && !blocks.hasDeletions(header);
-      const content = [minTimeMs, maxTimeMs, epoch, samples, pageBytes, checksum].join('/');
-      return { minTimeMs, maxTimeMs, content: isKnown ? content : undefined };
-    });
+    .flatMap((header) => blockExtents(header, hiding));
   const inOrder = { minTimeMs: head.minTimeMs(shard), maxTimeMs: head.maxTimeMs(shard) };
   const inMemory = [inOrder, head.timesBelowFloor(shard)].flatMap(({ minTimeMs, maxTimeMs }) =>
     headExtents(shard, head, minTimeMs, maxTimeMs),
@@ -30,10 +29,41 @@ export function extentsOf(shard: number, head: HeadStore, blocks: BlockSet): Ext
   return [...stored, ...inMemory];
 }
 
+/** By day, so that a deletion changes the content of its own days only. */
+function blockExtents(header: BlockHeader, hiding: readonly Tombstone[]): Extent[] {
+  const { epoch, samples, pageBytes, checksum } = header;
+  const ofBlock = [header.minTimeMs, header.maxTimeMs, epoch, samples, pageBytes, checksum].join('/');
+  // Not `covers`, whose result changes when compaction first looks at the block.
+  const covering = hiding.filter((one) => header.sequence <= one.throughSequence);
+  const extents: Extent[] = [];
+  for (let minTimeMs = header.minTimeMs; minTimeMs <= header.maxTimeMs; ) {
+    const nextDayMs = (Math.floor(minTimeMs / compactedBlockRangeMs) + 1) * compactedBlockRangeMs;
+    const maxTimeMs = Math.min(header.maxTimeMs, nextDayMs - 1);
+    const hidden = covering
+      .filter(({ fromMs, toMs }) => fromMs <= maxTimeMs && toMs >= minTimeMs)
+      .map(({ matchers, except = [], fromMs, toMs }) =>
+        JSON.stringify([
+          [matchers, ...except].map(String),
+          Math.max(fromMs, minTimeMs),
+          Math.min(toMs, maxTimeMs),
+        ]),
+      );
+    extents.push({
+      minTimeMs,
+      maxTimeMs,
+      lastMs: header.maxTimeMs,
+      content: checksum === 0 ? undefined : ofBlock + hidden.join(''),
+    });
+    minTimeMs = nextDayMs;
+  }
+  return extents;
+}
+
 /** Leaves out long gaps: after a wrong clock, the head can span years. */
 function headExtents(shard: number, head: HeadStore, minTimeMs: number, maxTimeMs: number): Extent[] {
   if (minTimeMs > maxTimeMs) return [];
-  if (maxTimeMs - minTimeMs <= compactedBlockRangeMs) return [{ minTimeMs, maxTimeMs, content: undefined }];
+  if (maxTimeMs - minTimeMs <= compactedBlockRangeMs)
+    return [{ minTimeMs, maxTimeMs, lastMs: maxTimeMs, content: undefined }];
   const middleMs = Math.floor((minTimeMs + maxTimeMs) / 2);
   const within = (fromMs: number, toMs: number): Extent[] =>
     head.labelSets(shard, [], fromMs, toMs).length === 0 ? [] : headExtents(shard, head, fromMs, toMs);

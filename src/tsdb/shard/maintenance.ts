@@ -48,7 +48,7 @@ export class Maintenance {
       await shard.maintain(this.#nowMs());
     } catch (error) {
       // Disk trouble was already logged where it began.
-      if (isDiskTrouble(error)) return;
+      if (isDiskTrouble(error) || this.#isStopped) return;
       this.#log.error({ shard: shard.shard, err: errorText(error) }, 'Shard maintenance failed; retrying');
     }
   }

@@ -3,6 +3,7 @@
  * The worker accepts a new series while each of its groups is below its allowance. That is the worker's share of the limit,
  * by the shards that it owns, unless the leader has granted another. See docs/design/series-limits.md.
  */
+import { hash } from 'node:crypto';
 import type { Clock } from '../../base/index.ts';
 import {
   compileScope,
@@ -34,8 +35,19 @@ const wantedMs = 5 * 60_000;
 const sourcesMax = 32;
 
 interface Limit extends SeriesLimit {
-  readonly id: number;
+  /** Depends on `match` and `per` only, so that a group keeps its key through other changes of the policy. */
+  readonly id: string;
   readonly matchers: readonly Matcher[];
+}
+
+/** Of entries that differ in `max_series` only, the lowest is the one that matters. */
+function compileLimits(limits: readonly SeriesLimit[]): Limit[] {
+  const byId = new Map<string, Limit>();
+  for (const limit of limits.toSorted((a, b) => b.maxSeries - a.maxSeries)) {
+    const id = hash('sha256', JSON.stringify([limit.match, limit.per]), 'base64url').slice(0, 8);
+    byId.set(id, { ...limit, id, matchers: compileScope([limit.match]).flat() });
+  }
+  return [...byId.values()];
 }
 
 class Group {
@@ -84,6 +96,10 @@ export class RefusedSeries {
 export class SeriesQuotas {
   /** The fraction of all shards that this worker owns. */
   share = 0;
+  /** The keys of the groups that are near their limit in the whole cluster. */
+  fullGroups: ReadonlySet<string> = new Set();
+  /** Whether the last grant was for the present shards and limits. Otherwise a full group has no default allowance. */
+  hasCurrentGrant = false;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #limits: readonly Limit[] = [];
   #groups = new Map<string, Group>();
@@ -103,17 +119,20 @@ export class SeriesQuotas {
     return refused && this.#clock.monotonicMs() - refused.atMs <= reportedMs ? refused.refusal() : undefined;
   }
 
-  /** Starts over, with the series that the census finds. Until then the previous limits apply. */
+  /** Counts again; until then the previous limits apply. A group that remains keeps its room, plus its share of a change. */
   async configure(limits: readonly SeriesLimit[], census: Census): Promise<void> {
     const next = new SeriesQuotas(this.#clock);
-    next.#limits = limits.map((limit, id) => ({
-      ...limit,
-      id,
-      matchers: compileScope([limit.match]).flat(),
-    }));
+    next.#limits = compileLimits(limits);
     // A worker without limits takes them at once, so that nothing slips through while it counts.
     if (!this.hasLimits) [this.#limits, this.#groups] = [next.#limits, next.#groups];
-    await next.recount(census, false);
+    await next.recount(census, () => false);
+    for (const { key, limit, granted, active } of this.#groups.values()) {
+      const kept = next.#limits.find(({ id }) => id === limit.id);
+      if (kept === undefined || granted === undefined) continue;
+      const group = next.#group(key, kept);
+      const room = granted - active + (kept.maxSeries - limit.maxSeries) * this.share;
+      group.granted = Math.max(0, group.active + room);
+    }
     [this.#limits, this.#groups, this.#refused] = [next.#limits, next.#groups, undefined];
   }
 
@@ -145,7 +164,7 @@ export class SeriesQuotas {
   }
 
   /** Series that moved to another worker take their part of a granted allowance with them; those that ended leave it here. */
-  async recount(census: Census, haveShardsMoved: boolean): Promise<void> {
+  async recount(census: Census, haveShardsMoved: () => boolean): Promise<void> {
     for (const group of this.#groups.values()) group.added = 0;
     const counts = new Map<Group, number>();
     for (const limit of this.#limits) {
@@ -155,23 +174,26 @@ export class SeriesQuotas {
       });
     }
     const nowMs = this.#clock.monotonicMs();
+    // Asked last, because shards can move during the census.
+    const isMove = haveShardsMoved();
     for (const group of this.#groups.values()) {
+      const counted = counts.get(group) ?? 0;
+      if (isMove && group.granted !== undefined)
+        group.granted = Math.max(0, group.granted + counted - group.active);
       // A series that was added meanwhile may count twice, until the next time.
-      const active = (counts.get(group) ?? 0) + group.added;
-      if (haveShardsMoved && group.granted !== undefined)
-        group.granted = Math.max(0, group.granted + active - group.active);
-      group.active = active;
+      group.active = counted + group.added;
       if (nowMs - group.refusedAtMs <= wantedMs) continue;
       group.wanted = 0;
-      if (active === 0 && group.granted === undefined) this.#groups.delete(group.key);
+      if (group.active === 0 && group.granted === undefined) this.#groups.delete(group.key);
     }
   }
 
   /** Replaces all grants. */
   grant(allowances: ReadonlyMap<string, number>): void {
+    this.hasCurrentGrant = true;
     for (const group of this.#groups.values()) group.granted = undefined;
     for (const [key, allowance] of allowances) {
-      const limit = this.#limits[Number.parseInt(key, 10)];
+      const limit = this.#limits.find(({ id }) => key.startsWith(id));
       if (limit !== undefined) this.#group(key, limit).granted = allowance;
     }
   }
@@ -184,12 +206,12 @@ export class SeriesQuotas {
     });
   }
 
-  #allowanceOf({ granted, limit }: Group): number {
-    return granted ?? limit.maxSeries * this.share;
+  #allowanceOf({ key, granted, limit }: Group): number {
+    return granted ?? (!this.hasCurrentGrant && this.fullGroups.has(key) ? 0 : limit.maxSeries * this.share);
   }
 
   #groupOf(limit: Limit, labels: Labels): Group {
-    let key = String(limit.id);
+    let key = limit.id;
     for (const name of limit.per) key += `\0${labels.get(name)}`;
     return this.#group(key, limit);
   }

@@ -116,6 +116,36 @@ test('with the reserve used up, report series, rule results and replicated serie
   assert.equal((await world.write(3000, pod, { bypassOutOfOrder: true })).appended, 3000);
 });
 
+test('a late scrape is merged into known series, and its new ones are refused like any others', async (context) => {
+  const world = await World.open(context);
+  await world.write(5000, requests);
+  const outcome = await world.write(5000, requests, { bypassOutOfOrder: true, isLate: true }, minuteMs);
+  assert.deepEqual([outcome.appended, outcome.limited], [100, 4900]);
+  assert.equal(await sampleCount(world, ofShop), 200);
+});
+
+test('an exemplar of a late scrape does not create its refused series', async (context) => {
+  const world = await World.open(context);
+  await world.write(5000, requests);
+  const [nowMs, labels] = [world.clock.nowMs(), Labels.fromRecord(requests(4999))];
+  const builder = new WriteBatchBuilder();
+  builder.add(labels, nowMs, 1);
+  builder.addExemplar(labels, { labels: Labels.fromRecord({ trace_id: 'a' }), value: 1, timestampMs: nowMs });
+  await world.shard.append(builder.finish(), { epoch: 1, nowMs, bypassOutOfOrder: true, isLate: true });
+  assert.equal((await world.write(1, () => requests(4999))).limited, 1);
+});
+
+test('the staleness marker of a late scrape is stored, because a handoff may yet bring its series', async (context) => {
+  const { shard, clock } = await World.open(context);
+  const nowMs = clock.nowMs();
+  const builder = new WriteBatchBuilder();
+  builder.add(Labels.fromRecord(requests(0)), nowMs, 0);
+  const batch = builder.finish();
+  setStaleNaN(batch.values, 0);
+  const outcome = await shard.append(batch, { epoch: 1, nowMs, bypassOutOfOrder: true, isLate: true });
+  assert.equal(outcome.appended, 1);
+});
+
 test('a rule that explodes is refused, and other rules are not', async (context) => {
   const world = await World.open(context);
   const alerts = (alertname: string, count: number): Promise<AppendOutcome> =>
@@ -199,6 +229,21 @@ test('under pressure ended series leave the head within minutes, and keep their 
   // The regular flush writes the rest of the same range.
   await seriesAfter(200);
   assert.deepEqual([await sampleCount(world, ofShop), await sampleCount(world, ofApi)], [2000, 2160]);
+});
+
+test('without pressure only a great many ended series leave early, once in the range of a block', async (context) => {
+  const world = await World.open(context);
+  world.isMemoryLow = false;
+  const seriesAfterEnd = async (): Promise<number> => {
+    await world.write(40_000, requests);
+    world.clock.advance(6 * minuteMs);
+    await world.write(10, pod);
+    await world.directory.maintain();
+    return world.shard.stats().series;
+  };
+  assert.equal(await seriesAfterEnd(), 10);
+  assert.equal(await seriesAfterEnd(), 40_010);
+  assert.equal(await sampleCount(world, ofShop), 80_000);
 });
 
 test('a replica that receives an early block after its range has ended still accepts the rest of that range', async (context) => {

@@ -1,5 +1,6 @@
 /** Label names and values of many shards at once. The shards of a store share a head, which is read once for all. */
 
+import type { Labels } from '../../model/index.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import type { Pace } from '../block/pace.ts';
 import { FoundLabels, type LabelQuery } from '../label_query.ts';
@@ -8,9 +9,11 @@ import type { HeadStore } from '../memory/head_store.ts';
 /** Where the labels of one shard are. */
 export interface LabelSource {
   readonly shard: number;
-  readonly head: Pick<HeadStore, 'labels'>;
+  readonly head: Pick<HeadStore, 'labels' | 'matches'>;
   readonly blocks: Pick<BlockSet, 'labels' | 'addKnownLabels'>;
   readonly pace: () => Pace;
+  /** The head's series for the query, if some of its samples have expired by selector; otherwise undefined. */
+  readonly unexpiredOfHead?: (query: LabelQuery) => readonly Labels[] | undefined;
 }
 
 export interface LabelLookupOptions {
@@ -32,7 +35,13 @@ export async function findLabels(
   const found = new FoundLabels();
   const pace = sources[0]?.pace();
   if (pace === undefined) return found;
-  for (const [head, ofHead] of Map.groupBy(sources, (source) => source.head)) {
+  const whole: LabelSource[] = [];
+  for (const source of sources) {
+    const unexpired = source.unexpiredOfHead?.(query);
+    if (unexpired === undefined) whole.push(source);
+    for (const labels of unexpired ?? []) found.addOf(labels, query.name);
+  }
+  for (const [head, ofHead] of Map.groupBy(whole, (source) => source.head)) {
     const shards = ofHead.map(({ shard }) => shard);
     for (const _ of head.labels(shards, query, found)) {
       found.trim(limit);

@@ -30,3 +30,30 @@ for (const { name, skip, withFolder } of testedEngines) {
     await fc.assert(fc.asyncProperty(scenario, run), { numRuns: isMemory ? memoryRuns : diskRuns });
   });
 }
+
+test('a block that is received after a failed flush still wins its conflicts after a restart', async () => {
+  const query = { matchers: [], from: 100, to: 0, label: '__name__' };
+  for (let writes = 0; writes < 8; writes++) {
+    const commands = [
+      { kind: 'scrapes', shard: 0, count: 8, ticks: 3, mask: 1, value: 0, epoch: 1_000 },
+      { kind: 'fullDisk', writes, change: { kind: 'flushHead', shard: 0 }, end: 'recover' },
+      {
+        kind: 'receive',
+        shard: 0,
+        parts: [{ epoch: 2_000, samples: [{ series: 0, back: 21, value: 2, start: 0 }] }],
+      },
+      { kind: 'reopen' },
+    ] as const;
+    const limits = { outOfOrderWindowMs: 0, retentionMs: 1e9, retentionBytes: 0 };
+    const one: Scenario = {
+      ...limits,
+      fsync: 'always',
+      commands: commands.map((command) => [command, query]),
+    };
+    const memory = new MemoryDisk();
+    await new ShardWorld(
+      { path: '', openEngine: memory.openEngine, memory, openStore: openModelStore },
+      one,
+    ).run();
+  }
+});

@@ -4,21 +4,19 @@ import type {
   BatchExemplar,
   BatchMetadata,
   Labels,
-  Lookups,
   Matcher,
-  PartMemory,
   SeriesColumns,
   WriteBatch,
 } from '../../model/index.ts';
 import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
-import type { ChargeRead } from '../sample_bytes.ts';
 import type { RecordPage } from '../wal/record_pages.ts';
 import type { ExportedBatch } from './export.ts';
 import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
 import type { LabelSource } from './shard_labels.ts';
+import type { SelectOptions } from './shard_queries.ts';
 import type { ShardScan } from './shard_scan.ts';
 import type { AppendOutcome } from './verdicts.ts';
 
@@ -31,6 +29,8 @@ export interface AppendOptions {
    * the first write.
    */
   readonly bypassOutOfOrder?: boolean;
+  /** With `bypassOutOfOrder`: no owner has accepted these samples, so their new series are subject to the limits. */
+  readonly isLate?: boolean;
   /**
    * The shard's owner has accepted these samples, so none within retention is refused for its age; out-of-order ones
    * keep their epoch. Resolves when all earlier appends are in the WAL too, even for an empty batch. Samples over a
@@ -94,9 +94,11 @@ export type ShardReader = Omit<
 >;
 
 export interface ShardStore {
+  /** Counts the times that everything was deleted. */
+  readonly incarnation: number;
   readonly shard: number;
   /** Digests and series of a time range, for comparing replicas. */
-  readonly scan: Pick<ShardScan, 'digests' | 'series'>;
+  readonly scan: Pick<ShardScan, 'digests' | 'series' | 'copies' | 'usage' | 'hasSeries'>;
   /** Set on the owner while remote write is configured. */
   observer: ShardObserver | undefined;
   /**
@@ -126,23 +128,20 @@ export interface ShardStore {
   recordsSince(sequence: number, bytesMax: number): Promise<RecordPage | undefined>;
   /**
    * Series sorted by labels, samples with fromMs <= t <= toMs; series without samples in range are left out. Rejects
-   * with BlockError (`window_damaged`) when something that the result needs can't be read. With lookups as `needed`,
-   * samples that are not the newest at any of their instants may be left out. With `'totals'`, each series may come
-   * as one sum, in any order. With `memory` the columns are cut from that, and good until it is used again. What lies
-   * in memory alone is given at once.
+   * with BlockError (`window_damaged`) when something that the result needs can't be read. What lies in memory alone is given at once.
    */
   select(
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
-    needed?: Lookups | 'totals',
-    memory?: PartMemory,
-    charge?: ChargeRead,
+    options?: SelectOptions,
   ): SeriesColumns[] | Promise<SeriesColumns[]>;
   /** How many series in memory pass the matchers. */
   matchCount(matchers: readonly Matcher[]): number;
   /** The label sets of the series with a sample in the range, sorted. */
   series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]>;
+  /** Older samples of the series have expired by the policy, and are in no result. */
+  keptFromMs(labels: Labels): number;
   /** For `findLabels`. */
   readonly labelSource: LabelSource;
   /** Of the series that pass any of the matcher sets, in the range. */
@@ -161,11 +160,11 @@ export interface ShardStore {
    */
   delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void>;
   /**
-   * All data for another replica: blocks come first and as they are, for `receiveBlock`, each to be read before the
-   * next is asked for; the rest in batches of at most `samplesMax` samples, each of one epoch.
+   * All data for another replica: blocks come first, for `receiveBlock`, each to be read before the
+   * next is asked for; the head in batches of at most `samplesMax` samples, each of one epoch.
    */
   copy(samplesMax: number): AsyncIterable<ExportedBatch | BlockCopy>;
-  /** As `copy`, but only the blocks that lie within the range and have no pending deletion. */
+  /** As `copy`, but only the blocks that lie within the range. A part of a long block is encoded again. */
   copyBlocks(fromMs: number, toMs: number): AsyncIterable<BlockCopy>;
   /**
    * Starts receiving a block from another replica's `copy`, given its header; undefined if the same block is here.
@@ -182,8 +181,11 @@ export interface ShardStore {
    * the next append. A crash before leaves all of the shard or nothing, so the caller has to repeat it.
    */
   deleteAll(): Promise<void>;
-  /** Flushes what is due, compacts, and deletes what is older than the retention time. */
-  maintain(nowMs: number): Promise<void>;
+  /**
+   * Flushes what is due, compacts, and deletes what is older than the retention time. A long block is rewritten for a small
+   * deletion only with `appliesAllDeletions`.
+   */
+  maintain(nowMs: number, appliesAllDeletions?: boolean): Promise<void>;
   /** Deletes older samples ahead of the retention time. */
   expireBefore(timeMs: number): Promise<void>;
   /** Flushes everything in memory, due or not; nothing older than the newest sample's block is taken in order then. */

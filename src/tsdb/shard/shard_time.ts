@@ -5,22 +5,17 @@
 
 import { blockRangeMs } from '../block/limits.ts';
 import type { HeadStore } from '../memory/head_store.ts';
+import type { History } from '../retention/history.ts';
 import type { StoreTime } from '../retention/store_time.ts';
 import { type AdmitRules, futureToleranceMs, lagMaxMs } from './admission.ts';
 import { dueFloorMs, outOfOrderFlushCount } from './block_flush.ts';
 import type { SeriesReserve } from './series_reserve.ts';
 import type { AppendOptions } from './shard_store.ts';
 
-/** What the configuration may change while the store is open; shared by the shards of a store. */
-export interface ShardRules {
-  /** 0: no limit. */
-  retentionMs: number;
-  outOfOrderWindowMs: number;
-}
-
 export interface ShardTimeDeps {
   readonly head: HeadStore;
-  readonly rules: ShardRules;
+  /** Shared by the shards of a store. */
+  readonly rules: History;
   /** Undefined: the clock is trusted. */
   readonly time: StoreTime | undefined;
   readonly reserve: SeriesReserve | undefined;
@@ -39,6 +34,9 @@ const endedMs = 5 * 60_000;
 /** An early flush writes all of a shard's series, so it must free at least this many, and this share of them. */
 const endedSeriesMin = 500;
 const endedShareMin = 1 / 8;
+/** The same without memory pressure, as when a large target has been spread or removed. */
+const endedSeriesMinAtEase = 40_000;
+const endedShareMinAtEase = 1 / 2;
 
 export class ShardTime {
   readonly #shard: number;
@@ -66,6 +64,7 @@ export class ShardTime {
     return {
       epoch,
       merge,
+      checksNewSeries: !merge || options.isLate === true,
       floorMs: merge ? this.expiryMs(nowMs) : this.#retainedFrom(time?.confirmedMs ?? nowMs),
       ceilingMs: merge ? Number.POSITIVE_INFINITY : nowMs + futureToleranceMs,
       presentMs: isAhead ? nowMs : Number.POSITIVE_INFINITY,
@@ -134,17 +133,21 @@ export class ShardTime {
     return dueMs > floorMs && head.minTimeMs(this.#shard) < dueMs;
   }
 
-  /** Under memory pressure, the floor of a flush that takes many ended series out of the head; otherwise undefined. */
+  /** The floor of a flush that takes many ended series out of the head. Without memory pressure, one in a block's range at most. */
   earlyFloorMs(nowMs: number): number | undefined {
     const { head, reserve } = this.#deps;
-    if (reserve?.isUnderPressure(head.churn.freeSlots) !== true) return undefined;
+    const { series } = head.stats(this.#shard);
+    const isAtEase = reserve?.isUnderPressure(head.churn.freeSlots) !== true;
+    const endedMin = isAtEase
+      ? Math.max(endedSeriesMinAtEase, series * endedShareMinAtEase)
+      : Math.max(endedSeriesMin, series * endedShareMin);
+    if (series < endedMin || (isAtEase && head.floorMs(this.#shard) % blockRangeMs > 0)) return undefined;
     if (nowMs - this.deltasAtMs < lagMaxMs) return undefined;
     // A sender that lags has not ended its series.
     const newestMs = nowMs - this.#lastAppendMs < endedMs ? head.maxTimeMs(this.#shard) : nowMs;
     const floorMs = Math.floor(Math.min(nowMs, newestMs, this.horizonMs)) - endedMs;
     if (!Number.isFinite(floorMs) || floorMs < head.floorMs(this.#shard) + endedMs) return undefined;
-    const ended = head.churn.endedCount(this.#shard, floorMs);
-    if (ended < Math.max(endedSeriesMin, head.stats(this.#shard).series * endedShareMin)) return undefined;
+    if (head.churn.endedCount(this.#shard, floorMs) < endedMin) return undefined;
     // Admission knows an early floor by its place inside a block's range.
     return floorMs % blockRangeMs === 0 ? floorMs - 1 : floorMs;
   }

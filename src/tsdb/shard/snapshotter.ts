@@ -86,7 +86,9 @@ export class HeadSnapshotter {
     if (this.#isStale || this.#hasClaim) return true;
     if (this.#unimaged < this.#dueCount) return false;
     const perSeries = Math.min(samplesPerSeries, this.#samplesMin);
-    this.#hasClaim = this.#unimaged >= head.stats(shard).series * perSeries && this.#pace.claim();
+    const { series, samples } = head.stats(shard);
+    // Flushed samples are not replayed.
+    this.#hasClaim = Math.min(this.#unimaged, samples) >= series * perSeries && this.#pace.claim();
     return this.#hasClaim;
   }
 

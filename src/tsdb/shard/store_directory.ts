@@ -32,25 +32,26 @@ import { openBlocks } from '../integrity/block_repair.ts';
 import type { RepairRequest } from '../integrity/incident.ts';
 import { type CheckScope, checkStore } from '../integrity/store_check.ts';
 import type { StoreIntegrity } from '../integrity/store_integrity.ts';
-import { joinedRanges } from '../joined_ranges.ts';
 import { openLevelEngine } from '../level_engine.ts';
 import { exemplarMetrics } from '../memory/exemplar_metrics.ts';
 import { ExemplarRing } from '../memory/exemplar_ring.ts';
 import { HeadStore } from '../memory/head_store.ts';
 import { type TsdbMetrics, tsdbMetrics } from '../metrics.ts';
 import { ReopenableEngine } from '../reopenable_engine.ts';
+import { type ClusterHistory, History, type NodeRetention } from '../retention/history.ts';
+import type { Stage } from '../retention/stage.ts';
 import { StoreTime } from '../retention/store_time.ts';
-import { kindRange, shardOfKey, shardsFrom, storeKey, WalKeyKind } from '../wal/keys.ts';
+import { shardOfKey, shardsFrom, storeKey } from '../wal/keys.ts';
 import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
 import { ShardWal } from '../wal/shard_wal.ts';
 import { type ActiveSeriesRequest, visitActiveSeries } from './active_series.ts';
 import { Admission } from './admission.ts';
+import { FreedSpace } from './freed_space.ts';
 import { Maintenance } from './maintenance.ts';
 import { ReplayLot } from './replay_lot.ts';
 import type { SeriesQuotas } from './series_quotas.ts';
 import type { SeriesReserve } from './series_reserve.ts';
 import type { ShardStore } from './shard_store.ts';
-import type { ShardRules } from './shard_time.ts';
 import { HeadSnapshotter, SnapshotPace } from './snapshotter.ts';
 import { TsdbShard } from './tsdb_shard.ts';
 
@@ -67,7 +68,7 @@ const outOfOrderSamplesMax = 4_000_000;
 const symbolLimits = { symbolsMax: 2 ** 26, bytesMax: 2 ** 31 } as const;
 
 /** What may change while the store is open. */
-export interface StoreSettings {
+export interface StoreSettings extends NodeRetention {
   /** 0: no limit. */
   readonly retentionMs: number;
   /** While blocks and WAL together exceed this, the oldest blocks are deleted; 0: no limit. */
@@ -101,6 +102,8 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly pastChanges?: PastChanges;
 }
 
+/** A store works this long on a backlog of compactions, before the other stores of its worker get their turn. */
+const backlogMs = 20_000;
 /** Retention that trims the head does so every minute. */
 const expiryWalStepMs = 3_600_000;
 
@@ -112,6 +115,8 @@ export interface RetentionStatus {
   readonly expiredBeforeMs: number;
   /** The present limits keep no older sample. */
   readonly retainedFromMs: number;
+  /** See `History.hiddenAgeMs`. */
+  readonly hiddenAgeMs: number | undefined;
   /** The oldest timestamp of each open shard; Infinity for an empty one. */
   readonly oldestMs: ReadonlyMap<number, number>;
 }
@@ -127,8 +132,10 @@ export interface StoreDirectory {
   /** Shards that have something on disk, ascending. */
   listShards(): Promise<number[]>;
   configure(settings: StoreSettings): void;
-  /** Flushes, compacts and deletes what is due in all open shards, one after another. */
-  maintain(): Promise<void>;
+  follow(cluster: ClusterHistory): void;
+  readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
+  /** Flushes, compacts and deletes what is due in all open shards, one after another. See `ShardStore.maintain`. */
+  maintain(appliesAllDeletions?: boolean): Promise<void>;
   /** Oldest and newest of the samples in memory; Infinity and -Infinity when there are none. */
   headTimes(): { readonly minMs: number; readonly maxMs: number };
   /** Of what these shards have in memory; undefined: of everything, which is cheaper. */
@@ -187,7 +194,7 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly #admission: Admission;
   readonly #payload = new ByteWriter(16 * 1024);
   readonly #blockDeps: BlockSetDeps;
-  readonly #rules: ShardRules;
+  readonly #rules: History;
   readonly #time: StoreTime | undefined;
   #retentionBytes: number;
   /** The cutoff of the last deletion that was logged, or found at the start. */
@@ -197,8 +204,8 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly #snapshotPace: SnapshotPace;
   readonly #shards = new Map<number, Promise<TsdbShard>>();
   readonly #blocks = new Map<number, BlockSet>();
-  /** Shards whose WALs have become shorter. */
-  readonly #truncated = new Set<number>();
+  readonly #freed = new FreedSpace();
+  readonly #closing = new AbortController();
   /** Shards that are being opened, and what those before them have gathered their samples in. */
   #openings = 0;
   #lots: ReplayLot[] = [];
@@ -238,10 +245,8 @@ class EngineStoreDirectory implements StoreDirectory {
     );
     this.#exemplars.outOfOrderWindowMs = options.outOfOrderWindowMs ?? 0;
     this.#admission = new Admission(this.#head, this.#exemplars, options.reserve, options.quotas);
-    this.#rules = {
-      retentionMs: options.retentionMs,
-      outOfOrderWindowMs: options.outOfOrderWindowMs ?? 0,
-    };
+    const node = { retentionBytes: 0, outOfOrderWindowMs: 0, ...options };
+    this.#rules = new History(node, { clock, pastChanges: this.#pastChanges });
     this.#time = options.distrustsClock === true ? new StoreTime(clock, this.#rules) : undefined;
     this.#retentionBytes = options.retentionBytes ?? 0;
     this.#blockDeps = {
@@ -251,6 +256,9 @@ class EngineStoreDirectory implements StoreDirectory {
       log,
       breathe: () => nextTurn(systemClock),
       metrics: blockMetrics(registry),
+      history: this.#rules,
+      closing: this.#closing.signal,
+      onRetired: (shard, header) => this.#freed.noteBlock(shard, header),
       onDamage: (shard) => options.integrity?.suspects.add(shard),
     };
     this.#snapshotPace = new SnapshotPace(clock);
@@ -282,11 +290,19 @@ class EngineStoreDirectory implements StoreDirectory {
   }
 
   configure(settings: StoreSettings): void {
-    this.#rules.retentionMs = settings.retentionMs;
-    this.#rules.outOfOrderWindowMs = settings.outOfOrderWindowMs;
+    this.#rules.configure(settings);
     this.#retentionBytes = settings.retentionBytes;
     this.#exemplars.outOfOrderWindowMs = settings.outOfOrderWindowMs;
     this.#exemplars.resize(settings.exemplarsMax);
+  }
+
+  follow(cluster: ClusterHistory): void {
+    this.#rules.follow(cluster);
+  }
+
+  get stage(): Stage {
+    this.#advanceHistory();
+    return this.#rules.stage;
   }
 
   async confirmTime(): Promise<void> {
@@ -294,9 +310,19 @@ class EngineStoreDirectory implements StoreDirectory {
     await this.#time?.load(this.#engine);
     this.#loggedExpiryMs = this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
     this.#time?.start(Math.max(...shards.map((shard) => shard.stats().maxTimeMs)));
+    this.#advanceHistory();
     for (const shard of shards) await this.#enforceRetention(shard);
     this.#logExpiry();
     await this.#saveTime();
+  }
+
+  #advanceHistory(): void {
+    const former = this.#rules.stage;
+    this.#rules.advance(this.#time?.confirmedMs ?? this.#clock.nowMs());
+    const { stage } = this.#rules;
+    if (stage === former || stage.beforeMs === 0) return;
+    const before = new Date(stage.beforeMs).toISOString();
+    this.#options.log.info({ before }, 'Compaction applies the policy to old samples');
   }
 
   #logExpiry(): void {
@@ -336,49 +362,53 @@ class EngineStoreDirectory implements StoreDirectory {
       confirmedMs: this.#time?.confirmedMs ?? this.#clock.nowMs(),
       expiredBeforeMs: this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY,
       retainedFromMs: this.#time?.retainedFromMs(this.#retentionBytes) ?? Number.NEGATIVE_INFINITY,
+      hiddenAgeMs: this.#rules.hiddenAgeMs,
       oldestMs: new Map(stats.map(({ shard, minTimeMs }) => [shard, minTimeMs])),
     };
   }
 
-  async maintain(): Promise<void> {
-    for (const opening of [...this.#shards.values()]) {
-      const shard = await opening.catch(() => undefined);
-      if (shard !== undefined) await this.#maintenance.request(shard);
-    }
+  async maintain(appliesAllDeletions = false): Promise<void> {
+    this.#advanceHistory();
+    for (const { compactor } of this.#blocks.values()) compactor.appliesAllDeletions ||= appliesAllDeletions;
+    const untilMs = this.#clock.monotonicMs() + backlogMs;
+    let due = await this.#openShards();
+    do {
+      for (const shard of due) await this.#maintenance.request(shard);
+      due = this.#closed === undefined ? due.filter(({ isCompactionDue }) => isCompactionDue) : [];
+    } while (due.length > 0 && (appliesAllDeletions || this.#clock.monotonicMs() < untilMs));
     if (this.#retentionBytes > 0 && this.#blocks.size > 0)
       await this.#enforceSize(this.#retentionBytes * this.sizeWeight);
     this.#logExpiry();
     await this.#saveTime();
-    await this.#compactWals();
+    await this.#reclaimSpace();
   }
 
-  /**
-   * Most writes are WAL records that are deleted hours later, and LevelDB frees their space only when it compacts
-   * their key range. Without this, three bytes per sample would stay, beside less than one in blocks.
-   */
-  async #compactWals(): Promise<void> {
-    const shards = [...this.#truncated].sort((a, b) => a - b);
-    this.#truncated.clear();
-    const ranges = shards.flatMap((shard) =>
-      [WalKeyKind.Snapshot, WalKeyKind.Record].map((kind) => kindRange(shard, kind)),
-    );
+  async #reclaimSpace(): Promise<void> {
     try {
-      for await (const range of joinedRanges(ranges, this.#engine)) {
-        if (this.#closed !== undefined) return;
-        await this.#engine.compact(range);
-      }
+      await this.#freed.reclaim(this.#engine, this.#closing.signal);
     } catch (error) {
       if (!isDiskTrouble(error) && this.#closed === undefined)
-        this.#options.log.error({ err: errorText(error) }, 'Failed to compact the WAL');
+        this.#options.log.error({ err: errorText(error) }, 'Failed to reclaim the space of deleted data');
     }
   }
 
   async #enforceSize(bytesMax: number): Promise<void> {
     try {
-      const walBytes = (await this.#openShards()).reduce((sum, shard) => sum + shard.stats().walBytes, 0);
-      await enforceSize([...this.#blocks.values()], Math.max(0, bytesMax - walBytes), (endMs) => {
+      const shards = await this.#openShards();
+      const walBytes = shards.reduce((sum, shard) => sum + shard.stats().walBytes, 0);
+      await enforceSize([...this.#blocks.values()], Math.max(0, bytesMax - walBytes), async (set, endMs) => {
+        try {
+          await shards.find(({ shard }) => shard === set.shard)?.flushOutOfOrder(endMs);
+        } catch (error) {
+          // On a full disk, dropping blocks is what makes room.
+          const fields = { shard: set.shard, err: errorText(error) };
+          this.#options.log.warn(fields, 'Failed to flush out-of-order samples before deleting blocks');
+        }
+        const freed = await set.dropOldest(endMs);
+        if (freed === 0) return 0;
         this.#time?.noteExpiredEarly(endMs, this.#retentionBytes);
         this.#pastChanges.note(0, this.#clock.nowMs());
+        return freed;
       });
     } catch (error) {
       this.#options.log.error({ err: errorText(error) }, 'Enforcing the retention size failed');
@@ -410,7 +440,7 @@ class EngineStoreDirectory implements StoreDirectory {
   check(scope: CheckScope): Promise<RepairRequest | undefined> {
     const { integrity } = this.#options;
     assert(integrity !== undefined, 'a store that is checked has access to its files');
-    return checkStore(integrity.files, this.#blocks, this.#blockDeps, scope);
+    return checkStore(integrity, this.#blocks, this.#blockDeps, scope);
   }
 
   setLowSpace(reason: string | undefined): void {
@@ -428,6 +458,7 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async #close(): Promise<void> {
     const stopped = this.#maintenance.stop();
+    this.#closing.abort(new StoreError(storeErrorCodes.closed, 'the store is closing'));
     const shards = await this.#openShards();
     // A round of maintenance may wait for them.
     for (const shard of shards) shard.endReading();
@@ -480,7 +511,7 @@ class EngineStoreDirectory implements StoreDirectory {
       breathe: this.#blockDeps.breathe,
       snapshotter: new HeadSnapshotter(this.#snapshotPace, this.#options.snapshotSamplesMin),
       requestMaintenance: (due) => this.#maintenance.request(due),
-      onTruncated: (one) => this.#truncated.add(one),
+      onTruncated: (one) => this.#freed.noteWal(one),
     });
     try {
       await this.#replay(store);

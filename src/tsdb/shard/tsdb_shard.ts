@@ -9,9 +9,7 @@ import { assert, type ByteWriter, type Clock } from '../../base/index.ts';
 import type {
   BatchMetadata,
   Labels,
-  Lookups,
   Matcher,
-  PartMemory,
   PastChanges,
   SeriesColumns,
   WriteBatch,
@@ -19,16 +17,20 @@ import type {
 import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
 import type { BlockHeader } from '../block/block_header.ts';
 import type { BlockSet } from '../block/block_set.ts';
-import { blockRangeMs, blocksOfDayMax, compactedBlockRangeMs, importedEpoch } from '../block/limits.ts';
+import {
+  blockRangeMs,
+  blocksOfDayMax,
+  compactedBlockRangeMs,
+  importedEpoch,
+  isLong,
+} from '../block/limits.ts';
 import { Pace } from '../block/pace.ts';
-import type { Overlay } from '../block/select_blocks.ts';
 import { assertDeletion } from '../block/tombstone.ts';
 import type { Cardinality } from '../cardinality.ts';
 import { type Entry, entriesOf, type StoreEngine } from '../engine.ts';
 import type { GroupCommit } from '../group_commit.ts';
 import type { ExemplarRing } from '../memory/exemplar_ring.ts';
 import type { TsdbMetrics } from '../metrics.ts';
-import { type ChargeRead, sampleBytes } from '../sample_bytes.ts';
 import { DamagedSnapshotError } from '../wal/head_snapshot_store.ts';
 import { shardRange } from '../wal/keys.ts';
 import { encodeDeletion, encodeSamples } from '../wal/record.ts';
@@ -39,7 +41,7 @@ import { type Admission, assertEpoch, lagMaxMs, oldestOf } from './admission.ts'
 import { dropped, flushCut } from './block_flush.ts';
 import { Changes } from './changes.ts';
 import { hasDeltas, withTotals } from './delta_totals.ts';
-import { type ExportedBatch, exportShard } from './export.ts';
+import { type ExportedBatch, exportHead } from './export.ts';
 import { type Extent, extentsOf } from './extents.ts';
 import { type ShardObserver, withNotes } from './observer.ts';
 import { HeadReplay } from './replay.ts';
@@ -47,7 +49,15 @@ import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
 import { ShardCounts } from './shard_counts.ts';
 import type { LabelSource } from './shard_labels.ts';
+import {
+  keptFromMs,
+  labelSourceOf,
+  type SelectOptions,
+  selectFromShard,
+  seriesOfShard,
+} from './shard_queries.ts';
 import { ShardScan } from './shard_scan.ts';
+import { statsOfShard } from './shard_stats.ts';
 import type {
   AppendOptions,
   ExemplarSeries,
@@ -88,6 +98,8 @@ export class TsdbShard implements ShardStore {
   readonly shard: number;
   readonly scan: ShardScan;
   observer: ShardObserver | undefined;
+  /** The last round of maintenance ended before compaction was done. */
+  isCompactionDue = false;
   readonly #deps: ShardDeps;
   readonly #metadata = new Map<string, BatchMetadata>();
   readonly #counts: ShardCounts;
@@ -95,14 +107,13 @@ export class TsdbShard implements ShardStore {
   readonly #time: ShardTime;
   /** WAL ids of series that are gone and whose definitions may still be on the disk. */
   #gone: number[] = [];
-  /** Counts the times that everything was deleted. */
-  #incarnation = 0;
+  incarnation = 0;
   /**
    * The WAL sequence at the last deletion or received block: records up to here do not describe the shard's contents.
    */
   #unloggedThrough = 0;
   #isFlushing = false;
-  /** A flush failed: the samples that it cut off are still in memory below the floor. */
+  /** A flush failed: the floor may not be on the disk, and the samples below it may be in no block. */
   #isCutOpen = false;
   /** The shard was deleted in memory, but perhaps not on disk. */
   #isEraseDue = false;
@@ -226,40 +237,25 @@ export class TsdbShard implements ShardStore {
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
-    needed?: Lookups | 'totals',
-    memory?: PartMemory,
-    charge?: ChargeRead,
+    options: SelectOptions = {},
   ): SeriesColumns[] | Promise<SeriesColumns[]> {
-    const { head, blocks } = this.#deps;
-    const takesTotals = needed === 'totals';
-    const newest = head.select(this.shard, matchers, fromMs, toMs, takesTotals ? undefined : needed, memory);
-    charge?.(sampleBytes(newest));
-    const outOfOrder = head.selectOutOfOrder(this.shard, matchers, fromMs, toMs);
-    if (outOfOrder.length === 0 && !blocks.mayMatch(matchers, fromMs, toMs)) return newest;
-    const overlays: Overlay[] = [{ epoch: Number.POSITIVE_INFINITY, columns: newest }, ...outOfOrder];
-    return blocks.select(matchers, fromMs, toMs, overlays, { memory, charge, takesTotals });
+    return selectFromShard(this.shard, this.#deps, matchers, fromMs, toMs, options);
   }
 
   matchCount(matchers: readonly Matcher[]): number {
     return this.#deps.head.matchCount(this.shard, matchers);
   }
 
-  async series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
-    const newest = this.#deps.head.labelSets(this.shard, matchers, fromMs, toMs);
-    const flushed = await this.#deps.blocks.series(matchers, fromMs, toMs);
-    if (flushed.length === 0) return newest;
-    const all = new Map(flushed.map((labels) => [labels.key(), labels]));
-    for (const labels of newest) all.set(labels.key(), labels);
-    return [...all.values()].sort((a, b) => a.compare(b));
+  series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
+    return seriesOfShard(this.shard, this.#deps, matchers, fromMs, toMs);
+  }
+
+  keptFromMs(labels: Labels): number {
+    return keptFromMs(this.#deps.rules.expiries(Number.NEGATIVE_INFINITY), labels);
   }
 
   get labelSource(): LabelSource {
-    return {
-      shard: this.shard,
-      head: this.#deps.head,
-      blocks: this.#deps.blocks,
-      pace: () => this.#pace(),
-    };
+    return labelSourceOf(this.shard, this.#deps, () => this.#pace());
   }
 
   exemplars(anyOf: readonly (readonly Matcher[])[], fromMs: number, toMs: number): ExemplarSeries[] {
@@ -280,21 +276,7 @@ export class TsdbShard implements ShardStore {
   }
 
   stats(): ShardStats {
-    const { head, log, blocks } = this.#deps;
-    const { series, samples } = head.stats(this.shard);
-    const outOfOrder = head.timesBelowFloor(this.shard);
-    const flushed = blocks.stats();
-    const headMinTimeMs = Math.min(head.minTimeMs(this.shard), outOfOrder.minTimeMs);
-    return {
-      series,
-      samples: samples + flushed.samples,
-      minTimeMs: Math.min(headMinTimeMs, flushed.minTimeMs),
-      headMinTimeMs,
-      maxTimeMs: Math.max(head.maxTimeMs(this.shard), outOfOrder.maxTimeMs, flushed.maxTimeMs),
-      walBytes: log.bytes,
-      blocks: flushed.blocks,
-      blocksBytes: flushed.bytes,
-    };
+    return statsOfShard(this.shard, this.#deps, this.#deps.log.bytes);
   }
 
   extents(): Extent[] {
@@ -329,26 +311,22 @@ export class TsdbShard implements ShardStore {
     const { head, blocks } = this.#deps;
     const copied = new Set<BlockHeader>();
     // Most of it is in blocks that change no more: flushing and deletions need not wait for these.
-    yield* blocks.copies(copied);
+    yield* blocks.copies.except(copied);
     const leave = await this.#changes.read();
     try {
-      yield* blocks.copies(copied);
-      yield* exportShard(
-        this.shard,
-        head,
-        blocks.exportSeries(({ header }) => !copied.has(header)),
-        samplesMax,
-      );
+      yield* blocks.copies.except(copied);
+      yield* exportHead(this.shard, head, samplesMax);
     } finally {
       leave();
     }
   }
 
-  copyBlocks(fromMs: number, toMs: number): AsyncIterable<BlockCopy> {
+  async *copyBlocks(fromMs: number, toMs: number): AsyncGenerator<BlockCopy> {
     const { blocks } = this.#deps;
-    return blocks.copies(
-      new Set(blocks.blocks().filter((one) => one.minTimeMs < fromMs || one.maxTimeMs > toMs)),
-    );
+    const outside = blocks.blocks().filter((one) => one.minTimeMs < fromMs || one.maxTimeMs > toMs);
+    if (outside.some((one) => isLong(one) && one.minTimeMs <= toMs && one.maxTimeMs >= fromMs))
+      yield* this.scan.copies({ fromMs, toMs });
+    else yield* blocks.copies.except(new Set(outside));
   }
 
   async receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {
@@ -382,16 +360,18 @@ export class TsdbShard implements ShardStore {
 
   async #raiseFloor(floorMs: number): Promise<void> {
     const { head, log } = this.#deps;
-    if (floorMs <= head.floorMs(this.shard)) return;
-    await this.#flush(floorMs);
+    if (floorMs <= head.floorMs(this.shard) && !this.#isCutOpen) return;
+    await this.#flush(Math.max(floorMs, head.floorMs(this.shard)));
     if (floorMs <= head.floorMs(this.shard)) return;
     // There was nothing to flush.
+    this.#isCutOpen = true;
     head.cut(this.shard, floorMs);
     await this.#truncate(log.lastSequence, floorMs);
+    this.#isCutOpen = false;
   }
 
   hasBlock(head: Uint8Array): Promise<boolean> {
-    return this.#deps.blocks.has(head);
+    return this.#deps.blocks.copies.has(head);
   }
 
   async *snapshot(): AsyncIterable<Entry> {
@@ -403,7 +383,7 @@ export class TsdbShard implements ShardStore {
   async deleteAll(): Promise<void> {
     const { commit, log, blocks } = this.#deps;
     commit.assertReady();
-    this.#incarnation++;
+    this.incarnation++;
     this.#deps.pastChanges.note(0, this.#deps.clock.nowMs());
     this.#forgetMemory();
     this.#gone = [];
@@ -437,16 +417,21 @@ export class TsdbShard implements ShardStore {
     }
   }
 
-  maintain(nowMs: number): Promise<void> {
-    const { commit, blocks } = this.#deps;
+  maintain(nowMs: number, appliesAllDeletions = false): Promise<void> {
+    const { commit, blocks, head } = this.#deps;
+    blocks.compactor.appliesAllDeletions ||= appliesAllDeletions;
     return this.#changes.make(async () => {
+      this.isCompactionDue = false;
       if (this.#isEraseDue) await this.#erase();
       if (this.#isFlushDue(nowMs)) await this.#flush(this.#time.dueMs(nowMs));
       const earlyMs = this.#time.earlyFloorMs(nowMs);
       if (earlyMs !== undefined) await this.#flush(earlyMs);
       // A deletion that the disk has refused must not reach it in part, through a compacted block.
-      for (let round = 0; round < compactionsMax && !commit.isInTrouble; round++)
-        if (!(await blocks.compact(Math.min(nowMs, this.#time.horizonMs)))) break;
+      // A day is not over while a lagging sender still fills it.
+      const presentMs = Math.min(nowMs, this.#time.horizonMs, head.minTimeMs(this.shard) + blockRangeMs);
+      let rounds = 0;
+      while (!this.isCompactionDue && !commit.isInTrouble && (await blocks.compact(presentMs)))
+        this.isCompactionDue = ++rounds >= compactionsMax;
       await this.#dropBefore(this.#time.expiryMs(nowMs));
       if (this.#isSnapshotDue() && !this.#isCutOpen && !commit.isInTrouble) await this.#makeSnapshot();
     });
@@ -458,13 +443,13 @@ export class TsdbShard implements ShardStore {
 
   async #makeSnapshot(): Promise<void> {
     const { clock, log, metrics } = this.#deps;
-    const incarnation = this.#incarnation;
+    const incarnation = this.incarnation;
     const beganMs = clock.monotonicMs();
     await this.#deps.snapshotter.run({
       ...this.#deps,
       shard: this.shard,
       pace: this.#pace(),
-      isCurrent: () => incarnation === this.#incarnation,
+      isCurrent: () => incarnation === this.incarnation,
       define: () => this.#letGo(log.flushed),
     });
     metrics.snapshotSeconds.observe((clock.monotonicMs() - beganMs) / 1000);
@@ -483,6 +468,16 @@ export class TsdbShard implements ShardStore {
   flushHead(): Promise<void> {
     const newestMs = this.#deps.head.maxTimeMs(this.shard);
     return this.#changes.make(() => this.#flush((Math.floor(newestMs / blockRangeMs) + 1) * blockRangeMs));
+  }
+
+  /**
+   * Comes before blocks that end at `endMs` are dropped. An out-of-order sample that lost a conflict with one of theirs
+   * would otherwise become visible.
+   */
+  async flushOutOfOrder(endMs: number): Promise<void> {
+    const { head } = this.#deps;
+    if (head.timesBelowFloor(this.shard).minTimeMs >= endMs) return;
+    await this.#changes.make(() => this.#flush(head.floorMs(this.shard)));
   }
 
   /** Ends exports that are in progress. */
@@ -529,15 +524,15 @@ export class TsdbShard implements ShardStore {
     try {
       const cut = head.cut(this.shard, floorMs);
       const throughSequence = log.lastSequence;
-      const incarnation = this.#incarnation;
-      const isCurrent = (): boolean => incarnation === this.#incarnation;
+      const incarnation = this.incarnation;
+      const isCurrent = (): boolean => incarnation === this.incarnation;
       const parts = { ...this.#deps, shard: this.shard, pace: this.#pace(), isCurrent };
       const gone = await flushCut(parts, cut, throughSequence);
       if (!isCurrent()) return;
       for (const id of gone) this.#gone.push(id);
-      this.#isCutOpen = false;
       this.#countSeries();
       await this.#truncate(throughSequence, cut.floorMs);
+      this.#isCutOpen = false;
       if (log.snapshot.exists && isCurrent()) this.#deps.snapshotter.renew();
     } finally {
       this.#isFlushing = false;
@@ -566,14 +561,14 @@ export class TsdbShard implements ShardStore {
       isAnythingOld &&
       Math.min(head.minTimeMs(this.shard), head.timesBelowFloor(this.shard).minTimeMs) < floorMs;
     if (hasOldHead || blocks.oldestEndMs <= floorMs) this.#deps.time?.noteExpired(floorMs);
-    const incarnation = this.#incarnation;
+    const incarnation = this.incarnation;
     if (isAnythingOld) {
       const steps = head.dropBefore(this.shard, floorMs);
       for (const id of await dropped(steps, this.#pace())) this.#gone.push(id);
       this.#countSeries();
     }
     await blocks.dropBefore(floorMs);
-    if (isAnythingOld && incarnation === this.#incarnation) await this.#truncate(log.lastSequence, floorMs);
+    if (isAnythingOld && incarnation === this.incarnation) await this.#truncate(log.lastSequence, floorMs);
   }
 
   #isFlushDue(nowMs: number): boolean {

@@ -14,8 +14,9 @@ import type {
 
 /** What survives the engine. Keys are hexadecimal, which sorts as the bytes do. */
 export class MemoryDisk {
-  #current = new Map<string, Uint8Array>();
-  #synced = new Map<string, Uint8Array>();
+  readonly #current = new Map<string, Uint8Array>();
+  /** For each key that has changed since the last sync, its value then. */
+  readonly #synced = new Map<string, Uint8Array | undefined>();
   /** When set, the next write fails with it. */
   nextWriteError: Error | undefined;
   /** The operations of every write, and whether it was synced. */
@@ -33,12 +34,21 @@ export class MemoryDisk {
   }
 
   set(key: string, value: Uint8Array): void {
+    this.#noteChange(key);
     this.#current.set(key, value);
+  }
+
+  #noteChange(key: string): void {
+    if (!this.#synced.has(key)) this.#synced.set(key, this.#current.get(key));
   }
 
   /** Everything since the last sync is gone. */
   cutPower(): void {
-    this.#current = new Map(this.#synced);
+    for (const [key, value] of this.#synced) {
+      if (value === undefined) this.#current.delete(key);
+      else this.#current.set(key, value);
+    }
+    this.#synced.clear();
   }
 
   apply(operations: readonly KeyOperation[], sync: boolean): void {
@@ -48,10 +58,10 @@ export class MemoryDisk {
     this.writes.push({ operations, sync });
     for (const operation of operations) {
       const key = Buffer.from(operation.key).toString('hex');
-      if (operation.type === 'put') this.#current.set(key, operation.value.slice());
-      else this.#current.delete(key);
+      if (operation.type === 'put') this.set(key, operation.value.slice());
+      else this.delete(key);
     }
-    if (sync) this.#synced = new Map(this.#current);
+    if (sync) this.#synced.clear();
   }
 
   keysIn(range: KeyRange): string[] {
@@ -61,6 +71,7 @@ export class MemoryDisk {
   }
 
   delete(key: string): void {
+    this.#noteChange(key);
     this.#current.delete(key);
   }
 }

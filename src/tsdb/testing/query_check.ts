@@ -60,9 +60,9 @@ async function inUsedMemory(
   { matchers, fromMs, toMs }: Examination['query'],
 ): Promise<ReadSample[]> {
   const memory = new PartMemory();
-  await shard.select([], Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, undefined, memory);
+  await shard.select([], Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, { memory });
   memory.reuse();
-  const series = await shard.select(matchers, fromMs, toMs, undefined, memory);
+  const series = await shard.select(matchers, fromMs, toMs, { memory });
   return samplesOf(series.toSorted((a, b) => a.labels.compare(b.labels)));
 }
 

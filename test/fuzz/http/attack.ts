@@ -9,7 +9,8 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 import { type RawRequest, rawHttp } from '../../../src/api/testing/raw_http.ts';
 import { type Random, seededRandom } from '../../../src/base/index.ts';
-import { type HttpNode, startNode } from '../../http/node.ts';
+import type { TestNode } from '../../harness/node.ts';
+import { startNode } from '../../harness/nodes.ts';
 import { randomBody } from './bodies.ts';
 import { serveHostile } from './hostile_targets.ts';
 import { randomRequest } from './requests.ts';
@@ -118,7 +119,7 @@ function configOf(port: number): string {
 const streamPaths = ['/api/v1/write', '/api/v1/read', '/api/v1/otlp/v1/metrics', '/api/v1/query'];
 
 /** Milliseconds until a good request has its answer, or what it got instead. One that is put off comes again. */
-async function probe(node: HttpNode): Promise<number | string> {
+async function probe(node: TestNode): Promise<number | string> {
   const start = performance.now();
   const signal = AbortSignal.timeout(probeMsMax);
   try {
@@ -129,12 +130,12 @@ async function probe(node: HttpNode): Promise<number | string> {
       if (response.status !== 503) return `a good query got ${response.status} ${text}`;
     }
   } catch (error) {
-    return `a good query got ${String(error)}: ${node.log()}`;
+    return `a good query got ${String(error)}: ${node.logTail()}`;
   }
 }
 
 async function batchOf(
-  node: HttpNode,
+  node: TestNode,
   random: Random,
   note: (status: number, bad?: string) => void,
 ): Promise<void> {
@@ -143,7 +144,7 @@ async function batchOf(
   );
   await Promise.all(
     requests.map(async (request) => {
-      const response = await rawHttp(node.port, request);
+      const response = await rawHttp(node.webPort, request);
       note(response.status, judge(request, response));
     }),
   );
@@ -164,7 +165,7 @@ export async function attack(
   const flags = ['--web.enable-admin-api', '--web.enable-otlp-receiver', '--query.timeout=5s'];
   const features = '--enable-feature=native-histograms,exemplar-storage';
   const config = configOf((targets.address() as AddressInfo).port);
-  const node = await startNode(context, [...flags, features], undefined, config);
+  const node = await startNode(context, [...flags, features], config);
   const memory = { start: residentBytes(node.pid), peak: 0, end: 0 };
   const statuses: Record<string, number> = {};
   const bad: string[] = [];
@@ -175,15 +176,19 @@ export async function attack(
     if (problem !== undefined) bad.push(problem);
   };
   const endMs = performance.now() + options.minutesMax * 60_000;
-  let slow = slowLoris(node.port);
+  let slow = slowLoris(node.webPort);
   for (let round = 0; isAlive && requests < options.requestsMax && performance.now() < endMs; round++) {
     await batchOf(node, random, note);
     if (round % Math.ceil(options.requestsPerStream / atOnce) === 0) {
       note(
-        await stream(node.port, streamPaths[random.below(streamPaths.length)] ?? '', random.below(2) === 0),
+        await stream(
+          node.webPort,
+          streamPaths[random.below(streamPaths.length)] ?? '',
+          random.below(2) === 0,
+        ),
       );
       for (const socket of slow) socket.destroy();
-      slow = slowLoris(node.port);
+      slow = slowLoris(node.webPort);
     }
     const probed = await probe(node);
     if (typeof probed === 'number') slowestProbeMs = Math.max(slowestProbeMs, probed);
@@ -201,7 +206,7 @@ export async function attack(
 }
 
 /** How many scrapes of hostile targets there were, by what `up` has. */
-async function scrapesOf(node: HttpNode): Promise<number> {
+async function scrapesOf(node: TestNode): Promise<number> {
   const query = encodeURIComponent('sum(count_over_time(up[1h]))');
   const response = await fetch(`${node.url}/api/v1/query?query=${query}`);
   const { data } = (await response.json()) as { data: { result: { value: [number, string] }[] } };

@@ -3,23 +3,19 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { until } from '../../scenario/api.ts';
+import { freePorts } from '../../../src/base/testing/ports.ts';
+import { until } from '../../harness/api.ts';
+import type { Server } from '../../harness/child.ts';
+import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
 import { api, type LabelRecord } from '../compare.ts';
-import {
-  type Cleanup,
-  freePorts,
-  type Program,
-  startCluster,
-  startReal,
-  testDirectory,
-} from '../programs.ts';
+import { startReal } from '../programs.ts';
 import type { Service } from '../services.ts';
 
 const deadlineMs = 90_000;
 /** Added to Prometheus after the release that the tests compare with. */
 const newerLabels = /^__meta_(kubernetes_node_condition_|docker_container_image|ec2_default_ipv6)/;
 
-async function discovered({ url }: Program): Promise<string[]> {
+async function discovered({ url }: Server): Promise<string[]> {
   const { droppedTargets } = (await api(url, 'targets')).data as {
     droppedTargets: { discoveredLabels: LabelRecord }[];
   };
@@ -78,7 +74,7 @@ export async function compareDiscovery(
           real.filter((line) => !own.includes(line)),
         ];
         assert.fail(
-          `${error} ${JSON.stringify({ onlyOwn, onlyReal }, undefined, 1)}\n${node.log()}\n${peer.log()}`,
+          `${error} ${JSON.stringify({ onlyOwn, onlyReal }, undefined, 1)}\n${node.logTail()}\n${peer.logTail()}`,
         );
       });
     },

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { checkDiscovery } from '../../../src/cli/check_discovery.ts';
 import { serveProvider } from '../../discovery/provider.ts';
+import { testDirectory } from '../../harness/nodes.ts';
 import { type LabelRecord, labelText } from '../compare.ts';
-import { realTool, skipWithoutPeers, testDirectory } from '../programs.ts';
+import { realTool, skipWithoutPeers } from '../programs.ts';
 
 const Labels = { 'a.b': 'c' };
 const Ports = [

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { firstIdentity } from '../../../src/http/testing/identities.ts';
-import { currentProgram } from '../../cluster/test_nodes.ts';
+import { currentProgram } from '../../harness/node.ts';
 import { skipWithoutPeers as skip } from '../programs.ts';
 import {
   assertNoNewLint,

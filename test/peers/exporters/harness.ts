@@ -9,8 +9,10 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type PeerProcess, startProcess } from '../../../bench/peers/process.ts';
 import { endProcess } from '../../../src/base/testing/peer.ts';
-import { until } from '../../scenario/api.ts';
-import { type Cleanup, freePorts, realTool, testDirectory } from '../programs.ts';
+import { freePorts } from '../../../src/base/testing/ports.ts';
+import { until } from '../../harness/api.ts';
+import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
+import { realTool } from '../programs.ts';
 
 const torchring = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));
 export const servicesUp: string = process.env['TORCHRING_SERVICES_UP'] ?? '';

@@ -4,7 +4,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../../src/base/testing/peer.ts';
-import { type PeerNode, type Program, startCluster, startReal, testDirectory } from '../programs.ts';
+import type { Server } from '../../harness/child.ts';
+import type { TestNode } from '../../harness/node.ts';
+import { startCluster, testDirectory } from '../../harness/nodes.ts';
+import { startReal } from '../programs.ts';
 import { churn } from './churn.ts';
 import { compareRandom } from './compare_random.ts';
 import { clusterFlags, emptyReceiver } from './receiver.ts';
@@ -15,7 +18,7 @@ const queriesOfChurn = 200;
 /** An empty Prometheus, and an empty cluster of ours. */
 async function startBoth(
   context: TestContext,
-): Promise<{ real: Program; nodes: PeerNode[]; configFile: string; flags: string[] }> {
+): Promise<{ real: Server; nodes: TestNode[]; configFile: string; flags: string[] }> {
   const directory = testDirectory(context);
   const [port = 0] = await freePorts(1);
   const real = await startReal(context, 'prometheus', port, emptyReceiver(directory));

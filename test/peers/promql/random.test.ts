@@ -5,7 +5,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../../src/base/testing/peer.ts';
-import { startReal, testDirectory } from '../programs.ts';
+import { testDirectory } from '../../harness/nodes.ts';
+import { startReal } from '../programs.ts';
 import { compareRandom } from './compare_random.ts';
 import { emptyReceiver } from './receiver.ts';
 

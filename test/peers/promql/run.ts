@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { startProcess } from '../../../bench/peers/process.ts';
 import { freePorts } from '../../../src/base/testing/peer.ts';
-import { startCluster } from '../programs.ts';
+import { startCluster } from '../../harness/nodes.ts';
 import { churn } from './churn.ts';
 import { compareRandom } from './compare_random.ts';
 import { clusterFlags, emptyReceiver } from './receiver.ts';

@@ -5,7 +5,8 @@ import { systemClock } from '../../../src/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../../src/base/testing/peer.ts';
 import { Engine } from '../../../src/promql/index.ts';
 import { GivenStorage } from '../../../src/promql/testing/storage.ts';
-import { startReal, testDirectory } from '../programs.ts';
+import { testDirectory } from '../../harness/nodes.ts';
+import { startReal } from '../programs.ts';
 import { randomData, requestsOf } from './data.ts';
 import { emptyReceiver } from './receiver.ts';
 

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AlertGroupView, GettableAlert, GettableSilence } from '../../../src/alertmanager/index.ts';
-import { until } from '../../scenario/api.ts';
-import { type Cleanup, skipWithoutPeers } from '../programs.ts';
+import { until } from '../../harness/api.ts';
+import type { Cleanup } from '../../harness/nodes.ts';
+import { skipWithoutPeers } from '../programs.ts';
 import { type Side, startSide } from './pair.ts';
 
 const config = `route: {receiver: other, routes: [{receiver: dot, matchers: ['text=~"a.*b"']}, {receiver: all, match_re: {text: '(?s)a.b'}}]}

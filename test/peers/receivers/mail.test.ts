@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { endProcess } from '../../../src/base/testing/peer.ts';
-import { until } from '../../scenario/api.ts';
-import { type Cleanup, freePorts, skipWithoutPeers, testDirectory } from '../programs.ts';
+import { freePorts } from '../../../src/base/testing/ports.ts';
+import { until } from '../../harness/api.ts';
+import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
+import { skipWithoutPeers } from '../programs.ts';
 import { startSide } from './pair.ts';
 
 const servicesUp = process.env['TORCHRING_SERVICES_UP'] ?? '';

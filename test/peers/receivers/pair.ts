@@ -1,7 +1,9 @@
 /** The real Alertmanager and a node, started with the same settings. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Cleanup, freePorts, startCluster, startReal, testDirectory } from '../programs.ts';
+import { freePorts } from '../../../src/base/testing/ports.ts';
+import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
+import { startReal } from '../programs.ts';
 
 export interface Side {
   readonly metricsUrl: string;
@@ -47,7 +49,7 @@ export async function startSide(
   const base = `${program.url}${isReal ? '' : '/alertmanager'}/api/v2`;
   return {
     metricsUrl: `${program.url}/metrics`,
-    log: program.log,
+    log: () => program.logTail(),
     api: (path, body) =>
       fetch(
         `${base}/${path}`,

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type RecordedRequest, startServices } from '../../../src/alertmanager/testing/services.ts';
-import { until } from '../../scenario/api.ts';
-import { type Cleanup, skipWithoutPeers } from '../programs.ts';
+import { until } from '../../harness/api.ts';
+import type { Cleanup } from '../../harness/nodes.ts';
+import { skipWithoutPeers } from '../programs.ts';
 import { configurationFiles, integrationCount } from './configuration.ts';
 import { metricSum, startSide } from './pair.ts';
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { startServices } from '../../../src/alertmanager/testing/services.ts';
 import { runCli } from '../../../src/cli/cli.ts';
-import { until } from '../../scenario/api.ts';
-import { testDirectory } from '../programs.ts';
+import { until } from '../../harness/api.ts';
+import { testDirectory } from '../../harness/nodes.ts';
 import { startSide } from './pair.ts';
 
 test('cluster status names settings without effect until a reload corrects them', async (context) => {

@@ -19,10 +19,13 @@ export const dataMutations: readonly Mutation[] = [
     'acknowledges before replication',
     owner('isAwaited(state, follower) ? write : undefined', 'undefined'),
   ),
-  broken(
-    'skips fencing',
-    follower('return entry.epoch > epoch || entry.owner === self || !isReplica;', 'return false;'),
-  ),
+  {
+    ...broken(
+      'skips fencing',
+      follower('return entry.epoch > epoch || entry.owner === self || !isReplica;', 'return false;'),
+    ),
+    test: 'test/simulation/nodes/fencing.test.ts',
+  },
   broken(
     'gives up on a late replica and does not shrink the set',
     owner(

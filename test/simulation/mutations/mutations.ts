@@ -11,6 +11,8 @@ export interface Edit {
 export interface Mutation {
   readonly name: string;
   readonly edits: readonly Edit[];
+  /** A simulator test that has to fail, in place of random histories, which rarely have the timing that it takes. */
+  readonly test?: string;
 }
 
 const core = 'raft/raft_core.ts';

@@ -12,7 +12,8 @@ import { dataMutations } from './data_mutations.ts';
 import { type Mutation, mutations } from './mutations.ts';
 
 const { values } = parseArgs({
-  options: { seeds: { type: 'string', default: '1000' }, only: { type: 'string', default: '' } },
+  // The rarest fault, a forgotten vote, takes about 2,000 seeds to show.
+  options: { seeds: { type: 'string', default: '5000' }, only: { type: 'string', default: '' } },
 });
 const root = join(import.meta.dirname, '../../..');
 const controlPlane = ['test/simulation/run.ts', '--storage=0', '--actors=0'];
@@ -41,10 +42,19 @@ function miss(copy: string, mutation: Mutation): string | undefined {
         text.replace(find, () => replace),
       );
     }
+    if (mutation.test !== undefined) return runTest(copy, mutation.test);
     return runSeeds(copy, dataMutations.includes(mutation) ? wholeNodes : controlPlane);
   } finally {
     for (const [path, text] of originals) writeFileSync(path, text);
   }
+}
+
+function runTest(copy: string, file: string): string | undefined {
+  const { status, stdout } = spawnSync(process.execPath, ['--test', file], { cwd: copy, encoding: 'utf8' });
+  if (status === 0) return `not noticed by ${file}`;
+  if (!stdout.includes('AssertionError')) return `the run failed: ${stdout}`;
+  process.stdout.write(`  ${file} fails\n`);
+  return undefined;
 }
 
 function runSeeds(copy: string, simulator: readonly string[]): string | undefined {

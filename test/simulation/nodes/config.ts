@@ -14,6 +14,10 @@ export interface VirtualConfig {
   readonly rules?: string;
   /** The text of alertmanager.yml. */
   readonly alertmanager?: string;
+  /** The text of the policy file. */
+  readonly policy?: string;
+  /** `storage.tsdb.retention.time` in prometheus.yml. */
+  readonly retentionTime?: string;
   /** How long receivers take to respond. Default: up to 200 ms. */
   readonly notificationMs?: number;
   /** Stands for every receiver. */
@@ -28,19 +32,24 @@ export function virtualFlags({ shards }: ClusterOptions, { flags }: VirtualConfi
 
 export function loadVirtualConfig(
   targets: VirtualTargets,
-  { sections, rules, alertmanager }: VirtualConfig,
+  { sections, rules, alertmanager, policy = '{}', retentionTime = '0' }: VirtualConfig,
 ): Promise<LoadedConfig> {
   const files: Record<string, string | undefined> = {
     '/prometheus.yml': JSON.stringify({
       ...(sections ?? targets.configSections),
       rule_files: rules === undefined ? [] : ['/rules.yml'],
-      storage: { exemplars: { max_exemplars: 10 } },
+      storage: { exemplars: { max_exemplars: 10 }, tsdb: { retention: { time: retentionTime } } },
     }),
     '/rules.yml': rules,
     '/alertmanager.yml': alertmanager,
+    '/policy.yml': policy,
   };
   return loadConfig(
-    { prometheus: '/prometheus.yml', alertmanager: alertmanager === undefined ? '' : '/alertmanager.yml' },
+    {
+      prometheus: '/prometheus.yml',
+      alertmanager: alertmanager === undefined ? '' : '/alertmanager.yml',
+      policy: '/policy.yml',
+    },
     {
       readText: async (path) => files[path] ?? Promise.reject(new Error(`no such file: ${path}`)),
       glob: async (path) => (files[path] === undefined ? [] : [path]),

@@ -91,7 +91,11 @@ export class VirtualDisk {
       const engine = await store.openEngine(path);
       const [write, clear] = [engine.write.bind(engine), engine.clear.bind(engine)];
       const changes: Pick<StoreEngine, 'write' | 'clear'> = {
-        write: (operations, sync) => this.#write(process, () => write(operations, sync), this.stalledUntilMs),
+        write: (operations, sync) => {
+          // No scenario reads them, and a large cluster would keep gigabytes.
+          store.writes.length = 0;
+          return this.#write(process, () => write(operations, sync), this.stalledUntilMs);
+        },
         clear: (range) => (process.hasEnded ? never() : clear(range)),
       };
       return Object.assign(engine, changes);

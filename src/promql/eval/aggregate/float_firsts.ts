@@ -12,6 +12,8 @@ import type { ReadContext } from './group_state.ts';
 
 interface Member {
   readonly labels: Labels;
+  /** The step that `present` starts at: a short-lived series costs by its life, not by the query's range. */
+  readonly from: number;
   /** The steps at which it has a float. */
   readonly present: Uint8Array;
 }
@@ -37,7 +39,7 @@ export class FloatFirsts {
     if (this.#whole?.isBefore(series) === true) return;
     this.#isPruned = false;
     if (histograms === undefined && isWhole(present)) this.#whole = new LabelPlace(series);
-    else this.#keep({ labels: series.labels, present: floatSteps(present, histograms) });
+    else this.#keep(memberOf(series.labels, floatSteps(present, histograms)));
   }
 
   #keep(member: Member): void {
@@ -59,8 +61,8 @@ export class FloatFirsts {
   bySteps(): (Labels | undefined)[] {
     this.#prune();
     const firsts = new Array<Labels | undefined>(this.#steps).fill(undefined);
-    for (const { labels, present } of this.#members) {
-      for (let i = 0; i < this.#steps; i++) if (present[i] === 1) firsts[i] = labels;
+    for (const { labels, from, present } of this.#members) {
+      for (let i = 0; i < present.length; i++) if (present[i] === 1) firsts[from + i] = labels;
     }
     return firsts;
   }
@@ -76,23 +78,27 @@ export class FloatFirsts {
     if (this.#isPruned) return;
     this.#isPruned = true;
     if (this.#whole !== undefined) {
-      this.#members.push({ labels: this.#whole.labels, present: new Uint8Array(this.#steps).fill(1) });
+      this.#members.push({
+        labels: this.#whole.labels,
+        from: 0,
+        present: new Uint8Array(this.#steps).fill(1),
+      });
     }
     if (this.#members.length === 1 && this.#whole !== undefined) return;
     const kept: Member[] = [];
     const isTaken = new Uint8Array(this.#steps);
     let left = this.#steps;
-    for (const { labels, present } of inLabelOrder(this.#members)) {
+    for (const { labels, from, present } of inLabelOrder(this.#members)) {
       if (left === 0) break;
       let own: Uint8Array | undefined;
-      for (let i = 0; i < this.#steps; i++) {
-        if (present[i] !== 1 || isTaken[i] === 1) continue;
-        own ??= new Uint8Array(this.#steps);
+      for (let i = 0; i < present.length; i++) {
+        if (present[i] !== 1 || isTaken[from + i] === 1) continue;
+        own ??= new Uint8Array(present.length);
         own[i] = 1;
-        isTaken[i] = 1;
+        isTaken[from + i] = 1;
         left--;
       }
-      if (own !== undefined) kept.push({ labels, present: own });
+      if (own !== undefined) kept.push({ labels, from, present: own });
     }
     this.#members = kept;
   }
@@ -101,7 +107,15 @@ export class FloatFirsts {
   write(writer: ByteWriter): void {
     this.#prune();
     writer.varint(this.#members.length);
-    for (const { present } of this.#members) writeSteps(writer, present);
+    for (const { from, present } of this.#members) {
+      if (present.length === this.#steps) {
+        writeSteps(writer, present);
+        continue;
+      }
+      const allSteps = new Uint8Array(this.#steps);
+      allSteps.set(present, from);
+      writeSteps(writer, allSteps);
+    }
   }
 
   /** Throws ByteFormatError. */
@@ -111,16 +125,21 @@ export class FloatFirsts {
     if (count > steps) throw new ByteFormatError(`${count} series are the first of ${steps} steps`);
     for (let i = 0; i < count; i++) {
       claim(1);
-      read.#members.push({ labels: nextLabels(), present: readSteps(reader, steps) });
+      read.#members.push({ labels: nextLabels(), from: 0, present: readSteps(reader, steps) });
     }
     read.#isPruned = false;
     return read;
   }
 }
 
+function memberOf(labels: Labels, present: Uint8Array): Member {
+  const from = Math.max(0, present.indexOf(1));
+  return { labels, from, present: present.slice(from, present.lastIndexOf(1) + 1) };
+}
+
 function floatSteps(present: Uint8Array, histograms: StepSeries['histograms']): Uint8Array {
   return histograms === undefined
-    ? present.slice()
+    ? present
     : present.map((bit, i) => (bit === 1 && histograms[i] === null ? 1 : 0));
 }
 

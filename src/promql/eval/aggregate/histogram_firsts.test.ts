@@ -80,3 +80,27 @@ test('mixed input gives the same annotations as adding the series in label order
     { numRuns: 500 },
   );
 });
+
+test('a short-lived float series counts at its own steps only', async () => {
+  const stepMs = 600_000;
+  const at = (i: string, step: number, sample: Sample): SeriesColumns => ({
+    labels: Labels.fromRecord({ __name__: 'x', i }),
+    timestamps: Float64Array.of(step * stepMs),
+    values: Float64Array.of(1),
+    ...(typeof sample === 'number' ? {} : { histograms: [sample] }),
+  });
+  for (const floatStep of [0, 20, 21]) {
+    const { warnings, infos } = await engine.evaluate(
+      'sum(x)',
+      { startMs: 0, endMs: 30 * stepMs, stepMs, instant: false },
+      { storage: new GivenStorage([at('0', floatStep, 1), at('1', 20, custom(1)), at('2', 20, custom(2))]) },
+      new AbortController().signal,
+    );
+    const said = [...warnings, ...infos];
+    assert.equal(said.length, 1, said.join('; '));
+    assert.match(
+      said[0] ?? '',
+      floatStep === 20 ? /mix of histograms and floats/ : /mismatched custom buckets/,
+    );
+  }
+});

@@ -9,8 +9,8 @@ import {
   type SeriesColumns,
 } from '../../../model/index.ts';
 import type { BlockHeader } from '../block_header.ts';
-import type { ExportedSeries } from '../block_types.ts';
 import type { FlushSeries } from '../block_writer.ts';
+import type { StoredSeries } from './fixtures.ts';
 import { inOrder } from './fixtures.ts';
 
 export interface Row {
@@ -114,7 +114,7 @@ export function printColumns(columns: readonly SeriesColumns[]): string[] {
 }
 
 /** What a store has that puts in what it is given: the higher epoch wins, and within one the first. */
-export async function printExport(all: AsyncIterable<ExportedSeries>): Promise<string[]> {
+export async function printExport(all: AsyncIterable<StoredSeries>): Promise<string[]> {
   const held = new Map<string, { epoch: number; row: Row }>();
   for await (const { epoch, epochs, labels, times, values, histograms, startTimes } of all) {
     const bits = new BigUint64Array(values.slice().buffer);

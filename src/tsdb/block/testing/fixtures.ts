@@ -3,10 +3,12 @@ import { silentLogger } from '../../../base/index.ts';
 import { Labels, type SeriesColumns } from '../../../model/index.ts';
 import { ManualClock } from '../../testing/fixtures.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
+import { compareBlocks } from '../block_header.ts';
 import { BlockSet } from '../block_set.ts';
 import type { BlockSetDeps } from '../block_set_deps.ts';
 import type { FlushSeries } from '../block_writer.ts';
 import { ByteCache } from '../byte_cache.ts';
+import { mergedStream } from '../compaction.ts';
 import { compareMetricFirst } from '../order.ts';
 
 export const everything: readonly [number, number] = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY];
@@ -57,12 +59,11 @@ export function shown(columns: readonly SeriesColumns[]): string[] {
 }
 
 /**
- * Brings the blocks of one set to another as two replicas do, but for those that a deletion applies to; gives the
- * pieces.
+ * Brings the blocks of one set to another as two replicas do, and gives the number of pieces.
  */
 export async function copyBlocks(from: BlockSet, to: BlockSet): Promise<number> {
   let pieces = 0;
-  for await (const copy of from.copies(new Set())) {
+  for await (const copy of from.copies.except(new Set())) {
     const intake = await to.receive(copy.head);
     if (intake === undefined) continue;
     for await (const piece of copy.pieces()) {
@@ -72,4 +73,15 @@ export async function copyBlocks(from: BlockSet, to: BlockSet): Promise<number> 
     await intake.end();
   }
   return pieces;
+}
+
+export type StoredSeries = FlushSeries & { readonly epoch: number };
+
+/** Every series of every block, block by block in the order of time, without what was deleted. */
+export function storedSeries(set: BlockSet): AsyncGenerator<StoredSeries> {
+  return set.streaming(-Infinity, Infinity, async function* (blocks, tombstones, pace) {
+    for (const block of blocks.toSorted((a, b) => compareBlocks(a.header, b.header)))
+      for await (const series of mergedStream([block], tombstones, pace))
+        yield { ...series, epoch: block.header.epoch };
+  });
 }

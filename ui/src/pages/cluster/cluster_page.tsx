@@ -74,7 +74,9 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
       <Card
         title="Shards"
         aside={
-          movements.length === 0 ? 'No shard is moving' : `${plural(movements.length, 'transfer')} pending`
+          movements.length === 0
+            ? 'No shard transfers are in progress'
+            : `${plural(movements.length, 'transfer')} pending`
         }
       >
         {shards.length > 0 ? (
@@ -91,8 +93,13 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
         </Card>
       )}
       {movements.length > 0 && (
-        <Card title="Moves" aside={plural(movements.length, 'transfer')}>
-          <DataTable label="Moves" rows={routesOf(movements)} columns={moveColumns} maxHeight={320} />
+        <Card title="Shard transfers" aside={plural(movements.length, 'transfer')}>
+          <DataTable
+            label="Shard transfers"
+            rows={routesOf(movements)}
+            columns={moveColumns}
+            maxHeight={320}
+          />
         </Card>
       )}
     </>

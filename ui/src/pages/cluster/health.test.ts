@@ -10,11 +10,11 @@ const shard: Shard = { shard: 0, owner: 'a', holders: ['a'], replicas: ['a', 'b'
 
 test('shard health counts the reachable in-sync replicas', () => {
   const health = (change: Partial<Shard>) => shardHealth({ ...shard, ...change }, members);
-  assert.equal(health({}), 'healthy');
-  assert.equal(shardHealth(shard, members, true), 'degraded', 'without a quorum');
-  assert.equal(health({ replicas: ['a', 'c'] }), 'healthy', 'b is draining');
-  assert.equal(health({ inSync: ['a'] }), 'degraded');
-  assert.equal(health({ replicas: ['a', 'down'], inSync: ['a', 'down'] }), 'degraded');
-  assert.equal(health({ holders: ['a', 'down'] }), 'incomplete');
-  assert.equal(health({ owner: 'down', inSync: ['down'] }), 'incomplete');
+  assert.equal(health({}), 'fully replicated');
+  assert.equal(shardHealth(shard, members, true), 'under-replicated', 'without a quorum');
+  assert.equal(health({ replicas: ['a', 'c'] }), 'fully replicated', 'b is draining');
+  assert.equal(health({ inSync: ['a'] }), 'under-replicated');
+  assert.equal(health({ replicas: ['a', 'down'], inSync: ['a', 'down'] }), 'under-replicated');
+  assert.equal(health({ holders: ['a', 'down'] }), 'unavailable');
+  assert.equal(health({ owner: 'down', inSync: ['down'] }), 'unavailable');
 });

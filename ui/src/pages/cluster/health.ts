@@ -29,11 +29,11 @@ export function shardHealth(
   shard: Shard,
   members: Member[],
   frozen = false,
-): 'healthy' | 'degraded' | 'incomplete' {
+): 'fully replicated' | 'under-replicated' | 'unavailable' {
   const isReachable = (id: string) => members.some((member) => member.id === id && isUp(member));
   const current = [shard.owner, ...shard.inSync].filter(isReachable);
   if (current.length === 0 || shard.holders.some((id) => id !== shard.owner && !isReachable(id)))
-    return 'incomplete';
+    return 'unavailable';
   // A draining node's replica counts until its replacement has caught up.
-  return !frozen && new Set(current).size >= shard.replicas.length ? 'healthy' : 'degraded';
+  return !frozen && new Set(current).size >= shard.replicas.length ? 'fully replicated' : 'under-replicated';
 }

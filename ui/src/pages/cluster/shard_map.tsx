@@ -10,7 +10,7 @@ interface Props {
   frozen: boolean;
 }
 
-const healthColors = { healthy: '#2fb667', degraded: '#e5a50a', incomplete: '#ef4444' };
+const healthColors = { 'fully replicated': '#2fb667', 'under-replicated': '#e5a50a', unavailable: '#ef4444' };
 const legend: Record<ReplicaState, string> = {
   owner: 'Owner',
   'in sync': 'In-sync replica',
@@ -49,7 +49,7 @@ export function ShardMap({ shards, members, frozen }: Props) {
 /** One segment per shard: its owner's color outside, its health inside. */
 function Ring({ shards, members, frozen }: Props) {
   const { length } = shards;
-  const healthy = shards.filter((shard) => shardHealth(shard, members, frozen) === 'healthy').length;
+  const healthy = shards.filter((shard) => shardHealth(shard, members, frozen) === 'fully replicated').length;
   const segment = { pathLength: length, strokeDasharray: `0.74 ${length}` };
   return (
     <svg

@@ -1,4 +1,4 @@
-import { SegmentedControl, Stack } from '@mantine/core';
+import { SegmentedControl, Select, Stack } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import type { Envelope } from '../../api/client.ts';
 import { Loaded } from '../../components/feedback.tsx';
@@ -14,8 +14,6 @@ const periodSeconds: Record<string, number> = { '1h': 3_600, '1d': 86_400 };
 interface Growths {
   jobs: Count[];
   metrics: Count[];
-  /** Of the metric that grew most. */
-  labels: Count[];
 }
 
 /** The names whose sum has risen, by how much, the largest first. */
@@ -34,22 +32,66 @@ async function growthOver(seconds: number, signal: AbortSignal): Promise<Envelop
   const time = Date.now() / 1000;
   const now = await countSeriesByJobAndMetric(time, signal);
   const before = await countSeriesByJobAndMetric(time - seconds, signal);
-  const metrics = risen(now.data.metrics, before.data.metrics);
-  const selector = metrics[0] && selectorOf(withMatcher('', '__name__', metrics[0].name), '');
-  const labelsAt = async (at: number): Promise<Envelope<Count[]>> =>
-    selector ? countLabelValues(selector, at, signal) : { data: [] };
-  const [labelsNow, labelsBefore] = [await labelsAt(time), await labelsAt(time - seconds)];
   return {
     data: {
-      metrics,
+      metrics: risen(now.data.metrics, before.data.metrics),
       jobs: risen(now.data.jobs, before.data.jobs),
-      labels: risen(labelsNow.data, labelsBefore.data),
     },
-    warnings: [...new Set([now, before, labelsNow, labelsBefore].flatMap(({ warnings = [] }) => warnings))],
+    warnings: warningsOf(now, before),
   };
 }
 
+async function labelGrowthOver(
+  seconds: number,
+  metric: string,
+  signal: AbortSignal,
+): Promise<Envelope<Count[]>> {
+  const time = Date.now() / 1000;
+  const selector = selectorOf(withMatcher('', '__name__', metric), '') ?? '';
+  const now = await countLabelValues(selector, time, signal);
+  const before = await countLabelValues(selector, time - seconds, signal);
+  const data = risen(now.data, before.data).filter(({ name }) => name !== '__name__');
+  return { data, warnings: warningsOf(now, before) };
+}
+
+function warningsOf(...responses: Envelope<unknown>[]): string[] {
+  return [...new Set(responses.flatMap(({ warnings = [] }) => warnings))];
+}
+
 const shared = { format: (value: number) => `+${formatCount(value)}`, empty: 'No growth' };
+
+/** `metrics` are those that grew, the largest first. */
+function LabelGrowth({ seconds, metrics }: { seconds: number; metrics: string[] }) {
+  const [chosen, setChosen] = useParam('growth_of');
+  const metric = metrics.includes(chosen) ? chosen : (metrics[0] ?? '');
+  const query = useQuery({
+    queryKey: ['growth', seconds, metric],
+    queryFn: ({ signal }) => labelGrowthOver(seconds, metric, signal),
+  });
+  return (
+    <Stack>
+      <Select
+        label="Show the labels of"
+        data={metrics}
+        value={metric}
+        onChange={(name) => setChosen(name ?? '')}
+        allowDeselect={false}
+        searchable
+      />
+      <Loaded query={query} what="the growth of labels">
+        {(labels) => (
+          <Ranking
+            title={`Growth by label of ${metric}`}
+            unit="Values"
+            counts={labels}
+            link={(name) => labelLink(withMatcher('', '__name__', metric), name)}
+            {...shared}
+          />
+        )}
+      </Loaded>
+    </Stack>
+  );
+}
 
 /** Counts every active series twice, so it runs only on request. */
 export function Growth() {
@@ -77,7 +119,7 @@ export function Growth() {
       </div>
       {seconds !== undefined && (
         <Loaded query={query} what="the growth of series">
-          {({ jobs, metrics, labels }) => (
+          {({ jobs, metrics }) => (
             <div className="columns">
               <Ranking
                 title="Growth by job"
@@ -93,14 +135,8 @@ export function Growth() {
                 link={(name) => valueLink('', '__name__', name)}
                 {...shared}
               />
-              {metrics[0] && (
-                <Ranking
-                  title={`Growth by label of ${metrics[0].name}`}
-                  unit="Values"
-                  counts={labels.filter(({ name }) => name !== '__name__')}
-                  link={(name) => labelLink(withMatcher('', '__name__', metrics[0]?.name ?? ''), name)}
-                  {...shared}
-                />
+              {metrics.length > 0 && (
+                <LabelGrowth seconds={seconds} metrics={metrics.map(({ name }) => name)} />
               )}
             </div>
           )}

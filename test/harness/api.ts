@@ -99,6 +99,7 @@ export async function until<T>(
   what: string,
   withinMs: number,
   look: () => Promise<T | undefined>,
+  intervalMs = 100,
 ): Promise<T> {
   const deadlineMs = performance.now() + withinMs;
   let last = 'nothing';
@@ -111,6 +112,19 @@ export async function until<T>(
       last = String(error);
     }
     if (performance.now() > deadlineMs) throw new Error(`not within ${withinMs} ms: ${what} (last: ${last})`);
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await new Promise((resolve) => setTimeout(resolve, intervalMs));
   }
+}
+
+/**
+ * Returns the present time in seconds, once queries at that time have their final result. A sample has the time at which
+ * its scrape began, and is stored any time later. A target's scrapes follow each other, so a later `up` proves that it is.
+ */
+export async function settledTime(base: string, withinMs = 60_000): Promise<number> {
+  const atSeconds = Date.now() / 1000;
+  await until('a later scrape of every target', withinMs, async () => {
+    const { data, warnings } = await query(base, `min(timestamp(up)) > ${atSeconds}`);
+    return warnings === undefined && data.result.length > 0 ? true : undefined;
+  });
+  return atSeconds;
 }

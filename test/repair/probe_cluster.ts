@@ -1,64 +1,36 @@
-/** Node processes whose files a test can damage, and a known set of samples to check them with. */
+/** A cluster whose files a test can damage, and a known set of samples to check them with. */
+
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { ClusterView } from '../../src/api/index.ts';
 import { seededRandom } from '../../src/base/index.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
 import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
+import { query, until } from '../harness/api.ts';
+import { currentProgram, type TestNode } from '../harness/node.ts';
+import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
-import { query, until } from '../scenario/api.ts';
-import { Child } from '../scenario/child.ts';
 
-const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 /** Generous: the machine may be busy. */
 export const deadlineMs = 90_000;
 export const seriesCount = 500;
 
-export interface TestNode {
-  readonly id: string;
-  readonly url: string;
-  readonly data: string;
-  readonly child: Child;
-}
-
-export class TestCluster {
-  readonly nodes: TestNode[] = [];
+export class ProbeCluster {
+  readonly #processes = new TestNodes();
+  readonly nodes: readonly TestNode[] = this.#processes.all;
   /** Acknowledged samples. */
   written = 0;
-  readonly #path = mkdtempSync(join(tmpdir(), 'torchring-repair-'));
 
   async start(
     count: number,
     { flags = [], config = '' }: { flags?: readonly string[]; config?: string } = {},
   ): Promise<void> {
-    const ports = await freePorts(count * 3);
-    writeFileSync(join(this.#path, 'prometheus.yml'), config);
-    for (let i = 0; i < count; i++) {
-      const id = `n${i}`;
-      const [web, alertmanager, peers] = ports.slice(i * 3).map((port) => `127.0.0.1:${port}`);
-      const seeds = ports.filter((_, at) => at % 3 === 2 && at !== i * 3 + 2);
-      const data = join(this.#path, id);
-      const words = [
-        ...[
-          program,
-          'node',
-          `--node.id=${id}`,
-          `--storage.tsdb.path=${data}`,
-          `--workers=${i === 0 ? 2 : 1}`,
-        ],
-        ...[`--config.file=${this.#path}/prometheus.yml`, `--web.listen-address=${web}`],
-        ...[`--alertmanager.listen-address=${alertmanager}`, `--cluster.listen-address=${peers}`],
-        ...[`--cluster.expect=${count}`, ...seeds.map((port) => `--cluster.join=127.0.0.1:${port}`)],
-        ...['--cluster.shards=16', '--web.enable-remote-write-receiver', '--web.enable-admin-api', ...flags],
-      ];
-      const child = new Child(id, words, join(this.#path, `${id}.log`));
-      this.nodes.push({ id, url: `http://${web}`, data, child });
-      child.start();
-    }
+    this.#processes.file('prometheus.yml', config);
+    const common = ['--cluster.shards=16', '--web.enable-admin-api', ...flags];
+    await this.#processes.addCluster(count, (index) => ({
+      name: `n${index}`,
+      flags: [`--workers=${index === 0 ? 2 : 1}`, ...common],
+    }));
+    for (const node of this.nodes) node.start();
     await this.untilInSync();
   }
 
@@ -112,7 +84,7 @@ export class TestCluster {
   async untilInSync(): Promise<void> {
     const copies = Math.min(2, this.nodes.length);
     await until('all replicas are in sync', deadlineMs, async () => {
-      const views = await Promise.all(this.nodes.map(viewOf));
+      const views = await Promise.all(this.nodes.map((node) => node.view()));
       const isWhole = ({ shards, version, members }: ClusterView): boolean =>
         version === views[0]?.version &&
         members.every((member) => member.shards > 0) &&
@@ -125,14 +97,13 @@ export class TestCluster {
   logged(run: () => Promise<void>): () => Promise<void> {
     return () =>
       run().catch((error: unknown) => {
-        process.stderr.write(`${this.nodes.map(({ child }) => child.logTail()).join('\n')}\n`);
+        process.stderr.write(`${this.#processes.logs()}\n`);
         throw error;
       });
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.nodes.map(({ child }) => child.kill()));
-    rmSync(this.#path, { recursive: true });
+  close(): Promise<void> {
+    return this.#processes.close();
   }
 }
 
@@ -149,27 +120,17 @@ export async function count(
   return { samples: Number(data.result[0]?.value[1] ?? 0), warnings: warnings.join('; ') };
 }
 
-export async function viewOf({ url }: TestNode): Promise<ClusterView> {
-  const response = await fetch(`${url}/api/v1/cluster`, { signal: AbortSignal.timeout(deadlineMs) });
-  return ((await response.json()) as { data: ClusterView }).data;
-}
-
 /** Resolves with the problem's message. */
 export function untilProblem(node: TestNode, code: string): Promise<string> {
   return until(`${node.id} reports ${code}`, deadlineMs, async () => {
-    const { problems = [] } = await viewOf(node);
+    const { problems = [] } = await node.view();
     return problems.find((problem) => problem.node === node.id && problem.code === code)?.message;
   });
 }
 
-export async function metric({ url }: TestNode, name: string): Promise<number> {
-  const lines = (await (await fetch(`${url}/metrics`)).text()).split('\n');
-  return Number(lines.find((line) => line.startsWith(`${name} `))?.split(' ')[1]);
-}
-
 export function verify({ url }: TestNode): Promise<{ code: number; out: string; progress: string }> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [program, 'cluster', 'verify', '--url', url], (error, out, progress) =>
+    execFile(process.execPath, [currentProgram, 'cluster', 'verify', '--url', url], (error, out, progress) =>
       resolve({ code: Number(error?.code ?? 0), out, progress }),
     );
   });

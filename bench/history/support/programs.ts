@@ -1,0 +1,87 @@
+/** How each program is started with a long retention and no result cache, and how it gets the blocks. */
+import { execFile } from 'node:child_process';
+import { cp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { peersDirectory } from '../../../src/base/testing/peer.ts';
+import { whileRunning } from '../../peers/alone.ts';
+import { type Peer, prometheus, torchringNode, victoriaMetrics } from '../../peers/peer.ts';
+import type { PeerProcess } from '../../peers/process.ts';
+import { ownMetric } from '../../peers/side_by_side.ts';
+
+export interface Program {
+  readonly peer: Peer;
+  flags(retentionDays: number): string[];
+  /** Leaves the program stopped, with the blocks' samples in `directory` in the form in which they stay. */
+  load(blocks: string, directory: string, start: () => Promise<PeerProcess>): Promise<void>;
+}
+
+const run = promisify(execFile);
+const cli = join(import.meta.dirname, '../../../bin/torchring');
+/** A node looks for work once a minute. */
+const restMs = 65_000;
+const restDeadlineMs = 3_600_000;
+const lookMs = 1000;
+const busyCpuSeconds = 0.25;
+const compactionMetrics = [
+  'prometheus_tsdb_blocks_loaded',
+  'prometheus_tsdb_compactions_total',
+  'prometheus_tsdb_compactions_failed_total',
+  'prometheus_tsdb_storage_blocks_bytes',
+];
+
+export const torchring: Program = {
+  peer: torchringNode,
+  flags: (days) => [
+    `--storage.tsdb.retention.time=${days}d`,
+    '--query.cache-size=0',
+    '--web.enable-admin-api',
+  ],
+  load: (blocks, _, start) =>
+    whileRunning(start, async (node) => {
+      await run(process.execPath, [cli, 'import', 'prometheus', blocks, `--url=${node.url}`]);
+      await untilAtRest(node);
+    }),
+};
+
+export const programs: readonly Program[] = [
+  torchring,
+  {
+    peer: prometheus,
+    flags: (days) => [`--storage.tsdb.retention.time=${days}d`],
+    load: (blocks, directory) => cp(blocks, directory, { recursive: true }),
+  },
+  {
+    peer: victoriaMetrics,
+    flags: (days) => [
+      `-retentionPeriod=${days}d`,
+      '-search.disableCache',
+      '-search.maxUniqueTimeseries=20000000',
+      '-search.maxQueryDuration=2m',
+    ],
+    load: (blocks, directory, start) =>
+      whileRunning(start, async ({ url }) => {
+        const flags = ['-s', '--disable-progress-bar', `--prom-snapshot=${blocks}`, `--vm-addr=${url}`];
+        await run(join(peersDirectory, 'vmctl'), ['prometheus', ...flags]);
+        await victoriaMetrics.settle(url, directory, 1);
+      }),
+  },
+];
+
+/** One long compaction changes no metric while it runs, so the node must be idle too. */
+async function untilAtRest(node: PeerProcess): Promise<void> {
+  const endMs = performance.now() + restDeadlineMs;
+  let [state, changedMs] = ['', 0];
+  do {
+    const before = node.usage().cpuSeconds;
+    await sleep(lookMs);
+    const isBusy = node.usage().cpuSeconds - before > busyCpuSeconds;
+    const now = String(
+      await Promise.all(compactionMetrics.map((name) => ownMetric({ urls: [node.url] }, name))),
+    );
+    if (isBusy || now !== state) [state, changedMs] = [now, performance.now()];
+    if (performance.now() > endMs)
+      throw new Error(`the node was still compacting after ${restDeadlineMs / 1000} s`);
+  } while (performance.now() - changedMs < restMs);
+}

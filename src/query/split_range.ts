@@ -1,0 +1,53 @@
+/** Evaluates a long range query piece by piece once it turns out not to fit into memory as a whole. */
+import { bytesOfSeries, isMemoryError, MemoryLimitError, type QueryRange } from '../promql/index.ts';
+import { joined } from './cache/extents.ts';
+import type { CoordinatedResult } from './coordinator.ts';
+
+/** A query that does not fit at this length selects too many series, and fails. */
+const pieceMsMin = 86_400_000;
+
+/** Each step of the query must be independent of its range; see `isCacheable`. */
+export async function inPieces(
+  { startMs, endMs, stepMs }: QueryRange,
+  memoryMax: number,
+  evaluate: (startMs: number, endMs: number) => Promise<CoordinatedResult>,
+): Promise<CoordinatedResult> {
+  let steps = Math.floor((endMs - startMs) / stepMs) + 1;
+  let result: CoordinatedResult | undefined;
+  for (let fromMs = startMs; result === undefined || fromMs <= endMs; ) {
+    let piece: CoordinatedResult;
+    try {
+      piece = await evaluate(fromMs, Math.min(endMs, fromMs + steps * stepMs - 1));
+    } catch (error) {
+      if (!isMemoryError(error) || steps === 1 || steps * stepMs <= pieceMsMin) throw error;
+      steps = Math.ceil(steps / 4);
+      continue;
+    }
+    result = result === undefined ? piece : appended(result, piece, memoryMax);
+    fromMs += steps * stepMs;
+  }
+  return result;
+}
+
+function appended(
+  earlier: CoordinatedResult,
+  later: CoordinatedResult,
+  memoryMax: number,
+): CoordinatedResult {
+  if (earlier.value.type !== 'matrix' || later.value.type !== 'matrix') return later;
+  const series = joined(earlier.value.series, later.value.series);
+  if (memoryMax > 0 && bytesOfSeries(series) > memoryMax) throw new MemoryLimitError(memoryMax);
+  const [a, b] = [earlier.stats.samples, later.stats.samples];
+  const samples = {
+    ...(a.peakSamples > b.peakSamples ? a : b),
+    totalSamples: a.totalSamples + b.totalSamples,
+    workMs: a.workMs + b.workMs,
+  };
+  return {
+    ...later,
+    value: { type: 'matrix', series },
+    warnings: [...new Set([...earlier.warnings, ...later.warnings])],
+    infos: [...new Set([...earlier.infos, ...later.infos])],
+    stats: { ...later.stats, samples },
+  };
+}

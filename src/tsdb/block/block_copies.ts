@@ -1,0 +1,74 @@
+/** Gives a shard's blocks to another replica, and tells whether it has one of another's. */
+import type { StoreEngine } from '../engine.ts';
+import type { Block } from './block.ts';
+import { type BlockCopy, copyOfBlock, isHeadOf, readHead } from './block_copy.ts';
+import { type BlockHeader, compareBlocks } from './block_header.ts';
+import type { BlockSet } from './block_set.ts';
+import { mergedStream } from './compaction.ts';
+import { isDamage } from './errors.ts';
+import { importedEpoch } from './limits.ts';
+import { copiesOfSeries } from './memory_block.ts';
+import type { Pace } from './pace.ts';
+import { covers } from './tombstone.ts';
+
+export class BlockCopies {
+  readonly #set: BlockSet;
+  readonly #engine: StoreEngine;
+
+  constructor(set: BlockSet, engine: StoreEngine) {
+    this.#set = set;
+    this.#engine = engine;
+  }
+
+  /**
+   * The blocks that `copied` has not; puts them into `copied`. One with a pending deletion is encoded again without the
+   * deleted samples.
+   */
+  except(copied: Set<BlockHeader>): AsyncGenerator<BlockCopy> {
+    const set = this.#set;
+    const engine = this.#engine;
+    return this.#each(
+      (header) => !copied.has(header),
+      async function* (block, pace) {
+        const { header } = block;
+        const { deletions } = set;
+        if (set.hasDeletions(header))
+          yield* copiesOfSeries(header, mergedStream([block], deletions, pace), pace);
+        else {
+          const copy = await copyOfBlock(block, engine);
+          yield { ...copy, pieces: () => set.countingDamage(copy.pieces()) };
+        }
+        // What was deleted since is in the copy, so the block comes again.
+        if (set.deletions.every((one) => deletions.includes(one) || !covers(one, header))) copied.add(header);
+      },
+    );
+  }
+
+  /** Whether there is the same block as a copied one. What can't be read is not, nor an import that was deleted from. */
+  async has(head: Uint8Array): Promise<boolean> {
+    const { startMs, epoch } = readHead(head);
+    const engine = this.#engine;
+    const mayBeSame = (header: BlockHeader): boolean =>
+      header.startMs === startMs && (epoch !== importedEpoch || !this.#set.hasDeletions(header));
+    const compared = this.#each(mayBeSame, async function* (block) {
+      yield await isHeadOf(head, block, engine);
+    });
+    try {
+      for await (const isSame of compared) if (isSame) return true;
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+    }
+    return false;
+  }
+
+  /** Takes the blocks in time order, and asks about each when its turn comes. */
+  #each<T>(
+    isWanted: (header: BlockHeader) => boolean,
+    read: (block: Block, pace: Pace) => AsyncIterable<T>,
+  ): AsyncGenerator<T> {
+    return this.#set.streaming(-Infinity, Infinity, async function* (blocks, _, pace) {
+      for (const block of blocks.toSorted((a, b) => compareBlocks(a.header, b.header)))
+        if (isWanted(block.header)) yield* read(block, pace);
+    });
+  }
+}

@@ -1,0 +1,83 @@
+/** Finds what a shard's next compaction rewrites. It reads indexes to learn which blocks a deletion or the policy changes. */
+import type { History } from '../retention/history.ts';
+import type { Block } from './block.ts';
+import { planCompaction } from './compaction_plan.ts';
+import { isDamage } from './errors.ts';
+import { compactedBlockRangeMs, isLong, longBlockChangeMin } from './limits.ts';
+import type { Pace } from './pace.ts';
+import { shareIn } from './series_sets.ts';
+import { covers, type Tombstone } from './tombstone.ts';
+
+/** How long compaction leaves blocks alone that it could not read. */
+const blockedMs = 3_600_000;
+
+export class Compactor {
+  /** Small deletions are applied to long blocks too, until none is left. */
+  appliesAllDeletions = false;
+  readonly #history: History | undefined;
+  /** Blocks that compaction could not read, and when it tries again. */
+  readonly #blockedUntilMs = new WeakMap<Block, number>();
+  /** By a tombstone's `spared`: the share of each block that it takes. */
+  readonly #shares = new WeakMap<object, WeakMap<Block, number>>();
+
+  constructor(history: History | undefined) {
+    this.#history = history;
+  }
+
+  /** Empty when nothing is due. */
+  async next(
+    blocks: readonly Block[],
+    tombstones: readonly Tombstone[],
+    nowMs: number,
+    pace: Pace,
+  ): Promise<Block[]> {
+    if (tombstones.length === 0) this.appliesAllDeletions = false;
+    const isBlocked = (block: Block): boolean => (this.#blockedUntilMs.get(block) ?? nowMs) > nowMs;
+    const dirty = new Set<Block>();
+    if (tombstones.length > 0 || this.#history?.hasRules === true) {
+      for (const block of blocks)
+        if (!isBlocked(block) && (await this.#isDirty(block, tombstones, pace).catch(dirtyIfDamaged)))
+          dirty.add(block);
+    }
+    const heldMs = nowMs - blocks.reduce((oldest, { header }) => Math.min(oldest, header.startMs), nowMs);
+    return planCompaction(blocks, {
+      ...{ nowMs, isBlocked },
+      isDirty: (block) => dirty.has(block),
+      lengthMaxMs: (endMs) => this.#history?.lengthMaxMs(nowMs - endMs, heldMs) ?? compactedBlockRangeMs,
+    });
+  }
+
+  noteUnreadable(group: readonly Block[], nowMs: number): void {
+    for (const block of group) this.#blockedUntilMs.set(block, nowMs + blockedMs);
+  }
+
+  async #isDirty(block: Block, tombstones: readonly Tombstone[], pace: Pace): Promise<boolean> {
+    const { header } = block;
+    // Reads then skip the blocks in which an entry matches no series.
+    for (const expiry of this.#history?.expiries(header.minTimeMs) ?? [])
+      await this.#shareOf(block, { ...expiry, toMs: Number.POSITIVE_INFINITY }, pace);
+    const shares: number[] = [];
+    for (const one of tombstones) if (covers(one, header)) shares.push(await this.#shareOf(block, one, pace));
+    const deletions = shares.filter((share) => share > 0);
+    const isWorthwhile =
+      deletions.length >= longBlockChangeMin.changes ||
+      deletions.reduce((sum, share) => sum + share, 0) >= longBlockChangeMin.share;
+    if (deletions.length > 0 && (!isLong(header) || this.appliesAllDeletions || isWorthwhile)) return true;
+    return (await this.#history?.stage.changes(block, pace)) === true;
+  }
+
+  async #shareOf(block: Block, tombstone: Tombstone, pace: Pace): Promise<number> {
+    const known = this.#shares.get(tombstone.spared) ?? new WeakMap<Block, number>();
+    this.#shares.set(tombstone.spared, known);
+    const share = known.get(block) ?? (await shareIn(block, tombstone, pace));
+    known.set(block, share);
+    if (share === 0) tombstone.spared.add(block.header);
+    return share;
+  }
+}
+
+/** The compaction then fails, and reports the damage. */
+function dirtyIfDamaged(error: unknown): boolean {
+  if (!isDamage(error)) throw error;
+  return true;
+}

@@ -1,0 +1,55 @@
+/** Writes series as a block in memory, for another node or a backup. */
+import { Block } from './block.ts';
+import { type BlockCopy, copyOfBlock } from './block_copy.ts';
+import type { BlockHeader } from './block_header.ts';
+import { BlockWriter, type FlushSeries } from './block_writer.ts';
+import { ByteCache } from './byte_cache.ts';
+import { HeapEngine } from './heap_engine.ts';
+import type { Pace } from './pace.ts';
+
+/** For the index, which is read in order. */
+const cacheBytes = 4 << 20;
+/** A copy ends with the series that reaches one of these. */
+const copyMax = { samples: 16_000_000, series: 50_000 } as const;
+
+type Span = Pick<BlockHeader, 'startMs' | 'lengthMs' | 'epoch'>;
+
+export const blockIn = (engine: HeapEngine, header: BlockHeader): Block =>
+  new Block(0, header, { engine, cache: new ByteCache(cacheBytes) });
+
+/** Undefined when there is no sample. */
+export async function copyOfSeries(
+  { startMs, lengthMs, epoch }: Span,
+  series: AsyncIterable<FlushSeries>,
+  pace: Pace,
+): Promise<BlockCopy | undefined> {
+  const engine = new HeapEngine();
+  const plan = { startMs, lengthMs, epoch, shard: 0, generation: 0, sequence: 0, skipsDigests: true };
+  const header = await new BlockWriter(plan, engine, pace).write(series);
+  return header && copyOfBlock(blockIn(engine, header), engine);
+}
+
+/** The same for any number of series, as several blocks of bounded size. */
+export async function* copiesOfSeries(
+  span: Span,
+  series: AsyncGenerator<FlushSeries>,
+  pace: Pace,
+): AsyncGenerator<BlockCopy> {
+  async function* some(): AsyncGenerator<FlushSeries> {
+    for (let count = 0, samples = 0; count < copyMax.series && samples < copyMax.samples; count++) {
+      const next = await series.next();
+      if (next.done === true) return;
+      samples += next.value.count;
+      yield next.value;
+    }
+  }
+  try {
+    for (;;) {
+      const copy = await copyOfSeries(span, some(), pace);
+      if (copy === undefined) return;
+      yield copy;
+    }
+  } finally {
+    await series.return(undefined);
+  }
+}
