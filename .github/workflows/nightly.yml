@@ -11,6 +11,8 @@ jobs:
       fail-fast: false
       matrix:
         suite:
+          - quick
+          - slow
           - simulation
           - nodes
           - alerting-simulation
