@@ -324,7 +324,7 @@ async function evaluateInstant(run: Run, atMs: number, nextPart: NextPart): Prom
     const vector = new InstantVector(atMs);
     do {
       vector.beginPart();
-      await run.evaluator.each(run.expr, (series) => vector.add(series));
+      await run.evaluator.each(run.expr, (series) => void vector.add(series));
     } while (await nextPart());
     return vector.value();
   }
@@ -405,7 +405,10 @@ class Guard {
 
   constructor(clock: Clock, timeoutMs: number, outer: AbortSignal) {
     this.#outer = outer;
-    this.#onOuter = () => this.#controller.abort(new QueryCanceledError('expression evaluation'));
+    this.#onOuter = () => {
+      const isLate = outer.reason instanceof CodedError && outer.reason.code === 'timeout';
+      this.#controller.abort(new (isLate ? QueryTimeoutError : QueryCanceledError)('expression evaluation'));
+    };
     if (outer.aborted) this.#onOuter();
     else outer.addEventListener('abort', this.#onOuter, { once: true });
     const timer = clock.after(timeoutMs, () => {

@@ -17,7 +17,7 @@ import { noTableError } from '../shards/index.ts';
 
 type ShardsRequest = Pick<ChannelRequest, 'shards' | 'payload'>;
 
-const tooLong = (): CodedError => new CodedError('timeout', 'the query took too long');
+const tooLong = (): CodedError => new CodedError('timeout', 'query timed out in expression evaluation');
 
 interface Deps {
   readonly engine: Engine;

@@ -146,12 +146,12 @@ test('time in the queue counts towards the timeout', async () => {
   assert.equal(world.clock.pending, 0);
 });
 
-test('a query whose worker does not respond in time is cancelled there', async () => {
+test('a query whose worker does not respond in time times out, and is cancelled there', async () => {
   const world = new World(1);
   const done = world.service.query(spec, never, {});
   const [query] = await world.queries();
   query?.replyTo.fail(new CodedError('ask_deadline', 'no reply'));
-  await assert.rejects(done, { code: 'ask_deadline' });
+  await assert.rejects(done, { errorType: 'timeout', message: 'query timed out in expression evaluation' });
   assert.deepEqual(await world.messages(), [{ type: 'cancel', id: query?.id }]);
 });
 

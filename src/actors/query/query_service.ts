@@ -137,9 +137,10 @@ export class QueryService {
       try {
         return await worker.ask<R>(make(id, { leftMs, queueSeconds, isTableOld }), leftMs + marginMs);
       } catch (error) {
-        // The result is no longer needed.
-        if (error instanceof CodedError && error.code === runtimeErrorCodes.deadline) cancel();
-        throw error;
+        if (!(error instanceof CodedError) || error.code !== runtimeErrorCodes.deadline) throw error;
+        // The worker is too busy to notice the timeout itself.
+        cancel();
+        throw new QueryTimeoutError('expression evaluation');
       } finally {
         signal.removeEventListener('abort', cancel);
       }

@@ -22,6 +22,7 @@ import {
   sampleCount,
   samplesOf,
   type TakeSeries,
+  takeAll,
   type Value,
   type VectorValue,
 } from './values.ts';
@@ -85,10 +86,7 @@ export class TreeEvaluator implements Evaluator {
     const pass = this.#passing(unwrapParens(expr));
     const heldBytes = context.columnMemory.bytes;
     if (pass === undefined) {
-      for (const series of (await this.vector(expr)).series) {
-        take(series);
-        if (context.due) await context.pause();
-      }
+      await takeAll((await this.vector(expr)).series, take, context);
       context.columnMemory.resize(heldBytes);
       return;
     }
@@ -103,7 +101,7 @@ export class TreeEvaluator implements Evaluator {
       count++;
       samples += samplesOf(series);
       last += series.present[steps - 1] ?? 0;
-      take(series);
+      return take(series);
     });
     context.settle(mark, { samples, isShared: false, atLastStep: last }, isStepwise(expr));
     context.columnMemory.resize(heldBytes);

@@ -2,12 +2,13 @@
  * Windows over series that have native histograms, or whose start times matter: floats and histograms are told apart
  * once per series, and a kernel sees the window of either. Series of plain floats never come here (see windows.ts).
  */
+import type { Steps } from '../../base/index.ts';
 import type { FloatHistogram } from '../../model/index.ts';
 import type { Grid } from './grid.ts';
 import type { SeriesNotes } from './notes.ts';
 import type { SampleCounts } from './sample_counts.ts';
 import { histogramSize, noHistograms } from './values.ts';
-import { moveWindow, type RangeSeries, type RangeShape, Window } from './windows.ts';
+import { moveWindow, type RangeSeries, type RangeShape, samplesBetweenPauses, Window } from './windows.ts';
 
 /** The histograms of a window; `values` of the base are not used. */
 export class HistogramWindow extends Window {
@@ -56,14 +57,14 @@ export interface MixedColumns {
 }
 
 /** As runWindows. */
-export function runMixedWindows(
+export function* runMixedWindows(
   columns: RangeSeries,
   range: RangeShape,
   grid: Grid,
   kernel: MixedKernel,
   args: readonly Float64Array[],
   { notes, counts }: { readonly notes: SeriesNotes; readonly counts: SampleCounts },
-): MixedColumns {
+): Steps<MixedColumns> {
   const values = new Float64Array(grid.steps);
   const present = new Uint8Array(grid.steps);
   let results: (FloatHistogram | null)[] | undefined;
@@ -73,10 +74,16 @@ export function runMixedWindows(
   const stepArgs = new Float64Array(args.length);
   let windowMax = 0;
   let size = 0;
+  let read = 0;
   for (let step = 0; step < grid.steps; step++) {
+    if (read >= samplesBetweenPauses) {
+      read = 0;
+      yield;
+    }
     moveWindow(floats, range, grid, step);
     moveWindow(histograms, range, grid, step);
     size = floats.count + (sizes[histograms.to] as number) - (sizes[histograms.from] as number);
+    read += size;
     if (size > windowMax) windowMax = size;
     if (size === 0) continue;
     counts.addAt(step, size);

@@ -14,7 +14,14 @@ import { hasNaN, isStale, leastNumber, seriesOf, withoutStale } from './raw.ts';
 import { smoothMixed } from './smooth_mixed.ts';
 import { type ColumnSource, PassingColumns, type StepCells, StepColumns } from './step_columns.ts';
 import { type StepWindows, StepWindowsCache } from './step_windows.ts';
-import { histogramSize, noHistograms, samplesOf, type TakeSeries, type VectorValue } from './values.ts';
+import {
+  histogramSize,
+  noHistograms,
+  samplesOf,
+  type Taken,
+  type TakeSeries,
+  type VectorValue,
+} from './values.ts';
 
 /** What a step of the result holds: the sample's value, or its time or start time in seconds. */
 export type SelectorOutput = 'values' | 'timestamps' | 'startTimes';
@@ -27,7 +34,7 @@ export async function evaluateSelector(
 ): Promise<VectorValue> {
   const series: StepSeries[] = [];
   const cells = new StepColumns(evaluator);
-  await eachSelected(node, evaluator, output, cells, (one) => series.push(cells.counted(one)));
+  await eachSelected(node, evaluator, output, cells, (one) => void series.push(cells.counted(one)));
   return { type: 'vector', series };
 }
 
@@ -51,11 +58,12 @@ async function eachSelected(
   const shift = shiftOf(node, context.times);
   const { lookbackMs } = context.options;
   const windows = new StepWindowsCache(grid, shift, lookbackMs, cells.takesShared);
+  let taken: Taken;
   const takeStepped = (series: StepSeries, count: number): void => {
     if (count === 0) return;
     evaluator.counts.addSeries(series, count);
     context.hold(count);
-    take(series);
+    taken = take(series);
   };
   const isDue = dueNowAndThen(evaluator);
   const lookup = { grid, shift, lookbackMs, notes: new DownsamplingNotes(context.annotations, node.span) };
@@ -66,6 +74,8 @@ async function eachSelected(
       stepFloats(columns, windows.of(columns.timestamps), cells, takeStepped);
     else if (output === 'values') stepMixed(columns, lookup, takeStepped);
     else stepTimes(columns, lookup, output, takeStepped);
+    if (taken !== undefined) await taken;
+    taken = undefined;
     if (isDue()) await context.pause();
   }
 }

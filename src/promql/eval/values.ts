@@ -2,6 +2,7 @@
  * Values during evaluation: columns with one element per step. The caller of an evaluation owns its value, so
  * operators may overwrite the columns of their operands.
  */
+import type { Pace } from '../../base/index.ts';
 import { type FloatHistogram, type Labels, metadataLabels, metricNameLabel } from '../../model/index.ts';
 import { ExecutionError } from '../errors.ts';
 import type { StepSeries } from '../types.ts';
@@ -21,8 +22,23 @@ export interface VectorValue {
   readonly series: StepSeries[];
 }
 
+/** A promise if the receiver of a series pauses before it is done with it. The next series must wait for that. */
+export type Taken = Promise<void> | undefined;
+
 /** Receives one series after the other. The columns of streamed series are overwritten afterwards. */
-export type TakeSeries = (series: StepSeries) => void;
+export type TakeSeries = (series: StepSeries) => Taken;
+
+export async function takeAll(
+  all: readonly StepSeries[],
+  take: TakeSeries,
+  pace: Pick<Pace, 'due' | 'pause'>,
+): Promise<void> {
+  for (const series of all) {
+    const taken = take(series);
+    if (taken !== undefined) await taken;
+    if (pace.due) await pace.pause();
+  }
+}
 
 export type Value = ScalarValue | StringValue | VectorValue;
 

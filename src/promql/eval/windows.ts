@@ -2,6 +2,7 @@
  * Range vectors: for each series and step the samples inside (end - range, end], shown to a kernel as a window
  * over the series' columns, without copying. Staleness markers are taken out once per series.
  */
+import type { Steps } from '../../base/index.ts';
 import {
   CounterResetHint,
   type FloatHistogram,
@@ -19,7 +20,7 @@ import { type Grid, lookupMs, type Shift, shiftOf, subqueryGrid } from './grid.t
 import { seriesOf, withoutStale } from './raw.ts';
 import { SampleCounts } from './sample_counts.ts';
 import type { StepCells } from './step_columns.ts';
-import { isWhole } from './values.ts';
+import { isWhole, type Taken } from './values.ts';
 
 /** One series' samples without staleness markers. */
 export interface RangeSeries extends SeriesColumns {
@@ -46,7 +47,7 @@ export interface RangeSource {
   /** Series may still have staleness markers. */
   readonly isRaw: boolean;
   /** The columns of a series may be overwritten when it is taken. */
-  each(take: (series: RangeSeries) => void): Promise<void>;
+  each(take: (series: RangeSeries) => Taken): Promise<void>;
 }
 
 /** What a kernel sees of a series at one step; reused between steps. */
@@ -136,7 +137,8 @@ export function rangeSource(expr: Expr, evaluator: Evaluator): RangeSource {
       each: async (take) => {
         const isDue = dueNowAndThen(evaluator);
         for (const series of seriesOf(node.selector, evaluator)) {
-          take(series);
+          const taken = take(series);
+          if (taken !== undefined) await taken;
           if (isDue()) await context.pause();
         }
       },
@@ -238,27 +240,36 @@ export function toColumns(series: StepSeries, times: Float64Array): RangeSeries 
   };
 }
 
+/** Windows overlap, so one series can take minutes. A loop over its windows may pause whenever it has read this many samples. */
+export const samplesBetweenPauses: number = 1 << 14;
+
 /**
  * Runs a kernel over all windows of one series, into cells of which none is present. `args` holds one column per other
  * argument. Steps whose window is empty have no value. Gives the most samples that a window has, those of the last one,
  * and how many results.
  */
-export function runWindows(
+export function* runWindows(
   columns: RangeSeries,
   range: RangeShape,
   grid: Grid,
   kernel: WindowKernel,
   args: readonly Float64Array[],
   { values, present, counts }: StepCells & { readonly counts: SampleCounts },
-): { count: number; windowMax: number; lastCount: number } {
+): Steps<{ count: number; windowMax: number; lastCount: number }> {
   const window = new Window();
   const stepArgs = new Float64Array(args.length);
   window.timestamps = columns.timestamps;
   window.values = columns.values;
   let windowMax = 0;
   let count = 0;
+  let read = 0;
   for (let step = 0; step < grid.steps; step++) {
+    if (read >= samplesBetweenPauses) {
+      read = 0;
+      yield;
+    }
     moveWindow(window, range, grid, step);
+    read += window.count;
     if (window.count > windowMax) windowMax = window.count;
     if (window.count === 0) continue;
     counts.addAt(step, window.count);

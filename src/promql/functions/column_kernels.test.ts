@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { atOnce } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import type { Grid } from '../eval/grid.ts';
 import { SampleCounts } from '../eval/sample_counts.ts';
@@ -77,7 +78,7 @@ function compute(kernel: ColumnKernel, cache: StepWindowsCache, list: [number, n
   const { present, count } = windows.withAtLeast(kernel.samplesMin);
   assert.equal(count, plainSum(Float64Array.from(present)));
   const results = new Float64Array(steps);
-  kernel.fill(values, windows, results, kernel.scan?.(values));
+  kernel.fill(values, windows, results, windows.firstStep, kernel.scan?.(values));
   // What a step without a result has does not count.
   return { values: results.map((one, i) => (present[i] === 1 ? one : 0)), present };
 }
@@ -96,10 +97,12 @@ test('a kernel of whole columns gives what that of windows gives, for series aft
           // The same times again, as series of one target have them.
           for (const list of all.flatMap((one) => [one, one])) {
             const expected = { values: new Float64Array(grid.steps), present: new Uint8Array(grid.steps) };
-            runWindows({ labels: Labels.empty, ...columnsOf(list) }, range, grid, windows, [], {
-              ...expected,
-              counts: new SampleCounts(),
-            });
+            atOnce(
+              runWindows({ labels: Labels.empty, ...columnsOf(list) }, range, grid, windows, [], {
+                ...expected,
+                counts: new SampleCounts(),
+              }),
+            );
             const { values, present } = compute(column, cache, list, grid);
             assert.deepEqual({ values, present }, expected, name);
           }
@@ -143,7 +146,7 @@ test('sums that running sums cannot give exactly are computed range by range', (
   const samples = Float64Array.of(1e30, 1, 0, Number.NaN, 2);
   const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 1000, false).of(timestamps);
   const values = new Float64Array(5);
-  sumColumn(false, remember).fill(samples, windows, values);
+  sumColumn(false, remember).fill(samples, windows, values, 0);
   // Beside 1e30 the others are lost.
   assert.deepEqual([...values], [1e30, 7, 7, 7, 7]);
   assert.deepEqual(told, [1, 2, 3, 4]);
@@ -154,9 +157,9 @@ test('values before resets are added one after the other, as they come', () => {
   const timestamps = Float64Array.of(1000, 2000, 3000);
   const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 3000, false).of(timestamps);
   const values = new Float64Array(1);
-  extrapolatedColumn(false, false).fill(Float64Array.of(1e300, 5, 0), windows, values);
+  extrapolatedColumn(false, false).fill(Float64Array.of(1e300, 5, 0), windows, values, 0);
   assert.equal(values[0], -1e300 * 1.5);
-  extrapolatedColumn(true, false).fill(Float64Array.of(1e300, 5, 0), windows, values);
+  extrapolatedColumn(true, false).fill(Float64Array.of(1e300, 5, 0), windows, values, 0);
   assert.equal(values[0], 5 * 1.5);
 });
 

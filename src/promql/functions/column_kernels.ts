@@ -4,6 +4,7 @@
  * serves extended selectors and histograms.
  */
 import type { StepWindows } from '../eval/step_windows.ts';
+import { samplesBetweenPauses } from '../eval/windows.ts';
 import { RunningSums } from './running_sums.ts';
 
 export interface ColumnKernel<Scanned = unknown> {
@@ -14,26 +15,39 @@ export interface ColumnKernel<Scanned = unknown> {
    * staleness markers.
    */
   readonly scan?: ((samples: Float64Array) => Scanned | undefined) | undefined;
-  /** Sets the values of the steps that have a result, others to anything. */
-  fill(samples: Float64Array, windows: StepWindows, values: Float64Array, scanned?: Scanned): void;
+  /**
+   * Sets the values of the steps that have a result, others to anything, from `fromStep` on. Some samples make a kernel read
+   * its windows again and again; it then stops, so that the query can pause, and returns the step to continue from.
+   */
+  fill(
+    samples: Float64Array,
+    windows: StepWindows,
+    values: Float64Array,
+    fromStep: number,
+    scanned?: Scanned,
+  ): number | undefined;
   /** The result of a window of which only the exact sum and the number of samples are known. */
   readonly ofTotal?: (sum: number, count: number) => number;
 }
+
+/** How many samples a kernel reads again before it stops. Continuing costs a pass over the series, so it is several passes. */
+const rereadMax = (samples: Float64Array): number => samplesBetweenPauses + 4 * samples.length;
 
 /** rate, increase, delta. */
 export function extrapolatedColumn(isCounter: boolean, isRate: boolean): ColumnKernel<readonly number[]> {
   return {
     samplesMin: 2,
     scan: isCounter ? resetsWithoutNaN : undefined,
-    fill: (samples, windows, values, knownResets) => {
+    fill: (samples, windows, values, fromStep, knownResets) => {
       const { factor, ratePerSecond, zeroShare } = windows.distances;
       const factors = isRate ? ratePerSecond : factor;
       const shares = isCounter ? zeroShare : neverAtZero(zeroShare.length);
       const resets = isCounter ? (knownResets ?? resetIndexes(samples)) : noResets;
       const run = { samples, windows, factors, shares, isRate };
-      if (resets.length > 0) fillWithResets(run, resets, values);
-      else if (windows.isEvenlyPaced && values.length >= viewedStepsMin) fillPaced(run, values);
+      if (resets.length > 0) return fillWithResets(run, resets, values, fromStep);
+      if (windows.isEvenlyPaced && values.length >= viewedStepsMin) fillPaced(run, values);
       else fillWindows(run, values);
+      return undefined;
     },
   };
 }
@@ -90,21 +104,32 @@ function fillWindows(run: Extrapolation, values: Float64Array): void {
   }
 }
 
-function fillWithResets(run: Extrapolation, resets: readonly number[], values: Float64Array): void {
+function fillWithResets(
+  run: Extrapolation,
+  resets: readonly number[],
+  values: Float64Array,
+  fromStep: number,
+): number | undefined {
   const { samples, windows, factors, shares } = run;
-  const { from: froms, to: tos, firstStep, endStep } = windows;
+  const { from: froms, to: tos, endStep } = windows;
   let nextReset = 0;
-  for (let step = firstStep; step < endStep; step++) {
+  let endReset = 0;
+  let rereadLeft = rereadMax(samples);
+  for (let step = fromStep; step < endStep; step++) {
+    if (rereadLeft < 0) return step;
     const from = froms[step] as number;
     const to = tos[step] as number;
     if (to - from < 2) continue;
     const first = samples[from] as number;
     // Windows only move forward, and so does the first reset inside.
     while (nextReset < resets.length && (resets[nextReset] as number) <= from) nextReset++;
-    const change = withResets((samples[to - 1] as number) - first, samples, resets, nextReset, to);
+    while (endReset < resets.length && (resets[endReset] as number) < to) endReset++;
+    rereadLeft -= endReset - nextReset;
+    const change = withResets((samples[to - 1] as number) - first, samples, resets, nextReset, endReset);
     if (first < change * (shares[step] as number)) values[step] = changeToZero(run, step, first, change);
     else values[step] = change * (factors[step] as number);
   }
+  return undefined;
 }
 
 /** A counter was not below zero: it is extrapolated no further back than to where it would have been zero. */
@@ -162,16 +187,16 @@ function resetIndexes(samples: Float64Array): readonly number[] {
   return indexes ?? noResets;
 }
 
-/** Adds the values before each reset ahead of `to`, one after the other: where they are huge, the order counts. */
+/** Adds the values before the resets `[first, end)`, one after the other: where they are huge, the order counts. */
 function withResets(
   change: number,
   samples: Float64Array,
   resets: readonly number[],
   first: number,
-  to: number,
+  end: number,
 ): number {
   let total = change;
-  for (let k = first; k < resets.length && (resets[k] as number) < to; k++) {
+  for (let k = first; k < end; k++) {
     total += samples[(resets[k] as number) - 1] as number;
   }
   return total;
@@ -204,16 +229,21 @@ export function sumColumn(
     samplesMin: 1,
     scan: RunningSums.withoutNaN,
     ofTotal: (sum, count) => (isMean ? sum / count : sum),
-    fill: (samples, { from: froms, to: tos, firstStep, endStep }, values, sums = RunningSums.of(samples)) => {
-      for (let step = firstStep; step < endStep; step++) {
+    fill: (samples, { from: froms, to: tos, endStep }, values, fromStep, sums = RunningSums.of(samples)) => {
+      let rereadLeft = rereadMax(samples);
+      for (let step = fromStep; step < endStep; step++) {
         const from = froms[step] as number;
         const to = tos[step] as number;
         if (to === from) continue;
         const sum = sums.between(from, to);
         // Where it is not exact enough.
-        if (Number.isNaN(sum)) values[step] = ofWindow(samples, from, to);
-        else values[step] = isMean ? sum / (to - from) : sum;
+        if (Number.isNaN(sum)) {
+          if (rereadLeft < 0) return step;
+          rereadLeft -= to - from;
+          values[step] = ofWindow(samples, from, to);
+        } else values[step] = isMean ? sum / (to - from) : sum;
       }
+      return undefined;
     },
   };
 }
@@ -225,16 +255,19 @@ export function sumColumn(
 export function extremumColumn(isMax: boolean): ColumnKernel {
   return {
     samplesMin: 1,
-    fill: (samples, { from: froms, to: tos, firstStep, endStep }, values) => {
+    fill: (samples, { from: froms, to: tos, endStep }, values, fromStep) => {
+      let rereadLeft = rereadMax(samples);
       let best = Number.NaN;
       let bestAt = -1;
       let seen = 0;
       let hasBothZeros = false;
-      for (let step = firstStep; step < endStep; step++) {
+      for (let step = fromStep; step < endStep; step++) {
         const from = froms[step] as number;
         const to = tos[step] as number;
         if (to === from) continue;
         if (bestAt < from) {
+          if (rereadLeft < 0) return step;
+          rereadLeft -= to - from;
           bestAt = from;
           best = samples[from] as number;
           seen = from + 1;
@@ -252,6 +285,7 @@ export function extremumColumn(isMax: boolean): ColumnKernel {
         }
         values[step] = best;
       }
+      return undefined;
     },
   };
 }

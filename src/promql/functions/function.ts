@@ -180,7 +180,7 @@ export function windowed(kernel: WindowKernel, options: WindowFunctionOptions = 
       const series: StepSeries[] = [];
       const { delayedNameRemoval } = evaluator.context.options;
       const cells = new StepColumns(evaluator);
-      const args = await run(call, evaluator, cells, (one) => series.push(cells.counted(one)));
+      const args = await run(call, evaluator, cells, (one) => void series.push(cells.counted(one)));
       check?.(call, evaluator, usedArguments(args, series));
       if (inspect !== undefined) for (const one of series) inspect(call, evaluator, one);
       if (options.keepsName === true) return { type: 'vector', series };
@@ -210,7 +210,7 @@ async function pass(
       inspect(call, evaluator, series);
       if (histograms === undefined && !evaluator.context.options.typeLabels) inspected = labels.metricName;
     }
-    take(keepsName === true ? series : names.drop(series));
+    return take(keepsName === true ? series : names.drop(series));
   });
 }
 

@@ -2,6 +2,7 @@
  * Range functions over downsampled series. The function has run over the points as if they were samples; this replaces its
  * result at each step whose range has or touches a summary. Other steps keep the exact result of their raw samples.
  */
+import type { Steps } from '../../base/index.ts';
 import {
   type FloatHistogram,
   followsPrevious,
@@ -17,7 +18,13 @@ import { KahanSum } from '../eval/kahan.ts';
 import { type MixedKernel, wholeWindow } from '../eval/mixed_windows.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
 import { noHistograms } from '../eval/values.ts';
-import { type RangeSeries, type RangeShape, Window, type WindowKernel } from '../eval/windows.ts';
+import {
+  type RangeSeries,
+  type RangeShape,
+  samplesBetweenPauses,
+  Window,
+  type WindowKernel,
+} from '../eval/windows.ts';
 
 /**
  * What a function can use of summaries. `steps` compare each point with the one before it. A function without a use sees
@@ -95,11 +102,17 @@ export class SummarizedWindows {
     Object.assign(this.#window, { timestamps: series.timestamps, values: series.values, summaries });
   }
 
-  correct(results: Results): void {
+  *correct(results: Results): Steps<void> {
     const { grid, args } = this.#run;
     let summary = 0;
+    let read = 0;
     for (let step = 0; step < grid.steps; step++) {
+      if (read >= samplesBetweenPauses) {
+        read = 0;
+        yield;
+      }
       this.#moveTo(step);
+      read += this.#end - this.#from;
       summary = Math.max(summary, this.#from);
       while (summary < this.#end && this.#countOf(summary) === 0) summary++;
       if (summary >= this.#end) continue;

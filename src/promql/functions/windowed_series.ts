@@ -2,15 +2,15 @@
  * Runs a range function over the series one by one, so each is read once while it is in the CPU cache. Streamed
  * results keep no columns.
  */
-import { assert } from '../../base/index.ts';
+import { assert, inSlices, type Steps } from '../../base/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { DownsamplingNotes } from '../eval/downsampling_notes.ts';
 import { type MixedKernel, runMixedWindows } from '../eval/mixed_windows.ts';
 import { SeriesNotes } from '../eval/notes.ts';
 import { withoutStale } from '../eval/raw.ts';
 import { type ColumnSource, StepColumns } from '../eval/step_columns.ts';
-import { StepWindowsCache } from '../eval/step_windows.ts';
-import { samplesOf, type TakeSeries } from '../eval/values.ts';
+import { type StepWindows, StepWindowsCache } from '../eval/step_windows.ts';
+import { samplesOf, type Taken, type TakeSeries } from '../eval/values.ts';
 import {
   type RangeSeries,
   type RangeShape,
@@ -68,7 +68,7 @@ export async function allWindowed(
 ): Promise<StepSeries[]> {
   const series: StepSeries[] = [];
   const cells = new StepColumns(evaluator);
-  await eachWindowed(expr, evaluator, { ...run, cells }, (one) => series.push(cells.counted(one)));
+  await eachWindowed(expr, evaluator, { ...run, cells }, (one) => void series.push(cells.counted(one)));
   return series;
 }
 
@@ -95,21 +95,29 @@ class SeriesRunner {
     this.#usesStartTimes = run.kernels.usesStartTimes && context.options.useStartTimes;
   }
 
-  run(columns: RangeSeries): void {
+  run(columns: RangeSeries): Taken {
     const isMixed =
       columns.histograms !== undefined || (this.#usesStartTimes && columns.startTimes !== undefined);
-    if (columns.summedSamples !== undefined) this.#total(columns, columns.summedSamples);
-    else if (columns.summaries !== undefined) this.#summarized(this.#clean(columns), isMixed);
-    else if (isMixed) this.#mixed(this.#clean(columns));
-    else if (this.#column === undefined) this.#floats(this.#clean(columns));
-    else this.#whole(columns, this.#column);
+    if (columns.summedSamples !== undefined) return this.#total(columns, columns.summedSamples);
+    if (columns.summaries !== undefined) return this.#paced(this.#summarized(this.#clean(columns), isMixed));
+    if (isMixed) return this.#paced(this.#mixed(this.#clean(columns)), columns.dropName);
+    if (this.#column === undefined) return this.#paced(this.#floats(this.#clean(columns)), columns.dropName);
+    return this.#whole(columns, this.#column);
+  }
+
+  /** Most series take one step, and cost no promise. */
+  #paced(steps: Steps<StepSeries | undefined>, dropName?: boolean): Taken {
+    const first = steps.next();
+    if (first.done === true) return this.#give(first.value, dropName);
+    return inSlices(steps, this.#evaluator.context).then((series) => this.#give(series, dropName));
   }
 
   #clean(columns: RangeSeries): RangeSeries {
     return this.#isRaw ? withoutStale(columns) : columns;
   }
 
-  #whole(columns: RangeSeries, { samplesMin, scan, fill }: ColumnKernel): void {
+  #whole(columns: RangeSeries, kernel: ColumnKernel): Taken {
+    const { samplesMin, scan, fill } = kernel;
     const { context } = this.#evaluator;
     const scanned = scan?.(columns.values);
     const { labels, values, timestamps, dropName } = scanned === undefined ? this.#clean(columns) : columns;
@@ -117,16 +125,18 @@ class SeriesRunner {
     const coverage = windows.withAtLeast(samplesMin);
     context.holdBriefly(windows.windowMax);
     this.#evaluator.counts.addWindows(windows.from, windows.to, windows.samples);
-    if (coverage.count === 0) return;
+    if (coverage.count === 0) return undefined;
     const cells = this.#run.cells.nextCovering(coverage);
-    fill(values, windows, cells.values, scanned);
+    const stoppedAt = fill(values, windows, cells.values, windows.firstStep, scanned);
     context.hold(coverage.count);
     context.holdBriefly(windows.lastCount);
-    this.#give({ labels, values: cells.values, present: cells.present }, dropName);
+    const series = { labels, values: cells.values, present: cells.present };
+    if (stoppedAt === undefined) return this.#give(series, dropName);
+    return this.#paced(fillRest(kernel, values, windows, series, stoppedAt), dropName);
   }
 
   /** The only window of a series, as storage has summed it up. Its samples count as if they had been read. */
-  #total({ labels, values: [sum = 0] }: RangeSeries, samples: number): void {
+  #total({ labels, values: [sum = 0] }: RangeSeries, samples: number): Taken {
     const { context, counts } = this.#evaluator;
     const ofTotal = this.#column?.ofTotal;
     assert(ofTotal !== undefined, 'only functions that can use a total are given one');
@@ -137,32 +147,39 @@ class SeriesRunner {
     present[0] = 1;
     context.hold(1);
     context.holdBriefly(samples);
-    this.#give({ labels, values, present }, undefined);
+    return this.#give({ labels, values, present }, undefined);
   }
 
-  #floats(columns: RangeSeries): void {
+  *#floats(columns: RangeSeries): Steps<StepSeries | undefined> {
     const { context, grid, counts } = this.#evaluator;
     const { kernels, args, cells } = this.#run;
     const { values, present } = cells.next();
-    const { count, windowMax, lastCount } = runWindows(columns, this.#range, grid, kernels.floats, args, {
-      values,
-      present,
-      counts,
-    });
+    const { count, windowMax, lastCount } = yield* runWindows(
+      columns,
+      this.#range,
+      grid,
+      kernels.floats,
+      args,
+      {
+        values,
+        present,
+        counts,
+      },
+    );
     context.holdBriefly(windowMax);
-    if (count === 0) return;
+    if (count === 0) return undefined;
     context.hold(count);
     context.holdBriefly(lastCount);
-    this.#give({ labels: columns.labels, values, present }, columns.dropName);
+    return { labels: columns.labels, values, present };
   }
 
-  #mixed(columns: RangeSeries): void {
+  *#mixed(columns: RangeSeries): Steps<StepSeries | undefined> {
     const { context, grid, counts } = this.#evaluator;
     const { kernels, args, span } = this.#run;
     const notes = new SeriesNotes(context.annotations, span, columns.labels.metricName);
     // Start times that don't matter are not for the kernel to see.
     const { startTimes, ...rest } = columns;
-    const { windowMax, lastCount, ...result } = runMixedWindows(
+    const { windowMax, lastCount, ...result } = yield* runMixedWindows(
       this.#usesStartTimes && startTimes !== undefined ? columns : rest,
       this.#range,
       grid,
@@ -171,14 +188,14 @@ class SeriesRunner {
       { notes, counts },
     );
     context.holdBriefly(windowMax);
-    if (!result.present.includes(1)) return;
+    if (!result.present.includes(1)) return undefined;
     const series = { labels: columns.labels, ...result };
     context.hold(samplesOf(series));
     context.holdBriefly(lastCount);
-    this.#give(series, columns.dropName);
+    return series;
   }
 
-  #summarized(all: RangeSeries, isMixed: boolean): void {
+  *#summarized(all: RangeSeries, isMixed: boolean): Steps<StepSeries | undefined> {
     const { context, grid, counts } = this.#evaluator;
     const { func, kernels, args, span, cells } = this.#run;
     const { startTimes, ...rest } = all;
@@ -187,14 +204,21 @@ class SeriesRunner {
     const notes = new SeriesNotes(context.annotations, span, columns.labels.metricName);
     let results: Results;
     if (isMixed) {
-      const { values, present, histograms } = runMixedWindows(columns, range, grid, kernels.mixed, args, {
-        notes,
-        counts,
-      });
+      const { values, present, histograms } = yield* runMixedWindows(
+        columns,
+        range,
+        grid,
+        kernels.mixed,
+        args,
+        {
+          notes,
+          counts,
+        },
+      );
       results = { values, present, ...(histograms && { histograms }) };
     } else {
       results = cells.next();
-      runWindows(columns, range, grid, kernels.floats, args, { ...results, counts });
+      yield* runWindows(columns, range, grid, kernels.floats, args, { ...results, counts });
     }
     this.#downsampling ??= new DownsamplingNotes(context.annotations, span);
     const mixed = isMixed ? { kernel: kernels.mixed, notes } : undefined;
@@ -209,14 +233,30 @@ class SeriesRunner {
       notes: this.#downsampling,
     };
     if (columns.summaries !== undefined)
-      new SummarizedWindows(columns, columns.summaries, run).correct(results);
-    if (!results.present.includes(1)) return;
+      yield* new SummarizedWindows(columns, columns.summaries, run).correct(results);
+    if (!results.present.includes(1)) return undefined;
     const series = { labels: columns.labels, ...results };
     context.hold(samplesOf(series));
-    this.#give(series, undefined);
+    return series;
   }
 
-  #give(series: StepSeries, dropName: boolean | undefined): void {
-    this.#take(dropName === true ? { ...series, dropName } : series);
+  #give(series: StepSeries | undefined, dropName: boolean | undefined): Taken {
+    if (series === undefined) return undefined;
+    return this.#take(dropName === true ? { ...series, dropName } : series);
   }
+}
+
+/** Continues where the kernel stopped. The scan is not passed on: another query may overwrite it during a pause. */
+function* fillRest(
+  { fill }: ColumnKernel,
+  samples: Float64Array,
+  windows: StepWindows,
+  series: StepSeries,
+  stoppedAt: number,
+): Steps<StepSeries> {
+  for (let step: number | undefined = stoppedAt; step !== undefined; ) {
+    yield;
+    step = fill(samples, windows, series.values, step);
+  }
+  return series;
 }

@@ -7,7 +7,7 @@ import type { Labels } from '../../../model/index.ts';
 import type { AggregateExpr, AggregateOp } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Annotations } from '../annotations.ts';
-import type { TakeSeries } from '../values.ts';
+import { type TakeSeries, takeAll } from '../values.ts';
 import type { GroupState, Setup } from './group_state.ts';
 import { type Grouping, groupFinder } from './grouping.ts';
 import { stateKinds } from './states.ts';
@@ -49,11 +49,7 @@ export class AggregateState {
   }
 
   async partial(series: readonly StepSeries[], grouping: Grouping, pacing: Pacing): Promise<void> {
-    const add = this.adder(grouping);
-    for (const one of series) {
-      add(one);
-      if (pacing.due) await pacing.pause();
-    }
+    await takeAll(series, this.adder(grouping), pacing);
   }
 
   /** Adds one series after the other. */

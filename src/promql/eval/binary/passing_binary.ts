@@ -20,7 +20,7 @@ import type { Evaluator, QueryContext } from '../context.ts';
 import { JoinedSeries, sourceLabels, withColumns } from '../passing.ts';
 import { seriesOf } from '../raw.ts';
 import { PassingColumns } from '../step_columns.ts';
-import { hasSameMetadata, type TakeSeries, type Value, withoutMetadata } from '../values.ts';
+import { hasSameMetadata, type TakeSeries, takeAll, type Value, withoutMetadata } from '../values.ts';
 import { combineValues } from './binary.ts';
 import { type ColumnOperation, combineColumns } from './columns.ts';
 import { defaultMatching, groupByMatch, matchLabels } from './matching.ts';
@@ -76,7 +76,7 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
     if (pair !== undefined) {
       await evaluator.each(many, (series) => {
         const result = pair(series);
-        if (result !== undefined) take(result);
+        return result === undefined ? undefined : take(result);
       });
       return;
     }
@@ -84,7 +84,7 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
   const passed = await evaluator.evaluate(many);
   const [lhs, rhs] = many === expr.lhs ? [passed, known] : [known, passed];
   const value = await combineValues(expr, lhs, rhs, evaluator.context);
-  if (value.type === 'vector') for (const one of value.series) take(one);
+  if (value.type === 'vector') await takeAll(value.series, take, evaluator.context);
 }
 
 /** The side that is not streamed. If both sides fail, the left one's error is reported, as in Prometheus. */
