@@ -175,6 +175,19 @@ test('a storage that does not answer is given up on at the deadline', async () =
   assert.equal(error.message, 'query timed out in expression evaluation');
 });
 
+test('a result after the deadline is a timeout, also if the timer has not run yet', async () => {
+  let nowMs = 0;
+  const clock: Clock = { ...systemClock, monotonicMs: () => nowMs };
+  const storage: Storage = {
+    select: async () => {
+      nowMs += limits.timeoutMs;
+      return [];
+    },
+  };
+  const error = await errorOf(engine({ clock }).evaluate('x[5m]', anInstant, { storage }, never));
+  assert.equal(error.message, 'query timed out in expression evaluation');
+});
+
 test('the caller can cancel', async () => {
   const controller = new AbortController();
   const running = errorOf(engine().evaluate('x', anInstant, { storage: hanging }, controller.signal));

@@ -274,7 +274,9 @@ export class Engine {
         if (context.due) await context.pause();
         await timings.prepare(() => guard.race(prefetch(expr, grid, context, sources, guard.signal)));
       };
-      return await evaluate({ expr, grid, context, evaluator, timings, fetch });
+      const result = await evaluate({ expr, grid, context, evaluator, timings, fetch });
+      guard.checkDeadline();
+      return result;
     } catch (error) {
       throw asQueryError(error);
     } finally {
@@ -402,12 +404,16 @@ class Guard {
   readonly #outer: AbortSignal;
   readonly #onOuter: () => void;
   readonly #cancelTimer: () => void;
+  readonly #clock: Clock;
+  readonly #deadlineMs: number;
 
   constructor(clock: Clock, timeoutMs: number, outer: AbortSignal) {
+    this.#clock = clock;
+    this.#deadlineMs = clock.monotonicMs() + timeoutMs;
     this.#outer = outer;
     this.#onOuter = () => {
-      const isLate = outer.reason instanceof CodedError && outer.reason.code === 'timeout';
-      this.#controller.abort(new (isLate ? QueryTimeoutError : QueryCanceledError)('expression evaluation'));
+      const isLate = outer.reason instanceof QueryTimeoutError;
+      this.#controller.abort(isLate ? outer.reason : new QueryCanceledError('expression evaluation'));
     };
     if (outer.aborted) this.#onOuter();
     else outer.addEventListener('abort', this.#onOuter, { once: true });
@@ -419,6 +425,14 @@ class Guard {
 
   get signal(): AbortSignal {
     return this.#controller.signal;
+  }
+
+  /**
+   * In a busy thread, a request to a replica can reach its deadline before this timer runs. That is a timeout, not a result
+   * without that replica.
+   */
+  checkDeadline(): void {
+    if (this.#clock.monotonicMs() >= this.#deadlineMs) throw new QueryTimeoutError('expression evaluation');
   }
 
   /** Rejects with the signal's reason when it fires before `work` is done. */

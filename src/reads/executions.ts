@@ -1,6 +1,6 @@
 /** Runs parts of queries over this worker's shards, for coordinators in other workers and nodes. */
 import { type Clock, CodedError, errorText, type Logger, Pace } from '../base/index.ts';
-import type { Engine, Storage } from '../promql/index.ts';
+import { type Engine, QueryTimeoutError, type Storage } from '../promql/index.ts';
 import {
   decodeBatch,
   encodeBatch,
@@ -17,7 +17,7 @@ import { noTableError } from '../shards/index.ts';
 
 type ShardsRequest = Pick<ChannelRequest, 'shards' | 'payload'>;
 
-const tooLong = (): CodedError => new CodedError('timeout', 'query timed out in expression evaluation');
+const tooLong = (): QueryTimeoutError => new QueryTimeoutError('expression evaluation');
 
 interface Deps {
   readonly engine: Engine;

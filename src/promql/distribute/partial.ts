@@ -2,6 +2,7 @@
  * Partial aggregates: a node's result for the series that it stores, merged by the coordinator. Both use the engine's
  * AggregateState; this file adds the time range and the annotations.
  */
+import { inSlices } from '../../base/index.ts';
 import { decodeSide } from '../codec/side.ts';
 import type { Engine, EvaluationOptions } from '../engine.ts';
 import { lineAndColumn } from '../errors.ts';
@@ -11,7 +12,7 @@ import { lastPairNotes, type PairNote } from '../eval/pair_notes.ts';
 import type { Sources } from '../eval/prefetch.ts';
 import { joinStats } from '../eval/sample_counts.ts';
 import { type AggregateExpr, type Fragment, unwrapParens } from '../parse/tree.ts';
-import type { QueryRange, RemoteResult, SampleStats, StepSeries, Storage } from '../types.ts';
+import type { QueryRange, RemoteResult, SampleStats, Storage } from '../types.ts';
 import { type Join, joinedStorage, mapJoins, sideLeaf, sideSource } from './broadcast.ts';
 import { everySeries, seriesOfEvery } from './every_series.ts';
 
@@ -103,11 +104,7 @@ export async function finishPartial(
   const groups = [...state.groups].sort(([, a], [, b]) => a.labels.compare(b.labels));
   state.groups.clear();
   for (const [key, group] of groups) state.groups.set(key, group);
-  const series: StepSeries[] = [];
-  for (const ofGroup of state.finish(fragment.expr, annotations)) {
-    for (const one of ofGroup) series.push(one);
-    if (pacing.due) await pacing.pause();
-  }
+  const series = await inSlices(state.finish(fragment.expr, annotations), pacing);
   // The series arrive in shard order.
   if (seriesOfEvery(fragment.expr) !== undefined) series.sort((a, b) => a.labels.compare(b.labels));
   const { warnings, infos } = annotations;

@@ -55,6 +55,7 @@ export class TreeEvaluator implements Evaluator {
     const tell = context.profile?.begin(expr);
     const heldBytes = context.columnMemory.bytes;
     const value = await this.#node(expr);
+    if (context.due) await context.pause();
     context.columnMemory.resize(
       heldBytes + (value.type === 'vector' ? vectorBytes(value.series) : this.grid.steps * 8),
     );

@@ -139,7 +139,7 @@ export function rangeSource(expr: Expr, evaluator: Evaluator): RangeSource {
         for (const series of seriesOf(node.selector, evaluator)) {
           const taken = take(series);
           if (taken !== undefined) await taken;
-          if (isDue()) await context.pause();
+          if (series.values.length < samplesBetweenPauses ? isDue() : context.due) await context.pause();
         }
       },
     };

@@ -92,6 +92,7 @@ export function elementwise(apply: (value: number, args: Float64Array) => number
           for (let j = 0; j < args.length; j++) args[j] = columns[j]?.[i] as number;
           values[i] = apply(values[i] as number, args);
         }
+        if (evaluator.context.due) await evaluator.context.pause();
       }
       return named(series, evaluator);
     },

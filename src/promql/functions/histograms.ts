@@ -11,6 +11,7 @@ import {
   quoteGo,
 } from '../../model/index.ts';
 import { ExecutionError } from '../errors.ts';
+import { vectorBytes } from '../eval/column_bytes.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { SeriesNotes } from '../eval/notes.ts';
 import {
@@ -168,15 +169,16 @@ function ofNative(
 }
 
 /** Quantiles of all histograms; `labelsOf` says what becomes of their labels. */
-function quantilesOf(
+async function quantilesOf(
   { families, natives }: HistogramInput,
   quantiles: Float64Array,
   labelsOf: (labels: Labels) => Labels,
   reports: Reports,
   evaluator: Evaluator,
   span: Span,
-): StepSeries[] {
-  const { annotations, options } = evaluator.context;
+): Promise<StepSeries[]> {
+  const { context } = evaluator;
+  const { annotations, options } = context;
   const nameOf = (labels: Labels): string => (options.delayedNameRemoval ? labels.metricName : '');
   const results: (StepSeries | undefined)[] = [];
   for (const native of natives) {
@@ -186,10 +188,12 @@ function quantilesOf(
         histogramQuantileOf(quantiles[step] as number, histogram, notes),
       ),
     );
+    if (context.due) await context.pause();
   }
   for (const family of families) {
     const kernel = quantileKernel(quantiles, reports.of(nameOf(family.labels)), evaluator);
     results.push(runFamily(family, labelsOf(family.labels), evaluator.grid.steps, kernel));
+    if (context.due) await context.pause();
   }
   return results.filter((one) => one !== undefined);
 }
@@ -203,7 +207,7 @@ const histogramQuantile: FunctionSpec = {
     checkQuantile(call, evaluator, 0, quantiles);
     const reports = new Reports(call);
     const input = inputOf(series, evaluator, span);
-    const results = quantilesOf(input, quantiles, (labels) => labels, reports, evaluator, span);
+    const results = await quantilesOf(input, quantiles, (labels) => labels, reports, evaluator, span);
     reports.annotate(evaluator, span);
     // Of one name a histogram may be classic at some steps and native at others.
     return named(mergeSameLabels(results), evaluator);
@@ -229,7 +233,8 @@ const histogramQuantiles: FunctionSpec = {
         // The label may be that of the name.
         const labelsOf = (labels: Labels): Labels =>
           new LabelsBuilder(delayedNameRemoval ? labels : withoutMetadata(labels)).set(label, text).labels();
-        const found = quantilesOf(input, quantiles, labelsOf, reports, evaluator, span);
+        const found = await quantilesOf(input, quantiles, labelsOf, reports, evaluator, span);
+        evaluator.context.columnMemory.charge(vectorBytes(found));
         for (const one of found) results.push(atSteps(one, (step) => Object.is(quantiles[step], q)));
       }
     }
@@ -259,7 +264,8 @@ const histogramFraction: FunctionSpec = {
     const upper = await evaluator.scalar(argument(call, 1));
     const span = argumentSpan(call, 2);
     const { series } = await evaluator.vector(argument(call, 2));
-    const { annotations, options } = evaluator.context;
+    const { context } = evaluator;
+    const { annotations, options } = context;
     const { families, natives } = inputOf(series, evaluator, span);
     const results: (StepSeries | undefined)[] = [];
     for (const native of natives) {
@@ -270,11 +276,13 @@ const histogramFraction: FunctionSpec = {
           histogramFractionOf(lower[step] as number, upper[step] as number, histogram, notes),
         ),
       );
+      if (context.due) await context.pause();
     }
     for (const family of families) {
       const kernel: BucketKernel = (buckets, step) =>
         bucketFraction(lower[step] as number, upper[step] as number, buckets);
       results.push(runFamily(family, family.labels, evaluator.grid.steps, kernel));
+      if (context.due) await context.pause();
     }
     return named(mergeSameLabels(results.filter((one) => one !== undefined)), evaluator);
   },

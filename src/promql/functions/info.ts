@@ -37,12 +37,17 @@ const info: FunctionSpec = {
     await refuseHistograms(selector, evaluator, targets);
     const columns = chooseNewest(found.filter(ofTargets(targets)), evaluator.grid.steps);
     const joiner = new Joiner(columns, asked);
-    const results = series.flatMap((one) => {
-      if (isInfo(one)) return [one];
-      const joined = joiner.join(one);
-      evaluator.context.columnMemory.charge(vectorBytes(joined));
-      return joined;
-    });
+    const { context } = evaluator;
+    const results: StepSeries[] = [];
+    for (const one of series) {
+      if (isInfo(one)) results.push(one);
+      else {
+        const joined = joiner.join(one);
+        context.columnMemory.charge(vectorBytes(joined));
+        for (const result of joined) results.push(result);
+      }
+      if (context.due) await context.pause();
+    }
     return { type: 'vector', series: mergeSameLabels(results) };
   },
 };

@@ -12,25 +12,28 @@ import {
 } from '../../model/index.ts';
 import { ExecutionError, SeriesApartError } from '../errors.ts';
 import type { Evaluator } from '../eval/context.ts';
-import { mergeSameLabels, type VectorValue } from '../eval/values.ts';
+import { mergeSameLabels, takeAll, type VectorValue } from '../eval/values.ts';
 import type { CallExpr } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, type FunctionFamily, type FunctionSpec, stringArgument } from './function.ts';
 
 /** Sets a label of each series for which `valueFor` gives a value; '' deletes it. */
-function relabelled(
+async function relabelled(
   series: readonly StepSeries[],
   target: string,
   valueFor: (labels: Labels) => string | undefined,
-): VectorValue {
-  const results = series.map((one) => {
+  { context }: Evaluator,
+): Promise<VectorValue> {
+  const relabel = (one: StepSeries): StepSeries => {
     const value = valueFor(one.labels);
     if (value === undefined) return one;
     const labels = new LabelsBuilder(one.labels).set(target, value).labels();
     // A name that was set here is meant to stay.
     const { dropName, ...rest } = one;
     return { ...rest, labels, ...(dropName === true && target !== metricNameLabel ? { dropName } : {}) };
-  });
+  };
+  const results: StepSeries[] = [];
+  await takeAll(series, (one) => void results.push(relabel(one)), context);
   return { type: 'vector', series: mergeSameLabels(results) };
 }
 
@@ -66,7 +69,7 @@ const labelReplace: FunctionSpec = {
       throw new ExecutionError(`invalid destination label name in label_replace(): ${target}`);
     }
     const series = await operandOf(call, evaluator, target);
-    return relabelled(series, target, (labels) => regex.expand(labels.get(source), replacement));
+    return relabelled(series, target, (labels) => regex.expand(labels.get(source), replacement), evaluator);
   },
 };
 
@@ -88,7 +91,12 @@ const labelJoin: FunctionSpec = {
       throw new ExecutionError(`invalid destination label name in label_join(): ${target}`);
     }
     const series = await operandOf(call, evaluator, target);
-    return relabelled(series, target, (labels) => sources.map((name) => labels.get(name)).join(separator));
+    return relabelled(
+      series,
+      target,
+      (labels) => sources.map((name) => labels.get(name)).join(separator),
+      evaluator,
+    );
   },
 };
 

@@ -2,6 +2,7 @@
  * Functions that order an instant query's result. A range query's result is ordered by labels anyway, so there
  * they only warn.
  */
+import { inSlices, sortInSteps } from '../../base/index.ts';
 import type { Labels } from '../../model/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { floatsOnly } from '../eval/values.ts';
@@ -47,8 +48,8 @@ function byLabel(sign: 1 | -1): FunctionSpec {
       for (let i = 1; i < call.args.length; i++) names.push(await stringArgument(call, evaluator, i));
       const { series } = await evaluator.vector(argument(call, 0));
       warnInRange(call, evaluator);
-      series.sort((a, b) => sign * compareLabels(a.labels, b.labels, names));
-      return { type: 'vector', series };
+      const sorting = sortInSteps(series, (a, b) => sign * compareLabels(a.labels, b.labels, names));
+      return { type: 'vector', series: await inSlices(sorting, evaluator.context) };
     },
   };
 }

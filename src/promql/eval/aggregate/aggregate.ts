@@ -3,6 +3,7 @@
  * is finished here or travels on.
  */
 
+import { inSlices } from '../../../base/index.ts';
 import { formatFloatG, isValidLabelName } from '../../../model/index.ts';
 import { ExecutionError } from '../../errors.ts';
 import { quote } from '../../parse/literals.ts';
@@ -44,11 +45,7 @@ export async function evaluateAggregate(expr: AggregateExpr, evaluator: Evaluato
   const { context } = evaluator;
   const memory = new MemoryScope(context.options.charge);
   const state = await evaluatePartially(expr, evaluator, async () => false, memory.charge);
-  const results: StepSeries[] = [];
-  for (const series of state.finish(expr, context.annotations)) {
-    for (const one of series) results.push(one);
-    if (context.due) await context.pause();
-  }
+  const results = await inSlices(state.finish(expr, context.annotations), context);
   memory.resize(0);
   return { type: 'vector', series: results };
 }

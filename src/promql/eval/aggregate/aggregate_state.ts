@@ -2,7 +2,7 @@
  * The state of a whole aggregation: a group state for each group. `partial` makes it of series, `merge` joins two, `finish`
  * gives the result; a query in one place does the first and the last, a distributed one all three.
  */
-import { assert } from '../../../base/index.ts';
+import { assert, type Steps } from '../../../base/index.ts';
 import type { Labels } from '../../../model/index.ts';
 import type { AggregateExpr, AggregateOp } from '../../parse/tree.ts';
 import type { StepSeries } from '../../types.ts';
@@ -94,10 +94,15 @@ export class AggregateState {
     }
   }
 
-  /** The result, group by group; `expr` says where in the query annotations belong. Only once. */
-  *finish(expr: AggregateExpr, annotations: Annotations): Generator<StepSeries[]> {
+  /** The result; `expr` says where in the query annotations belong. Only once. */
+  *finish(expr: AggregateExpr, annotations: Annotations): Steps<StepSeries[]> {
+    const results: StepSeries[] = [];
     for (const { labels, dropName, state } of this.groups.values()) {
-      yield state.finish({ labels, dropName, expr, annotations });
+      for (const series of state.finish({ labels, dropName, expr, annotations })) {
+        if (series !== undefined) results.push(series);
+        yield;
+      }
     }
+    return results;
   }
 }

@@ -87,15 +87,13 @@ export class CountValuesState implements GroupState {
   }
 
   /** A name that is marked for removal stays, as in Prometheus. */
-  finish(context: Finish): StepSeries[] {
-    const results: StepSeries[] = [];
+  *finish(context: Finish): Iterable<StepSeries> {
     for (const [text, counts] of this.#counts) {
-      const present = Uint8Array.from(counts, (count) => (count > 0 ? 1 : 0));
+      const present = new Uint8Array(counts.length);
+      for (let i = 0; i < counts.length; i++) if ((counts[i] as number) > 0) present[i] = 1;
       const labels = this.#labelled(context.labels, text);
-      for (const one of groupSeries({ ...context, labels, dropName: false }, counts, present))
-        results.push(one);
+      yield* groupSeries({ ...context, labels, dropName: false }, counts, present);
     }
-    return results;
   }
 
   #labelled(labels: Labels, text: string): Labels {

@@ -49,7 +49,7 @@ export class QuantileState implements GroupState {
     for (const column of other.#columns) this.#columns.push(column);
   }
 
-  finish(context: Finish): StepSeries[] {
+  *finish(context: Finish): Iterable<StepSeries | undefined> {
     if (this.#ignored) noteIgnored(context);
     const steps = this.#quantiles.length;
     const results = new Float64Array(steps);
@@ -65,8 +65,9 @@ export class QuantileState implements GroupState {
         const buffer = buffers[i - from] as Float64Array;
         results[i] = quantileOf(this.#quantiles[i] as number, buffer.subarray(0, count));
       }
+      yield;
     }
-    return groupSeries(context, results, seen);
+    yield* groupSeries(context, results, seen);
   }
 
   /** The values of each step of a block, and how many there are. */

@@ -57,14 +57,14 @@ function scalars(operator: ElementOperator, left: Float64Array, right: Float64Ar
   return { type: 'scalar', values: left };
 }
 
-function vectorWithScalar(
+async function vectorWithScalar(
   expr: BinaryExpr,
   operator: ElementOperator,
   vector: VectorValue,
   scalar: Float64Array,
   swapped: boolean,
   context: QueryContext,
-): VectorValue {
+): Promise<VectorValue> {
   const { series } = vector;
   const notes = new StepNotes();
   for (const one of series) {
@@ -72,6 +72,7 @@ function vectorWithScalar(
       mixed(expr, operator, one, scalar, swapped, notes);
     } else if (operator.kind === 'arithmetic') arithmetic(operator.apply, one, scalar, swapped);
     else compare(operator.holds, one, scalar, swapped, expr.returnBool);
+    if (context.due) await context.pause();
   }
   context.annotations.ofPairs(notes.finish(expr.span));
   const left = withoutEmpty(series);

@@ -2,6 +2,7 @@
  * Arithmetic and comparison between two vectors: one-to-one, or many-to-one with group_left and group_right.
  * Pairs of series are found first, by match group, then each pair is computed over all steps at once.
  */
+import { inSlices, type Steps } from '../../../base/index.ts';
 import { compareBytes, type Labels, metadataLabels } from '../../../model/index.ts';
 import { ExecutionError } from '../../errors.ts';
 import type { BinaryExpr, VectorMatching } from '../../parse/tree.ts';
@@ -40,18 +41,21 @@ export async function evaluateVectors(
   const ones = groupByMatch(one, reduce);
   const failure = new MatchFailure();
   checkUnique(ones, lhs, rhs, reduce, swapped ? 'left' : 'right', fills, failure);
+  failure.throwIfAtFirstStep();
   const notes = new StepNotes();
   const steps = (many[0] ?? one[0])?.present.length ?? 0;
   const order = new Map([...many, ...one].map((series, index) => [series, index]));
   const pairer = new Pairer(expr, matching, swapped, context, { notes, order, steps }, failure);
-  const manys = groupByMatch(many, reduce);
-  for (const key of fills ? new Set([...manys.keys(), ...ones.keys()]) : manys.keys()) {
-    const members = manys.get(key) ?? [];
-    const partners = ones.get(key) ?? [];
-    const matched = pairer.group(members, partners);
-    if (fills) pairer.fill(members, partners, reduce, matched);
-    if (context.due) await context.pause();
+  function* pairGroups(): Steps<void> {
+    const manys = groupByMatch(many, reduce);
+    for (const key of fills ? new Set([...manys.keys(), ...ones.keys()]) : manys.keys()) {
+      const members = manys.get(key) ?? [];
+      const partners = ones.get(key) ?? [];
+      const matched = yield* pairer.group(members, partners);
+      if (fills) yield* pairer.fill(members, partners, reduce, matched);
+    }
   }
+  await inSlices(pairGroups(), context);
   context.annotations.ofPairs(notes.finish(expr.span));
   return { type: 'vector', series: failure.throwUnlessLater(pairer.results) };
 }
@@ -120,6 +124,11 @@ class MatchFailure {
     this.#error = error;
   }
 
+  /** No other error can come first then. This spares a mistaken join every pair of its two sides. */
+  throwIfAtFirstStep(): void {
+    if (this.#step === 0) this.throwUnlessLater([]);
+  }
+
   /** The results, those of equal labels as one. Throws ExecutionError for what comes first: a failure, or results that collide. */
   throwUnlessLater(results: StepSeries[]): StepSeries[] {
     const error = this.#error?.();
@@ -171,7 +180,7 @@ class Pairer {
   }
 
   /** Gives the steps at which elements were combined where that is not all at which both sides have some. */
-  group(many: readonly StepSeries[], ones: readonly StepSeries[]): Uint8Array | undefined {
+  *group(many: readonly StepSeries[], ones: readonly StepSeries[]): Steps<Uint8Array | undefined> {
     const pairs = many.length * ones.length;
     if (pairs === 0) return undefined;
     const matched = this.#isMixed(many, ones) ? new Uint8Array(many[0]?.present.length ?? 0) : undefined;
@@ -189,6 +198,7 @@ class Pairer {
         }
         if (matched === undefined) this.#pair(left, right, labels, used);
         else this.#mixedPair(left, right, labels, used, matched);
+        yield;
       }
     }
     return matched;
@@ -203,22 +213,22 @@ class Pairer {
    * Pairs series with the fill value at the steps at which the other side of their group has none; `matched` is what
    * `group` gave for the two.
    */
-  fill(
+  *fill(
     many: readonly StepSeries[],
     ones: readonly StepSeries[],
     reduce: (labels: Labels) => Labels,
     matched: Uint8Array | undefined,
-  ): void {
+  ): Steps<void> {
     const { fillLeft, fillRight } = this.#matching;
     const [firstMany] = many;
     const [firstOne] = ones;
     if (fillRight !== undefined && firstMany !== undefined) {
       const taken = anyPresent(ones, firstMany.present.length);
-      this.group(many, [filler(firstMany, taken, fillRight, reduce)]);
+      yield* this.group(many, [filler(firstMany, taken, fillRight, reduce)]);
     }
     if (fillLeft !== undefined && firstOne !== undefined) {
       const taken = matched ?? anyPresent(many, firstOne.present.length);
-      this.group([filler(firstOne, taken, fillLeft, reduce)], ones);
+      yield* this.group([filler(firstOne, taken, fillLeft, reduce)], ones);
     }
   }
 
