@@ -30,15 +30,29 @@ function setUp() {
   return { clock, quotas, shard, view, limiter, activeAfter };
 }
 
-test('series that a delayed count has taken twice are corrected in the next round', async () => {
+test('series that are added during a count are reported once, and a delayed count does not postpone the next', async () => {
   const { clock, quotas, shard, activeAfter } = setUp();
   await activeAfter(0);
   shard.beforeVisit = () => {
     clock.advance(9_000);
     for (; shard.series < 500; shard.series++) quotas.add(series);
   };
-  assert.equal(await activeAfter(2_000), 1_000);
   assert.equal(await activeAfter(2_000), 500);
+  shard.series = 300;
+  assert.equal(await activeAfter(2_000), 300);
+});
+
+test('series that a count misses are reported, also in the first count, and so are those that return', async () => {
+  const { quotas, shard, activeAfter } = setUp();
+  const addUnseen = (): void => {
+    for (let i = 0; i < 100; i++) quotas.add(series);
+  };
+  Object.assign(shard, { series: 500, beforeVisit: addUnseen });
+  assert.equal(await activeAfter(0), 600);
+  Object.assign(shard, { series: 600, beforeVisit: addUnseen });
+  assert.equal(await activeAfter(2_000), 700);
+  shard.series = 900;
+  assert.equal(await activeAfter(2_000), 900);
 });
 
 test('a count of many series rests 50 times as long as it took', async () => {

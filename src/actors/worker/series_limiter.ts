@@ -9,7 +9,7 @@ import type { Census, GroupUse, SeriesQuotas } from '../../tsdb/index.ts';
 const activeMs = 5 * 60_000;
 /** After a count, the next one waits this many times as long as it took. */
 const restFactor = 50;
-/** A count that waited behind large appends is slow, and has counted their series twice, so its size limits the wait too. */
+/** A count that waited behind large appends is slow, so its size limits the wait too. */
 const restMsPerSeriesMax = 0.1;
 /** The series of a shard that is being handed off are in no count, so the leader waits for them, at most this long. */
 const handoffWaitMs = 10_000;

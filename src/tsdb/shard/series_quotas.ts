@@ -125,7 +125,8 @@ export class SeriesQuotas {
     next.#limits = compileLimits(limits);
     // A worker without limits takes them at once, so that nothing slips through while it counts.
     if (!this.hasLimits) [this.#limits, this.#groups] = [next.#limits, next.#groups];
-    await next.recount(census, () => false);
+    // No earlier count covers these shards, as after a move.
+    await next.recount(census, () => true);
     for (const { key, limit, granted, active } of this.#groups.values()) {
       const kept = next.#limits.find(({ id }) => id === limit.id);
       if (kept === undefined || granted === undefined) continue;
@@ -180,8 +181,10 @@ export class SeriesQuotas {
       const counted = counts.get(group) ?? 0;
       if (isMove && group.granted !== undefined)
         group.granted = Math.max(0, group.granted + counted - group.active);
-      // A series that was added meanwhile may count twice, until the next time.
-      group.active = counted + group.added;
+      // A series that was added meanwhile may be in the count too. Reported twice, it would gain the worker room that others
+      // hold, so the running count is a bound, unless it was for other shards.
+      const most = counted + group.added;
+      group.active = isMove ? most : Math.max(counted, Math.min(most, group.active));
       if (nowMs - group.refusedAtMs <= wantedMs) continue;
       group.wanted = 0;
       if (group.active === 0 && group.granted === undefined) this.#groups.delete(group.key);
