@@ -154,18 +154,8 @@ class SeriesRunner {
     const { context, grid, counts } = this.#evaluator;
     const { kernels, args, cells } = this.#run;
     const { values, present } = cells.next();
-    const { count, windowMax, lastCount } = yield* runWindows(
-      columns,
-      this.#range,
-      grid,
-      kernels.floats,
-      args,
-      {
-        values,
-        present,
-        counts,
-      },
-    );
+    const steps = runWindows(columns, this.#range, grid, kernels.floats, args, { values, present, counts });
+    const { count, windowMax, lastCount } = yield* steps;
     context.holdBriefly(windowMax);
     if (count === 0) return undefined;
     context.hold(count);
@@ -204,17 +194,8 @@ class SeriesRunner {
     const notes = new SeriesNotes(context.annotations, span, columns.labels.metricName);
     let results: Results;
     if (isMixed) {
-      const { values, present, histograms } = yield* runMixedWindows(
-        columns,
-        range,
-        grid,
-        kernels.mixed,
-        args,
-        {
-          notes,
-          counts,
-        },
-      );
+      const steps = runMixedWindows(columns, range, grid, kernels.mixed, args, { notes, counts });
+      const { values, present, histograms } = yield* steps;
       results = { values, present, ...(histograms && { histograms }) };
     } else {
       results = cells.next();
