@@ -102,8 +102,8 @@ export async function until<T>(
   intervalMs = 100,
 ): Promise<T> {
   const deadlineMs = performance.now() + withinMs;
-  let last = 'nothing';
   for (;;) {
+    let last = 'nothing';
     try {
       const seen = await look();
       if (seen !== undefined) return seen;
