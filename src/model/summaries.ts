@@ -59,11 +59,15 @@ export function followsPrevious(times: Float64Array, summaries: Float64Array, po
   return spanMs > 0 && point > 0 && (times[point] as number) - spanMs === times[point - 1];
 }
 
+/** Samples of one series. */
 export interface Points {
   readonly times: Float64Array;
   readonly values: Float64Array;
+  /** Null where the sample is a float. */
   readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
+  /** In ms, 0 where unknown. */
   readonly startTimes?: Float64Array | undefined;
+  /** Absent where all samples have the epoch of the block. */
   readonly epochs?: Float64Array | undefined;
   readonly summaries?: Float64Array | undefined;
 }

@@ -3,10 +3,10 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { crc32, zstdDecompressSync } from 'node:zlib';
 import fc from 'fast-check';
-import { CounterResetHint, FloatHistogram } from '../../model/index.ts';
+import { CounterResetHint, FloatHistogram, type Points } from '../../model/index.ts';
 import { PageFormatError } from '../codec/page_format_error.ts';
 import { openPage, type Page } from './page.ts';
-import { PageBuilder, type SeriesBlock } from './page_builder.ts';
+import { PageBuilder } from './page_builder.ts';
 import { SharedTimes } from './shared_times.ts';
 import { openTimesPage, TimesColumns } from './times_columns.ts';
 
@@ -16,7 +16,7 @@ function bitsOf(column: Float64Array, from: number, to: number): bigint[] {
 }
 
 /** Series `i` as it was added. */
-function read(page: Page, i: number, shared: TimesColumns = new TimesColumns()): SeriesBlock {
+function read(page: Page, i: number, shared: TimesColumns = new TimesColumns()): Points {
   const values = new Float64Array(page.samples(i));
   page.values(i, values, 0);
   return {

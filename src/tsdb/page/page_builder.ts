@@ -3,7 +3,7 @@
  * are stored once in a page, and once in a block where it shares them.
  */
 import { assert, ByteWriter } from '../../base/index.ts';
-import { type FloatHistogram, sliceSummaries } from '../../model/index.ts';
+import { type FloatHistogram, type Points, sliceSummaries } from '../../model/index.ts';
 import { encodeValues } from '../codec/values.ts';
 import { packFrame } from './frame.ts';
 import { encodeHistograms } from './histograms.ts';
@@ -24,19 +24,6 @@ import {
 import { type SharedPlace, SharedTimes } from './shared_times.ts';
 import { encodeSummaries } from './summaries.ts';
 import { TimesEncoder } from './times_encoder.ts';
-
-/** Samples of one series. */
-export interface SeriesBlock {
-  readonly times: Float64Array;
-  readonly values: Float64Array;
-  /** Null where the sample is a float. */
-  readonly histograms?: readonly (FloatHistogram | null)[] | undefined;
-  /** In ms, 0 where unknown. */
-  readonly startTimes?: Float64Array | undefined;
-  /** Absent where all samples have the epoch of the block. */
-  readonly epochs?: Float64Array | undefined;
-  readonly summaries?: Float64Array | undefined;
-}
 
 /** Where a block is, for the next one to be compared with. */
 interface BlockPlace {
@@ -88,7 +75,7 @@ export class PageBuilder {
    * Adds samples `[from, to)` of the columns, at least one, as series `ordinal`, which is above those added before.
    * Times are integers in ms and ascend.
    */
-  add(ordinal: number, block: SeriesBlock, from: number, to: number): void {
+  add(ordinal: number, block: Points, from: number, to: number): void {
     const samples = to - from;
     const { times, values, histograms, startTimes, epochs } = block;
     assert(samples > 0 && samples <= seriesSamplesMax, `${samples} samples are none or too many for a page`);
@@ -111,7 +98,7 @@ export class PageBuilder {
     this.#summariesAt.push(this.#addSummaries(block, from, to));
   }
 
-  #addSummaries({ times, values, summaries: all }: SeriesBlock, from: number, to: number): number {
+  #addSummaries({ times, values, summaries: all }: Points, from: number, to: number): number {
     const summaries = sliceSummaries(all, from, to);
     if (summaries === undefined) return none;
     this.#version = summariesVersion;
