@@ -7,17 +7,11 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '../base/index.ts';
+import { isolateAws } from '../base/testing/aws.ts';
 import { blockKey, DamagedBlockError, Repository } from './repository.ts';
 import { openS3Store, usesPathStyle } from './s3_store.ts';
 
-for (const name of Object.keys(process.env)) if (/^AWS_|_proxy$/i.test(name)) delete process.env[name];
-Object.assign(process.env, {
-  AWS_ACCESS_KEY_ID: 'id',
-  AWS_SECRET_ACCESS_KEY: 'key',
-  AWS_EC2_METADATA_DISABLED: 'true',
-  AWS_CONFIG_FILE: '/nonexistent',
-  AWS_SHARED_CREDENTIALS_FILE: '/nonexistent',
-});
+isolateAws();
 
 const error = (code: string, rest = '') => `<Error><Code>${code}</Code><Message>No.</Message>${rest}</Error>`;
 const object = (key: string, storageClass = 'STANDARD') =>

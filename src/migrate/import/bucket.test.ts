@@ -18,6 +18,7 @@ import { basename, join, relative } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { openBucket } from '../../backup/index.ts';
 import { systemClock } from '../../base/index.ts';
+import { isolateAws } from '../../base/testing/aws.ts';
 import { Labels } from '../../model/index.ts';
 import { BlockWriter } from '../../promdata/index.ts';
 import { filesOf, metaOf, read } from '../testing/directories.ts';
@@ -26,14 +27,7 @@ import { noProgress, temporaryDirectory, testScope, unpackFixture } from '../tes
 import { openBucketSource } from './bucket_source.ts';
 import { dayMs, groupCount, type Source } from './source.ts';
 
-for (const name of Object.keys(process.env)) if (/^AWS_|_proxy$/i.test(name)) delete process.env[name];
-Object.assign(process.env, {
-  AWS_ACCESS_KEY_ID: 'id',
-  AWS_SECRET_ACCESS_KEY: 'key',
-  AWS_EC2_METADATA_DISABLED: 'true',
-  AWS_CONFIG_FILE: '/nonexistent',
-  AWS_SHARED_CREDENTIALS_FILE: '/nonexistent',
-});
+isolateAws();
 
 let created = 0;
 
