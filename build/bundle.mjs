@@ -15,7 +15,7 @@ const root = fileURLToPath(new URL('../', import.meta.url));
 const entries = {
   main: 'src/cli/main.ts',
   worker_main: 'src/node/worker/worker_main.ts',
-  password_thread: 'src/web/password_thread.ts',
+  password_thread: 'src/server/web/password_thread.ts',
 };
 
 /**

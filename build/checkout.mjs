@@ -98,7 +98,7 @@ function removeOldBundles() {
 function isUiStale() {
   try {
     const builtMs = statSync(join(dist, 'ui/index.html')).mtimeMs;
-    return ['ui', 'src/dashboards'].some((folder) =>
+    return ['ui', 'src/server/dashboards'].some((folder) =>
       readdirSync(join(root, folder), { recursive: true }).some(
         (name) => !name.startsWith('node_modules') && statSync(join(root, folder, name)).mtimeMs > builtMs,
       ),

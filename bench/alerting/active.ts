@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { postJson, startWebhook } from '../../test/alerting/webhook.ts';
 import { until } from '../../test/harness/api.ts';
 import { nodeWords } from '../../test/harness/node.ts';

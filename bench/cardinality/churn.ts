@@ -5,8 +5,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemClock } from '../../src/base/index.ts';
-import { Labels } from '../../src/model/index.ts';
+import { systemClock } from '../../src/lib/base/index.ts';
+import { Labels } from '../../src/lib/model/index.ts';
 import type { Figure } from '../figure.ts';
 import { feedInTurn } from '../peers/measure.ts';
 import { prometheus, victoriaMetrics } from '../peers/peer.ts';

@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
-import { peersDirectory } from '../../src/base/testing/peer.ts';
+import { peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import type { Figure } from '../figure.ts';
 import { startPeer } from '../peers/alone.ts';
 import { type Peer, prometheus, torchringNode } from '../peers/peer.ts';

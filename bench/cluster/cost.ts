@@ -12,7 +12,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { systemClock } from '../../src/base/index.ts';
+import { systemClock } from '../../src/lib/base/index.ts';
 import type { Figure } from '../figure.ts';
 import { configurationFor, servedScrapes, startTargets } from '../node/support/served_targets.ts';
 import { feedInTurn } from '../peers/measure.ts';

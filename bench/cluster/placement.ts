@@ -1,6 +1,6 @@
 /** What it costs to find the shard of a series; every new series is placed once, at its scrape or its write. */
 import { placementShard } from '../../src/cluster/index.ts';
-import { Labels, xxHash64 } from '../../src/model/index.ts';
+import { Labels, xxHash64 } from '../../src/lib/model/index.ts';
 import type { Figure } from '../figure.ts';
 
 const shards = 128;

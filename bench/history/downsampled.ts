@@ -2,14 +2,14 @@
  * The size of a year of one node exporter at 15 s, kept raw for 30 days, at 5 minutes until 180 days and at an hour after that.
  * Nine days, or TORCHRING_BENCH_DAYS, are stored at each resolution, and their sizes weighted by its share of the year.
  */
-import type { SeriesColumns } from '../../src/model/index.ts';
+import type { SeriesColumns } from '../../src/lib/model/index.ts';
 import {
   dayMs,
   HistoryStore,
   importSeries,
   matching,
   originMs,
-} from '../../src/tsdb/testing/history_store.ts';
+} from '../../src/storage/tsdb/testing/history_store.ts';
 import type { Figure } from '../figure.ts';
 import { DataSet } from '../workload/data_set.ts';
 

@@ -12,7 +12,7 @@ import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts, peersDirectory } from '../../src/base/testing/peer.ts';
+import { freePorts, peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import { untilSettled } from '../cluster/support/bench_cluster.ts';
 import type { Figure } from '../figure.ts';
 import { startPeer, whileRunning } from '../peers/alone.ts';

@@ -1,5 +1,5 @@
 /** What the hash of a label set costs, for a set of the usual size; every new series is hashed once. */
-import { xxHash64Bytes, xxHash64Words } from '../../src/model/index.ts';
+import { xxHash64Bytes, xxHash64Words } from '../../src/lib/model/index.ts';
 import type { Figure } from '../figure.ts';
 
 const labels =

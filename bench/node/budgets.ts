@@ -5,12 +5,12 @@ import type { Figure } from '../figure.ts';
 
 /** By test file, and by the name that it passes to `reportFigure`. */
 const limits: Readonly<Record<string, Readonly<Record<string, readonly [max: number, unit: string]>>>> = {
-  'src/runtime/threads/threads.test.ts': {
+  'src/lib/runtime/threads/threads.test.ts': {
     'graceful stop of workers': [4_000, 'ms'],
     'forced stop of a worker': [4_000, 'ms'],
     'timer delay beside a blocked worker': [50, 'ms'],
   },
-  'src/scrape/exposition/fuzz.test.ts': { 'growth under malformed scrapes': [200, 'MiB'] },
+  'src/collect/scrape/exposition/fuzz.test.ts': { 'growth under malformed scrapes': [200, 'MiB'] },
   'src/cluster/cluster_node.test.ts': { 'new shard table after a leader dies': [10_000, 'ms'] },
   'test/cluster/cluster.test.ts': { 'new leader after a kill': [15_000, 'ms'] },
   'test/scenario/processes.test.ts': { 'query beside a hung node': [4_000, 'ms'] },

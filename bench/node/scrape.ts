@@ -12,7 +12,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts, peersDirectory } from '../../src/base/testing/peer.ts';
+import { freePorts, peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import type { Figure } from '../figure.ts';
 import { type Peer, prometheus, torchringNode } from '../peers/peer.ts';
 import { type PeerProcess, startProcess } from '../peers/process.ts';

@@ -1,5 +1,5 @@
 /** One program at a time, with flags of the benchmark's choice. */
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import type { Peer } from './peer.ts';
 import { type PeerProcess, startProcess } from './process.ts';
 

@@ -6,7 +6,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../src/base/testing/peer.ts';
+import { freePorts } from '../../src/lib/base/testing/peer.ts';
 import type { Figure } from '../figure.ts';
 import type { Measured, Peer } from './peer.ts';
 import { type PeerProcess, startProcess, type Usage } from './process.ts';

@@ -6,7 +6,7 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../../src/base/testing/peer.ts';
+import { freePorts } from '../../src/lib/base/testing/peer.ts';
 import { nodeWords } from '../../test/harness/node.ts';
 import { bytesBelow } from './process.ts';
 

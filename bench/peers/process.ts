@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { peersDirectory } from '../../src/base/testing/peer.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { peersDirectory } from '../../src/lib/base/testing/peer.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { Server } from '../../test/harness/child.ts';
 import { type NodeSpec, portsPerNode, TestNode } from '../../test/harness/node.ts';
 

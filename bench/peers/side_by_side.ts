@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts, peersDirectory } from '../../src/base/testing/peer.ts';
+import { freePorts, peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import { BenchCluster } from '../cluster/support/bench_cluster.ts';
 import type { Peer } from './peer.ts';
 import { type PeerProcess, startProcess } from './process.ts';

@@ -2,9 +2,9 @@
  * What aggregations cost in the engine alone: 10 k series x 100 steps of random gauges in ten groups, all in memory. The
  * plain selector is measured beside them, since each of them pays for it. CPU of the thread, the best of the rounds.
  */
-import { seededRandom, systemClock } from '../../src/base/index.ts';
-import { Labels, type SeriesColumns } from '../../src/model/index.ts';
-import { Engine, type Storage } from '../../src/promql/index.ts';
+import { seededRandom, systemClock } from '../../src/lib/base/index.ts';
+import { Labels, type SeriesColumns } from '../../src/lib/model/index.ts';
+import { Engine, type Storage } from '../../src/query/promql/index.ts';
 import type { Figure } from '../figure.ts';
 
 const seriesCount = 10_000;

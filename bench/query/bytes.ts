@@ -3,11 +3,11 @@
  * data lies: 100,000 series on three nodes, 15 minutes at 15 s. What is pushed down must grow with groups and steps, not with
  * series: the first query fails the bench when it takes more than a fiftieth.
  */
-import { seededRandom, systemClock } from '../../src/base/index.ts';
-import { Labels, type SeriesColumns } from '../../src/model/index.ts';
-import { Engine } from '../../src/promql/index.ts';
-import { Coordinator } from '../../src/query/coordinator.ts';
-import { MemoryCluster, testLimits } from '../../src/query/testing/memory_cluster.ts';
+import { seededRandom, systemClock } from '../../src/lib/base/index.ts';
+import { Labels, type SeriesColumns } from '../../src/lib/model/index.ts';
+import { Coordinator } from '../../src/query/distributed/coordinator.ts';
+import { MemoryCluster, testLimits } from '../../src/query/distributed/testing/memory_cluster.ts';
+import { Engine } from '../../src/query/promql/index.ts';
 import type { Figure } from '../figure.ts';
 
 const seriesCount = 100_000;

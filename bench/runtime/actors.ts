@@ -2,15 +2,15 @@
  * The actor runtime's figures: local tell, local ask, ask to another thread. Each is the best of several runs, because
  * the machine may be busy with other things: the best run is the one that was disturbed least.
  */
-import { seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
+import { seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
 import {
   type ActorRef,
   ActorSystem,
   connectThread,
   type ReplyTo,
   ThreadGroup,
-} from '../../src/runtime/index.ts';
-import type { TestThreadData, TestThreadMessage } from '../../src/runtime/testing/thread_entry.ts';
+} from '../../src/lib/runtime/index.ts';
+import type { TestThreadData, TestThreadMessage } from '../../src/lib/runtime/testing/thread_entry.ts';
 import type { Figure } from '../figure.ts';
 
 const runs = 7;
@@ -87,7 +87,7 @@ async function crossThreadAskRate(inFlight: number, asks: number): Promise<numbe
   const system = newSystem();
   let ref: ActorRef<TestThreadMessage> | undefined;
   const threads = new ThreadGroup<TestThreadData>({
-    entry: new URL('../../src/runtime/testing/thread_entry.ts', import.meta.url),
+    entry: new URL('../../src/lib/runtime/testing/thread_entry.ts', import.meta.url),
     count: 1,
     data: () => ({}),
     clock: systemClock,

@@ -5,11 +5,11 @@
  * in a child process whose young generation is so large that nothing is collected meanwhile.
  */
 import { execFileSync } from 'node:child_process';
-import { Labels, type WriteBatch } from '../../src/model/index.ts';
-import { RemoteWriteDecoder } from '../../src/remote/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
-import type { ScrapeLoop } from '../../src/scrape/index.ts';
-import { clientOf, loopOver, scrapeConfig } from '../../src/scrape/testing/fixtures.ts';
+import type { ScrapeLoop } from '../../src/collect/scrape/index.ts';
+import { clientOf, loopOver, scrapeConfig } from '../../src/collect/scrape/testing/fixtures.ts';
+import { Labels, type WriteBatch } from '../../src/lib/model/index.ts';
+import { RemoteWriteDecoder } from '../../src/remote/protocol/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import type { Figure } from '../figure.ts';
 
 const seriesCount = 12_000;

@@ -3,8 +3,8 @@
  * some ten thousand series, scraped again and again with other values, as a target does. `first` is a target that
  * was never seen, `steady` one that exposes the same series each time.
  */
-import type { ScrapeConfig, ScrapeLoop } from '../../src/scrape/index.ts';
-import { clientOf, loopOver, scrapeConfig } from '../../src/scrape/testing/fixtures.ts';
+import type { ScrapeConfig, ScrapeLoop } from '../../src/collect/scrape/index.ts';
+import { clientOf, loopOver, scrapeConfig } from '../../src/collect/scrape/testing/fixtures.ts';
 import {
   bucket,
   exposition as concatenated,
@@ -15,7 +15,7 @@ import {
   message,
   nativeFields,
   types,
-} from '../../src/scrape/testing/proto_writer.ts';
+} from '../../src/collect/scrape/testing/proto_writer.ts';
 import type { Figure } from '../figure.ts';
 
 const protobuf = 'application/vnd.google.protobuf';

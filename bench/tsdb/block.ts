@@ -7,15 +7,15 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
-import { Labels, Matcher, MatchType } from '../../src/model/index.ts';
-import { BlockSet } from '../../src/tsdb/block/block_set.ts';
-import type { BlockSetDeps } from '../../src/tsdb/block/block_set_deps.ts';
-import type { FlushSeries } from '../../src/tsdb/block/block_writer.ts';
-import { ByteCache } from '../../src/tsdb/block/byte_cache.ts';
-import { compareMetricFirst } from '../../src/tsdb/block/order.ts';
-import type { Overlay } from '../../src/tsdb/block/select_blocks.ts';
-import { openLevelEngine } from '../../src/tsdb/level_engine.ts';
+import { seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
+import { Labels, Matcher, MatchType } from '../../src/lib/model/index.ts';
+import { BlockSet } from '../../src/storage/tsdb/block/block_set.ts';
+import type { BlockSetDeps } from '../../src/storage/tsdb/block/block_set_deps.ts';
+import type { FlushSeries } from '../../src/storage/tsdb/block/block_writer.ts';
+import { ByteCache } from '../../src/storage/tsdb/block/byte_cache.ts';
+import { compareMetricFirst } from '../../src/storage/tsdb/block/order.ts';
+import type { Overlay } from '../../src/storage/tsdb/block/select_blocks.ts';
+import { openLevelEngine } from '../../src/storage/tsdb/level_engine.ts';
 import type { Figure } from '../figure.ts';
 
 const seriesCount = 10_000;

@@ -3,7 +3,7 @@
  * remote writes do, then the batch is appended with the references that the store has left there. Log and group commit
  * are included, reading numbers out of text is not.
  */
-import { ByteTable } from '../../src/model/index.ts';
+import { ByteTable } from '../../src/lib/model/index.ts';
 import type { Figure } from '../figure.ts';
 import type { ScrapeBatch } from '../workload/batches.ts';
 import { DataSet, type Scrape, type ScrapedTarget } from '../workload/data_set.ts';

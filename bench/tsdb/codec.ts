@@ -4,12 +4,12 @@
  * scrapes are a few ms off their time, and eight series of one target share them. Decoding is measured over opened
  * pages, since those are cached.
  */
-import { ByteWriter, seededRandom } from '../../src/base/index.ts';
-import { decodeTimestamps, encodeTimestamps } from '../../src/tsdb/codec/timestamps.ts';
-import { decodeValues, encodeValues } from '../../src/tsdb/codec/values.ts';
-import { openPage, type Page } from '../../src/tsdb/page/page.ts';
-import { PageBuilder } from '../../src/tsdb/page/page_builder.ts';
-import { TimesColumns } from '../../src/tsdb/page/times_columns.ts';
+import { ByteWriter, seededRandom } from '../../src/lib/base/index.ts';
+import { decodeTimestamps, encodeTimestamps } from '../../src/storage/tsdb/codec/timestamps.ts';
+import { decodeValues, encodeValues } from '../../src/storage/tsdb/codec/values.ts';
+import { openPage, type Page } from '../../src/storage/tsdb/page/page.ts';
+import { PageBuilder } from '../../src/storage/tsdb/page/page_builder.ts';
+import { TimesColumns } from '../../src/storage/tsdb/page/times_columns.ts';
 import type { Figure } from '../figure.ts';
 
 const seriesCount = 64;

@@ -4,7 +4,7 @@
  * is handed over after a split.
  */
 import { join } from 'node:path';
-import type { ShardStore } from '../../src/tsdb/index.ts';
+import type { ShardStore } from '../../src/storage/tsdb/index.ts';
 import type { Figure } from '../figure.ts';
 import { DataSet } from '../workload/data_set.ts';
 import { answer, childArguments, fromChild, isChild } from './support/child.ts';

@@ -6,7 +6,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { peersDirectory } from '../../src/base/testing/peer.ts';
+import { peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import type { Figure } from '../figure.ts';
 import { measurePeer } from '../peers/measure.ts';
 import { victoriaMetrics } from '../peers/peer.ts';

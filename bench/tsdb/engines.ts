@@ -13,9 +13,9 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { seededRandom, systemClock } from '../../src/base/index.ts';
-import { encodeWriteBatch, Labels, WriteBatchBuilder } from '../../src/model/index.ts';
-import { entriesOf } from '../../src/tsdb/engine.ts';
+import { seededRandom, systemClock } from '../../src/lib/base/index.ts';
+import { encodeWriteBatch, Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
+import { entriesOf } from '../../src/storage/tsdb/engine.ts';
 import {
   assertEngineLoads,
   type EngineName,
@@ -23,7 +23,7 @@ import {
   engineNames,
   type KeyOperation,
   type StoreEngine,
-} from '../../src/tsdb/index.ts';
+} from '../../src/storage/tsdb/index.ts';
 import type { Figure } from '../figure.ts';
 
 const shards = 16;

@@ -1,5 +1,5 @@
 /**
- * The head built for memory (src/tsdb/memory): samples per second by reference and by the raw bytes of labels, and
+ * The head built for memory (src/storage/tsdb/memory): samples per second by reference and by the raw bytes of labels, and
  * resident memory per active series after two hours of 15 s scrapes spread over 128 shards. The load looks like
  * what node exporters, cAdvisor and instrumented HTTP services expose: a third of the series stand still, a fifth are
  * histogram buckets that now and then count, the rest are busy counters, seconds with two decimals, sizes in pages,
@@ -12,10 +12,10 @@
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { seededRandom, systemClock } from '../../src/base/index.ts';
-import { ByteTable, Labels, SymbolTable } from '../../src/model/index.ts';
-import { HeadStore } from '../../src/tsdb/memory/head_store.ts';
-import { Verdict } from '../../src/tsdb/memory/verdict.ts';
+import { seededRandom, systemClock } from '../../src/lib/base/index.ts';
+import { ByteTable, Labels, SymbolTable } from '../../src/lib/model/index.ts';
+import { HeadStore } from '../../src/storage/tsdb/memory/head_store.ts';
+import { Verdict } from '../../src/storage/tsdb/memory/verdict.ts';
 import type { Figure } from '../figure.ts';
 
 const shards = 128;

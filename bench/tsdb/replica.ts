@@ -4,7 +4,7 @@
  * thread and by its CPU, round for round in turn.
  */
 import { join } from 'node:path';
-import { ReplicaBatches } from '../../src/tsdb/index.ts';
+import { ReplicaBatches } from '../../src/storage/tsdb/index.ts';
 import type { Figure } from '../figure.ts';
 import { DataSet } from '../workload/data_set.ts';
 import { answer, childArguments, fromChild, isChild } from './support/child.ts';

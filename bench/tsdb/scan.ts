@@ -3,7 +3,7 @@
  * and a scan of all of them over 6 h, in which decoding outweighs the rest. Samples that come back are counted, so
  * that nothing is lazily left undone. Best of several runs.
  */
-import { Matcher, MatchType } from '../../src/model/index.ts';
+import { Matcher, MatchType } from '../../src/lib/model/index.ts';
 import type { Figure } from '../figure.ts';
 import { DataSet } from '../workload/data_set.ts';
 import { answer, fromChild, isChild } from './support/child.ts';

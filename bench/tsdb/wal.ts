@@ -6,22 +6,22 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Registry } from 'prom-client';
-import { ByteWriter, seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
-import { Labels } from '../../src/model/index.ts';
-import { entriesOf, type StoreEngine } from '../../src/tsdb/engine.ts';
-import { GroupCommit } from '../../src/tsdb/group_commit.ts';
-import { openLevelEngine } from '../../src/tsdb/level_engine.ts';
-import { tsdbMetrics } from '../../src/tsdb/metrics.ts';
-import { ReopenableEngine } from '../../src/tsdb/reopenable_engine.ts';
-import { kindRange, WalKeyKind } from '../../src/tsdb/wal/keys.ts';
-import { walMetrics } from '../../src/tsdb/wal/metrics.ts';
+import { ByteWriter, seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
+import { Labels } from '../../src/lib/model/index.ts';
+import { entriesOf, type StoreEngine } from '../../src/storage/tsdb/engine.ts';
+import { GroupCommit } from '../../src/storage/tsdb/group_commit.ts';
+import { openLevelEngine } from '../../src/storage/tsdb/level_engine.ts';
+import { tsdbMetrics } from '../../src/storage/tsdb/metrics.ts';
+import { ReopenableEngine } from '../../src/storage/tsdb/reopenable_engine.ts';
+import { kindRange, WalKeyKind } from '../../src/storage/tsdb/wal/keys.ts';
+import { walMetrics } from '../../src/storage/tsdb/wal/metrics.ts';
 import {
   encodeSamples,
   type NewSeries,
   type RecordSink,
   type SampleParts,
-} from '../../src/tsdb/wal/record.ts';
-import { ShardWal } from '../../src/tsdb/wal/shard_wal.ts';
+} from '../../src/storage/tsdb/wal/record.ts';
+import { ShardWal } from '../../src/storage/tsdb/wal/shard_wal.ts';
 import type { Figure } from '../figure.ts';
 
 const targets = 100;

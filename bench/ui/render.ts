@@ -4,8 +4,8 @@
  */
 import fastify from 'fastify';
 import type { Browser } from 'playwright-core';
-import { seededRandom } from '../../src/base/index.ts';
-import { registerUi } from '../../src/web/index.ts';
+import { seededRandom } from '../../src/lib/base/index.ts';
+import { registerUi } from '../../src/server/web/index.ts';
 import { launchBrowser, openPage, waitUntilLoaded } from '../../test/ui/browser.ts';
 import type { Figure } from '../figure.ts';
 

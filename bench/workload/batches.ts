@@ -1,5 +1,5 @@
 /** Scrapes as the batches that a shard takes. */
-import type { WriteBatch } from '../../src/model/index.ts';
+import type { WriteBatch } from '../../src/lib/model/index.ts';
 import type { Scrape, ScrapedTarget } from './data_set.ts';
 
 export interface ScrapeBatch extends WriteBatch {

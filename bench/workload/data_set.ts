@@ -7,8 +7,8 @@
  * With `podLifeMs` pods are replaced, each after half to one and a half times that: their series end and others begin.
  * What a real scraper adds, staleness markers, is left out.
  */
-import { type Random, seededRandom } from '../../src/base/index.ts';
-import { Labels } from '../../src/model/index.ts';
+import { type Random, seededRandom } from '../../src/lib/base/index.ts';
+import { Labels } from '../../src/lib/model/index.ts';
 import { nodeExporterSeries } from './node_exporter.ts';
 import { cadvisorSeries, containerSeries, serviceSeries } from './pod_series.ts';
 import type { SeriesSpec } from './series_spec.ts';

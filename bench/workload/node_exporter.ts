@@ -1,5 +1,5 @@
 /** The series of one machine as node_exporter shows them: 600 to 1,600, by its processors, disks and devices. */
-import type { Random } from '../../src/base/index.ts';
+import type { Random } from '../../src/lib/base/index.ts';
 import { addGoSeries, addScrapeSeries } from './runtime_series.ts';
 import { Process, type SeriesSpec, SpecList } from './series_spec.ts';
 

@@ -1,5 +1,5 @@
 /** The series that come and go with a pod: its containers as cAdvisor shows them, and what the service in it exposes. */
-import type { Random } from '../../src/base/index.ts';
+import type { Random } from '../../src/lib/base/index.ts';
 import { addGoSeries, addScrapeSeries } from './runtime_series.ts';
 import { Process, type SeriesSpec, SpecList } from './series_spec.ts';
 

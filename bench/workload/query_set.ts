@@ -4,8 +4,8 @@
  * several sizes: half of the targets are pods, which carry more and longer labels than machines do. Follows from its seed
  * alone; all samples of a scrape have its time, which is a few milliseconds late.
  */
-import { type Random, seededRandom } from '../../src/base/index.ts';
-import { Labels } from '../../src/model/index.ts';
+import { type Random, seededRandom } from '../../src/lib/base/index.ts';
+import { Labels } from '../../src/lib/model/index.ts';
 import type { Scrape, ScrapedTarget, ScrapeSource } from './data_set.ts';
 
 export interface QuerySetOptions {

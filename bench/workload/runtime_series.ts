@@ -1,5 +1,5 @@
 /** Metrics of the Go runtime, the process and the scraper, present in every target. */
-import type { Random } from '../../src/base/index.ts';
+import type { Random } from '../../src/lib/base/index.ts';
 import { Process, type SpecList } from './series_spec.ts';
 
 const quantiles = ['0', '0.25', '0.5', '0.75', '1'];

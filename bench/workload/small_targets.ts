@@ -3,8 +3,8 @@
  * gauge that wanders, a counter of seconds with two decimals, and a gauge of a few values. Each scrape is up to 6 ms late,
  * and a target restarts about once a day.
  */
-import { type Random, seededRandom } from '../../src/base/index.ts';
-import { Labels } from '../../src/model/index.ts';
+import { type Random, seededRandom } from '../../src/lib/base/index.ts';
+import { Labels } from '../../src/lib/model/index.ts';
 import type { Scrape, ScrapedTarget, ScrapeSource } from './data_set.ts';
 import { Process, SpecList } from './series_spec.ts';
 import { TargetValues } from './target_values.ts';

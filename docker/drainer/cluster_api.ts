@@ -1,5 +1,5 @@
 /** The calls of `/api/v1/cluster` that the drainer needs. All reject with a message for the log. */
-import type { ClusterAction, ClusterView } from '../../src/api/index.ts';
+import type { ClusterAction, ClusterView } from '../../src/server/api/index.ts';
 
 const deadlineMs = 10_000;
 

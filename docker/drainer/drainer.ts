@@ -5,7 +5,7 @@
  * Every step can be repeated, so the drainer may be killed at any point.
  */
 import type { Logger } from 'pino';
-import type { ClusterView } from '../../src/api/index.ts';
+import type { ClusterView } from '../../src/server/api/index.ts';
 import type { ClusterApi } from './cluster_api.ts';
 import { Slot, slotNames } from './slot.ts';
 import { TemporaryNode } from './temporary_node.ts';

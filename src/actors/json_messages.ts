@@ -1,5 +1,5 @@
 /** Payloads of control messages between nodes as JSON: rare, small, and readable in a capture. */
-import type { PayloadCodec, ReplyTo } from '../runtime/index.ts';
+import type { PayloadCodec, ReplyTo } from '../lib/runtime/index.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });

@@ -1,5 +1,5 @@
 /** Discovered targets repeat most label names and many values, but arrive from other threads and nodes as copies. */
-import type { LabelsFlat } from '../model/index.ts';
+import type { LabelsFlat } from '../lib/model/index.ts';
 
 /** When the table is full it starts afresh. Strings that are in use stay shared. */
 const stringsMax = 20_000;

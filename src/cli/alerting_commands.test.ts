@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { startServices } from '../alertmanager/testing/services.ts';
+import { startServices } from '../alerts/alertmanager/testing/services.ts';
 import { runCli } from './cli.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'torchring-cli-'));

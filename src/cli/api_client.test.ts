@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import type { FastifyInstance } from 'fastify';
-import { silentLogger } from '../base/index.ts';
-import { listen, WebSettings } from '../web/index.ts';
+import { silentLogger } from '../lib/base/index.ts';
+import { listen, WebSettings } from '../server/web/index.ts';
 import { ApiClient, type QueriedNode } from './api_client.ts';
 
-const certificates = join(import.meta.dirname, '../web/testing/tls');
+const certificates = join(import.meta.dirname, '../server/web/testing/tls');
 
 /** Starts a node that requires TLS and basic auth. Returns its address and a function that writes client files. */
 async function serve(context: TestContext) {

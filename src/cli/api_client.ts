@@ -1,7 +1,7 @@
 /** The HTTP client with which commands call a running node, including credentials and TLS. */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { decodeFileText, decodeYaml, type HttpClientConfig, httpClient } from '../config/index.ts';
+import { decodeFileText, decodeYaml, type HttpClientConfig, httpClient } from '../lib/config/index.ts';
 import {
   BodyBeginning,
   type HttpConnections,
@@ -9,7 +9,7 @@ import {
   requestErrorText,
   send,
   shownUrl,
-} from '../http/index.ts';
+} from '../lib/http/index.ts';
 
 /** The node that a command calls. */
 export interface QueriedNode {

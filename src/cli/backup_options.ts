@@ -8,9 +8,9 @@ import {
   type Repository,
   type S3Options,
   totalOf,
-} from '../backup/index.ts';
-import { systemClock } from '../base/index.ts';
-import { counted, type Progress, shownBytes } from '../migrate/index.ts';
+} from '../bulk/backup/index.ts';
+import { counted, type Progress, shownBytes } from '../bulk/migrate/index.ts';
+import { systemClock } from '../lib/base/index.ts';
 
 export interface LocationValues {
   readonly 's3.endpoint'?: string;

@@ -1,12 +1,13 @@
 // `torchring check`: validates configuration files as promtool does, naming the file, line and field of every error.
-import { loadAccess } from '../access/index.ts';
+
 import {
   type LoadedAlertmanagerConfig,
   loadAlertmanagerConfig,
   parseAlertmanagerConfig,
-} from '../alertmanager/index.ts';
-import { errorText } from '../base/index.ts';
-import { ConfigError, findPlace } from '../config/index.ts';
+} from '../alerts/alertmanager/index.ts';
+import { parseRuleFile } from '../alerts/rules/index.ts';
+import { errorText } from '../lib/base/index.ts';
+import { ConfigError, findPlace } from '../lib/config/index.ts';
 import {
   directoryOf,
   diskFiles,
@@ -18,9 +19,9 @@ import {
   ruleFileChecks,
   validateNotificationTemplate,
 } from '../node/index.ts';
-import { parsePolicy } from '../policy/index.ts';
-import { parseRuleFile } from '../rules/index.ts';
-import { loadWebConfig } from '../web/index.ts';
+import { loadAccess } from '../server/access/index.ts';
+import { loadWebConfig } from '../server/web/index.ts';
+import { parsePolicy } from '../storage/policy/index.ts';
 import { type FileProblem, missingFiles } from './check_files.ts';
 import { checkTargets } from './check_targets.ts';
 import type { CliOutput } from './command.ts';

@@ -1,7 +1,7 @@
 /** `torchring check dashboards`: lists the features of Grafana dashboards that the UI does not show. */
 import { readFileSync } from 'node:fs';
-import { errorText } from '../base/index.ts';
-import { decodeFileText } from '../config/index.ts';
+import { errorText } from '../lib/base/index.ts';
+import { decodeFileText } from '../lib/config/index.ts';
 import {
   type Dashboard,
   panelsOf,
@@ -9,7 +9,7 @@ import {
   readDashboard,
   unsupportedInDashboard,
   unsupportedInPanel,
-} from '../dashboards/index.ts';
+} from '../server/dashboards/index.ts';
 import type { CliOutput } from './command.ts';
 
 /** Returns the exit code: 1 only if a file is not a dashboard. */

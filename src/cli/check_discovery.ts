@@ -1,14 +1,15 @@
 /** `torchring check service-discovery`: prints a job's targets before and after relabeling, as promtool does. */
-import { errorText, Registry, silentLogger, systemClock, systemRandom } from '../base/index.ts';
+
 import {
   createDiscovery,
   createDiscoveryMetrics,
   type DiscoveryConfig,
   type TargetGroup,
-} from '../discovery/index.ts';
-import { Labels } from '../model/index.ts';
+} from '../collect/discovery/index.ts';
+import { populateTarget, Relabeler } from '../collect/scrape/settings.ts';
+import { errorText, Registry, silentLogger, systemClock, systemRandom } from '../lib/base/index.ts';
+import { Labels } from '../lib/model/index.ts';
 import { diskFiles, loadPrometheusConfig, type PrometheusConfig, version } from '../node/index.ts';
-import { populateTarget, Relabeler } from '../scrape/settings.ts';
 import type { CliOutput } from './command.ts';
 
 interface Outcome {

@@ -1,7 +1,7 @@
 // `torchring check config` checks that the credential and certificate files exist, for the same fields as promtool.
 // Their contents are read when they are used.
 import { stat } from 'node:fs/promises';
-import type { HttpClientConfig } from '../config/index.ts';
+import type { HttpClientConfig } from '../lib/config/index.ts';
 import type { PrometheusConfig } from '../node/index.ts';
 import { fileProblem } from '../node/index.ts';
 

@@ -1,12 +1,12 @@
 // Validates the targets that `torchring check config` can know offline: static targets and those of file discovery.
 // Each is relabeled as its job would do.
 import { extname } from 'node:path';
-import { errorText } from '../base/index.ts';
-import { type DiscoveryConfig, parseGroupList } from '../discovery/index.ts';
-import { Labels, LabelsBuilder } from '../model/index.ts';
+import { type DiscoveryConfig, parseGroupList } from '../collect/discovery/index.ts';
+import { populateTarget, Relabeler } from '../collect/scrape/settings.ts';
+import { errorText } from '../lib/base/index.ts';
+import { Labels, LabelsBuilder } from '../lib/model/index.ts';
 import type { PrometheusConfig } from '../node/index.ts';
 import { diskFiles } from '../node/index.ts';
-import { populateTarget, Relabeler } from '../scrape/settings.ts';
 import type { FileProblem } from './check_files.ts';
 
 export interface TargetFindings {

@@ -1,6 +1,6 @@
 /** Parses the command line and runs one command. Only that command's code is loaded. */
 import { Command, CommanderError } from 'commander';
-import { errorText } from '../base/index.ts';
+import { errorText } from '../lib/base/index.ts';
 import { EarlyWorkers, FlagError, normalizeArguments } from '../node/index.ts';
 import { withAlertmanagerAdvice } from './alertmanager_flags.ts';
 import { type CliOutput, type CommandModule, usageExitCode } from './command.ts';

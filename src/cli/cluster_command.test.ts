@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import type { ClusterMemberView, ClusterState, ClusterView } from '../api/index.ts';
 import { type Member, type MemberMeta, type ShardTable, singleEntry } from '../cluster/index.ts';
+import { VirtualClock } from '../lib/runtime/testing/index.ts';
 import { clusterView, type KnownCluster, verdictOf } from '../node/index.ts';
-import { VirtualClock } from '../runtime/testing/index.ts';
+import type { ClusterMemberView, ClusterState, ClusterView } from '../server/api/index.ts';
 import { type ClusterArguments, runCluster } from './cluster_command.ts';
 
 function member(id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView {

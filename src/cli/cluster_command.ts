@@ -1,7 +1,8 @@
 /** `torchring cluster`: shows and changes a running cluster through any of its nodes. */
-import type { ClusterAction, ClusterView } from '../api/index.ts';
-import { delay, errorText, systemClock } from '../base/index.ts';
-import { statusText as httpStatusText } from '../http/index.ts';
+
+import { delay, errorText, systemClock } from '../lib/base/index.ts';
+import { statusText as httpStatusText } from '../lib/http/index.ts';
+import type { ClusterAction, ClusterView } from '../server/api/index.ts';
 import { ApiClient, type NodeResponse, type QueriedNode } from './api_client.ts';
 import { count, membersText, shardsText, statusText, timeLeft } from './cluster_report.ts';
 import { withVerdict } from './compat/verdict.ts';

@@ -1,6 +1,7 @@
 /** The output of `torchring cluster status`: problems first, then tables. */
-import type { ClusterMemberView, ClusterView, MovementView, StatusProblem } from '../api/index.ts';
-import { formatDuration } from '../model/index.ts';
+
+import { formatDuration } from '../lib/model/index.ts';
+import type { ClusterMemberView, ClusterView, MovementView, StatusProblem } from '../server/api/index.ts';
 
 /** As on the UI's cluster page and in the problems. The API and the metrics keep gossip's terms. */
 const stateWords: Readonly<Record<string, string>> = {

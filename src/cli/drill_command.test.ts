@@ -10,8 +10,8 @@ import { buffer } from 'node:stream/consumers';
 import { describe, type TestContext, test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
-import { freePorts } from '../base/testing/ports.ts';
-import { snappyUncompress } from '../remote/index.ts';
+import { freePorts } from '../lib/base/testing/ports.ts';
+import { snappyUncompress } from '../remote/protocol/index.ts';
 import { runCli } from './cli.ts';
 
 interface Behavior {

@@ -1,7 +1,7 @@
 /** Runs a drill for `torchring cluster drill` and `torchring local --drill`, and reports its verdict. */
 import { randomBytes } from 'node:crypto';
-import { errorText, systemClock } from '../base/index.ts';
-import { type DrillOptions, type Limits, reportText, runDrill, verdictOf } from '../drill/index.ts';
+import { errorText, systemClock } from '../lib/base/index.ts';
+import { type DrillOptions, type Limits, reportText, runDrill, verdictOf } from '../tools/drill/index.ts';
 import { ApiClient } from './api_client.ts';
 import type { CliOutput } from './command.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ParsedNodeFlags } from '../node/index.ts';
 import { FlagError, type GivenFlags, resolveNodeFlags } from '../node/index.ts';
-import { routePrefix } from '../web/index.ts';
+import { routePrefix } from '../server/web/index.ts';
 import { type Commands, runCli } from './cli.ts';
 import { register as registerCheck } from './commands/check.ts';
 import { register as registerLocal } from './commands/local.ts';

@@ -5,7 +5,7 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { delay, systemClock } from '../base/index.ts';
+import { delay, systemClock } from '../lib/base/index.ts';
 import { addDemoSilence, prepareDemo } from './local/demo.ts';
 import { type LocalNode, type LocalOptions, localNodes } from './local/layout.ts';
 import { startMachineExporter } from './local/machine.ts';

@@ -7,8 +7,8 @@ import {
   type Logger,
   systemClock,
   systemRandom,
-} from '../base/index.ts';
-import { ConfigError } from '../config/index.ts';
+} from '../lib/base/index.ts';
+import { ConfigError } from '../lib/config/index.ts';
 import type { EarlyWorkers, ParsedNodeFlags } from '../node/index.ts';
 import { TorchringNode } from '../node/index.ts';
 

@@ -1,5 +1,5 @@
 /** `torchring query explain`: has a running node answer a query and shows what its operators did, and where. */
-import { errorText } from '../base/index.ts';
+import { errorText } from '../lib/base/index.ts';
 import { ApiClient, type QueriedNode } from './api_client.ts';
 
 export interface ExplainArguments extends QueriedNode {

@@ -1,6 +1,7 @@
 /** Connects the commands that move samples in bulk to a cluster. */
-import { systemClock } from '../base/index.ts';
-import { ClusterApi, type NodeConnection, TransferClient } from '../transfer/index.ts';
+
+import { ClusterApi, type NodeConnection, TransferClient } from '../bulk/transfer/index.ts';
+import { systemClock } from '../lib/base/index.ts';
 import { ApiClient, type QueriedNode } from './api_client.ts';
 
 /**

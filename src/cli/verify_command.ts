@@ -1,6 +1,7 @@
 /** `torchring cluster verify`: scrubs all nodes at full speed and shows the progress. */
-import type { NodeVerification } from '../api/index.ts';
-import { delay, errorText, systemClock } from '../base/index.ts';
+
+import { delay, errorText, systemClock } from '../lib/base/index.ts';
+import type { NodeVerification } from '../server/api/index.ts';
 import { ApiClient, type QueriedNode } from './api_client.ts';
 import { type ClusterOutput, refusal } from './cluster_command.ts';
 import { count } from './cluster_report.ts';

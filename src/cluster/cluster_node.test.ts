@@ -9,9 +9,9 @@ import { Registry } from 'prom-client';
 import { GossipPacketSchema } from '../../proto/gen/torchring/v1/gossip_pb.ts';
 import { EnvelopeSchema } from '../../proto/gen/torchring/v1/node_pb.ts';
 import { ProposeRequestSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
-import { CodedError, type Logger, seededRandom, silentLogger, systemClock } from '../base/index.ts';
-import { reportFigure } from '../base/testing/measure.ts';
-import { freePorts } from '../base/testing/ports.ts';
+import { CodedError, type Logger, seededRandom, silentLogger, systemClock } from '../lib/base/index.ts';
+import { reportFigure } from '../lib/base/testing/measure.ts';
+import { freePorts } from '../lib/base/testing/ports.ts';
 import {
   ChannelServer,
   ClientPool,
@@ -19,7 +19,7 @@ import {
   type Serve,
   TransportError,
   transportErrorCodes,
-} from '../rpc/index.ts';
+} from '../lib/rpc/index.ts';
 import { type ClusterNode, startCluster } from './cluster_node.ts';
 import { proposalErrorCodes } from './errors.ts';
 import type { ClusterHooks } from './hooks.ts';
@@ -284,7 +284,7 @@ test('a wrong secret or cluster name is refused, and both nodes log it once', as
 });
 
 test('a node with a certificate of another authority is refused, and the called node logs it', async () => {
-  const file = (name: string): string => join(import.meta.dirname, '../web/testing/tls', name);
+  const file = (name: string): string => join(import.meta.dirname, '../server/web/testing/tls', name);
   const tls = (name: string): ClusterOptions['tls'] => ({
     caFile: file('ca.pem'),
     certFile: file(`${name}.pem`),

@@ -2,8 +2,8 @@
  * The cluster module's facade over gossip, the Raft group and the transport. It provides the members, the leader, the
  * shard table, calls to peers, and Raft proposals.
  */
-import { type Clock, type Logger, Problems, type Random, type Registry } from '../base/index.ts';
-import { type Calls, PeerClient } from '../rpc/index.ts';
+import { type Clock, type Logger, Problems, type Random, type Registry } from '../lib/base/index.ts';
+import { type Calls, PeerClient } from '../lib/rpc/index.ts';
 import { type ClusterVersion, clusterVersions, oldestVersion } from './control/cluster_version.ts';
 import type { ControlCommand, EntrySpace } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';

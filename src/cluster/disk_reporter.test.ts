@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Logger, silentLogger } from '../base/index.ts';
+import { type Logger, silentLogger } from '../lib/base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { GroupNode } from './control/group_node.ts';
 import { DiskReporter } from './disk_reporter.ts';

@@ -3,7 +3,7 @@
  * it had all its data. It reports the loss to the Raft group before it uses any table; otherwise it would serve
  * incomplete results.
  */
-import { errorText, type Logger } from '../base/index.ts';
+import { errorText, type Logger } from '../lib/base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { GroupNode } from './control/group_node.ts';
 import type { ClusterOptions } from './options.ts';

@@ -3,7 +3,7 @@
  * memory, so that it can serve queries by the current table, but it acknowledges no entry and casts no vote.
  */
 
-import { type Clock, type Logger, Problems, type Registry, type Timer } from '../base/index.ts';
+import { type Clock, type Logger, Problems, type Registry, type Timer } from '../lib/base/index.ts';
 import type { Member } from './gossip/types.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 

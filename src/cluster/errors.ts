@@ -1,5 +1,5 @@
 /** The coded errors of the cluster module. */
-import { CodedError } from '../base/index.ts';
+import { CodedError } from '../lib/base/index.ts';
 
 /** The Raft group could not accept a command, or did not confirm it in time. */
 export class ProposalError extends CodedError {

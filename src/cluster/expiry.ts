@@ -1,5 +1,5 @@
 /** Removes expired entries. The leader commits the time, so that all nodes remove the same ones. */
-import type { Clock, Logger, Timer } from '../base/index.ts';
+import type { Clock, Logger, Timer } from '../lib/base/index.ts';
 import { type ControlCommand, entrySpaces } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 

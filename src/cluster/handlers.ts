@@ -1,8 +1,8 @@
 /** Handles the calls of peers: the cluster module's own here, the others through registered handlers. */
 import { create } from '@bufbuild/protobuf';
 import { BootstrapResponseSchema } from '../../proto/gen/torchring/v1/raft_pb.ts';
-import type { NodeHandlers } from '../rpc/index.ts';
-import { TransportError, transportErrorCodes } from '../rpc/index.ts';
+import type { NodeHandlers } from '../lib/rpc/index.ts';
+import { TransportError, transportErrorCodes } from '../lib/rpc/index.ts';
 import type { Membership } from './membership.ts';
 import type { RaftGroup } from './raft_group.ts';
 import type { UnlistedData } from './unlisted_data.ts';

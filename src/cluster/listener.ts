@@ -1,6 +1,6 @@
 /** Decides where the cluster listener binds and which address the node advertises. */
-import type { Logger } from '../base/index.ts';
-import { addressInCertificate, advertisedAddress, parseHostPort } from '../rpc/index.ts';
+import type { Logger } from '../lib/base/index.ts';
+import { addressInCertificate, advertisedAddress, parseHostPort } from '../lib/rpc/index.ts';
 import type { GroupNode } from './control/group_node.ts';
 import type { ClusterOptions } from './options.ts';
 import type { Transport } from './wire/transport.ts';

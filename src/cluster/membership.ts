@@ -2,15 +2,15 @@
  * Runs the gossip state machine: sends packets over gRPC, resolves the seeds' names, and ticks. An immediate reply to
  * a packet is carried in the call's response.
  */
-import type { Clock, Logger, Random, Timer } from '../base/index.ts';
-import type { Calls } from '../rpc/index.ts';
+import type { Clock, Logger, Random, Timer } from '../lib/base/index.ts';
+import type { Calls } from '../lib/rpc/index.ts';
 import {
   isConnectionRefused,
   LogThrottle,
   resolveAddresses,
   TransportError,
   transportErrorCodes,
-} from '../rpc/index.ts';
+} from '../lib/rpc/index.ts';
 import { GossipNode } from './gossip/gossip_node.ts';
 import type { GossipOptions } from './gossip/options.ts';
 import type {

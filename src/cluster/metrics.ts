@@ -1,5 +1,5 @@
 /** The cluster module's metrics. */
-import { Counter, Gauge, type Registry } from '../base/index.ts';
+import { Counter, Gauge, type Registry } from '../lib/base/index.ts';
 
 /** Where the gauges read from at scrape time. */
 export interface ClusterReadings {

@@ -1,7 +1,7 @@
 /** The cluster options and their validation. */
-import type { Logger } from '../base/index.ts';
-import type { ClusterTlsFiles } from '../rpc/index.ts';
-import { ClusterOptionError, parseHostPort } from '../rpc/index.ts';
+import type { Logger } from '../lib/base/index.ts';
+import type { ClusterTlsFiles } from '../lib/rpc/index.ts';
+import { ClusterOptionError, parseHostPort } from '../lib/rpc/index.ts';
 import type { GossipOptions } from './gossip/options.ts';
 import type { NodeRole } from './gossip/types.ts';
 import { isNodeId } from './node_id.ts';

@@ -2,8 +2,8 @@
  * Outgoing Raft messages: one call at a time per peer, and messages queued meanwhile go with the next. Raft
  * retransmits, so a failed call drops its messages. A peer's immediate replies come back in the response.
  */
-import type { Logger } from '../base/index.ts';
-import type { Calls } from '../rpc/index.ts';
+import type { Logger } from '../lib/base/index.ts';
+import type { Calls } from '../lib/rpc/index.ts';
 import type { ClusterMetrics } from './metrics.ts';
 import type { BootstrapMessage } from './raft/bootstrap_types.ts';
 import { nodeOf } from './raft/raft_id.ts';

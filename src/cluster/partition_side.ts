@@ -3,8 +3,8 @@
  * nobody distrusts itself, and takes half a minute to declare the others dead. So a node without a quorum calls every
  * member directly. The result stays on this node and is never gossiped.
  */
-import { type Clock, delay } from '../base/index.ts';
-import type { Calls } from '../rpc/index.ts';
+import { type Clock, delay } from '../lib/base/index.ts';
+import type { Calls } from '../lib/rpc/index.ts';
 import { isLiving, type Member } from './gossip/types.ts';
 import { probeNode } from './quorum_probe.ts';
 

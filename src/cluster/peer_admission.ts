@@ -3,7 +3,7 @@
  * bootstrap; it is checked on every request. Also refuses nodes whose release is too old for this cluster.
  * See docs/design/identity-and-upgrades.md.
  */
-import type { Clock, Logger, Problem, ProblemCode, Problems } from '../base/index.ts';
+import type { Clock, Logger, Problem, ProblemCode, Problems } from '../lib/base/index.ts';
 import {
   type CallContext,
   checkedPipe,
@@ -12,7 +12,7 @@ import {
   type NodeHandlers,
   TransportError,
   transportErrorCodes,
-} from '../rpc/index.ts';
+} from '../lib/rpc/index.ts';
 import { oldestVersion } from './control/cluster_version.ts';
 import { type GossipPacket, isLiving, type Member, type MemberMeta } from './gossip/types.ts';
 

@@ -2,7 +2,7 @@
  * Reports this node's configured placement rules, and the rules that it uses, whenever the Raft group's record is out
  * of date.
  */
-import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
+import { type Clock, errorText, type Logger, type Timer } from '../lib/base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 import type { PlacementReport } from './control/placement_rules.ts';

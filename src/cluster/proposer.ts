@@ -9,9 +9,9 @@ import {
   ProposeRequestSchema,
   ProposeResponse_Status as Status,
 } from '../../proto/gen/torchring/v1/raft_pb.ts';
-import { type Clock, delay } from '../base/index.ts';
-import type { Calls } from '../rpc/index.ts';
-import { TransportError } from '../rpc/index.ts';
+import { type Clock, delay } from '../lib/base/index.ts';
+import type { Calls } from '../lib/rpc/index.ts';
+import { TransportError } from '../lib/rpc/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import { encodeCommand } from './control/commands.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';

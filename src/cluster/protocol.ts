@@ -2,7 +2,7 @@
  * Versions of the protocol between nodes. A node speaks all from `protocolMin` to `protocolMax`; two nodes can talk when their
  * ranges overlap. What an older node would misread, not merely ignore, makes a new version.
  */
-import type { ClusterIdentity } from '../rpc/index.ts';
+import type { ClusterIdentity } from '../lib/rpc/index.ts';
 import { newestVersion, oldestVersion } from './control/cluster_version.ts';
 
 export const protocolMin: number = oldestVersion;

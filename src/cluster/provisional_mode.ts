@@ -2,8 +2,8 @@
  * How a node works without a quorum. After a delay, the members on its side of the partition share all shards by a
  * provisional table, until the committed one applies again.
  */
-import type { Clock, Logger } from '../base/index.ts';
-import type { Calls } from '../rpc/index.ts';
+import type { Clock, Logger } from '../lib/base/index.ts';
+import type { Calls } from '../lib/rpc/index.ts';
 import type { EntrySpace } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 import { withRoom } from './disk_state.ts';

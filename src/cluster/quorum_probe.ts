@@ -4,7 +4,7 @@ import {
   ProposeRequestSchema,
   ProposeResponse_Status as Status,
 } from '../../proto/gen/torchring/v1/raft_pb.ts';
-import { type Calls, isConnectionRefused } from '../rpc/index.ts';
+import { type Calls, isConnectionRefused } from '../lib/rpc/index.ts';
 import { quorumOf } from './raft/progress.ts';
 
 const probeDeadlineMs = 1_000;

@@ -1,5 +1,5 @@
 /** One node's part in detecting a quorum that is lost for good, and in `torchring cluster recover`. */
-import { type Clock, delay, type Logger, type Problem } from '../base/index.ts';
+import { type Clock, delay, type Logger, type Problem } from '../lib/base/index.ts';
 import { type LogReport, lostVoters, planRecovery, type RecoveryPlan } from './control/recovery_plan.ts';
 import type { DiskReporter } from './disk_reporter.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';

@@ -8,8 +8,8 @@ import {
   ProposeResponseSchema,
   ProposeResponse_Status as Status,
 } from '../../proto/gen/torchring/v1/raft_pb.ts';
-import type { Clock, Logger, Random, Timer } from '../base/index.ts';
-import { ClusterFormatError } from '../rpc/index.ts';
+import type { Clock, Logger, Random, Timer } from '../lib/base/index.ts';
+import { ClusterFormatError } from '../lib/rpc/index.ts';
 import { decodeCommand } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import {

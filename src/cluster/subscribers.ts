@@ -1,5 +1,5 @@
 /** The modules that follow changes of the cluster. A subscriber that throws affects neither the others nor the Raft group. */
-import type { Logger } from '../base/index.ts';
+import type { Logger } from '../lib/base/index.ts';
 import type { ClusterHooks } from './hooks.ts';
 
 export class Subscribers {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Clock } from '../base/index.ts';
+import type { Clock } from '../lib/base/index.ts';
 import { TakeOverTimer } from './take_over.ts';
 
 /** A timer that counts how often it was time, on a clock that is moved by hand. */

@@ -2,7 +2,7 @@
  * Decides when nodes without a quorum take over the shards of unreachable nodes, so that scraping continues although
  * no table can be committed.
  */
-import type { Clock, Timer } from '../base/index.ts';
+import type { Clock, Timer } from '../lib/base/index.ts';
 import { quorumOf } from './raft/progress.ts';
 
 /** An election is over sooner. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Clock, silentLogger } from '../base/index.ts';
+import { type Clock, silentLogger } from '../lib/base/index.ts';
 import { UnlistedData } from './unlisted_data.ts';
 
 class World {

@@ -3,8 +3,8 @@
  * a replica. The flag is persisted before the samples are acknowledged, and gossiped until they are declared, so
  * queries find them even if their owner never returns.
  */
-import { type Clock, errorText, type Logger, type Timer } from '../base/index.ts';
-import { type PeerClient, requestKinds } from '../rpc/index.ts';
+import { type Clock, errorText, type Logger, type Timer } from '../lib/base/index.ts';
+import { type PeerClient, requestKinds } from '../lib/rpc/index.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** Planned changes among the voters: transferring leadership, and giving up a vote before a clean shutdown. */
-import { type Clock, errorText, type Logger } from '../base/index.ts';
+import { type Clock, errorText, type Logger } from '../lib/base/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import type { Member } from './gossip/types.ts';

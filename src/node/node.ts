@@ -4,11 +4,11 @@
  * cannot serve yet), and finally scraping and rule evaluation start.
  */
 
-import { type Clock, type Logger, Problems, type Random } from '../base/index.ts';
 import { type ClusterNode, startCluster } from '../cluster/index.ts';
-import { MoveBudget } from '../replication/index.ts';
-import type { ThreadGroup } from '../runtime/index.ts';
-import { WebSettings } from '../web/index.ts';
+import { type Clock, type Logger, Problems, type Random } from '../lib/base/index.ts';
+import type { ThreadGroup } from '../lib/runtime/index.ts';
+import { WebSettings } from '../server/web/index.ts';
+import { MoveBudget } from '../storage/replication/index.ts';
 import { InSyncProbe } from './backends/in_sync.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
 import { ConfigAgreement } from './config/config_agreement.ts';
@@ -133,7 +133,7 @@ export class TorchringNode {
     const config = await source.load();
     // Checked before the engine is recorded in the data directory. The default engine is always available.
     if (flags.storageEngine !== 'level') {
-      const { assertEngineLoads } = await import('../tsdb/index.ts');
+      const { assertEngineLoads } = await import('../storage/tsdb/index.ts');
       await assertEngineLoads(flags.storageEngine);
     }
     const node = new TorchringNode(flags, deps, source, config);

@@ -9,7 +9,7 @@ import {
   type Logger,
   poolQuantiles,
   Registry,
-} from '../base/index.ts';
+} from '../lib/base/index.ts';
 import { buildInfo, version } from './version.ts';
 
 const workerDeadlineMs = 2_000;

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Registry } from 'prom-client';
 import type { QueryRecord } from '../actors/index.ts';
-import { silentLogger, systemClock } from '../base/index.ts';
-import { QueryMetrics } from '../reads/index.ts';
+import { silentLogger, systemClock } from '../lib/base/index.ts';
+import { QueryMetrics } from '../query/serving/index.ts';
 import { QueryLog } from './query_log.ts';
 
 const timings = {

@@ -8,6 +8,6 @@ test('every route of every listener declares the role that it needs', async () =
   assert.deepEqual(
     routes.filter(({ access }) => access === undefined).map(({ method, url }) => `${method} ${url}`),
     [],
-    'add one of `needs` from src/api/access.ts to the options of these routes',
+    'add one of `needs` from src/server/api/access.ts to the options of these routes',
   );
 });

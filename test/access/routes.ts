@@ -1,11 +1,11 @@
 /** Lists the routes of all of a node's HTTP listeners, with the access that each declares. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { FastifyInstance } from 'fastify';
-import type { RouteAccess } from '../../src/api/index.ts';
-import { Registry, silentLogger, systemClock } from '../../src/base/index.ts';
+import { Registry, silentLogger, systemClock } from '../../src/lib/base/index.ts';
 import { resolveNodeFlags } from '../../src/node/index.ts';
 import { HttpServer } from '../../src/node/wiring/http.ts';
-import { WebSettings } from '../../src/web/index.ts';
+import type { RouteAccess } from '../../src/server/api/index.ts';
+import { WebSettings } from '../../src/server/web/index.ts';
 
 export interface DeclaredRoute {
   readonly listener: 'main' | 'alertmanager' | 'pushgateway';

@@ -1,7 +1,7 @@
 /** Two nodes with an access file and a policy with tenants. Each user's token is their name with `-token`. */
 import type { TestContext } from 'node:test';
-import { sha256 } from '../../src/access/index.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { sha256 } from '../../src/server/access/index.ts';
 import type { TestNode } from '../harness/node.ts';
 import { memberFlags, TestNodes } from '../harness/nodes.ts';
 

@@ -2,8 +2,8 @@
  * A workload of alerts that fire and clear, and the checker of what the receiver gets. An alert changes only after its
  * last change was notified, so exactly one notification is due per change and any other one is a violation.
  */
-import type { Random } from '../../src/base/index.ts';
-import { Labels, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
+import type { Random } from '../../src/lib/base/index.ts';
+import { Labels, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 
 const forMs = 14_000;
 const keepFiringMs = 6_000;

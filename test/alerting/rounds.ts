@@ -1,7 +1,7 @@
 /** Real nodes, each with its files at another path, go through rounds of faults while alerts fire and clear. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Random, seededRandom } from '../../src/base/index.ts';
-import { pick } from '../../src/base/testing/pick.ts';
+import { type Random, seededRandom } from '../../src/lib/base/index.ts';
+import { pick } from '../../src/lib/base/testing/pick.ts';
 import { cluster as clusterView, until } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
 import type { SeparateNetworks } from '../replication/network.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { idempotencyHeader } from '../../src/alertmanager/index.ts';
+import { idempotencyHeader } from '../../src/alerts/alertmanager/index.ts';
 import type { Received } from '../harness/api.ts';
 
 /** Responds with 503 at `/failing`. */

@@ -1,9 +1,9 @@
 /** Membership with real processes: killed leaders, foreign nodes and quorum loss. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClusterAction, ClusterView } from '../../src/api/index.ts';
-import { reportFigure } from '../../src/base/testing/measure.ts';
 import { runCluster } from '../../src/cli/cluster_command.ts';
+import { reportFigure } from '../../src/lib/base/testing/measure.ts';
+import type { ClusterAction, ClusterView } from '../../src/server/api/index.ts';
 import { query, until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';

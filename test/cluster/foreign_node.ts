@@ -1,7 +1,7 @@
 /** The scenario in which a separate node, with the same cluster name, starts at the address of a dead member. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import type { TestNode } from '../harness/node.ts';
 import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { samplesSince, write } from '../replication/client.ts';

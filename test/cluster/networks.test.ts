@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { memberFlags, TestNodes } from '../harness/nodes.ts';
@@ -40,7 +40,7 @@ test('a cluster works with DNS-only certificates, proxy variables and a fixed wo
   context.after(() => proxy.close());
   const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
   const environment = { https_proxy: url, http_proxy: url, grpc_proxy: url, no_proxy: '' };
-  const files = join(import.meta.dirname, '../../src/web/testing/tls/dns-only');
+  const files = join(import.meta.dirname, '../../src/server/web/testing/tls/dns-only');
   const common = [
     `--cluster.tls-cert-file=${files}.pem`,
     `--cluster.tls-ca-file=${files}.pem`,

@@ -1,5 +1,5 @@
 /** A cluster whose nodes scrape each other, for tests of membership and placement. */
-import type { ClusterView } from '../../src/api/index.ts';
+import type { ClusterView } from '../../src/server/api/index.ts';
 import { until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import type { TestNodes } from '../harness/nodes.ts';

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { uncompress } from 'snappyjs';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import type { TestNode } from '../harness/node.ts';
 import { memberFlags, TestNodes } from '../harness/nodes.ts';
 

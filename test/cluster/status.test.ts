@@ -1,8 +1,8 @@
 /** The command line, the API and the metrics give the same verdict about real nodes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePorts } from '../../src/base/testing/ports.ts';
 import { runCli } from '../../src/cli/cli.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import type { TestNode } from '../harness/node.ts';
 import { memberFlags, TestNodes } from '../harness/nodes.ts';
 

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { query } from '../harness/api.ts';
 import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { writeOverDirectStream } from './direct_stream.ts';
 
-const file = (name: string): string => join(import.meta.dirname, '../../src/web/testing/tls', name);
+const file = (name: string): string => join(import.meta.dirname, '../../src/server/web/testing/tls', name);
 
 test('a mutual-TLS cluster forms by IP address, also with an IP address as the server name', async (context) => {
   const nodes = new TestNodes(context);

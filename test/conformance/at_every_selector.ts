@@ -2,7 +2,7 @@
  * Pins every selector and subquery that has no `@` of its own to one time, as Prometheus' runner does: an instant
  * query must not change by it. Expressions that depend on the evaluation time stay as they are.
  */
-import type { Expr } from '../../src/promql/index.ts';
+import type { Expr } from '../../src/query/promql/index.ts';
 
 export function withAt(expr: Expr, timestampMs: number): Expr {
   const at = { kind: 'timestamp', timestampMs } as const;

@@ -2,16 +2,16 @@
  * Evaluates one case and judges it, as Prometheus' own runner does: instant queries also as a range query around
  * their time, and with `@ T` on every selector.
  */
-import type { FloatHistogram } from '../../src/model/index.ts';
+import type { FloatHistogram } from '../../src/lib/model/index.ts';
 import {
   type Engine,
   type Expr,
   type MatrixSeries,
   QueryError,
   type QueryResult,
-} from '../../src/promql/index.ts';
-import { sameHistogram } from '../../src/ruletest/same_histogram.ts';
-import type { Point, SeriesLine } from '../../src/ruletest/series_line.ts';
+} from '../../src/query/promql/index.ts';
+import { sameHistogram } from '../../src/tools/ruletest/same_histogram.ts';
+import type { Point, SeriesLine } from '../../src/tools/ruletest/series_line.ts';
 import { withAt } from './at_every_selector.ts';
 import type { MemoryStorage } from './memory_storage.ts';
 import type { EvalCommand, TextMatch } from './script.ts';

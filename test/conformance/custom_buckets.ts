@@ -8,8 +8,8 @@ import {
   type Labels,
   LabelsBuilder,
   parseFloatText,
-} from '../../src/model/index.ts';
-import { type Point, ScriptError, type SeriesLine } from '../../src/ruletest/series_line.ts';
+} from '../../src/lib/model/index.ts';
+import { type Point, ScriptError, type SeriesLine } from '../../src/tools/ruletest/series_line.ts';
 
 interface ClassicSample {
   readonly buckets: Map<number, number>;

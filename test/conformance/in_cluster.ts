@@ -3,9 +3,9 @@
  * each shard. Every case that the engine passes has to get the engine's answer from the one, and from the five at
  * rest, while a sixth joins them, and while one is killed. Each set of series has new clusters.
  */
-import { CodedError, errorText } from '../../src/base/index.ts';
-import { type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
-import type { EvaluationRange } from '../../src/promql/index.ts';
+import { CodedError, errorText } from '../../src/lib/base/index.ts';
+import { type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
+import type { EvaluationRange } from '../../src/query/promql/index.ts';
 import { type ApiResponse, difference, engineResponse } from '../peers/compare.ts';
 import { VirtualCluster } from '../simulation/nodes/cluster.ts';
 import type { VirtualNode } from '../simulation/nodes/node.ts';

@@ -1,10 +1,10 @@
 /**
  * An in-memory Storage for scripts.
  */
-import { type Labels, matchesAll, type SeriesColumns, setStaleNaN } from '../../src/model/index.ts';
-import type { SelectRequest, Storage } from '../../src/promql/index.ts';
-import { thinned } from '../../src/promql/testing/thinned.ts';
-import type { Point } from '../../src/ruletest/series_line.ts';
+import { type Labels, matchesAll, type SeriesColumns, setStaleNaN } from '../../src/lib/model/index.ts';
+import type { SelectRequest, Storage } from '../../src/query/promql/index.ts';
+import { thinned } from '../../src/query/promql/testing/thinned.ts';
+import type { Point } from '../../src/tools/ruletest/series_line.ts';
 import { customBucketSeries } from './custom_buckets.ts';
 import type { LoadCommand } from './script.ts';
 import { storedHistograms } from './stored_hints.ts';

@@ -1,8 +1,8 @@
 /**
  * Runs one script from its first to its last command on a fresh storage.
  */
-import { systemClock } from '../../src/base/index.ts';
-import { Engine, type EngineOptions } from '../../src/promql/index.ts';
+import { systemClock } from '../../src/lib/base/index.ts';
+import { Engine, type EngineOptions } from '../../src/query/promql/index.ts';
 import { checkCase, type Verdict } from './check_case.ts';
 import { MemoryStorage } from './memory_storage.ts';
 import { type EvalCommand, parseScript } from './script.ts';

@@ -1,7 +1,7 @@
 /**
  * promqltest scripts: line based, `load`, `clear` and `eval` commands with their expectations.
  */
-import { parseDuration, parseFloatText } from '../../src/model/index.ts';
+import { parseDuration, parseFloatText } from '../../src/lib/model/index.ts';
 import {
   type Point,
   parseDurations,
@@ -10,7 +10,7 @@ import {
   parseSeriesLine,
   ScriptError,
   type SeriesLine,
-} from '../../src/ruletest/series_line.ts';
+} from '../../src/tools/ruletest/series_line.ts';
 
 export interface TextMatch {
   readonly kind: 'any' | 'exact' | 'regex';

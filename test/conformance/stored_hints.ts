@@ -3,8 +3,8 @@
  * holds counters without a reset in between, so all but its first say "no reset", and the first says nothing; gauges
  * have chunks of their own. What starts a chunk is told by tsdb/chunkenc of Prometheus.
  */
-import { CounterResetHint, type FloatHistogram } from '../../src/model/index.ts';
-import type { Point } from '../../src/ruletest/series_line.ts';
+import { CounterResetHint, type FloatHistogram } from '../../src/lib/model/index.ts';
+import type { Point } from '../../src/tools/ruletest/series_line.ts';
 
 const chunkRangeMs = 86_400_000;
 

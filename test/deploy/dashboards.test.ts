@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../harness/api.ts';
 import { Child } from '../harness/child.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';

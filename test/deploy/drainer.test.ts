@@ -10,7 +10,7 @@ import { pino } from 'pino';
 import { ClusterApi } from '../../docker/drainer/cluster_api.ts';
 import { Drainer } from '../../docker/drainer/drainer.ts';
 import { Slot } from '../../docker/drainer/slot.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { testDirectory } from '../harness/nodes.ts';
 
 const skip = process.platform !== 'linux';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { firstIdentity } from '../../src/http/testing/identities.ts';
+import { firstIdentity } from '../../src/lib/http/testing/identities.ts';
 import { testDirectory } from '../harness/nodes.ts';
 import {
   type ProviderHandler,

@@ -6,12 +6,12 @@ import { createServer as createTlsServer, type ServerOptions } from 'node:https'
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
-import { delay, Registry, seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
-import { decode, decodeYaml } from '../../src/config/index.ts';
-import { type DiscoveryConfig, discoverySections } from '../../src/discovery/config/sections.ts';
-import { createDiscoveryMetrics } from '../../src/discovery/metrics.ts';
-import { createDiscovery } from '../../src/discovery/registry.ts';
-import { groupTargets } from '../../src/discovery/testing/running.ts';
+import { type DiscoveryConfig, discoverySections } from '../../src/collect/discovery/config/sections.ts';
+import { createDiscoveryMetrics } from '../../src/collect/discovery/metrics.ts';
+import { createDiscovery } from '../../src/collect/discovery/registry.ts';
+import { groupTargets } from '../../src/collect/discovery/testing/running.ts';
+import { delay, Registry, seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
+import { decode, decodeYaml } from '../../src/lib/config/index.ts';
 
 export interface ProviderRequest {
   readonly path: string;

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { problemKinds } from '../../src/base/index.ts';
+import { problemKinds } from '../../src/lib/base/index.ts';
 import { environmentName, flagTable } from '../../src/node/flags/flag_table.ts';
 import { ignoredFlags } from '../../src/node/flags/ignored_flags.ts';
 
@@ -131,7 +131,7 @@ test('npm scripts that the pages name exist', () => {
 test('docs/reference/http-api.md has every route', () => {
   const page = read('docs/reference/http-api.md');
   const routes = [...sources]
-    .filter(([path]) => path.startsWith('src/api/'))
+    .filter(([path]) => path.startsWith('src/server/api/'))
     .flatMap(([, text]) => all(text, /(?:route|get|post|delete|lifecycle)\(\s*'(\/[^'*]+)'/g));
   assert.ok(routes.length > 20, 'routes are found');
   for (const route of routes) {

@@ -1,6 +1,6 @@
 /** A node as a process. Every test and benchmark takes a node's command line from here. */
 import { join } from 'node:path';
-import type { ClusterView } from '../../src/api/index.ts';
+import type { ClusterView } from '../../src/server/api/index.ts';
 import { Server, type ServerOptions } from './child.ts';
 
 export const currentProgram: string = join(import.meta.dirname, '../../bin/torchring');

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from './api.ts';
 import { waitMs } from './child.ts';
 import { type NodeSpec, portsPerNode, TestNode } from './node.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ProtobufMetricsSerializer } from '@opentelemetry/otlp-transformer';
-import { encodeOtlp } from '../../src/remote/otlp/testing/encode.ts';
-import { message, text } from '../../src/scrape/testing/proto_writer.ts';
+import { message, text } from '../../src/collect/scrape/testing/proto_writer.ts';
+import { encodeOtlp } from '../../src/remote/protocol/otlp/testing/encode.ts';
 import { startNode } from '../harness/nodes.ts';
 
 const testTimeoutMs = 60_000;

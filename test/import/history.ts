@@ -5,24 +5,24 @@ import { join } from 'node:path';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { ReadRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
 import { LabelMatcher_Type } from '../../proto/gen/prometheus/types_pb.ts';
-import { ByteReader, seededRandom } from '../../src/base/index.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
 import {
   addRaw,
   assertSameSamples,
   filtered,
   ordered,
   type RawSamples,
-} from '../../src/migrate/testing/raw_samples.ts';
+} from '../../src/bulk/migrate/testing/raw_samples.ts';
+import { ByteReader, seededRandom } from '../../src/lib/base/index.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import {
   FloatHistogram,
   Labels,
   staleNaNBits,
   type WriteBatch,
   WriteBatchBuilder,
-} from '../../src/model/index.ts';
-import { RemoteWriteDecoder, snappyCompress, snappyUncompress } from '../../src/remote/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
+} from '../../src/lib/model/index.ts';
+import { RemoteWriteDecoder, snappyCompress, snappyUncompress } from '../../src/remote/protocol/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import { until } from '../harness/api.ts';
 import type { Server } from '../harness/child.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';

@@ -7,13 +7,13 @@ import { createServer, type RequestListener, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { read } from '../../src/migrate/testing/directories.ts';
+import { read } from '../../src/bulk/migrate/testing/directories.ts';
 import {
   assertSameSamples,
   filtered,
   type RawSamples,
   sampleCount,
-} from '../../src/migrate/testing/raw_samples.ts';
+} from '../../src/bulk/migrate/testing/raw_samples.ts';
 import { until } from '../harness/api.ts';
 import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from '../peers/compare.ts';

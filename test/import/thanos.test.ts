@@ -5,12 +5,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { openBucket } from '../../src/backup/index.ts';
-import { systemClock } from '../../src/base/index.ts';
-import { filesOf } from '../../src/migrate/testing/directories.ts';
-import { Labels } from '../../src/model/index.ts';
-import { BlockWriter } from '../../src/promdata/index.ts';
-import { writeDownsampledBlock } from '../../src/promdata/testing/downsampled_block.ts';
+import { openBucket } from '../../src/bulk/backup/index.ts';
+import { filesOf } from '../../src/bulk/migrate/testing/directories.ts';
+import { BlockWriter } from '../../src/bulk/prometheus_files/index.ts';
+import { writeDownsampledBlock } from '../../src/bulk/prometheus_files/testing/downsampled_block.ts';
+import { systemClock } from '../../src/lib/base/index.ts';
+import { Labels } from '../../src/lib/model/index.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { skipWithoutServices, startService } from '../peers/services.ts';
 

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fixturesDirectory } from '../../src/migrate/testing/sources.ts';
+import { fixturesDirectory } from '../../src/bulk/migrate/testing/sources.ts';
 import { writeHistory } from './history.ts';
 
 const [program = '', version = ''] = process.argv.slice(2);

@@ -13,7 +13,7 @@ import {
   getContainerRuntimeClient,
   Wait,
 } from 'testcontainers';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { type ClusterView, cluster } from '../harness/api.ts';
 import { eventually, waitMaxMs } from './wait.ts';
 

@@ -5,14 +5,14 @@
  * deletions.
  */
 import { Registry } from 'prom-client';
-import { silentLogger } from '../../src/base/index.ts';
+import { silentLogger } from '../../src/lib/base/index.ts';
 import {
   type EngineName,
   engineNamed,
   type FsyncPolicy,
   openStoreDirectory,
   type ShardStore,
-} from '../../src/tsdb/index.ts';
+} from '../../src/storage/tsdb/index.ts';
 import {
   batchFor,
   deletionEvery,

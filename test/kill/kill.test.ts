@@ -1,8 +1,8 @@
 /** The kill test in its short form; `npm run test:kill` is the long one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorText, seededRandom } from '../../src/base/index.ts';
-import { assertEngineLoads, engineNames } from '../../src/tsdb/index.ts';
+import { errorText, seededRandom } from '../../src/lib/base/index.ts';
+import { assertEngineLoads, engineNames } from '../../src/storage/tsdb/index.ts';
 import { killRounds } from './rounds.ts';
 
 const rounds = 5;

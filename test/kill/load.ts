@@ -10,7 +10,7 @@ import {
   MatchType,
   type SeriesColumns,
   type WriteBatch,
-} from '../../src/model/index.ts';
+} from '../../src/lib/model/index.ts';
 
 export const killShards: readonly number[] = [1, 2, 3];
 export const storeRetentionMs: number = Number.MAX_SAFE_INTEGER / 4;

@@ -13,8 +13,13 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Registry } from 'prom-client';
-import { type Random, silentLogger } from '../../src/base/index.ts';
-import { type EngineName, engineNamed, type FsyncPolicy, openStoreDirectory } from '../../src/tsdb/index.ts';
+import { type Random, silentLogger } from '../../src/lib/base/index.ts';
+import {
+  type EngineName,
+  engineNamed,
+  type FsyncPolicy,
+  openStoreDirectory,
+} from '../../src/storage/tsdb/index.ts';
 import {
   faultOf,
   killShards,

@@ -3,8 +3,8 @@
  * each engine.
  */
 import { parseArgs } from 'node:util';
-import { errorText, seededRandom } from '../../src/base/index.ts';
-import { assertEngineLoads, type EngineName, engineNames } from '../../src/tsdb/index.ts';
+import { errorText, seededRandom } from '../../src/lib/base/index.ts';
+import { assertEngineLoads, type EngineName, engineNames } from '../../src/storage/tsdb/index.ts';
 import { killRounds } from './rounds.ts';
 
 const { values } = parseArgs({

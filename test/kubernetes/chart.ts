@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { isDeepStrictEqual, promisify } from 'node:util';
-import type { ClusterView } from '../../src/api/index.ts';
+import type { ClusterView } from '../../src/server/api/index.ts';
 import { type Received, until } from '../harness/api.ts';
 
 const waitMs = 240_000;

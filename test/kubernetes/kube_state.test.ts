@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../harness/api.ts';
 import { Child } from '../harness/child.ts';
 import { testDirectory } from '../harness/nodes.ts';

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { until } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
 import { type ClockedNode, createNodes, deadlineMs } from './clocked_nodes.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { reportFigure } from '../../src/base/testing/measure.ts';
+import { reportFigure } from '../../src/lib/base/testing/measure.ts';
 import { until } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
 import { type ClockedNode, createNodes, deadlineMs, samples } from './clocked_nodes.ts';

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { query, until } from '../harness/api.ts';
 import { startCluster, startJoiner, testDirectory } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';

@@ -8,7 +8,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, delimiter, join } from 'node:path';
 import { test } from 'node:test';
 import { runCheck } from '../../src/cli/index.ts';
-import { ConfigError } from '../../src/config/index.ts';
+import { ConfigError } from '../../src/lib/config/index.ts';
 import { realTool, skipWithoutPeers } from '../peers/programs.ts';
 
 const directories = process.env['TORCHRING_CONFIG_CASES_DIR']?.split(delimiter).filter(Boolean) ?? [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { statusOfError } from '../../src/api/errors.ts';
 import { ProposalError, proposalErrorCodes } from '../../src/cluster/index.ts';
+import { statusOfError } from '../../src/server/api/errors.ts';
 
 test('a Raft command that may succeed later is 503, so that clients retry', () => {
   const { noLeader, uncertain, stopped, tooLarge } = proposalErrorCodes;

@@ -6,15 +6,21 @@ import test from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
 import type { WorkerMessage } from '../../src/actors/index.ts';
 import { controlName, controlProps, LocalWorkers, type Peers, workerName } from '../../src/actors/index.ts';
-import { CodedError, type Random, seededRandom, silentLogger, systemClock } from '../../src/base/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable, singleEntry } from '../../src/cluster/index.ts';
-import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
+import {
+  CodedError,
+  type Random,
+  seededRandom,
+  silentLogger,
+  systemClock,
+} from '../../src/lib/base/index.ts';
+import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
+import type { Pipe } from '../../src/lib/rpc/index.ts';
+import { type ActorRef, ActorSystem, connectThread } from '../../src/lib/runtime/index.ts';
 import { startWorker } from '../../src/node/index.ts';
-import type { ResponseMessage } from '../../src/reads/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
-import type { Pipe } from '../../src/rpc/index.ts';
-import { type ActorRef, ActorSystem, connectThread } from '../../src/runtime/index.ts';
-import type { RemoteWriteOutcome } from '../../src/shards/index.ts';
+import type { ResponseMessage } from '../../src/query/serving/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
+import type { RemoteWriteOutcome } from '../../src/storage/shards/index.ts';
 
 const shards = 8;
 const layout = { shards, stores: 2, workers: 1 };

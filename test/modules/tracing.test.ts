@@ -7,12 +7,12 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { Registry } from 'prom-client';
 import { type TraceExport, TraceExportSchema } from '../../proto/gen/torchring/v1/trace_pb.ts';
-import { silentLogger } from '../../src/base/index.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
-import { decodeYaml } from '../../src/config/index.ts';
-import { firstIdentity } from '../../src/http/testing/identities.ts';
+import { silentLogger } from '../../src/lib/base/index.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { decodeYaml } from '../../src/lib/config/index.ts';
+import { firstIdentity } from '../../src/lib/http/testing/identities.ts';
+import { Tracing, type TracingConfig } from '../../src/lib/tracing/index.ts';
 import { tracingConfig } from '../../src/node/index.ts';
-import { Tracing, type TracingConfig } from '../../src/tracing/index.ts';
 
 const closedEndpoint = `endpoint: 127.0.0.1:${(await freePorts(1))[0]}`;
 const caller = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';

@@ -19,7 +19,7 @@ import { delimiter, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { freePortRange, freePorts } from '../../src/base/testing/ports.ts';
+import { freePortRange, freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../harness/api.ts';
 
 const checkout = fileURLToPath(new URL('../../', import.meta.url));

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
+import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
 import { until } from '../harness/api.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';

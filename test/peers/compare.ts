@@ -2,8 +2,8 @@
  * Normalizes the responses of two Prometheus APIs for comparison: sorted by labels where the order is undefined, with
  * numbers equal within a tolerance.
  */
-import { type Engine, type EvaluationRange, QueryError, type Storage } from '../../src/promql/index.ts';
-import { resultToJson } from '../../src/promql/testing/result_to_json.ts';
+import { type Engine, type EvaluationRange, QueryError, type Storage } from '../../src/query/promql/index.ts';
+import { resultToJson } from '../../src/query/promql/testing/result_to_json.ts';
 
 const requestTimeoutMs = 20_000;
 /** What is left of numbers that cancel each other out depends on the order of summing. */

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
 import { runCli } from '../../src/cli/cli.ts';
-import type { Comparison } from '../../src/compare/index.ts';
-import { snappyCompress } from '../../src/remote/index.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { snappyCompress } from '../../src/remote/protocol/index.ts';
+import type { Comparison } from '../../src/tools/compare/index.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { skipWithoutPeers, startReal } from './programs.ts';
 

@@ -7,8 +7,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
-import { type Question, type Reply, startDnsServer, typeCodes } from '../../src/http/testing/dns_server.ts';
+import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
+import {
+  type Question,
+  type Reply,
+  startDnsServer,
+  typeCodes,
+} from '../../src/lib/http/testing/dns_server.ts';
 import { until } from '../harness/api.ts';
 import type { Server } from '../harness/child.ts';
 import { replaceFile } from '../harness/files.ts';

@@ -2,7 +2,7 @@
  * Requests to the HTTP API, good and bad, over the data of promql/data.ts: asked of a real Prometheus and of a node of
  * ours, which have the same samples.
  */
-import type { RawRequest } from '../../src/api/testing/raw_http.ts';
+import type { RawRequest } from '../../src/server/api/testing/raw_http.ts';
 
 const encode = encodeURIComponent;
 const paths: string[] = [];

@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { unpackedPeers } from '../../src/base/testing/peer.ts';
+import { unpackedPeers } from '../../src/lib/base/testing/peer.ts';
 
 const mirror = process.env['TORCHRING_DEBIAN_MIRROR'] ?? 'http://deb.debian.org/debian';
 const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';

@@ -2,11 +2,11 @@
 import { execFile } from 'node:child_process';
 import { basename, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { peersDirectory } from '../../src/base/testing/peer.ts';
+import { peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import { Server } from '../harness/child.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';
 
-export { skipWithoutPeers } from '../../src/base/testing/peer.ts';
+export { skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
 
 /** Starts a program with its web listener at `port`, and waits until it is ready. It ends with the test. */
 export function startReal(

@@ -3,7 +3,7 @@
  * queries. Subqueries name their step: between windows that lie apart Prometheus evaluates points that nobody uses, and
  * may refuse what ours never looks at; with the default step of a minute that would happen often.
  */
-import type { Random } from '../../src/base/index.ts';
+import type { Random } from '../../src/lib/base/index.ts';
 
 const selectors = [
   'up',

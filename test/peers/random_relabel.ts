@@ -3,8 +3,8 @@
  * produce odd names. Left out is only what Prometheus itself answers by chance: a `labelmap` that gives two labels one
  * name, since its order of labels is random.
  */
-import type { Random } from '../../src/base/index.ts';
-import { pick } from '../../src/base/testing/pick.ts';
+import type { Random } from '../../src/lib/base/index.ts';
+import { pick } from '../../src/lib/base/testing/pick.ts';
 
 type Rule = Record<string, string | number | readonly string[]>;
 

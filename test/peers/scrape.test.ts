@@ -9,7 +9,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { freePorts, skipWithoutPeers } from '../../src/base/testing/peer.ts';
+import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
 import { settledTime, until } from '../harness/api.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';

@@ -16,7 +16,7 @@ import {
   nativeFields,
   timestamp,
   types,
-} from '../../src/scrape/testing/proto_writer.ts';
+} from '../../src/collect/scrape/testing/proto_writer.ts';
 
 export type Script = (count: number, response: ServerResponse) => void;
 

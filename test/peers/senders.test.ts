@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { memberFlags, TestNodes } from '../harness/nodes.ts';
 import { samplesSince } from '../replication/client.ts';
 import { skipWithoutPeers, startReal } from './programs.ts';

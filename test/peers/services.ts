@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process';
 import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { endProcess } from '../../src/base/testing/peer.ts';
-import { freePortRange } from '../../src/base/testing/ports.ts';
+import { endProcess } from '../../src/lib/base/testing/peer.ts';
+import { freePortRange } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../harness/api.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';
 import { skipWithoutPeers } from './programs.ts';

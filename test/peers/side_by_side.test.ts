@@ -1,7 +1,7 @@
 /** The comparison of side_by_side.ts for half a minute. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipWithoutPeers } from '../../src/base/testing/peer.ts';
+import { skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
 import { sideBySide } from './side_by_side.ts';
 
 const testTimeoutMs = 240_000;

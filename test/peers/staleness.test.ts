@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { serveProvider } from '../discovery/provider.ts';
 import { query, until } from '../harness/api.ts';
 import { replaceFile } from '../harness/files.ts';

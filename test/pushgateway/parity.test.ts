@@ -5,7 +5,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { Histogram, Pushgateway, Registry, Summary } from 'prom-client';
 import { MetricFamilySchema } from '../../proto/gen/io/prometheus/client/metrics_pb.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { skipWithoutPeers, startReal } from '../peers/programs.ts';
 import { protobufType, startGateways } from './client.ts';
 import { type Request, requests } from './requests.ts';

@@ -7,11 +7,11 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { createPostClient } from '../../src/alertmanager/index.ts';
-import { systemClock } from '../../src/base/index.ts';
+import { createPostClient } from '../../src/alerts/alertmanager/index.ts';
+import { systemClock } from '../../src/lib/base/index.ts';
 import { withSigV4 } from '../../src/node/alertmanagers/signed_client.ts';
-import { Endpoint } from '../../src/remote_storage/endpoint.ts';
-import { writeConfig } from '../../src/remote_storage/testing/world.ts';
+import { Endpoint } from '../../src/remote/client/endpoint.ts';
+import { writeConfig } from '../../src/remote/client/testing/world.ts';
 import { testDirectory } from '../harness/nodes.ts';
 
 const signal = new AbortController().signal;

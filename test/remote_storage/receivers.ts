@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { peersDirectory } from '../../src/base/testing/peer.ts';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { peersDirectory } from '../../src/lib/base/testing/peer.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../harness/api.ts';
 import { Server } from '../harness/child.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import type { ClusterView } from '../../src/api/index.ts';
-import { seededRandom } from '../../src/base/index.ts';
-import { Labels, WriteBatchBuilder } from '../../src/model/index.ts';
+import { seededRandom } from '../../src/lib/base/index.ts';
+import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
+import type { ClusterView } from '../../src/server/api/index.ts';
 import { query, until } from '../harness/api.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';

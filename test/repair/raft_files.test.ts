@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { Problems, Registry, silentLogger, systemClock } from '../../src/base/index.ts';
 import type { BootstrapRecord } from '../../src/cluster/raft/bootstrap_types.ts';
 import type { StoredRaft } from '../../src/cluster/raft/types.ts';
 import { openClusterStorage } from '../../src/cluster/storage/recovery.ts';
+import { Problems, Registry, silentLogger, systemClock } from '../../src/lib/base/index.ts';
 import { cutOff, flipBit, largestFile } from './damage.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'torchring-recovery-'));

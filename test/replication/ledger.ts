@@ -1,5 +1,5 @@
 /** The writes that the cluster acknowledged, for comparison with its query results. */
-import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
+import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import type { Series } from './client.ts';
 
 /** Each sender has so many series, of as many shards as chance gives. */

@@ -3,7 +3,7 @@
  * says has to hold every sample that was acknowledged before it was asked for, once; and after each round every node
  * has to give such a result.
  */
-import { delay, type Random, seededRandom, systemClock } from '../../src/base/index.ts';
+import { delay, type Random, seededRandom, systemClock } from '../../src/lib/base/index.ts';
 import { type ClusterView, cluster as clusterView, until } from '../harness/api.ts';
 import { targetCount, untilUp } from '../scenario/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';

@@ -2,8 +2,8 @@
  * A cluster that grows and shrinks again under remote write, scrapes and queries. No query may fail, no result may
  * lack anything that was acknowledged without saying so, and not much more may be sent than has to be somewhere else.
  */
-import { delay, systemClock } from '../../src/base/index.ts';
-import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
+import { delay, systemClock } from '../../src/lib/base/index.ts';
+import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { cluster as clusterView, query, until } from '../harness/api.ts';
 import { samplesSince, write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';

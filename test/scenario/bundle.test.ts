@@ -47,7 +47,7 @@ beforeEach(() => {
     'src/node/worker/worker_main.ts',
     "console.log('worker', new Error().stack?.includes('worker_main.mjs') ? 'bundled' : 'source');\n",
   );
-  write('src/web/password_thread.ts', 'export {};\n');
+  write('src/server/web/password_thread.ts', 'export {};\n');
 });
 after(() => rmSync(root, { recursive: true, force: true }));
 

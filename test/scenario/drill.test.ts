@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { freePortRange } from '../../src/base/testing/ports.ts';
+import { freePortRange } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../harness/api.ts';
 import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
 

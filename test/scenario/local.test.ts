@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { freePortRange } from '../../src/base/testing/ports.ts';
 import { bindProblem } from '../../src/cli/local/ports.ts';
+import { freePortRange } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../harness/api.ts';
 import { Child } from '../harness/child.ts';
 

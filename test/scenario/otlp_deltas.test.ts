@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
-import { batchOf } from '../../src/tsdb/testing/fixtures.ts';
+import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
+import { batchOf } from '../../src/storage/tsdb/testing/fixtures.ts';
 import { cluster, query, until } from '../harness/api.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
-import type { JobPlacementView } from '../../src/api/index.ts';
+import type { JobPlacementView } from '../../src/server/api/index.ts';
 import { startSettled, viewOf } from '../cluster/self_scraping.ts';
 import { query, settledTime, targets, until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';

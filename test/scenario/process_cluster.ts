@@ -3,7 +3,7 @@
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { type Received, received, until } from '../harness/api.ts';
 import { Child } from '../harness/child.ts';
 import { portsPerNode, type TestNode } from '../harness/node.ts';

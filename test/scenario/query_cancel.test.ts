@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Labels, type SeriesColumns } from '../../src/model/index.ts';
+import { Labels, type SeriesColumns } from '../../src/lib/model/index.ts';
 import { until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';

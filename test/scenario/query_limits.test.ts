@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { NodeCall } from '../../src/query/node_calls.ts';
+import type { NodeCall } from '../../src/query/distributed/node_calls.ts';
 import { until } from '../harness/api.ts';
 import { startNode, testDirectory } from '../harness/nodes.ts';
 import { randomData, requestsOf } from '../peers/promql/data.ts';

@@ -1,9 +1,10 @@
 /** The schedule of faults: what breaks when is drawn from the seed. */
-import { shuffle } from '../../src/base/index.ts';
+
 import { encodeCommand } from '../../src/cluster/control/commands.ts';
 import { quorumOf } from '../../src/cluster/raft/progress.ts';
 import { RaftLog } from '../../src/cluster/raft/raft_log.ts';
 import type { Entry } from '../../src/cluster/raft/types.ts';
+import { shuffle } from '../../src/lib/base/index.ts';
 import type { FaultKind } from './options.ts';
 import type { SimCluster } from './sim_cluster.ts';
 import type { SimDisk } from './sim_disk.ts';

@@ -1,5 +1,5 @@
 /** What a seed decides about a run: all of it is drawn here, and printed when the run fails. */
-import { type Random, seededRandom } from '../../src/base/index.ts';
+import { type Random, seededRandom } from '../../src/lib/base/index.ts';
 
 /** What can break. Each run has some of them: faults that are rare together hide others. */
 export const faultKinds = [

@@ -10,11 +10,11 @@ import { ControlState } from '../../src/cluster/control/control_state.ts';
 import { factsOfId } from '../../src/cluster/control/members.ts';
 import type { PlacementRule } from '../../src/cluster/ring/placement.ts';
 import { singleEntry } from '../../src/cluster/ring/shard_table.ts';
-import { BatchSplitter } from '../../src/ingest/batch_split.ts';
-import { Labels } from '../../src/model/index.ts';
-import { StaleTableError } from '../../src/query/index.ts';
-import { VirtualClock } from '../../src/runtime/testing/index.ts';
-import { ClusterView } from '../../src/shards/cluster_view.ts';
+import { Labels } from '../../src/lib/model/index.ts';
+import { VirtualClock } from '../../src/lib/runtime/testing/index.ts';
+import { StaleTableError } from '../../src/query/distributed/index.ts';
+import { BatchSplitter } from '../../src/storage/ingest/batch_split.ts';
+import { ClusterView } from '../../src/storage/shards/cluster_view.ts';
 
 /** The last one has no shards, and writes and asks all the same. */
 const nodeIds = ['a', 'b', 'c', 'd'];

@@ -1,6 +1,7 @@
 /** Nodes, their network and their time, with every checker watching. Random runs and scenario scripts drive it. */
-import { errorText, type Random, seededRandom } from '../../src/base/index.ts';
+
 import type { GroupEffect } from '../../src/cluster/control/group_node.ts';
+import { errorText, type Random, seededRandom } from '../../src/lib/base/index.ts';
 import { type Checker, Violation } from './checkers/checker.ts';
 import { electionSafety } from './checkers/election_safety.ts';
 import { lastingCommits } from './checkers/lasting_commits.ts';

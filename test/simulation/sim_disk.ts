@@ -2,7 +2,7 @@
  * A disk that survives its node's crashes. A persist is one checksummed record, so a crash in the middle leaves all of it
  * or, torn, none. The broken variant forgets terms and votes: the canary.
  */
-import { assert } from '../../src/base/index.ts';
+
 import type { BootstrapRecord } from '../../src/cluster/raft/bootstrap_types.ts';
 import {
   type Entry,
@@ -12,6 +12,7 @@ import {
   type Snapshot,
   type StoredRaft,
 } from '../../src/cluster/raft/types.ts';
+import { assert } from '../../src/lib/base/index.ts';
 
 export class SimDisk {
   readonly #forgetful: boolean;

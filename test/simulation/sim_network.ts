@@ -1,8 +1,9 @@
 /** A network that delays, loses, duplicates, reorders and cuts, all by the seed. Hosts are numbers. */
-import type { Random } from '../../src/base/index.ts';
+
 import type { GossipPacket } from '../../src/cluster/gossip/types.ts';
 import type { BootstrapMessage } from '../../src/cluster/raft/bootstrap_types.ts';
 import type { RaftMessage } from '../../src/cluster/raft/types.ts';
+import type { Random } from '../../src/lib/base/index.ts';
 import type { EventQueue } from './event_queue.ts';
 import type { SimulationOptions } from './options.ts';
 

@@ -2,13 +2,14 @@
  * One node of the simulated cluster: the same machines as in production, on a simulated disk, network and
  * clock. A life ends with a crash: what was scheduled for it is void.
  */
-import type { Random } from '../../src/base/index.ts';
+
 import { type ControlCommand, decodeCommand } from '../../src/cluster/control/commands.ts';
 import { type GroupEffect, GroupNode, type LogPosition } from '../../src/cluster/control/group_node.ts';
 import { GossipNode } from '../../src/cluster/gossip/gossip_node.ts';
 import { defaultGossipOptions } from '../../src/cluster/gossip/options.ts';
 import type { GossipEvent, MemberMeta } from '../../src/cluster/gossip/types.ts';
 import { defaultRaftOptions, tickMs } from '../../src/cluster/raft/options.ts';
+import type { Random } from '../../src/lib/base/index.ts';
 import type { EventQueue } from './event_queue.ts';
 import type { SimulationOptions } from './options.ts';
 import { SimDisk } from './sim_disk.ts';

@@ -3,11 +3,11 @@
  * maps. Runs go in groups, each from its own seed, so that a failure of one is found again without those before it.
  */
 import fc from 'fast-check';
-import { errorText } from '../../src/base/index.ts';
-import { MemoryDisk } from '../../src/tsdb/testing/memory_engine.ts';
-import { openModelStore } from '../../src/tsdb/testing/model_store.ts';
-import { type Scenario, scenario } from '../../src/tsdb/testing/shard_commands.ts';
-import { ShardWorld } from '../../src/tsdb/testing/shard_world.ts';
+import { errorText } from '../../src/lib/base/index.ts';
+import { MemoryDisk } from '../../src/storage/tsdb/testing/memory_engine.ts';
+import { openModelStore } from '../../src/storage/tsdb/testing/model_store.ts';
+import { type Scenario, scenario } from '../../src/storage/tsdb/testing/shard_commands.ts';
+import { ShardWorld } from '../../src/storage/tsdb/testing/shard_world.ts';
 
 const groupRuns = 50;
 

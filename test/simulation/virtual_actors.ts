@@ -6,11 +6,11 @@
 
 import type { RuleManager } from '../../src/actors/index.ts';
 import { RuleCluster, RuleNode, testRuleOptions } from '../../src/actors/rules/testing/rule_node.ts';
-import { seededRandom } from '../../src/base/index.ts';
+import type { QueryResponse } from '../../src/alerts/rules/index.ts';
+import { groupConfig, ruleConfig } from '../../src/alerts/rules/testing/world.ts';
 import type { ShardTable } from '../../src/cluster/index.ts';
-import type { QueryResponse } from '../../src/rules/index.ts';
-import { groupConfig, ruleConfig } from '../../src/rules/testing/world.ts';
-import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../src/runtime/testing/index.ts';
+import { seededRandom } from '../../src/lib/base/index.ts';
+import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../src/lib/runtime/testing/index.ts';
 import { calmOptions } from './options.ts';
 import { SimCluster } from './sim_cluster.ts';
 import { Workload } from './workload.ts';

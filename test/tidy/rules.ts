@@ -189,7 +189,7 @@ export function checkIndexes(files: readonly SourceFile[]): Finding[] {
   return files
     .filter(
       ({ path, onlyReexports }) =>
-        (/^src\/[a-z]+\/index\.ts$/.test(path) || extraEntryPoints.includes(path)) && !onlyReexports,
+        (path === `${moduleOf(path)}/index.ts` || extraEntryPoints.includes(path)) && !onlyReexports,
     )
     .map((file) => ({ path: file.path, line: 1, message: 'a door of a room holds re-exports only' }));
 }

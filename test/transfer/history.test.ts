@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { dayMs, sampledSeries } from '../../src/tsdb/testing/history_store.ts';
+import { dayMs, sampledSeries } from '../../src/storage/tsdb/testing/history_store.ts';
 import { query, until } from '../harness/api.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
 import { testDirectory } from '../harness/nodes.ts';

@@ -1,16 +1,16 @@
 /** Seeded series with every kind of sample, clusters that accept them, and bit-exact comparison. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ByteWriter, seededRandom } from '../../src/base/index.ts';
+import type { TransferClient, WriteCounts } from '../../src/bulk/transfer/index.ts';
 import { openTransfer } from '../../src/cli/transfer_client.ts';
+import { ByteWriter, seededRandom } from '../../src/lib/base/index.ts';
 import {
   FloatHistogram,
   Labels,
   type SeriesColumns,
   setStaleNaN,
   writeHistogram,
-} from '../../src/model/index.ts';
-import type { TransferClient, WriteCounts } from '../../src/transfer/index.ts';
+} from '../../src/lib/model/index.ts';
 import { cluster, until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';

@@ -1,8 +1,8 @@
 /** Bulk writes and reads on three real nodes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels } from '../../src/model/index.ts';
-import type { StoredRange, WriteCounts } from '../../src/transfer/index.ts';
+import type { StoredRange, WriteCounts } from '../../src/bulk/transfer/index.ts';
+import { Labels } from '../../src/lib/model/index.ts';
 import { cluster, query, until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import {

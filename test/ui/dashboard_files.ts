@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Grafana's variables look the same
 /** The dashboards and samples of the browser test. */
-import { Labels } from '../../src/model/index.ts';
-import { encodeRemoteWrite } from '../../src/remote/testing/encode_write.ts';
+import { Labels } from '../../src/lib/model/index.ts';
+import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 
 export const hostile = '<img src=x onerror="window.hacked=1">';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePortRange } from '../../src/base/testing/ports.ts';
+import { freePortRange } from '../../src/lib/base/testing/ports.ts';
 import { Child } from '../harness/child.ts';
 import { launchBrowser, openPage } from './browser.ts';
 

@@ -8,7 +8,7 @@ import { after, afterEach, before, beforeEach, describe, test } from 'node:test'
 import { fileURLToPath } from 'node:url';
 import { hashSync } from 'bcryptjs';
 import type { Browser, Page } from 'playwright-core';
-import { freePorts } from '../../src/base/testing/ports.ts';
+import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
@@ -19,8 +19,8 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
 const httpCredentials = { username: 'admin', password: 'correct horse' };
 const webConfig = {
   tls_server_config: {
-    cert_file: `${root}src/web/testing/tls/server.pem`,
-    key_file: `${root}src/web/testing/tls/server.key`,
+    cert_file: `${root}src/server/web/testing/tls/server.pem`,
+    key_file: `${root}src/server/web/testing/tls/server.key`,
   },
   basic_auth_users: { admin: hashSync(httpCredentials.password, 4) },
 };

@@ -1,7 +1,7 @@
 /** The contents of the data directories in `fixtures/`: what is written to a release, and what must be read back. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../src/model/index.ts';
+import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 

@@ -3,8 +3,8 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ClusterView } from '../../../src/api/index.ts';
-import { freePorts } from '../../../src/base/testing/peer.ts';
+import { freePorts } from '../../../src/lib/base/testing/peer.ts';
+import type { ClusterView } from '../../../src/server/api/index.ts';
 import { portsPerNode, TestNode } from '../../../test/harness/node.ts';
 import { joinFlags } from '../../../test/harness/nodes.ts';
 import { type PeerProcess, startMeasured } from '../../peers/process.ts';

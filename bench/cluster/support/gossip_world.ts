@@ -4,7 +4,6 @@
  */
 import { toBinary } from '@bufbuild/protobuf';
 import { GossipPacketSchema } from '../../../proto/gen/torchring/v1/gossip_pb.ts';
-import { type Random, seededRandom } from '../../../src/base/index.ts';
 import { GossipNode } from '../../../src/cluster/gossip/gossip_node.ts';
 import { defaultGossipOptions, type GossipOptions } from '../../../src/cluster/gossip/options.ts';
 import type {
@@ -14,6 +13,7 @@ import type {
   MemberState,
 } from '../../../src/cluster/gossip/types.ts';
 import { packetToWire } from '../../../src/cluster/wire/gossip_codec.ts';
+import { type Random, seededRandom } from '../../../src/lib/base/index.ts';
 import { EventQueue } from '../../../test/simulation/event_queue.ts';
 
 export interface WorldOptions {

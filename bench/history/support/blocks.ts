@@ -1,7 +1,8 @@
 /** Months of counters as Prometheus blocks, each as long as Prometheus' own compaction would make it. */
-import { seededRandom } from '../../../src/base/index.ts';
-import { Labels } from '../../../src/model/index.ts';
-import { BlockWriter } from '../../../src/promdata/index.ts';
+
+import { BlockWriter } from '../../../src/bulk/prometheus_files/index.ts';
+import { seededRandom } from '../../../src/lib/base/index.ts';
+import { Labels } from '../../../src/lib/model/index.ts';
 
 export const dayMs = 86_400_000;
 export const seriesPerInstance = 5;

@@ -4,7 +4,7 @@ import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { peersDirectory } from '../../../src/base/testing/peer.ts';
+import { peersDirectory } from '../../../src/lib/base/testing/peer.ts';
 import { whileRunning } from '../../peers/alone.ts';
 import { type Peer, prometheus, torchringNode, victoriaMetrics } from '../../peers/peer.ts';
 import type { PeerProcess } from '../../peers/process.ts';

@@ -3,9 +3,9 @@
  * shards. A run is parsing, evaluating and the result's JSON, as a node does it.
  */
 import { AssertionError } from 'node:assert';
-import { systemClock } from '../../../src/base/index.ts';
-import { matchesAll, type SeriesColumns } from '../../../src/model/index.ts';
-import { Engine, resultBlocks, type SelectRequest, type Storage } from '../../../src/promql/index.ts';
+import { systemClock } from '../../../src/lib/base/index.ts';
+import { matchesAll, type SeriesColumns } from '../../../src/lib/model/index.ts';
+import { Engine, resultBlocks, type SelectRequest, type Storage } from '../../../src/query/promql/index.ts';
 import { answer, childArguments, isChild } from '../../tsdb/support/child.ts';
 import { BenchStore, inFolder } from '../../tsdb/support/store.ts';
 import type { ScrapedTarget } from '../../workload/data_set.ts';

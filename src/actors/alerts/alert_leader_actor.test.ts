@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { type AlertsViewQuery, entryFor, restoreLog } from '../../alerting/index.ts';
 import {
   createAlertmanagerMetrics,
   type NotificationLog,
   type NotificationRecord,
   type NotifyFailure,
   type NotifyRequest,
-} from '../../alertmanager/index.ts';
+} from '../../alerts/alertmanager/index.ts';
 import {
   alertmanagerConfig,
   receiverConfig,
   routeConfig,
   webhookConfig,
-} from '../../alertmanager/testing/config.ts';
-import { CodedError } from '../../base/index.ts';
+} from '../../alerts/alertmanager/testing/config.ts';
+import { type AlertsViewQuery, entryFor, restoreLog } from '../../alerts/state/index.ts';
 import type { KeyedEntry } from '../../cluster/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import { testWorld } from '../../runtime/testing/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import { testWorld } from '../../lib/runtime/testing/index.ts';
 import { type AlertLeaderDeps, type AlertLeaderMessage, alertLeaderProps } from './alert_leader_actor.ts';
 
 const config = alertmanagerConfig({

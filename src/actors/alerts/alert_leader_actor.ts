@@ -5,7 +5,6 @@
  * posts of alerts; when it is full, rule groups retry. A failure rebuilds the dispatcher from the replicated state.
  */
 
-import { type AlertsViewKind, type AlertsViewQuery, viewOf } from '../../alerting/index.ts';
 import {
   type AlertmanagerConfig,
   type AlertmanagerMetrics,
@@ -21,11 +20,12 @@ import {
   parsePostedAlerts,
   type Silence,
   type StoredAlert,
-} from '../../alertmanager/index.ts';
-import { ClockSteps, CodedError, errorText } from '../../base/index.ts';
+} from '../../alerts/alertmanager/index.ts';
+import { type AlertsViewKind, type AlertsViewQuery, viewOf } from '../../alerts/state/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
-import type { ActorContext, ActorProps, Behavior, PayloadCodec, ReplyTo } from '../../runtime/index.ts';
-import { settle } from '../../runtime/index.ts';
+import { ClockSteps, CodedError, errorText } from '../../lib/base/index.ts';
+import type { ActorContext, ActorProps, Behavior, PayloadCodec, ReplyTo } from '../../lib/runtime/index.ts';
+import { settle } from '../../lib/runtime/index.ts';
 import { jsonMessages } from '../json_messages.ts';
 
 export type AlertLeaderMessage =

@@ -4,17 +4,17 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { createAlertmanagerMetrics } from '../../alertmanager/index.ts';
+import { createAlertmanagerMetrics } from '../../alerts/alertmanager/index.ts';
 import {
   alertmanagerConfig,
   receiverConfig,
   routeConfig,
   webhookConfig,
-} from '../../alertmanager/testing/config.ts';
-import { silentLogger } from '../../base/index.ts';
+} from '../../alerts/alertmanager/testing/config.ts';
 import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
-import { NodeLink } from '../../runtime/index.ts';
-import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
+import { silentLogger } from '../../lib/base/index.ts';
+import { NodeLink } from '../../lib/runtime/index.ts';
+import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../lib/runtime/testing/index.ts';
 import { AlertService } from './alert_service.ts';
 
 const config = alertmanagerConfig({

@@ -6,6 +6,18 @@
  */
 
 import {
+  type AlertmanagerConfig,
+  type AlertmanagerMetrics,
+  Dispatcher,
+  entryRetentionMs,
+  markShadow,
+  Notifiers,
+  type NotifyFailure,
+  type NotifyRequest,
+  type Retries,
+  type Silence,
+} from '../../alerts/alertmanager/index.ts';
+import {
   AlertRecords,
   type AlertsViewKind,
   type AlertsViewQuery,
@@ -17,19 +29,8 @@ import {
   restoreLog,
   SilentLeader,
   viewOf,
-} from '../../alerting/index.ts';
-import {
-  type AlertmanagerConfig,
-  type AlertmanagerMetrics,
-  Dispatcher,
-  entryRetentionMs,
-  markShadow,
-  Notifiers,
-  type NotifyFailure,
-  type NotifyRequest,
-  type Retries,
-  type Silence,
-} from '../../alertmanager/index.ts';
+} from '../../alerts/state/index.ts';
+import type { ClusterNode, ShardFence } from '../../cluster/index.ts';
 import {
   type Clock,
   CodedError,
@@ -38,15 +39,14 @@ import {
   type Logger,
   type Problem,
   type Random,
-} from '../../base/index.ts';
-import type { ClusterNode, ShardFence } from '../../cluster/index.ts';
+} from '../../lib/base/index.ts';
 import {
   type ActorRef,
   type ActorSystem,
   type NodeLink,
   type ReplyTo,
   runtimeErrorCodes,
-} from '../../runtime/index.ts';
+} from '../../lib/runtime/index.ts';
 import {
   type AlertLeaderMessage,
   alertLeaderKind,

@@ -2,11 +2,12 @@
  * Handles the workers' requests to the control thread: connecting the channel, and reporting to the Raft group.
  * Mailbox: 8192 messages, since every worker sends here.
  */
-import type { MoveBudget } from '../../replication/index.ts';
-import { type Pipe, portPipe, splice } from '../../rpc/index.ts';
-import type { ActorProps, Behavior } from '../../runtime/index.ts';
-import { settle } from '../../runtime/index.ts';
-import type { ControlMessage } from '../../shards/index.ts';
+
+import { type Pipe, portPipe, splice } from '../../lib/rpc/index.ts';
+import type { ActorProps, Behavior } from '../../lib/runtime/index.ts';
+import { settle } from '../../lib/runtime/index.ts';
+import type { MoveBudget } from '../../storage/replication/index.ts';
+import type { ControlMessage } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from './local_workers.ts';
 
 export type SyncChange = Omit<Extract<ControlMessage, { type: 'changeInSync' }>, 'type' | 'replyTo'>;

@@ -1,8 +1,9 @@
 /** Passes what the workers report about their disks on to the cluster. One per node, in the control thread. */
-import { CodedError } from '../../base/index.ts';
+
 import type { ClusterNode } from '../../cluster/index.ts';
-import type { DiskMessage } from '../../replication/index.ts';
-import { type ActorProps, settle } from '../../runtime/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import { type ActorProps, settle } from '../../lib/runtime/index.ts';
+import type { DiskMessage } from '../../storage/replication/index.ts';
 
 export const diskName = 'disk';
 

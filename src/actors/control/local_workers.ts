@@ -1,10 +1,10 @@
 /** The shard workers of this node as the control thread addresses them: by shard, in turn, or all. */
 import type { MessagePort } from 'node:worker_threads';
-import { CodedError } from '../../base/index.ts';
-import { hashMod, xxHash64Words } from '../../model/index.ts';
-import { codedError, type OpenPorts, openMessagePorts, type Pipe, portPipe } from '../../rpc/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import { actorErrorCodes, type StoreLayout, workerOfShard } from '../../shards/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import { hashMod, xxHash64Words } from '../../lib/model/index.ts';
+import { codedError, type OpenPorts, openMessagePorts, type Pipe, portPipe } from '../../lib/rpc/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import { actorErrorCodes, type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 
 const acceptDeadlineMs = 60_000;

@@ -2,8 +2,8 @@
  * One discovery mechanism of one job: runs it for as long as the actor lives and hands on what it publishes. The
  * mechanism keeps its own last good answer; a failure of the mechanism itself is a restart with backoff.
  */
-import type { Discovery, TargetGroup } from '../../discovery/index.ts';
-import type { ActorContext, ActorProps, Behavior } from '../../runtime/index.ts';
+import type { Discovery, TargetGroup } from '../../collect/discovery/index.ts';
+import type { ActorContext, ActorProps, Behavior } from '../../lib/runtime/index.ts';
 
 export type DiscoveryMessage =
   | { readonly type: 'published'; readonly groups: readonly TargetGroup[] }

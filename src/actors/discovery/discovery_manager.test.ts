@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { seededRandom, silentLogger } from '../../base/index.ts';
-import { createDiscoveryMetrics } from '../../discovery/index.ts';
-import { testWorld } from '../../runtime/testing/index.ts';
-import { scrapeConfig } from '../../scrape/testing/fixtures.ts';
+import { createDiscoveryMetrics } from '../../collect/discovery/index.ts';
+import { scrapeConfig } from '../../collect/scrape/testing/fixtures.ts';
+import { seededRandom, silentLogger } from '../../lib/base/index.ts';
+import { testWorld } from '../../lib/runtime/testing/index.ts';
 import { DiscoveryManager } from './discovery_manager.ts';
 
 type Job = Parameters<DiscoveryManager['configure']>[0][number];

@@ -2,10 +2,11 @@
  * Runs the discovery mechanisms of all jobs on this node and reports each job's groups. Equal sections run once,
  * whichever jobs have them, so a reload that renames or adds a job makes no new requests.
  */
-import { errorText, type Timer } from '../../base/index.ts';
-import { createDiscovery, type DiscoveryDeps, type TargetGroup } from '../../discovery/index.ts';
-import type { ActorRef, ActorSystem } from '../../runtime/index.ts';
-import type { ScrapeConfig } from '../../scrape/index.ts';
+
+import { createDiscovery, type DiscoveryDeps, type TargetGroup } from '../../collect/discovery/index.ts';
+import type { ScrapeConfig } from '../../collect/scrape/index.ts';
+import { errorText, type Timer } from '../../lib/base/index.ts';
+import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 import { type DiscoveryMessage, discoveryProps } from './discovery_actor.ts';
 import { groupMessages, sameGroups } from './group_messages.ts';

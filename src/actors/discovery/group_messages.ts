@@ -1,6 +1,6 @@
 /** Target groups in the form that is sent between threads and nodes. */
-import type { TargetGroup } from '../../discovery/index.ts';
-import { fromFlat } from '../../model/index.ts';
+import type { TargetGroup } from '../../collect/discovery/index.ts';
+import { fromFlat } from '../../lib/model/index.ts';
 import { withSharedStrings } from '../shared_strings.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 

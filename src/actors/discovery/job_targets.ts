@@ -3,13 +3,13 @@
  * groups, and relabels only the targets that an update has changed.
  */
 import { placementShard } from '../../cluster/index.ts';
-import { fromFlat, type Labels, LabelsBuilder } from '../../model/index.ts';
 import {
   populateDiscoveredLabels,
   populateTarget,
   Relabeler,
   type ScrapeConfig,
-} from '../../scrape/settings.ts';
+} from '../../collect/scrape/settings.ts';
+import { fromFlat, type Labels, LabelsBuilder } from '../../lib/model/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 import { sameGroup } from './group_messages.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { seededRandom } from '../../base/index.ts';
-import type { DiscoveryDeps, Publish, TargetGroup } from '../../discovery/index.ts';
-import { Labels } from '../../model/index.ts';
-import { NodeLink } from '../../runtime/index.ts';
-import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
+import type { DiscoveryDeps, Publish, TargetGroup } from '../../collect/discovery/index.ts';
+import { seededRandom } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import { NodeLink } from '../../lib/runtime/index.ts';
+import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../lib/runtime/testing/index.ts';
 import { withLastTargets } from './last_targets.ts';
 import { PeerLists } from './peer_lists.ts';
 

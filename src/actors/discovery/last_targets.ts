@@ -3,7 +3,12 @@
  * node uses the targets that a peer has. A source that a restarted or moved mechanism cannot read keeps its groups.
  */
 import { createHash } from 'node:crypto';
-import { type Discovery, discoveryScope, type Publish, type TargetGroup } from '../../discovery/index.ts';
+import {
+  type Discovery,
+  discoveryScope,
+  type Publish,
+  type TargetGroup,
+} from '../../collect/discovery/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 import type { CreateDiscovery } from './discovery_manager.ts';
 import { compactGroup, groupMessages, targetGroup } from './group_messages.ts';

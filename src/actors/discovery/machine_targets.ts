@@ -1,8 +1,8 @@
 /** Targets that only this machine can see and reach, such as the containers behind a Docker socket. */
 import { hostname } from 'node:os';
 import type { ShardTable } from '../../cluster/index.ts';
-import type { Discovery, TargetGroup } from '../../discovery/index.ts';
-import { Labels } from '../../model/index.ts';
+import type { Discovery, TargetGroup } from '../../collect/discovery/index.ts';
+import { Labels } from '../../lib/model/index.ts';
 
 export class MachineTargets {
   /** Undefined until shards have owners. */

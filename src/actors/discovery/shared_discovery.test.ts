@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { seededRandom, silentLogger } from '../../base/index.ts';
 import { type ShardTable, singleEntry } from '../../cluster/index.ts';
 import {
   createDiscoveryMetrics,
   type Discovery,
   type DiscoveryDeps,
   type Publish,
-} from '../../discovery/index.ts';
-import { Labels } from '../../model/index.ts';
-import { NodeLink } from '../../runtime/index.ts';
-import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
+} from '../../collect/discovery/index.ts';
+import { seededRandom, silentLogger } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import { NodeLink } from '../../lib/runtime/index.ts';
+import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../lib/runtime/testing/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 import { groupMessages } from './group_messages.ts';
 import { SharedDiscoveries } from './shared_discovery.ts';

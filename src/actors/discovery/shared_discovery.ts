@@ -4,7 +4,6 @@
  * response for a long time queries the server itself until it gets one again.
  */
 import { createHash } from 'node:crypto';
-import { delay, errorText, type Timer } from '../../base/index.ts';
 import type { ShardTable } from '../../cluster/index.ts';
 import {
   createDiscovery,
@@ -12,9 +11,10 @@ import {
   type DiscoveryDeps,
   discoveryScope,
   type Publish,
-} from '../../discovery/index.ts';
-import type { ActorSystem, NodeLink, VirtualActors } from '../../runtime/index.ts';
-import { KeyPlacement } from '../../shards/index.ts';
+} from '../../collect/discovery/index.ts';
+import { delay, errorText, type Timer } from '../../lib/base/index.ts';
+import type { ActorSystem, NodeLink, VirtualActors } from '../../lib/runtime/index.ts';
+import { KeyPlacement } from '../../storage/shards/index.ts';
 import { jsonMessages } from '../json_messages.ts';
 import type { CreateDiscovery } from './discovery_manager.ts';
 import { DeltaReceiver } from './group_delta.ts';

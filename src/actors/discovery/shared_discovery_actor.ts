@@ -4,10 +4,11 @@
  * node at a time. There is no response before the mechanism's first result, so that a move of the actor does not drop
  * targets.
  */
-import { CodedError } from '../../base/index.ts';
-import type { Discovery, TargetGroup } from '../../discovery/index.ts';
-import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../runtime/index.ts';
-import { actorErrorCodes } from '../../shards/index.ts';
+
+import type { Discovery, TargetGroup } from '../../collect/discovery/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
+import { actorErrorCodes } from '../../storage/shards/index.ts';
 import type { GroupMessage, GroupsDelta } from '../worker/messages.ts';
 import { deltaPage } from './group_delta.ts';
 import { groupMessages, sameGroups } from './group_messages.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Registry, seededRandom, silentLogger } from '../../base/index.ts';
 import { placementShard, singleEntry } from '../../cluster/index.ts';
-import { fromFlat, Labels } from '../../model/index.ts';
-import { DeterministicScheduler, TestInbox } from '../../runtime/testing/index.ts';
-import { populateTarget, Relabeler, type ScrapeConfig } from '../../scrape/index.ts';
-import { dropMetric, scrapeConfig } from '../../scrape/testing/fixtures.ts';
-import { workerOfShard } from '../../shards/index.ts';
+import { populateTarget, Relabeler, type ScrapeConfig } from '../../collect/scrape/index.ts';
+import { dropMetric, scrapeConfig } from '../../collect/scrape/testing/fixtures.ts';
+import { Registry, seededRandom, silentLogger } from '../../lib/base/index.ts';
+import { fromFlat, Labels } from '../../lib/model/index.ts';
+import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
+import { workerOfShard } from '../../storage/shards/index.ts';
 import { LocalWorkers } from '../control/local_workers.ts';
 import type { GroupMessage, TargetsSync, WorkerMessage } from '../worker/messages.ts';
 import { TargetAssigner } from './target_assigner.ts';

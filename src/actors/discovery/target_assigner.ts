@@ -2,11 +2,12 @@
  * Keeps the node's one list of all targets, and gives each worker the targets of the shards that it owns. A takeover
  * needs neither discovery nor relabeling on this thread.
  */
-import { type Clock, errorText, type Logger, Pace, type Registry } from '../../base/index.ts';
+
 import type { ShardTable } from '../../cluster/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import { createSyncMetrics, type ScrapeConfig, type SyncMetrics } from '../../scrape/settings.ts';
-import { workerOfShard } from '../../shards/index.ts';
+import { createSyncMetrics, type ScrapeConfig, type SyncMetrics } from '../../collect/scrape/settings.ts';
+import { type Clock, errorText, type Logger, Pace, type Registry } from '../../lib/base/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import { workerOfShard } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { GroupMessage, TargetsSync, WorkerMessage } from '../worker/messages.ts';
 import { JobTargets, type PlacedTarget, type TargetChanges } from './job_targets.ts';

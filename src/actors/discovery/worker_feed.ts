@@ -1,6 +1,6 @@
 /** Sends one worker the changes of its targets, in pages. Changes that cancel out while they wait are not sent. */
-import { type Clock, nextTurn } from '../../base/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
+import { type Clock, nextTurn } from '../../lib/base/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { TargetsSync, TargetsUpdate, WorkerMessage } from '../worker/messages.ts';
 import { discoveredLabels, type PlacedTarget } from './job_targets.ts';
 

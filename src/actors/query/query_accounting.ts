@@ -1,6 +1,7 @@
 /** Counts, traces and logs the queries of one thread: users' queries on the control thread, and rules' in each worker. */
-import { type Clock, errorText } from '../../base/index.ts';
-import type { QueryStats } from '../../promql/index.ts';
+import { type Clock, errorText } from '../../lib/base/index.ts';
+import { noTracer, type Tracer } from '../../lib/tracing/index.ts';
+import type { QueryStats } from '../../query/promql/index.ts';
 import {
   type BatchResults,
   type BatchSpec,
@@ -8,8 +9,7 @@ import {
   type QuerySpec,
   type StatsJson,
   statsJson,
-} from '../../reads/index.ts';
-import { noTracer, type Tracer } from '../../tracing/index.ts';
+} from '../../query/serving/index.ts';
 import { QueryActivity } from './query_activity.ts';
 
 /** The query's origin as the query log names it: `httpRequest` or `ruleGroup` with its fields. */

@@ -1,5 +1,5 @@
 /** The queries that a node is running, and those that recently took the most time. */
-import type { Clock } from '../../base/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
 
 interface QueryIdentity {
   readonly query: string;

@@ -2,8 +2,8 @@
  * One running query. It holds the query's cancellation and responds once. A worker runs a limited number at a time;
  * further ones wait in a bounded queue.
  */
-import { CodedError } from '../../base/index.ts';
-import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../runtime/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
 
 export interface QueryDeps<R> {
   readonly run: (signal: AbortSignal) => Promise<R>;

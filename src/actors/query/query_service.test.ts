@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { CodedError } from '../../base/index.ts';
-import { QueryError } from '../../promql/index.ts';
-import type { QuerySpec, ResponseMessage } from '../../reads/index.ts';
-import { QueryMetrics } from '../../reads/index.ts';
-import { TestInbox, VirtualClock } from '../../runtime/testing/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import { TestInbox, VirtualClock } from '../../lib/runtime/testing/index.ts';
+import { QueryError } from '../../query/promql/index.ts';
+import type { QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
+import { QueryMetrics } from '../../query/serving/index.ts';
 import { LocalWorkers } from '../control/local_workers.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 import type { QueryRecord } from './query_accounting.ts';

@@ -2,11 +2,11 @@
  * Runs the queries of the HTTP APIs: a limited number at a time, the rest in a bounded queue, on the
  * workers in turn. A query is cancelled when its client disconnects.
  */
-import { type Clock, CodedError, Gate } from '../../base/index.ts';
-import { QueryCanceledError, QueryTimeoutError } from '../../promql/language.ts';
-import type { LookupSpec, QuerySpec, ResponseMessage } from '../../reads/index.ts';
-import { type ActorRef, type MakeAsk, runtimeErrorCodes } from '../../runtime/index.ts';
-import { actorErrorCodes } from '../../shards/index.ts';
+import { type Clock, CodedError, Gate } from '../../lib/base/index.ts';
+import { type ActorRef, type MakeAsk, runtimeErrorCodes } from '../../lib/runtime/index.ts';
+import { QueryCanceledError, QueryTimeoutError } from '../../query/promql/language.ts';
+import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
+import { actorErrorCodes } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 import {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { silentLogger } from '../../base/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import { DeterministicScheduler, testWorld } from '../../runtime/testing/index.ts';
+import { silentLogger } from '../../lib/base/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import { DeterministicScheduler, testWorld } from '../../lib/runtime/testing/index.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 import { AssignmentSender } from './assignment_sender.ts';
 import { testRuleOptions } from './testing/rule_node.ts';

@@ -1,6 +1,6 @@
 /** Keeps one worker's rule assignment up to date. Changes that arrive while a message is in flight share the next one. */
-import { type Clock, errorText, type Logger, type Timer } from '../../base/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
+import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { WorkerMessage } from '../worker/messages.ts';
 import type { RuleAssignment, RuleSettings } from './messages.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { seededRandom, silentLogger } from '../../base/index.ts';
-import { steppedClock } from '../../base/testing/stepped_clock.ts';
-import { groupConfig, RuleWorld, ruleConfig, vector } from '../../rules/testing/world.ts';
-import { ActorSystem } from '../../runtime/index.ts';
-import { DeterministicScheduler } from '../../runtime/testing/index.ts';
+import { groupConfig, RuleWorld, ruleConfig, vector } from '../../alerts/rules/testing/world.ts';
+import { seededRandom, silentLogger } from '../../lib/base/index.ts';
+import { steppedClock } from '../../lib/base/testing/stepped_clock.ts';
+import { ActorSystem } from '../../lib/runtime/index.ts';
+import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
 import { ruleGroupProps } from './rule_group_actor.ts';
 
 const minuteMs = 60_000;

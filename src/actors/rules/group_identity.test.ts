@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import type { RuleConfig, RuleGroupConfig } from '../../alerts/rules/index.ts';
+import { groupConfig, ruleConfig, vector } from '../../alerts/rules/testing/world.ts';
 import { singleEntry } from '../../cluster/index.ts';
-import type { RuleConfig, RuleGroupConfig } from '../../rules/index.ts';
-import { groupConfig, ruleConfig, vector } from '../../rules/testing/world.ts';
-import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
+import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../lib/runtime/testing/index.ts';
 import { RuleCluster, RuleNode, testRuleOptions } from './testing/rule_node.ts';
 
 const intervalMs = 10_000;

@@ -1,9 +1,10 @@
 /** The messages about rule groups between the control thread and the workers. None carries the results of a query. */
-import type { RuleAuthority } from '../../alerting/index.ts';
+
+import type { IdentifiedGroup, PostedAlert, RuleGroupOptions } from '../../alerts/rules/index.ts';
+import type { RuleAuthority } from '../../alerts/state/index.ts';
 import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
-import type { IdentifiedGroup, PostedAlert, RuleGroupOptions } from '../../rules/index.ts';
-import type { ReplyTo } from '../../runtime/index.ts';
-import type { Relabeler } from '../../scrape/settings.ts';
+import type { Relabeler } from '../../collect/scrape/settings.ts';
+import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { QueryRecord } from '../query/query_accounting.ts';
 import type { QueryActivityReport } from '../query/query_activity.ts';
 

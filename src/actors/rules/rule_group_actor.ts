@@ -3,9 +3,9 @@
  * time. After a failure the group starts anew and loads its alerts from the replicated state.
  */
 
-import { ClockSteps } from '../../base/index.ts';
-import { type RuleGroup, type RuleGroupView, ruleGroupView } from '../../rules/index.ts';
-import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../runtime/index.ts';
+import { type RuleGroup, type RuleGroupView, ruleGroupView } from '../../alerts/rules/index.ts';
+import { ClockSteps } from '../../lib/base/index.ts';
+import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
 
 export type RuleGroupMessage =
   | { readonly type: 'slot'; readonly slotMs: number }

@@ -1,13 +1,5 @@
 /** The rule groups of one worker: starts, reconfigures and stops a RuleGroupActor for each group that is assigned to it. */
-import {
-  ReplicatedRuleState,
-  type RuleAuthority,
-  type RuleStateDeps,
-  RuleStateKeys,
-} from '../../alerting/index.ts';
-import { type Clock, type Logger, Problems, type Registry } from '../../base/index.ts';
-import type { ShardFence } from '../../cluster/index.ts';
-import { Labels, LabelsBuilder } from '../../model/index.ts';
+
 import {
   alertsForStateMetric,
   alertsMetric,
@@ -23,10 +15,24 @@ import {
   ruleGroupKey,
   ruleProblems,
   type StepInputs,
-} from '../../rules/index.ts';
-import { type ActorRef, type ActorSystem, settle } from '../../runtime/index.ts';
-import { Relabeler } from '../../scrape/settings.ts';
-import { type GroupOutput, ruleWriters, type Staleness, type WriterLease } from '../../staleness/index.ts';
+} from '../../alerts/rules/index.ts';
+import {
+  ReplicatedRuleState,
+  type RuleAuthority,
+  type RuleStateDeps,
+  RuleStateKeys,
+} from '../../alerts/state/index.ts';
+import type { ShardFence } from '../../cluster/index.ts';
+import { Relabeler } from '../../collect/scrape/settings.ts';
+import {
+  type GroupOutput,
+  ruleWriters,
+  type Staleness,
+  type WriterLease,
+} from '../../collect/staleness/index.ts';
+import { type Clock, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
+import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
+import { type ActorRef, type ActorSystem, settle } from '../../lib/runtime/index.ts';
 import type {
   PlacedGroup,
   RuleAssignment,

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Problems } from '../../base/index.ts';
+import type { PostedAlert, QueryResponse, RuleGroupConfig } from '../../alerts/rules/index.ts';
+import { groupConfig, ruleConfig } from '../../alerts/rules/testing/world.ts';
 import { type ShardTable, singleEntry } from '../../cluster/index.ts';
-import { isStaleNaN, Labels, type WriteBatch } from '../../model/index.ts';
-import type { PostedAlert, QueryResponse, RuleGroupConfig } from '../../rules/index.ts';
-import { groupConfig, ruleConfig } from '../../rules/testing/world.ts';
-import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../runtime/testing/index.ts';
+import { Problems } from '../../lib/base/index.ts';
+import { isStaleNaN, Labels, type WriteBatch } from '../../lib/model/index.ts';
+import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../lib/runtime/testing/index.ts';
 import { testRuleOptions as options, RuleCluster, RuleNode } from './testing/rule_node.ts';
 
 const intervalMs = 10_000;

@@ -3,12 +3,18 @@
  * is a virtual actor that only holds a lease: the committed table says that it runs once, and its new node asks the old
  * one to release it first. A release is confirmed once the worker has stopped the key's groups.
  */
-import type { QuorumWatch, RuleAuthority } from '../../alerting/index.ts';
-import { type Clock, errorText, type Logger } from '../../base/index.ts';
+
+import {
+  groupsById,
+  placementKey,
+  type RuleGroupConfig,
+  type RuleGroupView,
+} from '../../alerts/rules/index.ts';
+import type { QuorumWatch, RuleAuthority } from '../../alerts/state/index.ts';
 import type { ClusterNode, ShardTable } from '../../cluster/index.ts';
-import { groupsById, placementKey, type RuleGroupConfig, type RuleGroupView } from '../../rules/index.ts';
-import type { ActorSystem, Behavior, NodeLink, ReplyTo, VirtualActors } from '../../runtime/index.ts';
-import { KeyPlacement, workerOfShard } from '../../shards/index.ts';
+import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
+import type { ActorSystem, Behavior, NodeLink, ReplyTo, VirtualActors } from '../../lib/runtime/index.ts';
+import { KeyPlacement, workerOfShard } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
 import { jsonMessages } from '../json_messages.ts';
 import type { QueryActivityReport } from '../query/query_activity.ts';

@@ -1,25 +1,25 @@
 /** The reads and writes of a worker's rule groups. Queries are coordinated, and results routed, by the worker itself. */
 
-import { type Clock, CodedError, Gate, type Logger, type Registry } from '../../base/index.ts';
-import type { Router } from '../../ingest/index.ts';
-import type { WriteBatch } from '../../model/index.ts';
-import {
-  type Queries,
-  type QueryLimits,
-  QueryMetrics,
-  type QuerySpec,
-  type VectorResult,
-} from '../../reads/index.ts';
 import {
   type BatchQueryFunc,
   type PlannedRead,
   type QueryResponse,
   ResultsRefusedError,
   type RuleGroupDeps,
-} from '../../rules/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import type { ClusterView } from '../../shards/index.ts';
-import type { Tracer } from '../../tracing/index.ts';
+} from '../../alerts/rules/index.ts';
+import { type Clock, CodedError, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
+import type { WriteBatch } from '../../lib/model/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import type { Tracer } from '../../lib/tracing/index.ts';
+import {
+  type Queries,
+  type QueryLimits,
+  QueryMetrics,
+  type QuerySpec,
+  type VectorResult,
+} from '../../query/serving/index.ts';
+import type { Router } from '../../storage/ingest/index.ts';
+import type { ClusterView } from '../../storage/shards/index.ts';
 import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
 import type { RuleOptions, RuleSupportMessage } from './messages.ts';

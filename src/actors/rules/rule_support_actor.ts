@@ -1,9 +1,10 @@
 /** The control thread's part in rule evaluation: Raft, the dispatcher and the query log. It never sees a rule's results. */
-import { namespaceOf } from '../../alerting/index.ts';
+
+import type { PostedAlert } from '../../alerts/rules/index.ts';
+import { namespaceOf } from '../../alerts/state/index.ts';
 import type { ClusterNode, KeyedEntry, ShardFence } from '../../cluster/index.ts';
-import type { PostedAlert } from '../../rules/index.ts';
-import { type ActorProps, type Behavior, settle } from '../../runtime/index.ts';
-import type { PresentTable } from '../../shards/index.ts';
+import { type ActorProps, type Behavior, settle } from '../../lib/runtime/index.ts';
+import type { PresentTable } from '../../storage/shards/index.ts';
 import type { QueryRecord } from '../query/query_accounting.ts';
 import type { ConfirmedTable, RuleSupportMessage } from './messages.ts';
 

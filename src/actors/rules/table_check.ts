@@ -1,7 +1,7 @@
 /** Confirms that a worker's shard table is current before a rule reads by it. See PresentTable for the reason. */
-import type { Clock } from '../../base/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import { type ClusterView, tableValidMs } from '../../shards/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import { type ClusterView, tableValidMs } from '../../storage/shards/index.ts';
 import type { ConfirmedTable, RuleSupportMessage } from './messages.ts';
 
 /** Longer than PresentTable waits. */

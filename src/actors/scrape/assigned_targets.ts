@@ -1,6 +1,7 @@
 /** The targets of one job that the control thread has assigned to this worker. Equal targets are scraped once. */
-import { fromFlat, type LabelsFlat } from '../../model/index.ts';
-import type { Target } from '../../scrape/index.ts';
+
+import type { Target } from '../../collect/scrape/index.ts';
+import { fromFlat, type LabelsFlat } from '../../lib/model/index.ts';
 import { withSharedStrings } from '../shared_strings.ts';
 import type { TargetsUpdate } from '../worker/messages.ts';
 import type { ScrapePool } from './scrape_pool.ts';

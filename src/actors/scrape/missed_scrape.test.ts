@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels } from '../../model/index.ts';
-import { testWorld } from '../../runtime/testing/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import { testWorld } from '../../lib/runtime/testing/index.ts';
 import { isScrapeMissed } from './missed_scrape.ts';
 
 const intervalMs = 10_000;

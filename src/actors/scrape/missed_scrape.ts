@@ -2,10 +2,11 @@
  * When a target moves, its last scheduled scrape may have fallen between the two owners. The new owner looks for that
  * scrape in its replica of the shard, and makes up for it if it is not there.
  */
-import { type Clock, delay } from '../../base/index.ts';
-import { Matcher, metricNameLabel } from '../../model/index.ts';
-import { nextScrapeMs, type Target } from '../../scrape/index.ts';
-import type { ShardStore } from '../../tsdb/index.ts';
+
+import { nextScrapeMs, type Target } from '../../collect/scrape/index.ts';
+import { type Clock, delay } from '../../lib/base/index.ts';
+import { Matcher, metricNameLabel } from '../../lib/model/index.ts';
+import type { ShardStore } from '../../storage/tsdb/index.ts';
 
 export interface Takeover {
   readonly target: Pick<Target, 'publicLabels' | 'intervalMs'>;

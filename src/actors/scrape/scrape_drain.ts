@@ -1,5 +1,5 @@
 /** Lets a stopping worker store the scrapes that are in flight. */
-import { type Clock, delay } from '../../base/index.ts';
+import { type Clock, delay } from '../../lib/base/index.ts';
 
 /** Together well below the 10 seconds after which container runtimes kill a process. */
 const responseWaitMs = 3_500;

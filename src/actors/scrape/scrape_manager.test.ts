@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { seededRandom } from '../../base/index.ts';
 import { singleEntry } from '../../cluster/index.ts';
-import { emptyOutcome, Router } from '../../ingest/index.ts';
-import { Labels } from '../../model/index.ts';
-import { testWorld } from '../../runtime/testing/index.ts';
-import { type HttpClient, ScrapeError } from '../../scrape/index.ts';
-import { batchLines, scrapeConfig } from '../../scrape/testing/fixtures.ts';
-import type { HostedShards } from '../../shards/index.ts';
-import { ClusterView } from '../../shards/index.ts';
-import type { Staleness, WriterSpec } from '../../staleness/index.ts';
+import { type HttpClient, ScrapeError } from '../../collect/scrape/index.ts';
+import { batchLines, scrapeConfig } from '../../collect/scrape/testing/fixtures.ts';
+import type { Staleness, WriterSpec } from '../../collect/staleness/index.ts';
+import { seededRandom } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import { testWorld } from '../../lib/runtime/testing/index.ts';
+import { emptyOutcome, Router } from '../../storage/ingest/index.ts';
+import type { HostedShards } from '../../storage/shards/index.ts';
+import { ClusterView } from '../../storage/shards/index.ts';
 import { ScrapeManager } from './scrape_manager.ts';
 
 const intervalMs = 10_000;

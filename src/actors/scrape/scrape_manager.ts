@@ -3,10 +3,6 @@
  * owns its shard. Unchanged targets are not touched, so a reload or a move of other shards drops no scrape.
  */
 
-import { type Clock, errorText, type Logger, type Random, type Registry } from '../../base/index.ts';
-import type { Router } from '../../ingest/index.ts';
-import { ColumnPool, formatDuration, type Labels, TextCache, xxHash64 } from '../../model/index.ts';
-import type { ActorSystem, LocalActorRef } from '../../runtime/index.ts';
 import {
   BodyRoom,
   createHttpClient,
@@ -23,10 +19,14 @@ import {
   type Target,
   targetOffsetMs,
   timestampToleranceMsDefault,
-} from '../../scrape/index.ts';
-import type { ClusterView, HostedShards } from '../../shards/index.ts';
-import type { Staleness, WriterLease } from '../../staleness/index.ts';
-import { lagMaxMs } from '../../tsdb/index.ts';
+} from '../../collect/scrape/index.ts';
+import type { Staleness, WriterLease } from '../../collect/staleness/index.ts';
+import { type Clock, errorText, type Logger, type Random, type Registry } from '../../lib/base/index.ts';
+import { ColumnPool, formatDuration, type Labels, TextCache, xxHash64 } from '../../lib/model/index.ts';
+import type { ActorSystem, LocalActorRef } from '../../lib/runtime/index.ts';
+import type { Router } from '../../storage/ingest/index.ts';
+import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
+import { lagMaxMs } from '../../storage/tsdb/index.ts';
 import type { ScrapeSettings, TargetsSync, TargetsUpdate } from '../worker/messages.ts';
 import { AssignedTargets, type TargetKey } from './assigned_targets.ts';
 import { isScrapeMissed } from './missed_scrape.ts';

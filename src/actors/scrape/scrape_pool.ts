@@ -1,5 +1,5 @@
 /** What the targets of one job share in a worker: the configuration, compiled, and the HTTP client. */
-import type { Labels } from '../../model/index.ts';
+
 import {
   type FailureLog,
   type HttpClient,
@@ -7,7 +7,8 @@ import {
   Relabeler,
   type ScrapeConfig,
   type Target,
-} from '../../scrape/index.ts';
+} from '../../collect/scrape/index.ts';
+import type { Labels } from '../../lib/model/index.ts';
 
 export class ScrapePool {
   readonly config: ScrapeConfig;

@@ -1,5 +1,5 @@
 /** Creates a worker's scrape manager, and the staleness module that it shares with the rule groups. */
-import type { Staleness } from '../../staleness/index.ts';
+import type { Staleness } from '../../collect/staleness/index.ts';
 import { createStaleness, type StalenessParts } from '../worker/writer_storage.ts';
 import { type ScrapeDeps, ScrapeManager } from './scrape_manager.ts';
 

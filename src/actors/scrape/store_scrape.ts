@@ -2,10 +2,10 @@
  * Stores a completed scrape, also when its shard moves meanwhile. By the time such a scrape reaches the new owner, that
  * node may have newer samples of the target, and would refuse these as out of order.
  */
-import { type Clock, delay } from '../../base/index.ts';
-import type { IngestOutcome, Router } from '../../ingest/index.ts';
-import type { WriteBatch } from '../../model/index.ts';
-import { SampleVerdict } from '../../tsdb/index.ts';
+import { type Clock, delay } from '../../lib/base/index.ts';
+import type { WriteBatch } from '../../lib/model/index.ts';
+import type { IngestOutcome, Router } from '../../storage/ingest/index.ts';
+import { SampleVerdict } from '../../storage/tsdb/index.ts';
 
 export interface ScrapeSink {
   readonly router: Pick<Router, 'ingest'>;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { delay } from '../../base/index.ts';
-import type { IngestOutcome } from '../../ingest/index.ts';
-import { emptyOutcome } from '../../ingest/index.ts';
-import { Labels, type WriteBatch, WriteBatchBuilder } from '../../model/index.ts';
-import { BehaviorTestKit, testWorld } from '../../runtime/testing/index.ts';
-import type { ScrapeLoop, ScrapeResult } from '../../scrape/index.ts';
-import { SampleVerdict } from '../../tsdb/index.ts';
+import type { ScrapeLoop, ScrapeResult } from '../../collect/scrape/index.ts';
+import { delay } from '../../lib/base/index.ts';
+import { Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { BehaviorTestKit, testWorld } from '../../lib/runtime/testing/index.ts';
+import type { IngestOutcome } from '../../storage/ingest/index.ts';
+import { emptyOutcome } from '../../storage/ingest/index.ts';
+import { SampleVerdict } from '../../storage/tsdb/index.ts';
 import { refusedSamples, type TargetDeps, type TargetMessage, targetProps } from './target_actor.ts';
 
 const intervalMs = 10_000;

@@ -1,20 +1,21 @@
 /**
  * One target of a shard that this node owns. It scrapes at the target's fixed offset in the interval and gives each
- * batch to the router. It writes no staleness markers when it stops (see src/staleness). Mailbox: the default bound,
+ * batch to the router. It writes no staleness markers when it stops (see src/collect/staleness). Mailbox: the default bound,
  * since few messages ever wait. After a failure the next scrape comes at its usual time.
  */
-import { errorText } from '../../base/index.ts';
-import { type IngestOutcome, shortSamplesMax } from '../../ingest/index.ts';
-import type { WriteBatch } from '../../model/index.ts';
-import type { ActorContext, ActorProps, Behavior } from '../../runtime/index.ts';
+
 import {
   nextScrapeMs,
   type RefusedSamples,
   type ScrapeLoop,
   type ScrapeResult,
   scrapeTimestampMs,
-} from '../../scrape/index.ts';
-import { SampleVerdict } from '../../tsdb/index.ts';
+} from '../../collect/scrape/index.ts';
+import { errorText } from '../../lib/base/index.ts';
+import type { WriteBatch } from '../../lib/model/index.ts';
+import type { ActorContext, ActorProps, Behavior } from '../../lib/runtime/index.ts';
+import { type IngestOutcome, shortSamplesMax } from '../../storage/ingest/index.ts';
+import { SampleVerdict } from '../../storage/tsdb/index.ts';
 
 export type TargetMessage =
   | { readonly type: 'scrape'; readonly scheduledMs: number }

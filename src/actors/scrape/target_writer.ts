@@ -1,6 +1,6 @@
 /** Describes a running target to the staleness module. */
-import type { Labels } from '../../model/index.ts';
-import type { ScrapeConfig, ScrapeLoop, Target } from '../../scrape/index.ts';
+
+import type { ScrapeConfig, ScrapeLoop, Target } from '../../collect/scrape/index.ts';
 import {
   heartbeatOf,
   type Staleness,
@@ -8,7 +8,8 @@ import {
   TargetSelector,
   type WriterLease,
   writerId,
-} from '../../staleness/index.ts';
+} from '../../collect/staleness/index.ts';
+import type { Labels } from '../../lib/model/index.ts';
 
 interface ScrapedTarget {
   readonly target: Pick<Target, 'publicLabels' | 'intervalMs'>;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../base/index.ts';
-import { Labels } from '../../model/index.ts';
-import type { HostedShards } from '../../shards/index.ts';
-import type { ActiveSeriesRequest } from '../../tsdb/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import type { HostedShards } from '../../storage/shards/index.ts';
+import type { ActiveSeriesRequest } from '../../storage/tsdb/index.ts';
 import { largeTargets, spreadingLabels } from './large_targets.ts';
 
 const of = (labelsAt: (i: number) => Record<string, string>) =>

@@ -1,7 +1,7 @@
 /** Finds a target that makes its shard much larger than the others, and the labels that would spread its series. */
-import type { Clock } from '../../base/index.ts';
-import { compareBytes, type Labels, Matcher, MatchType, metadataLabels } from '../../model/index.ts';
-import type { ClusterView, HostedShards } from '../../shards/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
+import { compareBytes, type Labels, Matcher, MatchType, metadataLabels } from '../../lib/model/index.ts';
+import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 
 /** A smaller target costs more to spread than it unbalances. */
 const seriesMin = 50_000;

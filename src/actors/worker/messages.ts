@@ -4,17 +4,17 @@
  */
 
 import type { MessagePort } from 'node:worker_threads';
-import type { IngestOutcome } from '../../ingest/index.ts';
-import type { LabelsFlat, SeriesLimit, SeriesScope } from '../../model/index.ts';
-import type { UnevenRetention } from '../../query/index.ts';
-import type { LookupSpec, QuerySpec, ResponseMessage } from '../../reads/index.ts';
-import type { RemoteStorageSettings } from '../../remote_storage/index.ts';
-import type { ReplyTo } from '../../runtime/index.ts';
-import type { ScrapeConfig } from '../../scrape/index.ts';
-import type { ClusterState, RemoteMessage, StoreAction } from '../../shards/index.ts';
-import type { PushTakeover } from '../../staleness/index.ts';
-import type { TracingConfig } from '../../tracing/index.ts';
-import type { StoreSettings } from '../../tsdb/index.ts';
+import type { ScrapeConfig } from '../../collect/scrape/index.ts';
+import type { PushTakeover } from '../../collect/staleness/index.ts';
+import type { LabelsFlat, SeriesLimit, SeriesScope } from '../../lib/model/index.ts';
+import type { ReplyTo } from '../../lib/runtime/index.ts';
+import type { TracingConfig } from '../../lib/tracing/index.ts';
+import type { UnevenRetention } from '../../query/distributed/index.ts';
+import type { LookupSpec, QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
+import type { RemoteStorageSettings } from '../../remote/client/index.ts';
+import type { IngestOutcome } from '../../storage/ingest/index.ts';
+import type { ClusterState, RemoteMessage, StoreAction } from '../../storage/shards/index.ts';
+import type { StoreSettings } from '../../storage/tsdb/index.ts';
 import type { RuleMessage } from '../rules/messages.ts';
 import type { Grants } from './series_limiter.ts';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { systemClock } from '../../base/index.ts';
-import { type ChannelRequest, encodeShardBatch, requestKinds } from '../../rpc/index.ts';
-import { TestInbox } from '../../runtime/testing/index.ts';
-import type { ControlMessage } from '../../shards/index.ts';
-import { noTracer } from '../../tracing/index.ts';
-import { emptyOutcome } from '../../tsdb/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
+import { type ChannelRequest, encodeShardBatch, requestKinds } from '../../lib/rpc/index.ts';
+import { TestInbox } from '../../lib/runtime/testing/index.ts';
+import { noTracer } from '../../lib/tracing/index.ts';
+import type { ControlMessage } from '../../storage/shards/index.ts';
+import { emptyOutcome } from '../../storage/tsdb/index.ts';
 import { PeerRequests } from './peer_requests.ts';
 
 type Parts = ConstructorParameters<typeof PeerRequests>[0];

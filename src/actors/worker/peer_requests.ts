@@ -1,25 +1,25 @@
 /** Serves the requests that reach a worker over the channel, behind the quorum fence. */
-import { type Clock, CodedError, Pace } from '../../base/index.ts';
-import type { ReceivedWrites } from '../../ingest/index.ts';
-import { combineResponses, ExecuteKind } from '../../query/index.ts';
-import type { Executions } from '../../reads/index.ts';
-import { compareKind, hasStored } from '../../replication/index.ts';
+import { type Clock, CodedError, Pace } from '../../lib/base/index.ts';
 import {
   type ChannelRequest,
   decodeShardBatch,
   encodeOutcome,
   type RequestContext,
   requestKinds,
-} from '../../rpc/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
+} from '../../lib/rpc/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import { type Tracer, traced } from '../../lib/tracing/index.ts';
+import { combineResponses, ExecuteKind } from '../../query/distributed/index.ts';
+import type { Executions } from '../../query/serving/index.ts';
+import type { ReceivedWrites } from '../../storage/ingest/index.ts';
+import { compareKind, hasStored } from '../../storage/replication/index.ts';
 import {
   actorErrorCodes,
   type ClusterView,
   type ControlMessage,
   type HostedShards,
   type PeerChannel,
-} from '../../shards/index.ts';
-import { type Tracer, traced } from '../../tracing/index.ts';
+} from '../../storage/shards/index.ts';
 
 /** Smaller partial aggregates are not worth decoding and encoding once more. */
 const combinedBytesMin = 64 << 10;

@@ -1,10 +1,10 @@
 /** A worker's handler for remote write, OTLP and remote read requests. */
 
-import { type Clock, errorText, type Logger, type Registry } from '../../base/index.ts';
-import type { Router } from '../../ingest/index.ts';
-import { nothingWritten, otlpOutcome, RemoteWrites } from '../../ingest/index.ts';
-import type { Replicas } from '../../query/index.ts';
-import { type AskingQuery, federate, RemoteReads } from '../../reads/index.ts';
+import { type Clock, errorText, type Logger, type Registry } from '../../lib/base/index.ts';
+import type { ReplyTo } from '../../lib/runtime/index.ts';
+import { settle } from '../../lib/runtime/index.ts';
+import type { Replicas } from '../../query/distributed/index.ts';
+import { type AskingQuery, federate, RemoteReads } from '../../query/serving/index.ts';
 import {
   admission,
   admitBatch,
@@ -12,10 +12,10 @@ import {
   loadOtlp,
   type RemoteWriteMetrics,
   type TranslatedOtlp,
-} from '../../remote/index.ts';
-import type { ReplyTo } from '../../runtime/index.ts';
-import { settle } from '../../runtime/index.ts';
-import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../shards/index.ts';
+} from '../../remote/protocol/index.ts';
+import type { Router } from '../../storage/ingest/index.ts';
+import { nothingWritten, otlpOutcome, RemoteWrites } from '../../storage/ingest/index.ts';
+import type { OtlpRequest, RemoteMessage, RemoteWriteOutcome } from '../../storage/shards/index.ts';
 
 interface Deps {
   readonly router: Pick<Router, 'ingest'>;

@@ -1,10 +1,10 @@
 /** A worker's `remote_write`, `remote_read` and agent mode. Their module is loaded when a configuration first uses them. */
-import type { Clock, Logger, Registry, Timer } from '../../base/index.ts';
-import { type BatchMetadata, notePrefix } from '../../model/index.ts';
-import type { ExternalSources } from '../../query/index.ts';
-import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote_storage/index.ts';
-import type { ClusterView, HostedShards } from '../../shards/index.ts';
-import type { ShardReader } from '../../tsdb/index.ts';
+import type { Clock, Logger, Registry, Timer } from '../../lib/base/index.ts';
+import { type BatchMetadata, notePrefix } from '../../lib/model/index.ts';
+import type { ExternalSources } from '../../query/distributed/index.ts';
+import type { RemoteReader, RemoteStorageSettings, RemoteWriter } from '../../remote/client/index.ts';
+import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
+import type { ShardReader } from '../../storage/tsdb/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 
 interface Deps {
@@ -35,7 +35,7 @@ export class RemoteStorage {
     if (settings === undefined) return;
     const { write, read, agent, externalLabels, nameScheme } = settings;
     if (write.length + read.length === 0 && (this.#writer ?? this.#reader) === undefined) return;
-    const { RemoteReader, RemoteWriter, deleteSentSamples } = await import('../../remote_storage/index.ts');
+    const { RemoteReader, RemoteWriter, deleteSentSamples } = await import('../../remote/client/index.ts');
     if (this.#isStopped) return;
     if (write.length > 0)
       this.#writer ??= new RemoteWriter({ ...this.#deps, metadata: () => this.#metadata() });

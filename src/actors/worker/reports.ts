@@ -1,6 +1,7 @@
 /** A worker's reports on its targets and data, as JSON lists, for the pages that show the whole cluster. */
-import { type Clock, Problems, type Registry } from '../../base/index.ts';
-import type { Router } from '../../ingest/index.ts';
+
+import type { MetricMetadata } from '../../collect/scrape/index.ts';
+import { type Clock, Problems, type Registry } from '../../lib/base/index.ts';
 import {
   type Labels,
   LabelsBuilder,
@@ -10,11 +11,11 @@ import {
   notePrefix,
   type SeriesScope,
   scopeTest,
-} from '../../model/index.ts';
-import { parseSelector } from '../../promql/index.ts';
-import type { Moves, Repair } from '../../replication/index.ts';
-import type { MetricMetadata } from '../../scrape/index.ts';
-import { type ClusterView, type HostedShards, retentionReport } from '../../shards/index.ts';
+} from '../../lib/model/index.ts';
+import { parseSelector } from '../../query/promql/index.ts';
+import type { Router } from '../../storage/ingest/index.ts';
+import type { Moves, Repair } from '../../storage/replication/index.ts';
+import { type ClusterView, type HostedShards, retentionReport } from '../../storage/shards/index.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';
 import { largeTargets } from './large_targets.ts';
 import type { ReportFilter, ReportKind } from './messages.ts';

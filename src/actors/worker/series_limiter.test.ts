@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { silentLogger } from '../../base/index.ts';
-import { Labels } from '../../model/index.ts';
-import { VirtualClock } from '../../runtime/testing/index.ts';
-import { RefusedSeries, SeriesQuotas } from '../../tsdb/index.ts';
+import { silentLogger } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import { VirtualClock } from '../../lib/runtime/testing/index.ts';
+import { RefusedSeries, SeriesQuotas } from '../../storage/tsdb/index.ts';
 import { SeriesLimiter } from './series_limiter.ts';
 
 const series = Labels.fromRecord({ __name__: 'x' });

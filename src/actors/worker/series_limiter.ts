@@ -1,9 +1,9 @@
 /** Keeps a worker's series quotas in step with the policy, with the shards that it owns, and with the series that end. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, errorText, type Logger } from '../../base/index.ts';
-import type { Labels, SeriesLimit } from '../../model/index.ts';
-import type { ClusterView, HostedShards } from '../../shards/index.ts';
-import type { Census, GroupUse, SeriesQuotas } from '../../tsdb/index.ts';
+import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
+import type { Labels, SeriesLimit } from '../../lib/model/index.ts';
+import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
+import type { Census, GroupUse, SeriesQuotas } from '../../storage/tsdb/index.ts';
 
 /** A series without a sample in this time has ended, as has one whose last sample is a staleness marker. */
 const activeMs = 5 * 60_000;

@@ -3,18 +3,24 @@
  * a heavy query delays scrapes by one time slice at most. Mailbox: 4096 messages; when it is full,
  * senders retry or respond with 503.
  */
-import { CodedError, errorText, type Logger, type NodeClock, type Registry } from '../../base/index.ts';
-import type { IngestOutcome, Router } from '../../ingest/index.ts';
-import { decodeWriteBatch } from '../../model/index.ts';
-import type { Lookups, Queries, ResponseMessage } from '../../reads/index.ts';
-import type { AntiEntropy, Handoff, Moves, Repair, Replication } from '../../replication/index.ts';
-import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../runtime/index.ts';
-import { settle } from '../../runtime/index.ts';
-import type { ClusterState, ClusterView, HostedShards, WorkerConnections } from '../../shards/index.ts';
-import { actOnStores, actorErrorCodes } from '../../shards/index.ts';
-import type { Staleness } from '../../staleness/index.ts';
-import type { Tracing } from '../../tracing/index.ts';
-import { WorkerTransfers } from '../../transfer/index.ts';
+
+import { WorkerTransfers } from '../../bulk/transfer/index.ts';
+import type { Staleness } from '../../collect/staleness/index.ts';
+import { CodedError, errorText, type Logger, type NodeClock, type Registry } from '../../lib/base/index.ts';
+import { decodeWriteBatch } from '../../lib/model/index.ts';
+import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
+import { settle } from '../../lib/runtime/index.ts';
+import type { Tracing } from '../../lib/tracing/index.ts';
+import type { Lookups, Queries, ResponseMessage } from '../../query/serving/index.ts';
+import type { IngestOutcome, Router } from '../../storage/ingest/index.ts';
+import type { AntiEntropy, Handoff, Moves, Repair, Replication } from '../../storage/replication/index.ts';
+import type {
+  ClusterState,
+  ClusterView,
+  HostedShards,
+  WorkerConnections,
+} from '../../storage/shards/index.ts';
+import { actOnStores, actorErrorCodes } from '../../storage/shards/index.ts';
 import { type QueryMessage, queryProps } from '../query/query_actor.ts';
 import type { RuleGroups } from '../rules/rule_groups.ts';
 import type { ScrapeManager } from '../scrape/scrape_manager.ts';

@@ -1,7 +1,7 @@
 /** `torchring access`. */
 import { type Command, Option } from 'commander';
-import { newToken, sha256 } from '../../access/index.ts';
-import { roles } from '../../api/index.ts';
+import { newToken, sha256 } from '../../server/access/index.ts';
+import { roles } from '../../server/api/index.ts';
 import type { Cli } from '../command.ts';
 
 export function register(program: Command, cli: Cli): void {

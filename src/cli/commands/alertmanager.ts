@@ -1,8 +1,8 @@
 /** `torchring alertmanager test-receiver`: sends a test notification from this machine, without a running node. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { loadAlertmanagerConfig, sendTestNotification } from '../../alertmanager/index.ts';
-import { errorText, silentLogger, systemClock } from '../../base/index.ts';
-import { Labels, parseDuration } from '../../model/index.ts';
+import { loadAlertmanagerConfig, sendTestNotification } from '../../alerts/alertmanager/index.ts';
+import { errorText, silentLogger, systemClock } from '../../lib/base/index.ts';
+import { Labels, parseDuration } from '../../lib/model/index.ts';
 import { diskFiles } from '../../node/index.ts';
 import { type Cli, type CliOutput, usageExitCode } from '../command.ts';
 import { basePortDefault } from '../options.ts';

@@ -8,10 +8,10 @@ import {
   surplusBackups,
   totalOf,
   verifyBackup,
-} from '../../backup/index.ts';
-import { errorText, systemClock } from '../../base/index.ts';
-import { counted, Progress, shownBytes } from '../../migrate/index.ts';
-import type { TransferClient } from '../../transfer/index.ts';
+} from '../../bulk/backup/index.ts';
+import { counted, Progress, shownBytes } from '../../bulk/migrate/index.ts';
+import type { TransferClient } from '../../bulk/transfer/index.ts';
+import { errorText, systemClock } from '../../lib/base/index.ts';
 import {
   addLocation,
   backupOption,

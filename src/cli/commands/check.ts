@@ -1,6 +1,6 @@
 /** The subcommands and options of `torchring check`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { parseGoDuration } from '../../config/index.ts';
+import { parseGoDuration } from '../../lib/config/index.ts';
 import { type CheckKind, runCheck } from '../check.ts';
 import { checkDashboards } from '../check_dashboards.ts';
 import { checkDiscovery } from '../check_discovery.ts';

@@ -1,7 +1,7 @@
 /** The options of `torchring cluster drill`. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { delay, errorText, systemClock } from '../../base/index.ts';
-import { formatDuration, isValidLabelName, parseDuration } from '../../model/index.ts';
+import { delay, errorText, systemClock } from '../../lib/base/index.ts';
+import { formatDuration, isValidLabelName, parseDuration } from '../../lib/model/index.ts';
 import type { Cli } from '../command.ts';
 import { addNames, httpConfigOption, urlOption } from '../options.ts';
 
@@ -34,7 +34,7 @@ function addLabel(text: string, before: Readonly<Record<string, string>> = {}): 
 }
 
 async function run(values: DrillValues, command: Command, cli: Cli): Promise<number> {
-  const { drillDurationMsMax } = await import('../../drill/index.ts');
+  const { drillDurationMsMax } = await import('../../tools/drill/index.ts');
   const { drillAndReport, drillSettleMsDefault, withInterrupts } = await import('../drill_command.ts');
   const durationMs = values.duration ?? drillDurationMsMax;
   if (durationMs > drillDurationMsMax)

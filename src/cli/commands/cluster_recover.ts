@@ -1,7 +1,7 @@
 /** `torchring cluster recover`: forms a new Raft group after the quorum is lost for good. */
 import type { Command } from 'commander';
-import type { RecoveryView } from '../../api/index.ts';
-import { errorText } from '../../base/index.ts';
+import { errorText } from '../../lib/base/index.ts';
+import type { RecoveryView } from '../../server/api/index.ts';
 import { ApiClient, type QueriedNode } from '../api_client.ts';
 import { refusal } from '../cluster_command.ts';
 import type { Cli } from '../command.ts';

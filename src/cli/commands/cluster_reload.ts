@@ -1,7 +1,7 @@
 /** `torchring cluster reload`: reloads every node's configuration and reports on each. */
 import type { Command } from 'commander';
-import type { ReloadResult } from '../../api/index.ts';
-import { errorText } from '../../base/index.ts';
+import { errorText } from '../../lib/base/index.ts';
+import type { ReloadResult } from '../../server/api/index.ts';
 import { ApiClient, type QueriedNode } from '../api_client.ts';
 import type { Cli } from '../command.ts';
 import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../options.ts';

@@ -1,6 +1,8 @@
 /** `torchring compare`: its options, output and exit codes. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { errorText, systemClock } from '../../base/index.ts';
+import { errorText, systemClock } from '../../lib/base/index.ts';
+import type { Matcher } from '../../lib/model/index.ts';
+import { parseSelector } from '../../query/promql/language.ts';
 import {
   type CompareOptions,
   compareServers,
@@ -9,9 +11,7 @@ import {
   type Inputs,
   readInputs,
   reportText,
-} from '../../compare/index.ts';
-import type { Matcher } from '../../model/index.ts';
-import { parseSelector } from '../../promql/language.ts';
+} from '../../tools/compare/index.ts';
 import { ApiClient } from '../api_client.ts';
 import type { Cli } from '../command.ts';
 import { parseTime } from '../history_options.ts';

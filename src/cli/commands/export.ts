@@ -1,7 +1,7 @@
 /** The options of `torchring export`. */
 import { type Command, Option } from 'commander';
-import { systemClock } from '../../base/index.ts';
-import { exportSamples } from '../../migrate/index.ts';
+import { exportSamples } from '../../bulk/migrate/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
 import type { Cli } from '../command.ts';
 import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from '../history_options.ts';
 

@@ -1,8 +1,8 @@
 /** `torchring exporter node|blackbox|mysqld|kube-state`. */
 import { type Command, Option } from 'commander';
-import { errorText } from '../../base/index.ts';
-import { allFlags, exporters, type FlagSpec, runExporter } from '../../exporters/index.ts';
+import { errorText } from '../../lib/base/index.ts';
 import { version } from '../../node/index.ts';
+import { allFlags, exporters, type FlagSpec, runExporter } from '../../tools/exporters/index.ts';
 import { type Cli, usageExitCode } from '../command.ts';
 
 type Given = Map<string, boolean | string[]>;

@@ -2,8 +2,8 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { systemClock } from '../../base/index.ts';
-import { importSamples } from '../../migrate/index.ts';
+import { importSamples } from '../../bulk/migrate/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
 import { addS3Options, type LocationValues, s3OptionsOf } from '../backup_options.ts';
 import type { Cli } from '../command.ts';
 import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from '../history_options.ts';

@@ -8,11 +8,11 @@ import {
   restoreState,
   type SampleFilter,
   totalOf,
-} from '../../backup/index.ts';
-import { counted, type Progress, shownBytes, shownTime } from '../../migrate/index.ts';
-import { formatDuration } from '../../model/index.ts';
-import { parseSelector } from '../../promql/language.ts';
-import type { ClusterInfo, StateItem, TransferClient } from '../../transfer/index.ts';
+} from '../../bulk/backup/index.ts';
+import { counted, type Progress, shownBytes, shownTime } from '../../bulk/migrate/index.ts';
+import type { ClusterInfo, StateItem, TransferClient } from '../../bulk/transfer/index.ts';
+import { formatDuration } from '../../lib/model/index.ts';
+import { parseSelector } from '../../query/promql/language.ts';
 import {
   addLocation,
   backupOption,

@@ -1,11 +1,11 @@
 /** `torchring test rules`: runs rule unit tests in promtool's format. */
 import { writeFile } from 'node:fs/promises';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { errorText } from '../../base/index.ts';
-import { AnchoredRegex } from '../../model/index.ts';
+import { parseRuleFile, type RuleGroupConfig } from '../../alerts/rules/index.ts';
+import { errorText } from '../../lib/base/index.ts';
+import { AnchoredRegex } from '../../lib/model/index.ts';
 import { diskFiles, engineFeatures, fileProblem, ruleFileChecks } from '../../node/index.ts';
-import { parseRuleFile, type RuleGroupConfig } from '../../rules/index.ts';
-import { junitXml, parseTestFile, runRuleTest, type SuiteResult } from '../../ruletest/index.ts';
+import { junitXml, parseTestFile, runRuleTest, type SuiteResult } from '../../tools/ruletest/index.ts';
 import type { Cli, CliOutput } from '../command.ts';
 import { addNames } from '../options.ts';
 

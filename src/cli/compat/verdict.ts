@@ -1,6 +1,7 @@
 /** A node of release 0.2.0 sends no verdict, so the command derives it. */
-import type { ClusterState, ClusterView } from '../../api/index.ts';
+
 import { verdictOf } from '../../node/index.ts';
+import type { ClusterState, ClusterView } from '../../server/api/index.ts';
 
 export const withVerdict = (view: ClusterState & Partial<ClusterView>, nowMs: number): ClusterView => ({
   ...view,

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { errorText } from '../../base/index.ts';
+import { errorText } from '../../lib/base/index.ts';
 import { type LocalNode, type LocalOptions, selfScrapeConfig } from './layout.ts';
 
 const shippedRules = ['hosts', 'torchring'].map((name) =>

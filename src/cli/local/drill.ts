@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { errorText } from '../../base/index.ts';
+import { errorText } from '../../lib/base/index.ts';
 import { type CliOutput, usageExitCode } from '../command.ts';
 import { drillAndReport, drillSettleMsDefault, withInterrupts } from '../drill_command.ts';
 import { DrillCluster } from './drill_cluster.ts';

@@ -1,7 +1,7 @@
 /** The node processes of `torchring local --drill`. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { delay, systemClock } from '../../base/index.ts';
+import { delay, systemClock } from '../../lib/base/index.ts';
 import { type LocalNode, type LocalOptions, localNodes } from './layout.ts';
 import { exitOf, lastWords, type RunningNode, startNode, stopAll } from './processes.ts';
 import { clusterViewOf, isInSync, lookAtCluster } from './wait.ts';

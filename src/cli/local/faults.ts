@@ -1,5 +1,5 @@
 /** The faults of `torchring local --drill`. One at a time: the cluster recovers before the next. */
-import { delay, systemClock } from '../../base/index.ts';
+import { delay, systemClock } from '../../lib/base/index.ts';
 import { requestRecovery } from '../commands/cluster_recover.ts';
 import type { DrillCluster } from './drill_cluster.ts';
 import type { LocalNode } from './layout.ts';

@@ -1,7 +1,7 @@
 /** Checks a local cluster's ports before it starts. Otherwise another cluster's responses would be taken for its own. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { errorText } from '../../base/index.ts';
+import { errorText } from '../../lib/base/index.ts';
 import type { LocalNode } from './layout.ts';
 
 /** Describes the first port that cannot be bound; undefined if all are free. */

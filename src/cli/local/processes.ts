@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, openSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parentVariable } from '../../../bin/launcher.mjs';
-import { systemClock } from '../../base/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
 import { type LocalNode, type LocalOptions, nodeArguments } from './layout.ts';
 
 /** How long nodes may take to stop before they are killed. */

@@ -1,6 +1,7 @@
 /** Polls a local cluster's progress over the public HTTP API. */
-import type { ClusterView } from '../../api/index.ts';
-import { errorText } from '../../base/index.ts';
+
+import { errorText } from '../../lib/base/index.ts';
+import type { ClusterView } from '../../server/api/index.ts';
 import type { LocalNode } from './layout.ts';
 
 const requestTimeoutMs = 2_000;

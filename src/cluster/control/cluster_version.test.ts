@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../base/index.ts';
+import { seededRandom } from '../../lib/base/index.ts';
 import { defaultRaftOptions, tickMs } from '../raft/options.ts';
 import { type Entry, emptyRaft } from '../raft/types.ts';
 import { AnnouncedVersions } from './cluster_version.ts';

@@ -2,8 +2,8 @@
  * The Raft group's commands, encoded as a version byte, a kind and the fields. A reader that meets an unknown kind or
  * version must stop rather than diverge.
  */
-import { ByteReader, ByteWriter } from '../../base/index.ts';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { type ShardEntry, type ShardTable, singleEntry } from '../ring/shard_table.ts';
 import { readList, readText, writeList, writeText } from './lists.ts';
 import {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { emptyTable, singleEntry } from '../ring/shard_table.ts';
 import { computeTable, type RingMember } from '../ring/table.ts';
 import { type ControlCommand, decodeCommand, encodeCommand } from './commands.ts';

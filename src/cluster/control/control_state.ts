@@ -4,8 +4,8 @@
  * nothing, the same way everywhere.
  */
 
-import { ByteReader, ByteWriter } from '../../base/index.ts';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
 import { BoundedSpace, spaceLimits } from './bounded_space.ts';

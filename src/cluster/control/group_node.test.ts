@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../base/index.ts';
+import { seededRandom } from '../../lib/base/index.ts';
 import { defaultRaftOptions, tickMs } from '../raft/options.ts';
 import { emptyRaft } from '../raft/types.ts';
 import { type GroupEffect, GroupNode, type GroupPeer } from './group_node.ts';

@@ -3,7 +3,7 @@
  * shard table. A pure state machine: events may be stepped at any time, but one batch of effects must be carried out
  * in order, with persists awaited, before the next is taken. Production and the simulator drive the same class.
  */
-import { assert, type Random } from '../../base/index.ts';
+import { assert, type Random } from '../../lib/base/index.ts';
 import type { NodeRole } from '../gossip/types.ts';
 import { Bootstrap } from '../raft/bootstrap.ts';
 import type {

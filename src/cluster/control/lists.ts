@@ -1,5 +1,5 @@
 /** Lists in the Raft log and its snapshots. */
-import type { ByteReader, ByteWriter } from '../../base/index.ts';
+import type { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 
 const listMax = 10_000;
 

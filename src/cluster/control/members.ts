@@ -1,5 +1,5 @@
 /** The committed member list. Liveness comes from gossip instead. */
-import type { ByteReader, ByteWriter } from '../../base/index.ts';
+import type { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import { type NodeRole, nodeRoles } from '../gossip/types.ts';
 import type { ShardTable } from '../ring/shard_table.ts';
 

@@ -5,8 +5,8 @@
  * so queries over those samples merge series first. Once all members use the new rules, newer samples are in one
  * shard again.
  */
-import type { ByteReader, ByteWriter } from '../../base/index.ts';
-import { compareBytes } from '../../model/index.ts';
+import type { ByteReader, ByteWriter } from '../../lib/base/index.ts';
+import { compareBytes } from '../../lib/model/index.ts';
 import { type JobPlacement, type Placement, type PlacementRule, unsettledMs } from '../ring/placement.ts';
 import { readList, readText, writeList, writeText } from './lists.ts';
 import type { ControlMember } from './members.ts';

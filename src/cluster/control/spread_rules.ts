@@ -1,5 +1,5 @@
 /** The placement rules that the cluster has made for its large targets. They are entries of the policy's space. */
-import { compareBytes } from '../../model/index.ts';
+import { compareBytes } from '../../lib/model/index.ts';
 import type { PlacementRule } from '../ring/placement.ts';
 import type { KeyedEntry } from './commands.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../base/index.ts';
+import { seededRandom } from '../../lib/base/index.ts';
 import { CrashChecks } from './crash_checks.ts';
 import { MemberList } from './member_list.ts';
 import { defaultGossipOptions } from './options.ts';

@@ -1,5 +1,5 @@
 /** Anti-entropy between two nodes: a digest, the members where it differs, and what the other side lacks of those. */
-import { type Random, shuffle } from '../../base/index.ts';
+import { type Random, shuffle } from '../../lib/base/index.ts';
 import { digestOf } from './digest.ts';
 import type { MemberList } from './member_list.ts';
 import { updatesPerStateMax } from './options.ts';

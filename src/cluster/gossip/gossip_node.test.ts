@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../base/index.ts';
+import { seededRandom } from '../../lib/base/index.ts';
 import { GossipNode } from './gossip_node.ts';
 import { defaultGossipOptions } from './options.ts';
 import { suspicionTimeoutMs } from './suspicion.ts';

@@ -3,7 +3,7 @@
  * updates, Lifeguard's care for slow members, and a comparison of digests against what got lost. A pure state machine:
  * time and randomness come in, effects go out; the shell owns sockets, names and timers.
  */
-import { type Random, shuffle } from '../../base/index.ts';
+import { type Random, shuffle } from '../../lib/base/index.ts';
 import { CrashChecks } from './crash_checks.ts';
 import { digestOf } from './digest.ts';
 import { Dissemination } from './dissemination.ts';

@@ -1,5 +1,5 @@
 /** What one node believes about all members, itself included, and how claims change it. */
-import { type Random, shuffle } from '../../base/index.ts';
+import { type Random, shuffle } from '../../lib/base/index.ts';
 import { bucketOf } from './digest.ts';
 import { membersMax } from './options.ts';
 import { overrides } from './precedence.ts';

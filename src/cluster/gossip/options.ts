@@ -1,5 +1,5 @@
 /** Times and bounds of membership. All times in milliseconds; the defaults suit a LAN and loopback. */
-import { assert } from '../../base/index.ts';
+import { assert } from '../../lib/base/index.ts';
 
 export interface GossipOptions {
   /** One member is probed per interval (SWIM's protocol period); longer while this node is slow itself. */

@@ -3,7 +3,7 @@
  * member once per round. If it does not respond in time, relays probe it too. A relay that gets no response sends a
  * nack, which distinguishes a dead target from an isolated prober.
  */
-import type { Random } from '../../base/index.ts';
+import type { Random } from '../../lib/base/index.ts';
 import type { MemberList } from './member_list.ts';
 import { type GossipOptions, relayedProbesMax } from './options.ts';
 import { Slowness } from './slowness.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../base/index.ts';
+import { seededRandom } from '../../lib/base/index.ts';
 import { Bootstrap } from './bootstrap.ts';
 import type { BootstrapBody, BootstrapEffect, BootstrapPeer, BootstrapRecord } from './bootstrap_types.ts';
 

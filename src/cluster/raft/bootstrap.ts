@@ -8,7 +8,7 @@
  * until it knows the outcome. A node that finds a group through gossip joins it as a learner. The bootstrap's ID
  * becomes the group's ID.
  */
-import type { Random } from '../../base/index.ts';
+import type { Random } from '../../lib/base/index.ts';
 import type {
   BootstrapBody,
   BootstrapEffect,

@@ -1,5 +1,5 @@
 /** Times in ticks and bounds of the log. The shell ticks every `tickMs`. */
-import { assert } from '../../base/index.ts';
+import { assert } from '../../lib/base/index.ts';
 
 export interface RaftOptions {
   /** A leader is silent for at most this. */

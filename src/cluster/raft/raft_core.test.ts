@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../base/index.ts';
+import { seededRandom } from '../../lib/base/index.ts';
 import { termsPerGeneration } from './generation.ts';
 import { defaultRaftOptions, tickMs } from './options.ts';
 import { RaftCore } from './raft_core.ts';

@@ -3,7 +3,7 @@
  * the voters one at a time (4.1), non-voting learners, leadership transfer (3.10) and leases (6.4.1), in the shape of etcd's core: events go in, effects come out, and what must be durable
  * precedes what is sent. Counts ticks, not time. Roles change in become* alone.
  */
-import { assert, type Random } from '../../base/index.ts';
+import { assert, type Random } from '../../lib/base/index.ts';
 import { generationOf } from './generation.ts';
 import { assertRaftOptions, leaseMs, tickMs } from './options.ts';
 import { freshProgress, isQuorumActive, type Progress, quorumOf, reachedByQuorum } from './progress.ts';

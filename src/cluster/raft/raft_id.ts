@@ -2,7 +2,7 @@
  * A Raft ID identifies a node together with its disk. A node that lost its disk has forgotten its votes, so it
  * returns under a new ID, and the old ID can never vote twice.
  */
-import type { Random } from '../../base/index.ts';
+import type { Random } from '../../lib/base/index.ts';
 import { isNodeId } from '../node_id.ts';
 
 /** Cannot occur in a node ID. */

@@ -2,7 +2,7 @@
  * The log in memory: a snapshot's place, then contiguous entries. It remembers what the disk does not have
  * yet, so that one `persist` carries all of it.
  */
-import { assert } from '../../base/index.ts';
+import { assert } from '../../lib/base/index.ts';
 import type { Config, Entry, Persist, Snapshot, StoredRaft } from './types.ts';
 
 export class RaftLog {

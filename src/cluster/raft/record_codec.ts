@@ -2,9 +2,9 @@
  * The Raft store's records: a version byte, the fields, and an xxHash64 of both, so that corruption is detected
  * before the node votes or leads. See docs/formats/raft-log.md.
  */
-import { ByteReader, ByteWriter } from '../../base/index.ts';
-import { xxHash64Bytes } from '../../model/index.ts';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
+import { xxHash64Bytes } from '../../lib/model/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import type { BootstrapRecord, Group } from './bootstrap_types.ts';
 import type { Entry, HardState, Snapshot } from './types.ts';
 

@@ -4,7 +4,7 @@
  * only in what functions drop always do. For targets too big for one shard, rules that the cluster has agreed on add
  * labels to the key of a job's series.
  */
-import { assert } from '../../base/index.ts';
+import { assert } from '../../lib/base/index.ts';
 import {
   hashMod,
   hashModulusMax,
@@ -12,7 +12,7 @@ import {
   metadataLabels,
   senderLabel,
   xxHash64Words,
-} from '../../model/index.ts';
+} from '../../lib/model/index.ts';
 
 /** Series whose `job` is this one and that have an instance are placed by these labels, too. */
 export interface PlacementRule {

@@ -4,8 +4,8 @@
  * member pulls its share, and no member has more than ceil(1.1 × its fair share). Among members with spare capacity,
  * one that shares no replica group with the shard's other replicas comes first, regardless of preference.
  */
-import { assert } from '../../base/index.ts';
-import { compareBytes } from '../../model/index.ts';
+import { assert } from '../../lib/base/index.ts';
+import { compareBytes } from '../../lib/model/index.ts';
 import { shortestChain } from './chain.ts';
 import { preferenceOrders } from './preference.ts';
 import { ReplicaGroups } from './replica_groups.ts';

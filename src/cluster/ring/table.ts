@@ -1,5 +1,5 @@
 /** Computes the next shard table from the previous one: replicas, owners and pending handoffs. */
-import { assert } from '../../base/index.ts';
+import { assert } from '../../lib/base/index.ts';
 import { chooseOwners, type OwnerChoice } from './owners.ts';
 import { placeReplicas, type ShardNeed } from './replica_sets.ts';
 import type { ShardEntry, ShardTable } from './shard_table.ts';

@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import type { ClassicLevel } from 'classic-level';
-import { errorText } from '../../base/index.ts';
-import { CommitCounter, openCommitMark, probeWrite } from '../../disk/index.ts';
+import { errorText } from '../../lib/base/index.ts';
+import { CommitCounter, openCommitMark, probeWrite } from '../../storage/disk/index.ts';
 
 export type Store = ClassicLevel<string, Uint8Array>;
 export type Operation =

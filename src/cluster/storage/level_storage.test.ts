@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { ClassicLevel } from 'classic-level';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import type { Entry, Persist } from '../raft/types.ts';
 import { LevelStorage } from './level_storage.ts';
 

@@ -5,7 +5,7 @@
  */
 
 import { ClassicLevel } from 'classic-level';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import type { BootstrapStorage } from '../raft/bootstrap_storage.ts';
 import type { BootstrapRecord } from '../raft/bootstrap_types.ts';
 import {

@@ -15,7 +15,7 @@ import {
   type Problem,
   Problems,
   type Registry,
-} from '../../base/index.ts';
+} from '../../lib/base/index.ts';
 import {
   checkLogs,
   checkTableFile,
@@ -27,7 +27,7 @@ import {
   quarantineRoot,
   replaceFile,
   unlessMissing,
-} from '../../disk/index.ts';
+} from '../../storage/disk/index.ts';
 import { LevelStorage, type SalvagedRaft } from './level_storage.ts';
 import { readMembership, showsPeers } from './membership_file.ts';
 

@@ -4,7 +4,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import fc from 'fast-check';
 import { GossipPacketSchema } from '../../../proto/gen/torchring/v1/gossip_pb.ts';
 import { BootstrapMessageSchema, RaftBatchSchema } from '../../../proto/gen/torchring/v1/raft_pb.ts';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import type { GossipBody, GossipPacket } from '../gossip/types.ts';
 import { memberStates, nodeRoles } from '../gossip/types.ts';
 import type { BootstrapMessage } from '../raft/bootstrap_types.ts';

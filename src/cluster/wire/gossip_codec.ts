@@ -8,7 +8,7 @@ import {
   type GossipPacket as WirePacket,
   type MemberUpdate as WireUpdate,
 } from '../../../proto/gen/torchring/v1/gossip_pb.ts';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { digestBuckets, updatesReceivedMax } from '../gossip/options.ts';
 import {
   type GossipBody,

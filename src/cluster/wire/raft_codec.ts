@@ -11,7 +11,7 @@ import {
   type RaftEntry as WireEntry,
   type RaftMessage as WireMessage,
 } from '../../../proto/gen/torchring/v1/raft_pb.ts';
-import { ClusterFormatError } from '../../rpc/index.ts';
+import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import type { BootstrapBody, BootstrapMessage } from '../raft/bootstrap_types.ts';
 import { isRaftId } from '../raft/raft_id.ts';
 import type { Entry, RaftBody, RaftMessage } from '../raft/types.ts';

@@ -1,8 +1,8 @@
 /** The cluster module's network interface: gRPC, or the simulator's. */
 
-import type { Clock, Logger } from '../../base/index.ts';
-import type { Calls, NodeHandlers, PeerAddress } from '../../rpc/index.ts';
-import { ClientPool, loadCredentials, NodeServer } from '../../rpc/index.ts';
+import type { Clock, Logger } from '../../lib/base/index.ts';
+import type { Calls, NodeHandlers, PeerAddress } from '../../lib/rpc/index.ts';
+import { ClientPool, loadCredentials, NodeServer } from '../../lib/rpc/index.ts';
 import { memberHasVersion } from '../control/cluster_version.ts';
 import type { Member } from '../gossip/types.ts';
 import type { ClusterOptions } from '../options.ts';

@@ -1,8 +1,9 @@
 /** Records in a space of the Raft log. Changes that are not committed yet, as without a quorum, apply on this node. */
-import type { SharedRecords } from '../../access/index.ts';
-import { EntryQueue, putJson, readJson } from '../../alerting/index.ts';
-import { type Clock, delay } from '../../base/index.ts';
+
+import { EntryQueue, putJson, readJson } from '../../alerts/state/index.ts';
 import { type ClusterNode, type EntrySpace, spaceLimits } from '../../cluster/index.ts';
+import { type Clock, delay } from '../../lib/base/index.ts';
+import type { SharedRecords } from '../../server/access/index.ts';
 
 const waitMs = 2_000;
 

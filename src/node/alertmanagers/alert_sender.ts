@@ -2,7 +2,9 @@
  * Sends alerts to external Alertmanagers. Each gets every alert, independently of the others. Failed requests are not
  * retried, because the rules resend firing alerts.
  */
-import { DeliveryFailures } from '../../alerting/index.ts';
+
+import type { PostedAlert } from '../../alerts/rules/index.ts';
+import { DeliveryFailures } from '../../alerts/state/index.ts';
 import {
   type Clock,
   Counter,
@@ -12,10 +14,9 @@ import {
   type Problem,
   type Registry,
   Summary,
-} from '../../base/index.ts';
-import { shownUrl } from '../../http/index.ts';
-import { Labels, LabelsBuilder } from '../../model/index.ts';
-import type { PostedAlert } from '../../rules/index.ts';
+} from '../../lib/base/index.ts';
+import { shownUrl } from '../../lib/http/index.ts';
+import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
 import type { UnsentAlerts } from '../shadow/unsent_alerts.ts';
 import type { AlertmanagerEndpoints, AlertReceiver } from './alertmanager_endpoints.ts';
 

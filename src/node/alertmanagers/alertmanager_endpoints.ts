@@ -4,12 +4,12 @@
  */
 import { posix } from 'node:path';
 import { type CreateDiscovery, DiscoveryManager } from '../../actors/index.ts';
-import { createPostClient, type PostClient } from '../../alertmanager/index.ts';
-import { errorText, Gauge, predecessors, type Registry } from '../../base/index.ts';
-import type { DiscoveryDeps } from '../../discovery/index.ts';
-import { fromFlat, LabelsBuilder } from '../../model/index.ts';
-import type { ActorSystem } from '../../runtime/index.ts';
-import { Relabeler } from '../../scrape/settings.ts';
+import { createPostClient, type PostClient } from '../../alerts/alertmanager/index.ts';
+import type { DiscoveryDeps } from '../../collect/discovery/index.ts';
+import { Relabeler } from '../../collect/scrape/settings.ts';
+import { errorText, Gauge, predecessors, type Registry } from '../../lib/base/index.ts';
+import { fromFlat, LabelsBuilder } from '../../lib/model/index.ts';
+import type { ActorSystem } from '../../lib/runtime/index.ts';
 import type { AlertmanagerEndpointConfig } from '../config/config_types.ts';
 import { withSigV4 } from './signed_client.ts';
 

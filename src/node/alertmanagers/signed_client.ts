@@ -1,7 +1,7 @@
-import type { PostClient } from '../../alertmanager/index.ts';
-import type { Clock } from '../../base/index.ts';
-import type { SigV4Config } from '../../config/index.ts';
-import { type AwsSigner, createAwsSigner } from '../../http/index.ts';
+import type { PostClient } from '../../alerts/alertmanager/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
+import type { SigV4Config } from '../../lib/config/index.ts';
+import { type AwsSigner, createAwsSigner } from '../../lib/http/index.ts';
 
 /** Signs what the client posts, for Amazon Managed Service for Prometheus. */
 export function withSigV4(client: PostClient, config: SigV4Config | undefined, clock: Clock): PostClient {

@@ -6,11 +6,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
-import { type Clock, CodedError, errorText, type Random } from '../../base/index.ts';
+import { requestDeadlineMs, shardOfRequest } from '../../bulk/transfer/index.ts';
 import { type ClusterNode, dataNodes } from '../../cluster/index.ts';
-import type { Deletion, Deletions } from '../../replication/index.ts';
-import { type StoreAction, workerOfShard } from '../../shards/index.ts';
-import { requestDeadlineMs, shardOfRequest } from '../../transfer/index.ts';
+import { type Clock, CodedError, errorText, type Random } from '../../lib/base/index.ts';
+import type { Deletion, Deletions } from '../../storage/replication/index.ts';
+import { type StoreAction, workerOfShard } from '../../storage/shards/index.ts';
 import { copyIdentity } from '../storage/data_directory.ts';
 
 /** Marks such a request among those that execute parts of queries. */

@@ -1,6 +1,5 @@
 /** The backend of the Alertmanager API. The leader handles alerts, and the Raft group stores silences. */
 import type { AlertService } from '../../actors/index.ts';
-import type { AlertsViewQuery, SilenceStore } from '../../alerting/index.ts';
 import {
   type AlertmanagerConfig,
   asCanary,
@@ -10,10 +9,11 @@ import {
   silencesView,
   silenceView,
   statusView,
-} from '../../alertmanager/index.ts';
-import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../api/index.ts';
-import { type Clock, CodedError } from '../../base/index.ts';
+} from '../../alerts/alertmanager/index.ts';
+import type { AlertsViewQuery, SilenceStore } from '../../alerts/state/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
+import { type Clock, CodedError } from '../../lib/base/index.ts';
+import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../server/api/index.ts';
 import { alertmanagerVersion, version } from '../version.ts';
 
 export interface AlertmanagerParts {

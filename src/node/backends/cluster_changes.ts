@@ -1,7 +1,8 @@
 /** Operator actions on the cluster. Any node accepts them, and the Raft leader carries them out. */
-import type { ClusterAction } from '../../api/index.ts';
-import { CodedError, errorText } from '../../base/index.ts';
+
 import { type ClusterNode, ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
+import { CodedError, errorText } from '../../lib/base/index.ts';
+import type { ClusterAction } from '../../server/api/index.ts';
 
 const statuses = { drain: 'draining', undrain: 'active', forget: 'forgotten' } as const;
 

@@ -1,7 +1,8 @@
 /** The cluster as one node knows it, in the shape of `/api/v1/cluster`. */
-import type { ClusterMemberView, ClusterState } from '../../api/index.ts';
-import type { Clock } from '../../base/index.ts';
+
 import { type ClusterNode, dataNodes, type Member, unsettledMs } from '../../cluster/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
+import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
 import { movementsOf } from './movements.ts';
 
 export type KnownCluster = Pick<

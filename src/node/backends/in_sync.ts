@@ -1,6 +1,7 @@
 /** Decides `/-/in-sync`: whether this node has caught up since it started, so that the next one may restart. */
-import type { Clock } from '../../base/index.ts';
+
 import type { ClusterNode } from '../../cluster/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
 import { movementsOf } from './movements.ts';
 
 export type SyncingCluster = Pick<ClusterNode, 'nodeId' | 'catchUp' | 'table' | 'members'>;

@@ -1,8 +1,8 @@
 /** The shard transfers that follow from the shard table, with the progress that the senders report. */
 
-import type { MovementView } from '../../api/index.ts';
 import type { Member, ShardTable } from '../../cluster/index.ts';
-import type { MoveReport } from '../../replication/index.ts';
+import type { MovementView } from '../../server/api/index.ts';
+import type { MoveReport } from '../../storage/replication/index.ts';
 
 /**
  * A node with a pending handoff sends its data to the owner, and the owner sends the shard to replicas that are not

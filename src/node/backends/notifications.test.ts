@@ -3,7 +3,7 @@ import { get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
-import { prometheusServer } from '../../api/testing/fake_backend.ts';
+import { prometheusServer } from '../../server/api/testing/fake_backend.ts';
 import { Notifications } from './notifications.ts';
 
 const told = (): Notifications => new Notifications(1, () => 0, new Registry());

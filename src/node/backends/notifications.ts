@@ -1,7 +1,7 @@
 /** The notices for the UI's banner: listed by the API, and streamed to a limited number of listeners. */
 
-import type { LiveNotifications, Notification } from '../../api/index.ts';
-import { Counter, Gauge, type Registry } from '../../base/index.ts';
+import { Counter, Gauge, type Registry } from '../../lib/base/index.ts';
+import type { LiveNotifications, Notification } from '../../server/api/index.ts';
 
 export const notificationTexts = {
   reloadFailed: 'Configuration reload has failed.',

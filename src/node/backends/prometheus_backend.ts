@@ -2,6 +2,12 @@
 
 import { cpus, hostname } from 'node:os';
 import type { LocalWorkers, QueryOrigin, QueryService, RuleManager } from '../../actors/index.ts';
+import type { RuleGroupView } from '../../alerts/rules/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { type Clock, CodedError } from '../../lib/base/index.ts';
+import type { SeriesScope } from '../../lib/model/index.ts';
+import { parseSelector } from '../../query/promql/language.ts';
+import type { LookupSpec, QueryLimits, QuerySpec } from '../../query/serving/index.ts';
 import type {
   AdminBackend,
   ClusterAction,
@@ -20,13 +26,7 @@ import type {
   SelectorsRequest,
   TargetMetadataFilter,
   TargetsFilter,
-} from '../../api/index.ts';
-import { type Clock, CodedError } from '../../base/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
-import type { SeriesScope } from '../../model/index.ts';
-import { parseSelector } from '../../promql/language.ts';
-import type { LookupSpec, QueryLimits, QuerySpec } from '../../reads/index.ts';
-import type { RuleGroupView } from '../../rules/index.ts';
+} from '../../server/api/index.ts';
 import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { FeatureList } from '../flags/feature_list.ts';
 import type { ConfigStatus } from '../own_metrics.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import { VirtualClock } from '../../runtime/testing/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import type { PrometheusConfig } from '../config/config_types.ts';
 import { NodeRemoteBackend, type RemoteBackendDeps } from './remote_backend.ts';
 

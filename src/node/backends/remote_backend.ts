@@ -1,6 +1,18 @@
 /** Remote write, OTLP, remote read and federation, spread over this node's workers in turn. */
 
 import type { LocalWorkers, WorkerMessage } from '../../actors/index.ts';
+import {
+  type Clock,
+  CodedError,
+  Counter,
+  errorText,
+  Gate,
+  Gauge,
+  type Registry,
+} from '../../lib/base/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import type { OtlpRules } from '../../remote/protocol/index.ts';
+import { federateContentType, negotiateFederateFormat } from '../../remote/protocol/settings.ts';
 import type {
   FederateResponse,
   OtlpBody,
@@ -9,12 +21,8 @@ import type {
   RemoteBackend,
   WriteProtocol,
   WriteResponse,
-} from '../../api/index.ts';
-import { type Clock, CodedError, Counter, errorText, Gate, Gauge, type Registry } from '../../base/index.ts';
-import type { OtlpRules } from '../../remote/index.ts';
-import { federateContentType, negotiateFederateFormat } from '../../remote/settings.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import type { FederateOutcome, RemoteReadPart, RemoteReadStart } from '../../shards/index.ts';
+} from '../../server/api/index.ts';
+import type { FederateOutcome, RemoteReadPart, RemoteReadStart } from '../../storage/shards/index.ts';
 import type { OtlpConfig, PrometheusConfig } from '../config/config_types.ts';
 import { sumsDeltas } from '../flags/features.ts';
 

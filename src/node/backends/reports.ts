@@ -3,8 +3,8 @@
  * the requesting node merges them, and names the nodes that did not respond.
  */
 import type { LocalWorkers, ReportFilter, ReportKind, RuleManager } from '../../actors/index.ts';
-import { CodedError, errorText, type Problem } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
+import { CodedError, errorText, type Problem } from '../../lib/base/index.ts';
 
 export const reportPrefix = 'report.';
 const reportDeadlineMs = 5_000;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { RulesFilter } from '../../api/index.ts';
-import type { RuleGroupView } from '../../rules/index.ts';
+import type { RuleGroupView } from '../../alerts/rules/index.ts';
+import type { RulesFilter } from '../../server/api/index.ts';
 import { distinctGroups, rulesPage } from './rules_page.ts';
 
 const all: RulesFilter = { ruleNames: [], ruleGroups: [], files: [], excludeAlerts: false, match: [] };

@@ -1,10 +1,10 @@
 /** Merges, filters and paginates the rule groups of all nodes for /api/v1/rules. */
 import { createHash } from 'node:crypto';
-import type { RulesFilter } from '../../api/index.ts';
-import { CodedError } from '../../base/index.ts';
-import { Labels, type Matcher, matchesAll } from '../../model/index.ts';
-import { parseSelector } from '../../promql/language.ts';
-import { type AlertingRuleView, type RuleGroupView, ruleGroupKey } from '../../rules/index.ts';
+import { type AlertingRuleView, type RuleGroupView, ruleGroupKey } from '../../alerts/rules/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import { Labels, type Matcher, matchesAll } from '../../lib/model/index.ts';
+import { parseSelector } from '../../query/promql/language.ts';
+import type { RulesFilter } from '../../server/api/index.ts';
 
 export interface RulesPage {
   readonly groups: readonly RuleGroupView[];

@@ -1,6 +1,7 @@
 /** Targets, rules and alerts as a restricted caller sees them. */
-import { Labels, type SeriesScope, scopeTest } from '../../model/index.ts';
-import type { RuleGroupView } from '../../rules/index.ts';
+
+import type { RuleGroupView } from '../../alerts/rules/index.ts';
+import { Labels, type SeriesScope, scopeTest } from '../../lib/model/index.ts';
 
 type Labelled = { readonly labels?: Readonly<Record<string, string>> | undefined };
 type RuleView = RuleGroupView['rules'][number];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels } from '../../model/index.ts';
+import { Labels } from '../../lib/model/index.ts';
 import { loadPrometheusConfig } from '../config/config.ts';
 import { relabelSteps, scrapePoolYaml } from './scrape_pool_views.ts';
 

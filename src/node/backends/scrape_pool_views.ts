@@ -1,9 +1,9 @@
 /** The data of /api/v1/targets/relabel_steps and /api/v1/scrape_pools/config. */
 import { parse, stringify } from 'yaml';
-import { CodedError } from '../../base/index.ts';
-import type { RelabelConfig } from '../../config/index.ts';
-import { formatDuration, type Labels, quoteGo } from '../../model/index.ts';
-import { Relabeler } from '../../scrape/settings.ts';
+import { Relabeler } from '../../collect/scrape/settings.ts';
+import { CodedError } from '../../lib/base/index.ts';
+import type { RelabelConfig } from '../../lib/config/index.ts';
+import { formatDuration, type Labels, quoteGo } from '../../lib/model/index.ts';
 import type { JobPlace, PrometheusConfig } from '../config/config_types.ts';
 
 function findPool(

@@ -1,14 +1,15 @@
 /** What the bulk transfer endpoint needs from the node. */
-import { type Clock, CodedError } from '../../base/index.ts';
-import type { ClusterNode } from '../../cluster/index.ts';
-import { keptMs, longestRetentionMs } from '../../model/index.ts';
+
 import {
   type ClusterInfo,
   coordinateTransfer,
   requestDeadlineMs,
   transferKind,
   transferRequestType,
-} from '../../transfer/index.ts';
+} from '../../bulk/transfer/index.ts';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { keptMs, longestRetentionMs } from '../../lib/model/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';

@@ -1,9 +1,9 @@
 /** Reads silences and pushed groups for a backup, and restores them. */
-import type { SilenceStore } from '../../alerting/index.ts';
-import { type Clock, CodedError, errorText } from '../../base/index.ts';
+import type { SilenceStore } from '../../alerts/state/index.ts';
+import type { StateKeeper } from '../../bulk/transfer/index.ts';
 import { type ClusterNode, ProposalError } from '../../cluster/index.ts';
-import type { Gateway } from '../../pushgateway/index.ts';
-import type { StateKeeper } from '../../transfer/index.ts';
+import type { Gateway } from '../../collect/pushgateway/index.ts';
+import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 
 export interface StateServices {
   readonly cluster: ClusterNode;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { systemClock } from '../../base/index.ts';
-import type { LookupSpec } from '../../reads/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
+import type { LookupSpec } from '../../query/serving/index.ts';
 import { ValueCounter, type WorkerCardinality } from './tsdb_status.ts';
 
 const part = (series: number): WorkerCardinality => ({

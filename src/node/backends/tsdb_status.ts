@@ -1,8 +1,8 @@
 /** Merges the workers' head statistics into the data of /api/v1/status/tsdb. */
 
-import type { Reply } from '../../api/index.ts';
-import type { Clock } from '../../base/index.ts';
-import type { LookupSpec, SeriesCounts } from '../../reads/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
+import type { LookupSpec, SeriesCounts } from '../../query/serving/index.ts';
+import type { Reply } from '../../server/api/index.ts';
 
 interface Count {
   readonly name: string;

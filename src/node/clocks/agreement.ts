@@ -1,5 +1,5 @@
 /** Chooses the cluster's time from the clocks of its nodes. See docs/design/clocks.md. */
-import { clockToleranceMs } from '../../base/index.ts';
+import { clockToleranceMs } from '../../lib/base/index.ts';
 
 /** A node's clocks, each as its wall time at this node's monotonic time zero. */
 export interface MeasuredClock {

@@ -8,8 +8,8 @@ import {
   type Registry,
   type Timer,
   wallOriginMs,
-} from '../../base/index.ts';
-import { formatDuration } from '../../model/index.ts';
+} from '../../lib/base/index.ts';
+import { formatDuration } from '../../lib/model/index.ts';
 import { agree, agreedOriginMs, type MeasuredClock } from './agreement.ts';
 
 /** A node's response to the `clock` report. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ConfigError } from '../../config/index.ts';
-import type { RuleFileChecks } from '../../rules/index.ts';
+import type { RuleFileChecks } from '../../alerts/rules/index.ts';
+import { ConfigError } from '../../lib/config/index.ts';
 import {
   type FileReader,
   findRuleFiles,

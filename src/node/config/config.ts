@@ -1,5 +1,20 @@
 // The whole of prometheus.yml, composed from the modules' own sections, and the loading of the files it names.
 
+import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../alerts/rules/index.ts';
+import {
+  checkStaticTargets,
+  type DiscoveryConfig,
+  discoverySections,
+  ignoredMechanisms as ignoredOf,
+  type MechanismName,
+} from '../../collect/discovery/index.ts';
+import {
+  type GlobalConfig,
+  globalConfig,
+  type PendingScrapeConfig,
+  type ScrapeConfig,
+  scrapeConfig,
+} from '../../collect/scrape/settings.ts';
 import {
   type Decoded,
   type DecodeOptions,
@@ -7,32 +22,17 @@ import {
   decodeYaml,
   type ObjectDecoder,
   type Report,
-} from '../../config/index.ts';
-import {
-  checkStaticTargets,
-  type DiscoveryConfig,
-  discoverySections,
-  ignoredMechanisms as ignoredOf,
-  type MechanismName,
-} from '../../discovery/index.ts';
+} from '../../lib/config/index.ts';
 import {
   type RemoteReadConfig,
   type RemoteWriteConfig,
   remoteReadConfig,
   remoteWriteConfig,
-} from '../../remote/settings.ts';
-import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../rules/index.ts';
-import {
-  type GlobalConfig,
-  globalConfig,
-  type PendingScrapeConfig,
-  type ScrapeConfig,
-  scrapeConfig,
-} from '../../scrape/settings.ts';
+} from '../../remote/protocol/settings.ts';
 import { alertingConfig, otlpConfig, storageConfig, tracingConfig } from './config_sections.ts';
 import type { JobPlace, PrometheusConfig } from './config_types.ts';
 
-export type { TracingConfig } from '../../tracing/index.ts';
+export type { TracingConfig } from '../../lib/tracing/index.ts';
 export type {
   AlertingConfig,
   AlertmanagerEndpointConfig,

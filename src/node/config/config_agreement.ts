@@ -3,7 +3,7 @@
  * not at all. This reports such a disagreement, and reloads all nodes on request.
  */
 import { jsonMessages } from '../../actors/index.ts';
-import type { ReloadResult } from '../../api/index.ts';
+import type { ClusterNode, Member } from '../../cluster/index.ts';
 import {
   type Clock,
   errorText,
@@ -12,10 +12,16 @@ import {
   problemKinds,
   type Registry,
   type Timer,
-} from '../../base/index.ts';
-import type { ClusterNode, Member } from '../../cluster/index.ts';
-import { type ActorRef, type ActorSystem, type NodeLink, type ReplyTo, settle } from '../../runtime/index.ts';
-import { KeyPlacement } from '../../shards/index.ts';
+} from '../../lib/base/index.ts';
+import {
+  type ActorRef,
+  type ActorSystem,
+  type NodeLink,
+  type ReplyTo,
+  settle,
+} from '../../lib/runtime/index.ts';
+import type { ReloadResult } from '../../server/api/index.ts';
+import { KeyPlacement } from '../../storage/shards/index.ts';
 import { type ConfigSummary, differences, digestOf } from './config_summary.ts';
 import type { LoadedConfig } from './load_config.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
-import { CodedError, silentLogger } from '../../base/index.ts';
 import { type ClusterHooks, emptyTable, type Member, type ShardTable } from '../../cluster/index.ts';
-import { TestInbox, VirtualClock } from '../../runtime/testing/index.ts';
+import { CodedError, silentLogger } from '../../lib/base/index.ts';
+import { TestInbox, VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { ConfigApplier } from './config_applier.ts';
 import { type LoadedConfig, loadConfig } from './load_config.ts';
 

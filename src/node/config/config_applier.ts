@@ -11,13 +11,13 @@ import type {
   TargetAssigner,
   WorkerMessage,
 } from '../../actors/index.ts';
-import { type Clock, errorText, type Logger, type Timer } from '../../base/index.ts';
 import { type ClusterNode, emptyTable } from '../../cluster/index.ts';
-import { compareBytes } from '../../model/index.ts';
-import type { Deletions } from '../../replication/index.ts';
-import type { ActorRef } from '../../runtime/index.ts';
-import { withScrapeFeatures } from '../../scrape/settings.ts';
-import type { Tracing } from '../../tracing/index.ts';
+import { withScrapeFeatures } from '../../collect/scrape/settings.ts';
+import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import { compareBytes } from '../../lib/model/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import type { Tracing } from '../../lib/tracing/index.ts';
+import type { Deletions } from '../../storage/replication/index.ts';
 import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';

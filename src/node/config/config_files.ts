@@ -2,16 +2,16 @@
 // configuration needs.
 import { existsSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
-import { errorText } from '../../base/index.ts';
-import { decodeFileText } from '../../config/index.ts';
-import { expandGlob } from '../../discovery/index.ts';
-import { parseExpr } from '../../promql/language.ts';
-import type { RuleFileChecks } from '../../rules/index.ts';
+import type { RuleFileChecks } from '../../alerts/rules/index.ts';
+import { expandGlob } from '../../collect/discovery/index.ts';
+import { errorText } from '../../lib/base/index.ts';
+import { decodeFileText } from '../../lib/config/index.ts';
 import {
   alertmanagerFunctions,
   prometheusFunctionsForCheck,
   validateTemplate,
-} from '../../template/index.ts';
+} from '../../lib/template/index.ts';
+import { parseExpr } from '../../query/promql/language.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { FileReader } from './config.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/index.ts';
-import { VirtualClock } from '../../runtime/testing/index.ts';
+import { silentLogger } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { ConfigReloader } from './config_reloader.ts';
 import { ConfigSource } from './config_source.ts';
 import type { LoadedConfig } from './load_config.ts';

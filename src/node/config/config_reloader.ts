@@ -11,9 +11,9 @@ import {
   type Problem,
   problemKinds,
   type Timer,
-} from '../../base/index.ts';
-import { ConfigError } from '../../config/index.ts';
-import { quoteGo } from '../../model/index.ts';
+} from '../../lib/base/index.ts';
+import { ConfigError } from '../../lib/config/index.ts';
+import { quoteGo } from '../../lib/model/index.ts';
 import type { ConfigStatus } from '../own_metrics.ts';
 import type { ConfigSource } from './config_source.ts';
 import type { LoadedConfig } from './load_config.ts';

@@ -1,6 +1,11 @@
 // Decoders of the sections of prometheus.yml that belong to no single module: alerting, storage, tracing, otlp.
 
 import {
+  checkStaticTargets,
+  type DiscoveryConfig,
+  discoverySections,
+} from '../../collect/discovery/index.ts';
+import {
   type Decoder,
   decode,
   hasAuthentication,
@@ -10,10 +15,9 @@ import {
   relabelConfigs,
   sigv4,
   tlsConfig,
-} from '../../config/index.ts';
-import { checkStaticTargets, type DiscoveryConfig, discoverySections } from '../../discovery/index.ts';
-import { headerProblem } from '../../remote/settings.ts';
-import type { TracingConfig } from '../../tracing/index.ts';
+} from '../../lib/config/index.ts';
+import type { TracingConfig } from '../../lib/tracing/index.ts';
+import { headerProblem } from '../../remote/protocol/settings.ts';
 import type {
   AlertingConfig,
   AlertmanagerEndpointConfig,

@@ -3,9 +3,9 @@
 import { hash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
-import type { Access } from '../../access/index.ts';
-import type { AlertmanagerConfig } from '../../alertmanager/index.ts';
-import { groupsById, type RuleGroupConfig } from '../../rules/index.ts';
+import type { AlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
+import { groupsById, type RuleGroupConfig } from '../../alerts/rules/index.ts';
+import type { Access } from '../../server/access/index.ts';
 import type { PrometheusConfig } from './config.ts';
 
 const namesShownMax = 15;

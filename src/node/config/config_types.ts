@@ -1,10 +1,10 @@
 // The whole of prometheus.yml as a value, with each module's sections. Only this module knows them all.
 
-import type { HttpClientConfig, RelabelConfig, SigV4Config } from '../../config/index.ts';
-import type { DiscoveryConfig } from '../../discovery/index.ts';
-import type { RemoteReadConfig, RemoteWriteConfig } from '../../remote/index.ts';
-import type { GlobalConfig, ScrapeConfig } from '../../scrape/index.ts';
-import type { TracingConfig } from '../../tracing/index.ts';
+import type { DiscoveryConfig } from '../../collect/discovery/index.ts';
+import type { GlobalConfig, ScrapeConfig } from '../../collect/scrape/index.ts';
+import type { HttpClientConfig, RelabelConfig, SigV4Config } from '../../lib/config/index.ts';
+import type { TracingConfig } from '../../lib/tracing/index.ts';
+import type { RemoteReadConfig, RemoteWriteConfig } from '../../remote/protocol/index.ts';
 
 /** One `alerting.alertmanagers` entry. */
 export interface AlertmanagerEndpointConfig {

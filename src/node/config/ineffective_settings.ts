@@ -1,5 +1,5 @@
 /** Lists flags and settings that have no effect among the node's problems, which `cluster status` shows. */
-import { Problems, type Registry } from '../../base/index.ts';
+import { Problems, type Registry } from '../../lib/base/index.ts';
 import { featuresWithoutEffect } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { ineffectiveOperatorFlags } from '../flags/kubernetes_flags.ts';

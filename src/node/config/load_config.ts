@@ -1,10 +1,10 @@
 /** Everything that a node reads at start and at reload, read whole before any of it is applied. */
 
-import { type Access, loadAccess } from '../../access/index.ts';
-import { type AlertmanagerConfig, loadAlertmanagerConfig } from '../../alertmanager/index.ts';
-import { secretReferenceWarnings } from '../../http/index.ts';
-import { emptyPolicy, type Policy, parsePolicy } from '../../policy/index.ts';
-import type { RuleGroupConfig } from '../../rules/index.ts';
+import { type AlertmanagerConfig, loadAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
+import type { RuleGroupConfig } from '../../alerts/rules/index.ts';
+import { secretReferenceWarnings } from '../../lib/http/index.ts';
+import { type Access, loadAccess } from '../../server/access/index.ts';
+import { emptyPolicy, type Policy, parsePolicy } from '../../storage/policy/index.ts';
 import {
   type FileReader,
   findRuleFiles,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import test from 'node:test';
-import { withFolder } from '../../tsdb/testing/fixtures.ts';
+import { withFolder } from '../../storage/tsdb/testing/fixtures.ts';
 import { openDataDirectory } from '../storage/data_directory.ts';
 import { resolveNodeFlags } from './flag_values.ts';
 

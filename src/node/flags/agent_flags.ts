@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { parseDuration } from '../../model/index.ts';
+import { parseDuration } from '../../lib/model/index.ts';
 import { agentFile, identityFile } from '../storage/data_directory.ts';
 import type { ClusterFlags } from './cluster_flags.ts';
 import { nonEmpty, parseSwitch } from './flag_parsers.ts';

@@ -1,5 +1,5 @@
-import { parseGoDuration } from '../../config/index.ts';
-import { parseDuration } from '../../model/index.ts';
+import { parseGoDuration } from '../../lib/config/index.ts';
+import { parseDuration } from '../../lib/model/index.ts';
 import { parseSwitch, wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 

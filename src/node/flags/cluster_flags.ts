@@ -1,5 +1,5 @@
 import type { NodeRole } from '../../cluster/index.ts';
-import { parseByteSize } from '../../config/index.ts';
+import { parseByteSize } from '../../lib/config/index.ts';
 import {
   identifier,
   identity,

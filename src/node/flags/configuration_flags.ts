@@ -1,4 +1,4 @@
-import { parseDuration } from '../../model/index.ts';
+import { parseDuration } from '../../lib/model/index.ts';
 import { identity } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 

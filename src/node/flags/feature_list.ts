@@ -1,5 +1,5 @@
 /** What this node can do, by category, in the names of Prometheus' /api/v1/features: tools look here before they ask. */
-import { functionSignatures } from '../../promql/language.ts';
+import { functionSignatures } from '../../query/promql/language.ts';
 import { engineFeatures } from './features.ts';
 import type { NodeFlags } from './flags.ts';
 

@@ -1,6 +1,7 @@
 /** The names of --enable-feature: those that change the query engine, and those that are always on. */
-import type { EngineFeatures } from '../../promql/index.ts';
-import { scrapeFeatureNames } from '../../scrape/settings.ts';
+
+import { scrapeFeatureNames } from '../../collect/scrape/settings.ts';
+import type { EngineFeatures } from '../../query/promql/index.ts';
 
 const engineFlags: Readonly<Record<string, keyof EngineFeatures>> = {
   'promql-experimental-functions': 'experimentalFunctions',

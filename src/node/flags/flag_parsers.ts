@@ -1,7 +1,7 @@
 /** How the texts of flags are read: each throws an Error with what is wrong. */
 import { isIP } from 'node:net';
-import { parseGoUrl } from '../../config/index.ts';
-import { AnchoredRegex } from '../../model/index.ts';
+import { parseGoUrl } from '../../lib/config/index.ts';
+import { AnchoredRegex } from '../../lib/model/index.ts';
 
 export const identity = (text: string): string => text;
 

@@ -1,6 +1,6 @@
 // Every flag of `torchring node` in one table: name, value, default, help, and whether it does anything yet.
 // Names and defaults are Prometheus' own where Prometheus has the flag.
-import { formatDuration } from '../../model/index.ts';
+import { formatDuration } from '../../lib/model/index.ts';
 import { agentFlags } from './agent_flags.ts';
 import { alertingFlags } from './alerting_flags.ts';
 import { clusterFlags } from './cluster_flags.ts';

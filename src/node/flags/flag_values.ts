@@ -1,7 +1,7 @@
 // From texts given on the command line or in the environment to typed flags. The command line wins over the
 // environment, the environment over the default.
 
-import { errorText } from '../../base/index.ts';
+import { errorText } from '../../lib/base/index.ts';
 import { agentOverrides } from './agent_flags.ts';
 import { parseSwitch } from './flag_parsers.ts';
 import type { FlagSpec } from './flag_spec.ts';

@@ -1,5 +1,5 @@
-import type { LogFormat, LogLevel } from '../../base/index.ts';
-import { logLevels } from '../../base/index.ts';
+import type { LogFormat, LogLevel } from '../../lib/base/index.ts';
+import { logLevels } from '../../lib/base/index.ts';
 import { oneOf } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 

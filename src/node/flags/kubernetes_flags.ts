@@ -1,4 +1,4 @@
-import { extraOperatorKinds } from '../../operator/index.ts';
+import { extraOperatorKinds } from '../../collect/kubernetes/index.ts';
 import { identity, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 

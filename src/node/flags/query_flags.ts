@@ -1,5 +1,5 @@
-import { parseByteSize } from '../../config/index.ts';
-import { parseDuration } from '../../model/index.ts';
+import { parseByteSize } from '../../lib/config/index.ts';
+import { parseDuration } from '../../lib/model/index.ts';
 import { defaultBudgets } from '../memory_budgets.ts';
 import { parseSwitch, wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';

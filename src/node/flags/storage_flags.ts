@@ -1,6 +1,6 @@
-import { parseByteSize } from '../../config/index.ts';
-import { parseDuration } from '../../model/index.ts';
-import type { EngineName } from '../../tsdb/index.ts';
+import { parseByteSize } from '../../lib/config/index.ts';
+import { parseDuration } from '../../lib/model/index.ts';
+import type { EngineName } from '../../storage/tsdb/index.ts';
 import { nonEmpty, oneOf, wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 

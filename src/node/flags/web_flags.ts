@@ -1,4 +1,4 @@
-import { parseDuration } from '../../model/index.ts';
+import { parseDuration } from '../../lib/model/index.ts';
 import {
   addresses,
   externalUrl,

@@ -4,8 +4,8 @@ import {
   type KubernetesObject,
   kubernetesAccess,
   watchKubernetes,
-} from '../../discovery/index.ts';
-import type { DashboardCatalog } from '../../web/index.ts';
+} from '../../collect/discovery/index.ts';
+import type { DashboardCatalog } from '../../server/web/index.ts';
 import type { KubernetesFlags } from '../flags/kubernetes_flags.ts';
 
 type ConfigMap = KubernetesObject & { readonly data?: Readonly<Record<string, string>> };

@@ -1,7 +1,8 @@
 /** The operator's enforced namespace label and enforced limits, which keep one namespace's objects from affecting others. */
-import { Matcher } from '../../model/index.ts';
-import type { Translation } from '../../operator/index.ts';
-import { type ParserOptions, parseExpr, printExpr, selectorsOf } from '../../promql/language.ts';
+
+import type { Translation } from '../../collect/kubernetes/index.ts';
+import { Matcher } from '../../lib/model/index.ts';
+import { type ParserOptions, parseExpr, printExpr, selectorsOf } from '../../query/promql/language.ts';
 import { parseLimit } from '../flags/kubernetes_flags.ts';
 import type { ObjectConfig } from './object_config.ts';
 

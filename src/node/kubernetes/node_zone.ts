@@ -1,11 +1,12 @@
 /** Reads the zone from the Kubernetes node, because a pod cannot get a node's labels through its environment. */
-import { errorText } from '../../base/index.ts';
+
 import {
   type DiscoveryDeps,
   KubernetesClient,
   type KubernetesObject,
   kubernetesAccess,
-} from '../../discovery/index.ts';
+} from '../../collect/discovery/index.ts';
+import { errorText } from '../../lib/base/index.ts';
 import type { NodeFlags } from '../flags/flags.ts';
 
 const deadlineMs = 10_000;

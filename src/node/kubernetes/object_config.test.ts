@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LabelsBuilder } from '../../model/index.ts';
-import { type OperatorKind, translate } from '../../operator/index.ts';
-import { populateTarget } from '../../scrape/settings.ts';
+import { type OperatorKind, translate } from '../../collect/kubernetes/index.ts';
+import { populateTarget } from '../../collect/scrape/settings.ts';
+import { LabelsBuilder } from '../../lib/model/index.ts';
 import { parsePrometheusConfig } from '../config/config.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { withLimits, withNamespaceLabel } from './enforcement.ts';

@@ -1,12 +1,12 @@
 /** Validates one translated object like a configuration file, and adds valid ones to the node's configuration. */
 import { createSecureContext } from 'node:tls';
-import { type AlertmanagerConfig, parseAlertmanagerConfig } from '../../alertmanager/index.ts';
-import { errorText } from '../../base/index.ts';
-import { ConfigError, type TlsConfig } from '../../config/index.ts';
-import { openDispatcher } from '../../http/index.ts';
-import type { Translation } from '../../operator/index.ts';
-import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../rules/index.ts';
-import { Relabeler } from '../../scrape/settings.ts';
+import { type AlertmanagerConfig, parseAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
+import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../alerts/rules/index.ts';
+import type { Translation } from '../../collect/kubernetes/index.ts';
+import { Relabeler } from '../../collect/scrape/settings.ts';
+import { errorText } from '../../lib/base/index.ts';
+import { ConfigError, type TlsConfig } from '../../lib/config/index.ts';
+import { openDispatcher } from '../../lib/http/index.ts';
 import { type PrometheusConfig, parseExtraJobs, placesOf } from '../config/config.ts';
 import { validateNotificationTemplate } from '../config/config_files.ts';
 import type { LoadedConfig } from '../config/load_config.ts';

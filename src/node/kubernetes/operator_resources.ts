@@ -3,10 +3,19 @@
  * objects itself, as it does its files. Until it can, it uses those of a peer. Secrets never travel between nodes.
  */
 import type { PeerLists } from '../../actors/index.ts';
-import { delay, errorText, Gauge, type Problem, Problems, type Timer } from '../../base/index.ts';
-import { KubernetesClient, kubernetesAccess, serviceAccountDirectory } from '../../discovery/index.ts';
-import { type OperatorKind, operatorKinds, type Translation, translate } from '../../operator/index.ts';
-import type { DashboardCatalog } from '../../web/index.ts';
+import {
+  KubernetesClient,
+  kubernetesAccess,
+  serviceAccountDirectory,
+} from '../../collect/discovery/index.ts';
+import {
+  type OperatorKind,
+  operatorKinds,
+  type Translation,
+  translate,
+} from '../../collect/kubernetes/index.ts';
+import { delay, errorText, Gauge, type Problem, Problems, type Timer } from '../../lib/base/index.ts';
+import type { DashboardCatalog } from '../../server/web/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { digestOf } from '../config/config_summary.ts';
 import type { LoadedConfig } from '../config/load_config.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/index.ts';
+import { silentLogger } from '../../lib/base/index.ts';
 import { Scaling, type ScalingCluster } from './scaling.ts';
 
 function setUp(nodeId: string, statuses: Record<string, string>, stopped: string[] = []) {

@@ -1,6 +1,7 @@
 /** Keeps the cluster's members equal to the pods of a StatefulSet. It needs no hook, so every way of scaling works. */
-import { errorText, type Logger } from '../../base/index.ts';
+
 import { type ClusterNode, isLiving } from '../../cluster/index.ts';
+import { errorText, type Logger } from '../../lib/base/index.ts';
 
 export interface StatefulSetSpec {
   readonly replicas?: number;

@@ -4,9 +4,9 @@ import {
   type KubernetesObject,
   kubernetesAccess,
   watchKubernetes,
-} from '../../discovery/index.ts';
-import { compareBytes } from '../../model/index.ts';
-import { extraOperatorKinds, type OperatorKind, operatorKinds } from '../../operator/index.ts';
+} from '../../collect/discovery/index.ts';
+import { extraOperatorKinds, type OperatorKind, operatorKinds } from '../../collect/kubernetes/index.ts';
+import { compareBytes } from '../../lib/model/index.ts';
 import type { KubernetesFlags } from '../flags/kubernetes_flags.ts';
 
 export interface SelectedObject {

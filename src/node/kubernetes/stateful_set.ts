@@ -1,5 +1,5 @@
 /** Watches the node's StatefulSet, runs `Scaling` on it, and delays the stop of a node that is scaled away. */
-import { delay, type Timer } from '../../base/index.ts';
+
 import type { ClusterNode } from '../../cluster/index.ts';
 import {
   type KubernetesObject,
@@ -7,7 +7,8 @@ import {
   ownNamespace,
   type WatchedObjects,
   watchKubernetes,
-} from '../../discovery/index.ts';
+} from '../../collect/discovery/index.ts';
+import { delay, type Timer } from '../../lib/base/index.ts';
 import type { NodeContext } from '../wiring/context.ts';
 import { Scaling, type StatefulSetSpec } from './scaling.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { parseExpr, selectorsOf } from '../../promql/language.ts';
+import { parseExpr, selectorsOf } from '../../query/promql/language.ts';
 import { dashboardMetrics, namedMetrics } from './named_metrics.ts';
 
 test('names and patterns are found, and labels, functions, strings and comments are not', () => {

@@ -1,8 +1,8 @@
 /** How often the requests to this node have named each metric. The counts are saved in the data directory. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Clock, errorText, type Logger, type Timer } from '../../base/index.ts';
-import { replaceFile, unlessMissing } from '../../disk/index.ts';
+import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import { replaceFile, unlessMissing } from '../../storage/disk/index.ts';
 import { type MetricKey, namedMetrics } from './named_metrics.ts';
 
 const formatVersion = 1;

@@ -1,7 +1,7 @@
 /** Joins the metrics in the head with the requests, rules and dashboards that name them. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { MetricUseRecord } from '../../api/index.ts';
-import { AnchoredRegex, BadRegexError } from '../../model/index.ts';
+import { AnchoredRegex, BadRegexError } from '../../lib/model/index.ts';
+import type { MetricUseRecord } from '../../server/api/index.ts';
 import type { MetricKey } from './named_metrics.ts';
 import type { UseCount } from './use_counts.ts';
 

@@ -1,6 +1,5 @@
 /** `torchring cluster recover`: surveys the Raft logs of all running nodes, and has the most complete one continued. */
 import { jsonMessages } from '../../actors/index.ts';
-import { CodedError, errorText } from '../../base/index.ts';
 import {
   type ClusterNode,
   isLiving,
@@ -11,7 +10,14 @@ import {
   type RecoveryPlan,
   type RecoveryRequest,
 } from '../../cluster/index.ts';
-import { type ActorRef, type ActorSystem, type NodeLink, type ReplyTo, settle } from '../../runtime/index.ts';
+import { CodedError, errorText } from '../../lib/base/index.ts';
+import {
+  type ActorRef,
+  type ActorSystem,
+  type NodeLink,
+  type ReplyTo,
+  settle,
+} from '../../lib/runtime/index.ts';
 
 const kind = 'recovery';
 const reportDeadlineMs = 5_000;

@@ -1,6 +1,6 @@
 /** The secret that the nodes of a cluster share. */
 import { readFileSync } from 'node:fs';
-import { ClusterOptionError } from '../../rpc/index.ts';
+import { ClusterOptionError } from '../../lib/rpc/index.ts';
 
 /**
  * `file` is empty for a cluster without a secret. Throws ClusterOptionError if the file is empty, which would admit

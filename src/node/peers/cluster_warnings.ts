@@ -1,6 +1,7 @@
 /** Reports a cluster port without authentication, and members that hold back the features of this version. */
-import { type Logger, type Problem, problemKinds } from '../../base/index.ts';
+
 import { type ClusterNode, memberHasVersion } from '../../cluster/index.ts';
+import { type Logger, type Problem, problemKinds } from '../../lib/base/index.ts';
 import type { NodeFlags } from '../flags/flags.ts';
 
 const unauthenticated: Problem = {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
-import { CodedError, silentLogger } from '../../base/index.ts';
 import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
-import { DeterministicScheduler, TestInbox } from '../../runtime/testing/index.ts';
+import { CodedError, silentLogger } from '../../lib/base/index.ts';
+import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
 import { keepDeclared } from './declaration.ts';
 
 test('workers are asked with the current shard table until they have declared all their data', async () => {

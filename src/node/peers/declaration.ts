@@ -4,8 +4,8 @@
  * handoff for every shard.
  */
 import type { LocalWorkers } from '../../actors/index.ts';
-import { type Clock, CodedError, delay, errorText, type Logger } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
+import { type Clock, CodedError, delay, errorText, type Logger } from '../../lib/base/index.ts';
 
 const requestDeadlineMs = 60_000;
 const catchUpMs = 5_000;

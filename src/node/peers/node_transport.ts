@@ -2,7 +2,7 @@
 import { create } from '@bufbuild/protobuf';
 import { EnvelopeSchema } from '../../../proto/gen/torchring/v1/node_pb.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import type { NodeTransport } from '../../runtime/index.ts';
+import type { NodeTransport } from '../../lib/runtime/index.ts';
 
 const deliverDeadlineMs = 5_000;
 

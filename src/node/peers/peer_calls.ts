@@ -1,8 +1,8 @@
 /** The cluster as the control actor uses it. */
 import type { Peers, SyncChange } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type Pipe, requestKinds } from '../../rpc/index.ts';
-import type { StoreLayout } from '../../shards/index.ts';
+import { type Pipe, requestKinds } from '../../lib/rpc/index.ts';
+import type { StoreLayout } from '../../storage/shards/index.ts';
 
 const pingDeadlineMs = 1_000;
 

@@ -2,8 +2,9 @@
  * The first step of a clean stop: the node announces it, and keeps scraping and accepting writes until the leader has
  * made other in-sync replicas the owners of its shards.
  */
-import type { Clock, Logger } from '../../base/index.ts';
+
 import { type ClusterNode, isLiving } from '../../cluster/index.ts';
+import type { Clock, Logger } from '../../lib/base/index.ts';
 
 interface Deps {
   readonly cluster: Pick<

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Labels } from '../../model/index.ts';
-import { parsePolicy } from '../../policy/index.ts';
-import { RefusedSeries, SeriesQuotas } from '../../tsdb/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import { parsePolicy } from '../../storage/policy/index.ts';
+import { RefusedSeries, SeriesQuotas } from '../../storage/tsdb/index.ts';
 import { areComplete, divide, fullGroupsOf, grantsFor } from './allowances.ts';
 
 const maxSeries = 1000;

@@ -1,6 +1,6 @@
 /** Divides each series limit among the workers. Pure. See docs/design/series-limits.md. */
 import type { QuotaReport } from '../../actors/index.ts';
-import { assert } from '../../base/index.ts';
+import { assert } from '../../lib/base/index.ts';
 
 interface Use {
   readonly share: number;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '../../base/index.ts';
 import type { ClusterHooks, ControlCommand, KeyedEntry } from '../../cluster/index.ts';
-import { parsePolicy } from '../../policy/index.ts';
-import { VirtualClock } from '../../runtime/testing/index.ts';
+import { silentLogger } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/runtime/testing/index.ts';
+import { parsePolicy } from '../../storage/policy/index.ts';
 import { PolicyAgreement, policyInForce } from './policy_agreement.ts';
 
 const withLabel = (label: string) => parsePolicy(`tenants: {label: ${label}}`, 'policy.yml');

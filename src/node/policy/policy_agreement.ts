@@ -3,7 +3,8 @@
  * policy file. A node whose digest is that of more than half of the members then commits the policy itself, so a node
  * with an old file changes nothing, even as the leader.
  */
-import { neverMs, putJson, readJson } from '../../alerting/index.ts';
+import { neverMs, putJson, readJson } from '../../alerts/state/index.ts';
+import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
 import {
   type Clock,
   CodedError,
@@ -11,8 +12,7 @@ import {
   type Logger,
   type Problem,
   type Timer,
-} from '../../base/index.ts';
-import type { ClusterNode, EntryUpdate, KeyedEntry } from '../../cluster/index.ts';
+} from '../../lib/base/index.ts';
 import {
   type ChangedPolicy,
   changeTo,
@@ -20,7 +20,7 @@ import {
   historyOf,
   isUndone,
   type Policy,
-} from '../../policy/index.ts';
+} from '../../storage/policy/index.ts';
 import { digestOf } from '../config/config_summary.ts';
 
 const inForceKey = 'in-force';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parsePolicy } from '../../policy/index.ts';
+import { parsePolicy } from '../../storage/policy/index.ts';
 import { obstacleOf } from './target_spreader.ts';
 
 test('a target is not spread where its series would then be refused', () => {

@@ -2,8 +2,9 @@
  * Runs on a node with `--shadow`, and finds the members that run without it. Such a cluster sends only a part of its
  * alerts and samples. A missed page is worse than a duplicate, so this node also passes the leadership to one of them.
  */
-import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../base/index.ts';
+
 import { type ClusterNode, type Member, memberHasVersion } from '../../cluster/index.ts';
+import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../lib/base/index.ts';
 
 const checkIntervalMs = 5_000;
 

@@ -1,7 +1,8 @@
 /** The alerts that a node with `--shadow` would have posted to `alerting.alertmanagers`. */
-import type { Clock } from '../../base/index.ts';
-import { shownUrl } from '../../http/index.ts';
-import type { PostedAlert } from '../../rules/index.ts';
+
+import type { PostedAlert } from '../../alerts/rules/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
+import { shownUrl } from '../../lib/http/index.ts';
 
 const alertsMax = 200;
 

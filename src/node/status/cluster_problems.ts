@@ -1,7 +1,8 @@
 /** The problems that follow from the member list and the shard table. Every node derives them for itself. Pure. */
-import type { ClusterMemberView, ClusterState } from '../../api/index.ts';
-import type { Problem } from '../../base/index.ts';
-import { formatDuration } from '../../model/index.ts';
+
+import type { Problem } from '../../lib/base/index.ts';
+import { formatDuration } from '../../lib/model/index.ts';
+import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
 
 export interface ClusterFacts {
   readonly view: ClusterState;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Registry, systemClock } from '../../base/index.ts';
 import { type Member, singleEntry } from '../../cluster/index.ts';
+import { Registry, systemClock } from '../../lib/base/index.ts';
 import { ClusterStatus } from './cluster_status.ts';
 import { registerStatusMetrics } from './status_metrics.ts';
 

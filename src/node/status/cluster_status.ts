@@ -1,9 +1,10 @@
 /** Gathers what the verdict is derived from, for `/api/v1/cluster` and for the status metrics. */
-import type { ClusterState, ClusterView, Verdict } from '../../api/index.ts';
-import { type Clock, delay, type Problem } from '../../base/index.ts';
+
 import type { ClusterNode } from '../../cluster/index.ts';
-import type { MoveReport } from '../../replication/index.ts';
-import { type StoreLayout, workerOfShard } from '../../shards/index.ts';
+import { type Clock, delay, type Problem } from '../../lib/base/index.ts';
+import type { ClusterState, ClusterView, Verdict } from '../../server/api/index.ts';
+import type { MoveReport } from '../../storage/replication/index.ts';
+import { type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
 import { clusterView, type KnownCluster } from '../backends/cluster_view.ts';
 import { withProgress } from '../backends/movements.ts';
 import type { Reports } from '../backends/reports.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Clock } from '../../base/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
 import { StallWatch } from './stall_watch.ts';
 
 /** The problems after a minute in which the thread is stopped for the first part of every period. */

@@ -2,7 +2,7 @@
  * Measures how much of the time this thread cannot run, as under a CPU limit, swapping or pauses of a virtual machine.
  * Gossip misses that: a node that runs for a moment every second refutes each suspicion in time.
  */
-import type { Clock, Problem, Timer } from '../../base/index.ts';
+import type { Clock, Problem, Timer } from '../../lib/base/index.ts';
 
 const intervalMs = 500;
 const probesMax = 60;

@@ -1,6 +1,7 @@
 /** The verdict as metrics. Their maximum over all nodes is the verdict of `cluster status`. */
-import type { Verdict } from '../../api/index.ts';
-import { Gauge, type Registry } from '../../base/index.ts';
+
+import { Gauge, type Registry } from '../../lib/base/index.ts';
+import type { Verdict } from '../../server/api/index.ts';
 
 const levels = { ok: 0, warning: 1, error: 2 } as const;
 

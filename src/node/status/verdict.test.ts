@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClusterMemberView, ClusterState } from '../../api/index.ts';
-import { type ProblemCode, problemKinds } from '../../base/index.ts';
+import { type ProblemCode, problemKinds } from '../../lib/base/index.ts';
+import type { ClusterMemberView, ClusterState } from '../../server/api/index.ts';
 import type { ClusterFacts } from './cluster_problems.ts';
 import { verdictOf } from './verdict.ts';
 

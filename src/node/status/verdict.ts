@@ -1,6 +1,7 @@
 /** The one verdict that `cluster status`, the UI and the status metrics show. Pure. */
-import type { StatusProblem, Verdict } from '../../api/index.ts';
-import { type Problem, problemKinds } from '../../base/index.ts';
+
+import { type Problem, problemKinds } from '../../lib/base/index.ts';
+import type { StatusProblem, Verdict } from '../../server/api/index.ts';
 import { type ClusterFacts, clusterProblems } from './cluster_problems.ts';
 
 export function verdictOf(facts: ClusterFacts): Verdict {

@@ -5,8 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { CodedError, errorText } from '../../base/index.ts';
-import type { EngineName } from '../../tsdb/index.ts';
+import { CodedError, errorText } from '../../lib/base/index.ts';
+import type { EngineName } from '../../storage/tsdb/index.ts';
 
 const formatVersion = 1;
 export const identityFile = 'node.json';

@@ -6,7 +6,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import type { FsyncPolicy } from '../../tsdb/index.ts';
+import type { FsyncPolicy } from '../../storage/tsdb/index.ts';
 
 const fileName = 'unsynced';
 /** In a container, this is the host's boot ID. */

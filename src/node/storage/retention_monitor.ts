@@ -1,8 +1,8 @@
 /** Polls what retention has left on every node, and passes what follows from it to this node's workers. */
 import type { LocalWorkers } from '../../actors/index.ts';
-import type { NodeClock, Timer } from '../../base/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type RetentionReport, unevenRetention } from '../../shards/index.ts';
+import type { NodeClock, Timer } from '../../lib/base/index.ts';
+import { type RetentionReport, unevenRetention } from '../../storage/shards/index.ts';
 
 interface Deps {
   readonly cluster: Pick<ClusterNode, 'nodeId' | 'table' | 'member'>;

@@ -1,9 +1,9 @@
 /** What the configuration file says of storage, over what the flags say: the file may change while the node runs. */
 import { statfsSync } from 'node:fs';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../model/index.ts';
-import { historyOf } from '../../policy/index.ts';
-import type { StoreSettings } from '../../tsdb/index.ts';
+import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
+import { historyOf } from '../../storage/policy/index.ts';
+import type { StoreSettings } from '../../storage/tsdb/index.ts';
 import type { StorageConfig } from '../config/config_types.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { policyInForce } from '../policy/policy_agreement.ts';

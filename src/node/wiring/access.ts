@@ -1,7 +1,8 @@
 /** Wires access control and tenants to the node's configuration and its Raft group. */
-import { type AccessControl, AuditLog, Authenticator, Sessions } from '../../access/index.ts';
+
 import type { ClusterNode } from '../../cluster/index.ts';
-import type { WebSettings } from '../../web/index.ts';
+import { type AccessControl, AuditLog, Authenticator, Sessions } from '../../server/access/index.ts';
+import type { WebSettings } from '../../server/web/index.ts';
 import { RaftRecords } from '../access/raft_records.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import { agreedSection } from '../policy/policy_agreement.ts';

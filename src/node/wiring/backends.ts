@@ -1,6 +1,6 @@
 /** Wires the backends of the HTTP APIs. They exist before the services do, and respond "unavailable" until then. */
 
-import { ruleGroupKey } from '../../rules/index.ts';
+import { ruleGroupKey } from '../../alerts/rules/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
 import { inspectionBackend } from '../backends/inspection_backend.ts';
 import { metricUseBackend, type UsedNode } from '../backends/metric_use_backend.ts';

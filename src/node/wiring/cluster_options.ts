@@ -2,8 +2,8 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterOptions } from '../../cluster/index.ts';
-import { formatHostPort } from '../../rpc/index.ts';
-import { hostAndPort } from '../../web/index.ts';
+import { formatHostPort } from '../../lib/rpc/index.ts';
+import { hostAndPort } from '../../server/web/index.ts';
 import { seedAddresses } from '../flags/cluster_flags.ts';
 import { readSecret } from '../peers/cluster_secret.ts';
 import { version } from '../version.ts';

@@ -1,16 +1,16 @@
 /** The dependencies that the wiring files share. The simulator supplies virtual ones. */
 
 import { LocalWorkers } from '../../actors/index.ts';
-import type { Notifiers } from '../../alertmanager/index.ts';
-import { type Clock, type Logger, NodeClock, type Random, type Registry } from '../../base/index.ts';
+import type { Notifiers } from '../../alerts/alertmanager/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { createDiscoveryMetrics, type DiscoveryDeps } from '../../discovery/index.ts';
-import { QueryMetrics } from '../../reads/index.ts';
-import type { MoveBudget } from '../../replication/index.ts';
-import type { OpenPorts } from '../../rpc/index.ts';
-import { ActorSystem, type NodeLink } from '../../runtime/index.ts';
-import { Tracing } from '../../tracing/index.ts';
-import type { WebSettings } from '../../web/index.ts';
+import { createDiscoveryMetrics, type DiscoveryDeps } from '../../collect/discovery/index.ts';
+import { type Clock, type Logger, NodeClock, type Random, type Registry } from '../../lib/base/index.ts';
+import type { OpenPorts } from '../../lib/rpc/index.ts';
+import { ActorSystem, type NodeLink } from '../../lib/runtime/index.ts';
+import { Tracing } from '../../lib/tracing/index.ts';
+import { QueryMetrics } from '../../query/serving/index.ts';
+import type { WebSettings } from '../../server/web/index.ts';
+import type { MoveBudget } from '../../storage/replication/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { QueryLog } from '../query_log.ts';
 import { version } from '../version.ts';

@@ -6,7 +6,7 @@ import {
   TargetAssigner,
   withLastTargets,
 } from '../../actors/index.ts';
-import { createDiscovery } from '../../discovery/index.ts';
+import { createDiscovery } from '../../collect/discovery/index.ts';
 import { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { ClusterContext } from './context.ts';
 

@@ -1,9 +1,9 @@
 /** The node's HTTP listeners and the routes mounted on them. */
 import type { FastifyInstance } from 'fastify';
-import { type AccessControl, accessRoutes, controlAccess } from '../../access/index.ts';
-import { alertmanagerApi, needs, prometheusApi, pushgatewayApi } from '../../api/index.ts';
-import { delay } from '../../base/index.ts';
-import { AnchoredRegex } from '../../model/index.ts';
+import { delay } from '../../lib/base/index.ts';
+import { AnchoredRegex } from '../../lib/model/index.ts';
+import { type AccessControl, accessRoutes, controlAccess } from '../../server/access/index.ts';
+import { alertmanagerApi, needs, prometheusApi, pushgatewayApi } from '../../server/api/index.ts';
 import {
   DashboardCatalog,
   type HttpListener,
@@ -11,7 +11,7 @@ import {
   registerUi,
   routePrefix,
   type WebSettings,
-} from '../../web/index.ts';
+} from '../../server/web/index.ts';
 import type { Backends } from './backends.ts';
 import { reachableAddress } from './cluster_options.ts';
 import type { NodeContext } from './context.ts';

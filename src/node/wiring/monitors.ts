@@ -1,5 +1,5 @@
 /** Wires the comparison of this node's clock and retention with those of its peers. */
-import type { RetentionReport } from '../../shards/index.ts';
+import type { RetentionReport } from '../../storage/shards/index.ts';
 import type { Reports } from '../backends/reports.ts';
 import { ClockMonitor, type ClockReading } from '../clocks/clock_monitor.ts';
 import { RetentionMonitor } from '../storage/retention_monitor.ts';

@@ -1,6 +1,6 @@
 /** Wires the agreement on the policy file, and its series limits. */
-import { Problems } from '../../base/index.ts';
-import type { Policy } from '../../policy/index.ts';
+import { Problems } from '../../lib/base/index.ts';
+import type { Policy } from '../../storage/policy/index.ts';
 import type { Reports } from '../backends/reports.ts';
 import { PolicyAgreement } from '../policy/policy_agreement.ts';
 import { SeriesLimitRounds } from '../policy/series_limit_rounds.ts';

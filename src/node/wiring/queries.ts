@@ -1,6 +1,6 @@
 /** Wires the query service. */
 import { QueryService } from '../../actors/index.ts';
-import type { PresentTable } from '../../shards/index.ts';
+import type { PresentTable } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
 export function wireQueries(context: ClusterContext, table: PresentTable): QueryService {

@@ -5,8 +5,8 @@
 
 import type { QueryService } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { NodeLink } from '../../runtime/index.ts';
-import { PresentTable } from '../../shards/index.ts';
+import { NodeLink } from '../../lib/runtime/index.ts';
+import { PresentTable } from '../../storage/shards/index.ts';
 import { Reports } from '../backends/reports.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
 import { ClusterRecovery } from '../peers/cluster_recovery.ts';

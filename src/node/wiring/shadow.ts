@@ -1,5 +1,5 @@
 /** Wires the status of `--shadow`, and this node's part of /api/v1/status/shadow. */
-import { shownUrl } from '../../http/index.ts';
+import { shownUrl } from '../../lib/http/index.ts';
 import type { Reports } from '../backends/reports.ts';
 import type { PrometheusConfig } from '../config/config_types.ts';
 import { ShadowPeers } from '../shadow/shadow_peers.ts';

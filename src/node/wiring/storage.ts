@@ -1,6 +1,6 @@
 /** Wires the control thread's part in storage: replication traffic, deletions and the admin operations. */
 import { controlName, controlProps } from '../../actors/index.ts';
-import { Deletions } from '../../replication/index.ts';
+import { Deletions } from '../../storage/replication/index.ts';
 import { Admin, actOnStores } from '../backends/admin.ts';
 import { keepDeclared } from '../peers/declaration.ts';
 import { ClusterPeers } from '../peers/peer_calls.ts';

@@ -7,8 +7,8 @@ import {
   type Problem,
   Problems,
   type Registry,
-} from '../../base/index.ts';
-import { SeriesQuotas, SeriesReserve } from '../../tsdb/index.ts';
+} from '../../lib/base/index.ts';
+import { SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
 import { MemoryPressure } from './memory_pressure.ts';
 
 interface MemoryGuard {

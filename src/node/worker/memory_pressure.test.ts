@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../runtime/testing/index.ts';
+import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { defaultBudgets } from '../memory_budgets.ts';
 import { MemoryPressure } from './memory_pressure.ts';
 

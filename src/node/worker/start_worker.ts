@@ -16,10 +16,19 @@ import {
   workerProps,
   writerNotes,
 } from '../../actors/index.ts';
-import { type Clock, type Logger, NodeClock, type Random, Registry } from '../../base/index.ts';
-import { ReceivedWrites, Router } from '../../ingest/index.ts';
-import { Engine, type EngineFeatures } from '../../promql/index.ts';
-import type { QueryLimits } from '../../reads/index.ts';
+import type { createHttpClient } from '../../collect/scrape/index.ts';
+import { type Clock, type Logger, NodeClock, type Random, Registry } from '../../lib/base/index.ts';
+import type { ListenerOptions, openListener as OpenListener, OpenPorts } from '../../lib/rpc/index.ts';
+import {
+  type ActorRef,
+  ActorSystem,
+  connectThread,
+  type LinkPort,
+  type ThreadLink,
+} from '../../lib/runtime/index.ts';
+import { Tracing } from '../../lib/tracing/index.ts';
+import { Engine, type EngineFeatures } from '../../query/promql/index.ts';
+import type { QueryLimits } from '../../query/serving/index.ts';
 import {
   type AskingQuery,
   createQueryCache,
@@ -27,7 +36,8 @@ import {
   Lookups,
   Queries,
   RemoteReplicas,
-} from '../../reads/index.ts';
+} from '../../query/serving/index.ts';
+import { ReceivedWrites, Router } from '../../storage/ingest/index.ts';
 import {
   AntiEntropy,
   type DiskMessage,
@@ -36,25 +46,15 @@ import {
   Moves,
   Replication,
   startRepair,
-} from '../../replication/index.ts';
-import type { ListenerOptions, openListener as OpenListener, OpenPorts } from '../../rpc/index.ts';
-import {
-  type ActorRef,
-  ActorSystem,
-  connectThread,
-  type LinkPort,
-  type ThreadLink,
-} from '../../runtime/index.ts';
-import type { createHttpClient } from '../../scrape/index.ts';
-import type { ControlMessage } from '../../shards/index.ts';
+} from '../../storage/replication/index.ts';
+import type { ControlMessage } from '../../storage/shards/index.ts';
 import {
   ClusterView,
   HostedShards,
   PeerChannel,
   type StoreLayout,
   WorkerConnections,
-} from '../../shards/index.ts';
-import { Tracing } from '../../tracing/index.ts';
+} from '../../storage/shards/index.ts';
 import {
   type BlockCopy,
   DiskStoreFiles,
@@ -65,7 +65,7 @@ import {
   type ShardReader,
   type StoreFiles,
   type StoreSettings,
-} from '../../tsdb/index.ts';
+} from '../../storage/tsdb/index.ts';
 import { guardMemory } from './memory_guard.ts';
 
 /** A worker's startup settings; survives a structured clone. */

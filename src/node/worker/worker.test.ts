@@ -6,7 +6,6 @@ import test from 'node:test';
 import { MessageChannel } from 'node:worker_threads';
 import type { WorkerMessage } from '../../actors/index.ts';
 import { controlName, controlProps, LocalWorkers, type Peers, workerName } from '../../actors/index.ts';
-import { CodedError, seededRandom, silentLogger, systemClock } from '../../base/index.ts';
 import {
   placementShard,
   type ShardEntry,
@@ -14,9 +13,8 @@ import {
   singleEntry,
   unsettledMs,
 } from '../../cluster/index.ts';
-import { encodeWriteBatch, Labels, setStaleNaN, WriteBatchBuilder } from '../../model/index.ts';
-import type { QuerySpec, ResponseMessage } from '../../reads/index.ts';
-import { encodeRemoteWrite } from '../../remote/testing/encode_write.ts';
+import { CodedError, seededRandom, silentLogger, systemClock } from '../../lib/base/index.ts';
+import { encodeWriteBatch, Labels, setStaleNaN, WriteBatchBuilder } from '../../lib/model/index.ts';
 import {
   ChannelClient,
   type ChannelRequest,
@@ -26,9 +24,11 @@ import {
   portPipe,
   requestKinds,
   type Serve,
-} from '../../rpc/index.ts';
-import { type ActorRef, ActorSystem, connectThread } from '../../runtime/index.ts';
-import type { RemoteWriteOutcome } from '../../shards/index.ts';
+} from '../../lib/rpc/index.ts';
+import { type ActorRef, ActorSystem, connectThread } from '../../lib/runtime/index.ts';
+import type { QuerySpec, ResponseMessage } from '../../query/serving/index.ts';
+import { encodeRemoteWrite } from '../../remote/protocol/testing/encode_write.ts';
+import type { RemoteWriteOutcome } from '../../storage/shards/index.ts';
 import { startWorker } from './start_worker.ts';
 
 const layout = { shards: 8, stores: 2, workers: 1 };

@@ -1,5 +1,5 @@
 /** The entry point of a shard worker's thread, and its arguments. */
-import type { LogFormat, LogLevel } from '../../base/index.ts';
+import type { LogFormat, LogLevel } from '../../lib/base/index.ts';
 import type { WorkerSettings } from './start_worker.ts';
 
 export const workerEntry: URL = new URL('./worker_main.ts', import.meta.url);

@@ -3,8 +3,8 @@
  * that its entry imports, and a worker does not need the control thread's code.
  */
 import { isMainThread } from 'node:worker_threads';
-import { createLogger, forgetStart, keepHeapSmall, systemClock, systemRandom } from '../../base/index.ts';
-import { runThread, type ThreadMain } from '../../runtime/index.ts';
+import { createLogger, forgetStart, keepHeapSmall, systemClock, systemRandom } from '../../lib/base/index.ts';
+import { runThread, type ThreadMain } from '../../lib/runtime/index.ts';
 import { startWorker } from './start_worker.ts';
 import type { WorkerData } from './worker_entry.ts';
 

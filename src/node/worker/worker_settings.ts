@@ -1,8 +1,8 @@
 /** What the flags and the data directory say to the shard workers. */
 
 import { identityOf } from '../../cluster/index.ts';
-import { ClusterOptionError, type ClusterTlsFiles } from '../../rpc/index.ts';
-import { hostAndPort } from '../../web/index.ts';
+import { ClusterOptionError, type ClusterTlsFiles } from '../../lib/rpc/index.ts';
+import { hostAndPort } from '../../server/web/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import { portsInRange, seedAddresses } from '../flags/cluster_flags.ts';
 import { engineFeatures } from '../flags/features.ts';

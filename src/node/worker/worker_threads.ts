@@ -1,8 +1,8 @@
 /** The shard workers of a node as threads: started with their stores, linked to the control thread's actors, restarted when they crash. */
 
 import { type LocalWorkers, type WorkerMessage, workerName } from '../../actors/index.ts';
-import type { Clock, LogFormat, Logger, LogLevel, Random, Registry } from '../../base/index.ts';
-import { type ActorRef, type ActorSystem, connectThread, ThreadGroup } from '../../runtime/index.ts';
+import type { Clock, LogFormat, Logger, LogLevel, Random, Registry } from '../../lib/base/index.ts';
+import { type ActorRef, type ActorSystem, connectThread, ThreadGroup } from '../../lib/runtime/index.ts';
 import type { EarlyWorkers } from './early_workers.ts';
 import type { WorkerSettings } from './start_worker.ts';
 import { type WorkerData, workerEntry } from './worker_entry.ts';

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { reportFigure } from '../../../src/base/testing/measure.ts';
+import { reportFigure } from '../../../src/lib/base/testing/measure.ts';
 import { attack } from './attack.ts';
 
 const seed = Number(process.env['TORCHRING_FUZZ_SEED'] ?? '20261');

@@ -2,8 +2,6 @@
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { pipeline, Readable } from 'node:stream';
-import type { Random } from '../../../src/base/index.ts';
-import { pick } from '../../../src/base/testing/pick.ts';
 import {
   bucket,
   double,
@@ -13,7 +11,9 @@ import {
   message,
   nativeFields,
   types,
-} from '../../../src/scrape/testing/proto_writer.ts';
+} from '../../../src/collect/scrape/testing/proto_writer.ts';
+import type { Random } from '../../../src/lib/base/index.ts';
+import { pick } from '../../../src/lib/base/testing/pick.ts';
 import { broken, gzipBomb, zstdBomb } from './bodies.ts';
 
 const formats = [

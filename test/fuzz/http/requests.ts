@@ -1,8 +1,8 @@
 /** Random requests to the HTTP API, more or less malformed, drawn from a seed. */
 import { gzipSync } from 'node:zlib';
-import type { RawRequest } from '../../../src/api/testing/raw_http.ts';
-import type { Random } from '../../../src/base/index.ts';
-import { pick } from '../../../src/base/testing/pick.ts';
+import type { Random } from '../../../src/lib/base/index.ts';
+import { pick } from '../../../src/lib/base/testing/pick.ts';
+import type { RawRequest } from '../../../src/server/api/testing/raw_http.ts';
 
 const paths: readonly string[] = [
   ...[

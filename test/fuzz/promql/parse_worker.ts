@@ -3,7 +3,7 @@
  * test. The number of the text that is being parsed lies in memory that both threads see.
  */
 import { parentPort, workerData } from 'node:worker_threads';
-import { parseExpr, parseSelector, printExpr, QueryError } from '../../../src/promql/index.ts';
+import { parseExpr, parseSelector, printExpr, QueryError } from '../../../src/query/promql/index.ts';
 import { drawText } from './strings.ts';
 
 export interface ParseTask {

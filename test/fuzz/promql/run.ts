@@ -3,7 +3,7 @@
  * `--show` prints one text and what becomes of it.
  */
 import { parseArgs } from 'node:util';
-import { parseExpr, printExpr } from '../../../src/promql/index.ts';
+import { parseExpr, printExpr } from '../../../src/query/promql/index.ts';
 import { fuzz } from './fuzz.ts';
 import { drawText } from './strings.ts';
 

@@ -2,9 +2,9 @@
  * Draws query texts to annoy a parser with: valid queries, these mutated, tokens in a row, characters in a row, and short
  * pieces repeated many times. Each text follows from its number alone, so that one that made trouble can be drawn again.
  */
-import { type Random, seededRandom } from '../../../src/base/index.ts';
-import { pick } from '../../../src/base/testing/pick.ts';
-import { functionSignatures } from '../../../src/promql/index.ts';
+import { type Random, seededRandom } from '../../../src/lib/base/index.ts';
+import { pick } from '../../../src/lib/base/testing/pick.ts';
+import { functionSignatures } from '../../../src/query/promql/index.ts';
 import { randomQuery } from '../../peers/random_query.ts';
 
 /** UTF-16 units of a drawn text at most. */

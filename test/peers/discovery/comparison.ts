@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { freePorts } from '../../../src/base/testing/ports.ts';
+import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../harness/api.ts';
 import type { Server } from '../../harness/child.ts';
 import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { firstIdentity } from '../../../src/http/testing/identities.ts';
+import { firstIdentity } from '../../../src/lib/http/testing/identities.ts';
 import { currentProgram } from '../../harness/node.ts';
 import { skipWithoutPeers as skip } from '../programs.ts';
 import {

@@ -10,8 +10,8 @@ import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { type handleUnaryCall, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import packet, { type Answer, type Packet } from 'dns-packet';
-import { freePorts } from '../../../src/base/testing/ports.ts';
-import { firstIdentity } from '../../../src/http/testing/identities.ts';
+import { freePorts } from '../../../src/lib/base/testing/ports.ts';
+import { firstIdentity } from '../../../src/lib/http/testing/identities.ts';
 import type { Cleanup } from '../../harness/nodes.ts';
 import { listenOnLoopback } from './harness.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { freePorts, skipWithoutPeers } from '../../../src/base/testing/peer.ts';
+import { freePorts, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
 import type { Server } from '../../harness/child.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { startCluster, testDirectory } from '../../harness/nodes.ts';

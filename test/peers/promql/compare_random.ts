@@ -2,9 +2,9 @@
  * Random queries to a real Prometheus and to our engine over the same data. What may differ, and why, is listed here; each
  * other difference is one of ours, or worth a line here.
  */
-import { seededRandom, systemClock } from '../../../src/base/index.ts';
-import { Engine } from '../../../src/promql/index.ts';
-import { GivenStorage } from '../../../src/promql/testing/storage.ts';
+import { seededRandom, systemClock } from '../../../src/lib/base/index.ts';
+import { Engine } from '../../../src/query/promql/index.ts';
+import { GivenStorage } from '../../../src/query/promql/testing/storage.ts';
 import { type ApiResponse, api, difference, engineResponse } from '../compare.ts';
 import { intervalMs, randomData, requestsOf, rounds } from './data.ts';
 import { randomLanguageQuery } from './language.ts';

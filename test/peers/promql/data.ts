@@ -5,9 +5,9 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../../proto/gen/prometheus/remote_pb.ts';
-import { type Random, seededRandom } from '../../../src/base/index.ts';
-import { FloatHistogram, Labels, type SeriesColumns } from '../../../src/model/index.ts';
-import { snappyCompress } from '../../../src/remote/index.ts';
+import { type Random, seededRandom } from '../../../src/lib/base/index.ts';
+import { FloatHistogram, Labels, type SeriesColumns } from '../../../src/lib/model/index.ts';
+import { snappyCompress } from '../../../src/remote/protocol/index.ts';
 
 export const intervalMs = 15_000;
 /** The number of samples in a series without gaps. */

@@ -4,7 +4,7 @@
  * the count of series is looked at, and so does topk among equals; info, which 3.5 gives labels of other targets. Subqueries name their
  * step: between windows that lie apart Prometheus evaluates points that nobody uses, and may refuse what ours never looks at.
  */
-import type { Random } from '../../../src/base/index.ts';
+import type { Random } from '../../../src/lib/base/index.ts';
 
 const selectors = [
   ...['ops_total', 'queue', 'uneven', 'native', 'mixed', 'custom', 'build_info', 'latency_bucket', 'nothing'],

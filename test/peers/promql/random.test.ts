@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePorts, skipWithoutPeers } from '../../../src/base/testing/peer.ts';
+import { freePorts, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
 import { testDirectory } from '../../harness/nodes.ts';
 import { startReal } from '../programs.ts';
 import { compareRandom } from './compare_random.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { startProcess } from '../../../bench/peers/process.ts';
-import { freePorts } from '../../../src/base/testing/peer.ts';
+import { freePorts } from '../../../src/lib/base/testing/peer.ts';
 import { startCluster } from '../../harness/nodes.ts';
 import { churn } from './churn.ts';
 import { compareRandom } from './compare_random.ts';

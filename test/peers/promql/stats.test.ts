@@ -1,10 +1,10 @@
 /** Compares the `stats=all` sample counts of Prometheus and of our engine on the same data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../../src/base/index.ts';
-import { freePorts, skipWithoutPeers } from '../../../src/base/testing/peer.ts';
-import { Engine } from '../../../src/promql/index.ts';
-import { GivenStorage } from '../../../src/promql/testing/storage.ts';
+import { systemClock } from '../../../src/lib/base/index.ts';
+import { freePorts, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
+import { Engine } from '../../../src/query/promql/index.ts';
+import { GivenStorage } from '../../../src/query/promql/testing/storage.ts';
 import { testDirectory } from '../../harness/nodes.ts';
 import { startReal } from '../programs.ts';
 import { randomData, requestsOf } from './data.ts';

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { AlertGroupView, GettableAlert, GettableSilence } from '../../../src/alertmanager/index.ts';
+import type {
+  AlertGroupView,
+  GettableAlert,
+  GettableSilence,
+} from '../../../src/alerts/alertmanager/index.ts';
 import { until } from '../../harness/api.ts';
 import type { Cleanup } from '../../harness/nodes.ts';
 import { skipWithoutPeers } from '../programs.ts';

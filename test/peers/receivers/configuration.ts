@@ -1,6 +1,6 @@
 /** Every HTTP integration twice: with its defaults, and with every field set. */
 import { join } from 'node:path';
-import { firstIdentity } from '../../../src/http/testing/identities.ts';
+import { firstIdentity } from '../../../src/lib/http/testing/identities.ts';
 
 type Integrations = Record<string, readonly object[]>;
 

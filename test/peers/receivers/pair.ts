@@ -1,7 +1,7 @@
 /** The real Alertmanager and a node, started with the same settings. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '../../../src/base/testing/ports.ts';
+import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
 import { startReal } from '../programs.ts';
 

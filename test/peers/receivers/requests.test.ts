@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type RecordedRequest, startServices } from '../../../src/alertmanager/testing/services.ts';
+import { type RecordedRequest, startServices } from '../../../src/alerts/alertmanager/testing/services.ts';
 import { until } from '../../harness/api.ts';
 import type { Cleanup } from '../../harness/nodes.ts';
 import { skipWithoutPeers } from '../programs.ts';

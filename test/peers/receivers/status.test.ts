@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startServices } from '../../../src/alertmanager/testing/services.ts';
+import { startServices } from '../../../src/alerts/alertmanager/testing/services.ts';
 import { runCli } from '../../../src/cli/cli.ts';
 import { until } from '../../harness/api.ts';
 import { testDirectory } from '../../harness/nodes.ts';

@@ -4,13 +4,13 @@ import type { Edit, Mutation } from './mutations.ts';
 const inSource =
   (file: string) =>
   (find: string, replace: string): Edit => ({ file: `../${file}.ts`, find, replace });
-const owner = inSource('replication/machine/step');
-const follower = inSource('replication/followed_shards');
-const stream = inSource('replication/machine/stream');
-const catchUp = inSource('replication/catch_up');
-const handOver = inSource('replication/handoff');
+const owner = inSource('storage/replication/machine/step');
+const follower = inSource('storage/replication/followed_shards');
+const stream = inSource('storage/replication/machine/stream');
+const catchUp = inSource('storage/replication/catch_up');
+const handOver = inSource('storage/replication/handoff');
 const scrapes = inSource('actors/scrape/scrape_manager');
-const tableView = inSource('shards/table_view');
+const tableView = inSource('storage/shards/table_view');
 
 const broken = (name: string, ...edits: readonly Edit[]): Mutation => ({ name: `data: ${name}`, edits });
 
@@ -38,7 +38,7 @@ export const dataMutations: readonly Mutation[] = [
   broken(
     'a replica joins before it is level',
     owner('isComplete && follower.inFlight === 0', 'true'),
-    inSource('replication/replica_peer')('mayJoin && follower.isComplete', 'mayJoin'),
+    inSource('storage/replication/replica_peer')('mayJoin && follower.isComplete', 'mayJoin'),
   ),
   broken('hands a shard over to who is not level', {
     file: 'ring/table.ts',
@@ -54,7 +54,7 @@ export const dataMutations: readonly Mutation[] = [
   ),
   broken('resumes a log too late', stream("'probe', sequence)", "'probe', state.now.sequence)")),
   broken('acknowledges a sample that comes again because the owner has it', {
-    file: '../tsdb/shard/tsdb_shard.ts',
+    file: '../storage/tsdb/shard/tsdb_shard.ts',
     find: 'if (this.#replicate === undefined) return undefined;',
     replace: 'return undefined;',
   }),
@@ -83,7 +83,7 @@ export const dataMutations: readonly Mutation[] = [
   ),
   broken(
     'a move leaves stale markers',
-    inSource('staleness/ended_series')(
+    inSource('collect/staleness/ended_series')(
       'if (timeMs >= completedMs) continue;',
       'mark(markers, series, timeMs + 1);',
     ),

@@ -19,8 +19,8 @@ const core = 'raft/raft_core.ts';
 /** Owners are a model here. Mutating it too shows that the ledger detects their faults. */
 const owners = '../../test/simulation/replicas/replicas.ts';
 const settlement = '../../test/simulation/replicas/settlement.ts';
-const view = '../shards/cluster_view.ts';
-const tableView = '../shards/table_view.ts';
+const view = '../storage/shards/cluster_view.ts';
+const tableView = '../storage/shards/table_view.ts';
 
 export const mutations: readonly Mutation[] = [
   {

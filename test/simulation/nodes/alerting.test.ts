@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels, WriteBatchBuilder } from '../../../src/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { alertmanagerFile } from '../../alerting/incidents.ts';
 import { AlertingHistory } from './alerting.ts';
 import { VirtualCluster } from './cluster.ts';

@@ -1,5 +1,5 @@
 /** One seeded history of five whole nodes that evaluate rules and notify while they are injured one after another. */
-import type { NotifyRequest } from '../../../src/alertmanager/index.ts';
+import type { NotifyRequest } from '../../../src/alerts/alertmanager/index.ts';
 import { alertmanagerFile, Incidents, ruleFile, silence } from '../../alerting/incidents.ts';
 import { VirtualCluster } from './cluster.ts';
 import { hurt } from './injuries.ts';

@@ -1,7 +1,7 @@
 /** `npm run test:alerting-simulation -- [--seeds N] [--first K] [--trace]`: alerting histories on virtual time. */
 import { parseArgs } from 'node:util';
-import { seededRandom } from '../../../src/base/index.ts';
-import { pick } from '../../../src/base/testing/pick.ts';
+import { seededRandom } from '../../../src/lib/base/index.ts';
+import { pick } from '../../../src/lib/base/testing/pick.ts';
 import { AlertingHistory, alertingFaults } from './alerting.ts';
 
 const { values } = parseArgs({

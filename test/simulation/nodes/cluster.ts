@@ -1,6 +1,7 @@
 /** A virtual cluster put together: time, the network, targets and nodes. */
-import { delay } from '../../../src/base/index.ts';
+
 import type { NodeRole, ShardEntry, ShardTable } from '../../../src/cluster/index.ts';
+import { delay } from '../../../src/lib/base/index.ts';
 import { VirtualNetwork } from './network.ts';
 import { type NodeParts, type NodeShape, VirtualNode } from './node.ts';
 import { VirtualStreams } from './streams.ts';

@@ -1,5 +1,5 @@
 /** The flags and configuration files of a simulated node, read by the product's own parsers. */
-import type { NotifyRequest } from '../../../src/alertmanager/index.ts';
+import type { NotifyRequest } from '../../../src/alerts/alertmanager/index.ts';
 import type { ClusterOptions } from '../../../src/cluster/index.ts';
 import { type LoadedConfig, loadConfig } from '../../../src/node/config/load_config.ts';
 import { type ParsedNodeFlags, resolveNodeFlags } from '../../../src/node/index.ts';

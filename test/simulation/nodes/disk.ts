@@ -1,10 +1,10 @@
 /** The disk of a node, in memory: it outlives the processes which use it, and without power loses what was not synced. */
 
-import { delay } from '../../../src/base/index.ts';
 import type { ClusterStorage, Note } from '../../../src/cluster/storage/level_storage.ts';
-import type { Loss, OpenEngine, StoreEngine } from '../../../src/tsdb/index.ts';
-import { MemoryDisk } from '../../../src/tsdb/testing/memory_engine.ts';
-import { MemoryStoreFiles } from '../../../src/tsdb/testing/memory_store_files.ts';
+import { delay } from '../../../src/lib/base/index.ts';
+import type { Loss, OpenEngine, StoreEngine } from '../../../src/storage/tsdb/index.ts';
+import { MemoryDisk } from '../../../src/storage/tsdb/testing/memory_engine.ts';
+import { MemoryStoreFiles } from '../../../src/storage/tsdb/testing/memory_store_files.ts';
 import { SimDisk } from '../sim_disk.ts';
 import { never, type VirtualProcess, type World } from './world.ts';
 

@@ -1,5 +1,5 @@
 /** Disks that corrupt data or fill up. The other replicas must be intact, so no other node is hurt at the same time. */
-import type { ScrubStatus } from '../../../src/replication/index.ts';
+import type { ScrubStatus } from '../../../src/storage/replication/index.ts';
 import type { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

@@ -8,9 +8,9 @@
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
 
-import { errorText, seededRandom, shuffle } from '../../../src/base/index.ts';
-import { pick } from '../../../src/base/testing/pick.ts';
 import { placementShard } from '../../../src/cluster/index.ts';
+import { errorText, seededRandom, shuffle } from '../../../src/lib/base/index.ts';
+import { pick } from '../../../src/lib/base/testing/pick.ts';
 import { longestGap } from '../../replication/target_watch.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { diskFaults } from './disk_faults.ts';

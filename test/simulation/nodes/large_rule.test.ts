@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serialize } from 'node:v8';
-import { Labels, WriteBatchBuilder } from '../../../src/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 
 const inputs = 125_000;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Labels, LabelsBuilder, WriteBatchBuilder } from '../../../src/model/index.ts';
+import { type Labels, LabelsBuilder, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
 

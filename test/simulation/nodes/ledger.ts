@@ -1,5 +1,10 @@
 /** What was written to a virtual cluster, and from when on every complete answer has to have it. */
-import { type Labels, LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../../src/model/index.ts';
+import {
+  type Labels,
+  LabelsBuilder,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../../src/lib/model/index.ts';
 import type { Series } from '../../replication/client.ts';
 
 export const labelsOf = (instance: string): Labels =>

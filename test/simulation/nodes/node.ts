@@ -3,6 +3,8 @@
  * threads, sockets and the disk.
  */
 import { type LocalWorkers, type WorkerMessage, workerName } from '../../../src/actors/index.ts';
+import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_node.ts';
+import { type ClusterOptions, emptyTable, identityOf, type ShardTable } from '../../../src/cluster/index.ts';
 import {
   CodedError,
   delay,
@@ -10,22 +12,20 @@ import {
   type Random,
   Registry,
   seededRandom,
-} from '../../../src/base/index.ts';
-import { type ClusterNode, startCluster } from '../../../src/cluster/cluster_node.ts';
-import { type ClusterOptions, emptyTable, identityOf, type ShardTable } from '../../../src/cluster/index.ts';
-import type { IngestOutcome } from '../../../src/ingest/ingest_outcome.ts';
-import { encodeWriteBatch, type SeriesColumns, type WriteBatch } from '../../../src/model/index.ts';
+} from '../../../src/lib/base/index.ts';
+import { encodeWriteBatch, type SeriesColumns, type WriteBatch } from '../../../src/lib/model/index.ts';
+import { ChannelClient, type OpenPorts } from '../../../src/lib/rpc/index.ts';
+import { type ActorSystem, connectThread } from '../../../src/lib/runtime/index.ts';
 import { transferBackend } from '../../../src/node/backends/transfer_backend.ts';
 import type { WorkerSettings } from '../../../src/node/index.ts';
 import { clusterState } from '../../../src/node/peers/cluster_state.ts';
 import { createContext } from '../../../src/node/wiring/context.ts';
 import { type NodeServices, startServices } from '../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../src/node/worker/start_worker.ts';
-import { decodeSeries, type EvaluationRange } from '../../../src/promql/index.ts';
-import { ExecuteKind, encodeSelect } from '../../../src/query/payload.ts';
-import { openResponse } from '../../../src/query/response.ts';
-import { ChannelClient, type OpenPorts } from '../../../src/rpc/index.ts';
-import { type ActorSystem, connectThread } from '../../../src/runtime/index.ts';
+import { ExecuteKind, encodeSelect } from '../../../src/query/distributed/payload.ts';
+import { openResponse } from '../../../src/query/distributed/response.ts';
+import { decodeSeries, type EvaluationRange } from '../../../src/query/promql/index.ts';
+import type { IngestOutcome } from '../../../src/storage/ingest/ingest_outcome.ts';
 import type { ApiResponse } from '../../peers/compare.ts';
 import type { Series } from '../../replication/client.ts';
 import { loadVirtualConfig, type VirtualConfig, virtualFlags } from './config.ts';

@@ -1,7 +1,7 @@
 /** Retention by selector and downsampling while nodes fail, move and lose their disks. TORCHRING_SEED varies the runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels, WriteBatchBuilder } from '../../../src/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 import { hurt, losses, moves, passingInjuries } from './injuries.ts';
 import type { VirtualNode } from './node.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels, WriteBatchBuilder } from '../../../src/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 
 const instances = ['a', 'b', 'c', 'd', 'e', 'f'];

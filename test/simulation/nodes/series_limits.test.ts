@@ -1,7 +1,7 @@
 /** A team at its series limit, with more series waiting, while nodes fail and shards move. TORCHRING_SEED varies the runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels, WriteBatchBuilder } from '../../../src/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 import { hurt, moves, passingInjuries } from './injuries.ts';
 import { forSeeds } from './seeds.ts';

@@ -2,15 +2,15 @@
  * Streams of the channel between nodes: ordered and delayed. Peers see a process end when its streams close, or not at
  * all if its machine loses power.
  */
-import type { CodedError } from '../../../src/base/index.ts';
-import { TransportPipe } from '../../../src/rpc/channel/pipe.ts';
+import type { CodedError } from '../../../src/lib/base/index.ts';
+import { TransportPipe } from '../../../src/lib/rpc/channel/pipe.ts';
 import {
   closedError,
   codedError,
   type ListenerDeps,
   type Pipe,
   type WorkerListener,
-} from '../../../src/rpc/index.ts';
+} from '../../../src/lib/rpc/index.ts';
 import type { Host, VirtualNetwork } from './network.ts';
 import type { StreamKind } from './traffic.ts';
 

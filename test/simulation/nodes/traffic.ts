@@ -1,5 +1,5 @@
 /** Counts what each node sends to the others. Bytes are payloads, without the framing of gRPC and TCP. */
-import type { UnaryName } from '../../../src/rpc/grpc/grpc_service.ts';
+import type { UnaryName } from '../../../src/lib/rpc/grpc/grpc_service.ts';
 
 /** A stream of the channel ends at a worker's own port, or at the cluster port. */
 export type StreamKind = 'worker stream' | 'cluster stream';

@@ -1,9 +1,9 @@
 /** Bulk writes and reads under faults. TORCHRING_TRANSFER_SEEDS=100 runs more seeds. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { delay, errorText } from '../../../src/base/index.ts';
-import type { SeriesColumns } from '../../../src/model/index.ts';
-import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/transfer/index.ts';
+import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/bulk/transfer/index.ts';
+import { delay, errorText } from '../../../src/lib/base/index.ts';
+import type { SeriesColumns } from '../../../src/lib/model/index.ts';
 import { bitsOf, differing, hourMs, readAll, someSeries, writeAll } from '../../transfer/samples.ts';
 import { VirtualCluster } from './cluster.ts';
 import { hurt, losses, moves, passingInjuries } from './injuries.ts';

@@ -5,17 +5,17 @@
 
 import { type DescMessage, type Message, toBinary } from '@bufbuild/protobuf';
 import { NodeService } from '../../../proto/gen/torchring/v1/node_pb.ts';
-import { CodedError, errorText } from '../../../src/base/index.ts';
 import type { Transport } from '../../../src/cluster/wire/transport.ts';
-import { type ChannelClient, ChannelClients } from '../../../src/rpc/channel/client.ts';
-import { TransportPipe } from '../../../src/rpc/channel/pipe.ts';
-import type { Calls, PeerAddress } from '../../../src/rpc/grpc/client.ts';
+import { CodedError, errorText } from '../../../src/lib/base/index.ts';
+import { type ChannelClient, ChannelClients } from '../../../src/lib/rpc/channel/client.ts';
+import { TransportPipe } from '../../../src/lib/rpc/channel/pipe.ts';
+import type { Calls, PeerAddress } from '../../../src/lib/rpc/grpc/client.ts';
 import type {
   NodeHandlers,
   UnaryCalls,
   UnaryHandlers,
   UnaryName,
-} from '../../../src/rpc/grpc/grpc_service.ts';
+} from '../../../src/lib/rpc/grpc/grpc_service.ts';
 import {
   type CallContext,
   type CallOptions,
@@ -23,7 +23,7 @@ import {
   type Pipe,
   TransportError,
   transportErrorCodes,
-} from '../../../src/rpc/index.ts';
+} from '../../../src/lib/rpc/index.ts';
 import type { Host, VirtualNetwork } from './network.ts';
 import { openStream } from './streams.ts';
 

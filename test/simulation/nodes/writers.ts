@@ -1,5 +1,5 @@
 /** The targets and rules of a virtual cluster as an operator edits them, and the series that they should have. */
-import type { Random } from '../../../src/base/index.ts';
+import type { Random } from '../../../src/lib/base/index.ts';
 import type { VirtualConfig } from './config.ts';
 
 /** How a job labels its series. `honored` series have their own `job` and `instance`, and lie in other shards. */

@@ -3,11 +3,12 @@
  * have, remove unresponsive replicas, and catch up those that are behind. Copying takes no time; commands may arrive
  * late and twice.
  */
-import { type Random, seededRandom } from '../../../src/base/index.ts';
+
 import { type ControlCommand, encodeCommand } from '../../../src/cluster/control/commands.ts';
 import type { GroupEffect, GroupNode } from '../../../src/cluster/control/group_node.ts';
 import { provisionalTable } from '../../../src/cluster/ring/provisional.ts';
 import type { ShardEntry, ShardTable } from '../../../src/cluster/ring/shard_table.ts';
+import { type Random, seededRandom } from '../../../src/lib/base/index.ts';
 import type { SimCluster } from '../sim_cluster.ts';
 import type { SimNode } from '../sim_node.ts';
 import { Ledger } from './ledger.ts';

@@ -3,11 +3,11 @@
  * twice, and a result without a warning has every write that was acknowledged a while ago.
  */
 
-import type { Clock } from '../../../src/base/index.ts';
 import type { GroupNode } from '../../../src/cluster/control/group_node.ts';
 import type { ShardTable } from '../../../src/cluster/ring/shard_table.ts';
-import { type Assignment, StaleTableError } from '../../../src/query/index.ts';
-import { ClusterView } from '../../../src/shards/cluster_view.ts';
+import type { Clock } from '../../../src/lib/base/index.ts';
+import { type Assignment, StaleTableError } from '../../../src/query/distributed/index.ts';
+import { ClusterView } from '../../../src/storage/shards/cluster_view.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { SimCluster } from '../sim_cluster.ts';
 import type { SimNode } from '../sim_node.ts';

@@ -39,7 +39,7 @@ import { SendersPage } from '../pages/targets/senders_page.tsx';
 import { TargetsPage } from '../pages/targets/targets_page.tsx';
 
 export interface PageRoute {
-  /** A single segment, so that relative URLs resolve alike on every page. Also listed in src/web/ui_routes.ts. */
+  /** A single segment, so that relative URLs resolve alike on every page. Also listed in src/server/web/ui_routes.ts. */
   path: string;
   title: string;
   icon: LucideIcon;

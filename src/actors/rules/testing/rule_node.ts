@@ -1,8 +1,9 @@
 /** The rule machinery of one node with one worker, in one actor system, over scripted queries and a Raft state in memory. */
-import { type Clock, Registry, silentLogger } from '../../../base/index.ts';
+
+import type { PostedAlert, RuleGroupDeps, RuleGroupView } from '../../../alerts/rules/index.ts';
 import type { ClusterNode, ControlCommand, KeyedEntry } from '../../../cluster/index.ts';
-import type { PostedAlert, RuleGroupDeps, RuleGroupView } from '../../../rules/index.ts';
-import { type ActorRef, type ActorSystem, NodeLink, type NodeTransport } from '../../../runtime/index.ts';
+import { type Clock, Registry, silentLogger } from '../../../lib/base/index.ts';
+import { type ActorRef, type ActorSystem, NodeLink, type NodeTransport } from '../../../lib/runtime/index.ts';
 import { QueryActivity } from '../../query/query_activity.ts';
 import type { WorkerMessage } from '../../worker/messages.ts';
 import type { RuleMessage, RuleOptions } from '../messages.ts';

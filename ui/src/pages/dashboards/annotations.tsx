@@ -1,6 +1,6 @@
 /** The events of a dashboard's Prometheus annotation queries, which every graph marks. */
 import { createContext, type ReactNode, useMemo } from 'react';
-import { type Dashboard, requestsOf, textOf } from '../../../../src/dashboards/index.ts';
+import { type Dashboard, requestsOf, textOf } from '../../../../src/server/dashboards/index.ts';
 import type { Series } from '../../api/types.ts';
 import { Notice } from '../../components/feedback.tsx';
 import { fillLegend } from './data/frames.ts';

@@ -1,5 +1,5 @@
 /** The dashboards that the node offers, and the file that was opened in this tab. */
-import type { Fields } from '../../../../src/dashboards/index.ts';
+import type { Fields } from '../../../../src/server/dashboards/index.ts';
 import { useApi } from '../../api/hooks.ts';
 
 export interface CatalogEntry {

@@ -14,7 +14,7 @@ import {
   repeatsMax,
   truncatedRepeats,
   unsupportedInDashboard,
-} from '../../../../src/dashboards/index.ts';
+} from '../../../../src/server/dashboards/index.ts';
 import { useApi } from '../../api/hooks.ts';
 import { Empty, Loaded, Loading, Notice } from '../../components/feedback.tsx';
 import { plural } from '../../lib/format.ts';

@@ -1,7 +1,13 @@
 import { ExternalLink } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
-import { type Fields, interpolate, textOf, textsOf, type Values } from '../../../../src/dashboards/index.ts';
+import {
+  type Fields,
+  interpolate,
+  textOf,
+  textsOf,
+  type Values,
+} from '../../../../src/server/dashboards/index.ts';
 import { dashboardPath, hasTags, useCatalog } from './catalog.ts';
 import { linkTarget } from './data/link_target.ts';
 import { Dropdown } from './dropdown.tsx';

@@ -4,7 +4,7 @@ import { useWindowEvent } from '@mantine/hooks';
 import { FileUp, LayoutDashboard, Search } from 'lucide-react';
 import { useState } from 'react';
 import { Link, useLocation } from 'wouter';
-import { parseDashboardJson } from '../../../../src/dashboards/index.ts';
+import { parseDashboardJson } from '../../../../src/server/dashboards/index.ts';
 import { Loaded, NoMatches, Notice } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { plural } from '../../lib/format.ts';

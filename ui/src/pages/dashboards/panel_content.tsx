@@ -7,7 +7,7 @@ import {
   textOf,
   unsupportedInPanel,
   type Values,
-} from '../../../../src/dashboards/index.ts';
+} from '../../../../src/server/dashboards/index.ts';
 import { formatCount } from '../../lib/format.ts';
 import { applyFieldConfig } from './data/field_config.ts';
 import { framesOf } from './data/frames.ts';

@@ -11,7 +11,7 @@ import {
   type PlacedPanel,
   requestsOf,
   unsupportedInPanel,
-} from '../../../../src/dashboards/index.ts';
+} from '../../../../src/server/dashboards/index.ts';
 import { IconButton } from '../../components/controls.tsx';
 import type { Tone } from '../../lib/colors.ts';
 import { updateUrl } from '../../lib/url_state.ts';

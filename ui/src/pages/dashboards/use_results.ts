@@ -1,5 +1,5 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import type { PanelRequest, Period } from '../../../../src/dashboards/index.ts';
+import type { PanelRequest, Period } from '../../../../src/server/dashboards/index.ts';
 import { post } from '../../api/client.ts';
 import type { QueryData } from '../../api/types.ts';
 import type { QueryResult } from './data/frames.ts';

@@ -13,7 +13,7 @@ import {
   type Values,
   VariableResolver,
   type VariableSource,
-} from '../../../../src/dashboards/index.ts';
+} from '../../../../src/server/dashboards/index.ts';
 import { get, post } from '../../api/client.ts';
 import type { Labels, QueryData } from '../../api/types.ts';
 import { updateUrl, useTimeZone, useUrlParams } from '../../lib/url_state.ts';

@@ -1,7 +1,12 @@
 import { TextInput } from '@mantine/core';
 import { Check } from 'lucide-react';
 import { useState } from 'react';
-import { allOption, dependentsOf, type Selection, type Variable } from '../../../../src/dashboards/index.ts';
+import {
+  allOption,
+  dependentsOf,
+  type Selection,
+  type Variable,
+} from '../../../../src/server/dashboards/index.ts';
 import { CommitInput } from '../../components/controls.tsx';
 import { formatCount } from '../../lib/format.ts';
 import { updateUrl, useUrlParams } from '../../lib/url_state.ts';

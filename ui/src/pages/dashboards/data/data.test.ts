@@ -10,7 +10,7 @@ import {
   readDashboard,
   requestsOf,
   transformationIds,
-} from '../../../../../src/dashboards/index.ts';
+} from '../../../../../src/server/dashboards/index.ts';
 import type { Series } from '../../../api/types.ts';
 import { linkTarget } from './link_target.ts';
 

@@ -28,7 +28,7 @@ import {
   rawValue,
   textOf,
   type Values,
-} from '../../../../../src/dashboards/index.ts';
+} from '../../../../../src/server/dashboards/index.ts';
 
 export interface Styling {
   theme: GrafanaTheme2;

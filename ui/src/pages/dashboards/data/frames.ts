@@ -1,6 +1,6 @@
 /** Turns query results into data frames, named as by Grafana's Prometheus data source: overrides and transformations rely on the names. */
 import { type DataFrame, type Field, FieldType } from '@grafana/data';
-import type { PanelRequest } from '../../../../../src/dashboards/index.ts';
+import type { PanelRequest } from '../../../../../src/server/dashboards/index.ts';
 import type { Labels, QueryData, Series } from '../../../api/types.ts';
 
 export interface QueryResult {

@@ -1,5 +1,5 @@
 /** The cells of a heatmap: one row for each series, or counts of samples by value. */
-import { at, type Fields, numberOf } from '../../../../../src/dashboards/index.ts';
+import { at, type Fields, numberOf } from '../../../../../src/server/dashboards/index.ts';
 import { nameOf } from './field_config.ts';
 import { sampleValue } from './frames.ts';
 import type { Aligned } from './lines.ts';

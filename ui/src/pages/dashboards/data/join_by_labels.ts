@@ -1,6 +1,6 @@
 /** The transformation "Join by labels", which @grafana/data does not include. */
 import { type DataFrame, FieldType } from '@grafana/data';
-import { type Fields, textOf, textsOf } from '../../../../../src/dashboards/index.ts';
+import { type Fields, textOf, textsOf } from '../../../../../src/server/dashboards/index.ts';
 
 /** One row for each combination of the `join` labels, and one column for each value of the `value` label. */
 export function joinByLabels(frames: DataFrame[], options: Fields): DataFrame[] {

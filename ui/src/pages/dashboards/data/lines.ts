@@ -1,6 +1,6 @@
 /** Aligns the numeric fields of frames on one time axis, and stacks them. */
 import { type DataFrame, type Field, FieldType } from '@grafana/data';
-import { at, textOf } from '../../../../../src/dashboards/index.ts';
+import { at, textOf } from '../../../../../src/server/dashboards/index.ts';
 import { customOf } from './field_config.ts';
 
 /** `null` is a gap; `undefined` is a time that only other series have. */

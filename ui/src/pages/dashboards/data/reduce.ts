@@ -1,6 +1,13 @@
 /** The single values that stat, gauge, bar gauge and pie panels show. */
 import { type DataFrame, type DisplayValue, type Field, FieldType, reduceField } from '@grafana/data';
-import { at, type Fields, numberOf, regexOf, textOf, textsOf } from '../../../../../src/dashboards/index.ts';
+import {
+  at,
+  type Fields,
+  numberOf,
+  regexOf,
+  textOf,
+  textsOf,
+} from '../../../../../src/server/dashboards/index.ts';
 import { displayOf, formatted, nameOf } from './field_config.ts';
 
 export interface Reading {

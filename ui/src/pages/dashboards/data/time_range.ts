@@ -1,6 +1,11 @@
 /** Grafana's `from` and `to` parameters, and the time overrides of panels. */
 import { dateMath } from '@grafana/data';
-import { interpolate, type Panel, type Period, type Values } from '../../../../../src/dashboards/index.ts';
+import {
+  interpolate,
+  type Panel,
+  type Period,
+  type Values,
+} from '../../../../../src/server/dashboards/index.ts';
 import { formatTime, parseTime } from '../../../lib/time.ts';
 
 /** Reads `now-6h`, `now/d`, Unix milliseconds or a date. `isEnd` rounds `now/d` to the end of the day. */

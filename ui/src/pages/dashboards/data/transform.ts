@@ -15,7 +15,7 @@ import {
   isOneOf,
   transformationIds,
   type Values,
-} from '../../../../../src/dashboards/index.ts';
+} from '../../../../../src/server/dashboards/index.ts';
 import { joinByLabels } from './join_by_labels.ts';
 
 const transformers = new Map(

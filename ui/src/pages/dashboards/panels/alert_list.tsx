@@ -1,5 +1,5 @@
 import { Link } from 'wouter';
-import { at, interpolate, numberOf, textOf } from '../../../../../src/dashboards/index.ts';
+import { at, interpolate, numberOf, textOf } from '../../../../../src/server/dashboards/index.ts';
 import { useApi } from '../../../api/hooks.ts';
 import type { RuleAlert } from '../../../api/types.ts';
 import { Status } from '../../../components/feedback.tsx';

@@ -2,7 +2,7 @@
 import { buildHistogram, type DataFrame, type Field, FieldType } from '@grafana/data';
 import { useElementSize } from '@mantine/hooks';
 import { useMemo } from 'react';
-import { numberOf, textOf } from '../../../../../src/dashboards/index.ts';
+import { numberOf, textOf } from '../../../../../src/server/dashboards/index.ts';
 import { formatValue } from '../../../lib/format.ts';
 import { displayOf, formatted, nameOf } from '../data/field_config.ts';
 import { type PanelProps, Placeholder } from './common.tsx';

@@ -1,5 +1,5 @@
 import type { CSSProperties } from 'react';
-import { textOf } from '../../../../../src/dashboards/index.ts';
+import { textOf } from '../../../../../src/server/dashboards/index.ts';
 import { readingsOf } from '../data/reduce.ts';
 import { colored, DataLink, Figure, type PanelProps, Placeholder } from './common.tsx';
 

@@ -6,7 +6,7 @@ import {
   type Panel,
   type Period,
   type Values,
-} from '../../../../../src/dashboards/index.ts';
+} from '../../../../../src/server/dashboards/index.ts';
 import type { Tone } from '../../../lib/colors.ts';
 import { dataValues } from '../data/field_config.ts';
 import { FileLink } from '../links.tsx';

@@ -1,7 +1,7 @@
 import { formattedValueToString, type GrafanaTheme2, getValueFormat } from '@grafana/data';
 import * as schemes from 'd3-scale-chromatic';
 import { useMemo } from 'react';
-import { at, type Fields, numberOf, textOf } from '../../../../../src/dashboards/index.ts';
+import { at, type Fields, numberOf, textOf } from '../../../../../src/server/dashboards/index.ts';
 import { heatOf } from '../data/heat.ts';
 import { align } from '../data/lines.ts';
 import { faded } from '../theme.ts';

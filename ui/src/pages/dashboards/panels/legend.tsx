@@ -1,5 +1,5 @@
 import { type CSSProperties, type MouseEvent, type ReactNode, useState } from 'react';
-import { type Fields, fieldsOf, textOf } from '../../../../../src/dashboards/index.ts';
+import { type Fields, fieldsOf, textOf } from '../../../../../src/server/dashboards/index.ts';
 import { Swatch } from './common.tsx';
 
 export interface LegendEntry {

@@ -1,7 +1,7 @@
 /** The series, axes, thresholds and tooltip of a time series panel, from its field settings. */
 import { type Field, type GrafanaTheme2, getFieldSeriesColor, guessDecimals } from '@grafana/data';
 import uPlot from 'uplot';
-import { at, type Fields, numberOf, textOf } from '../../../../../src/dashboards/index.ts';
+import { at, type Fields, numberOf, textOf } from '../../../../../src/server/dashboards/index.ts';
 import { customOf, formatted, nameOf } from '../data/field_config.ts';
 import { type Aligned, type Column, type Line, stack, stackingOf } from '../data/lines.ts';
 import { faded } from '../theme.ts';

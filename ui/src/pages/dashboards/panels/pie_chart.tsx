@@ -1,5 +1,5 @@
 import { formattedValueToString, getFieldSeriesColor } from '@grafana/data';
-import { at, textsOf } from '../../../../../src/dashboards/index.ts';
+import { at, textsOf } from '../../../../../src/server/dashboards/index.ts';
 import { readingsOf } from '../data/reduce.ts';
 import { colored, type PanelProps, Placeholder } from './common.tsx';
 import { useIsolation, WithLegend } from './legend.tsx';

@@ -1,5 +1,5 @@
 import { type DisplayValue, type Field, FieldType } from '@grafana/data';
-import { textOf } from '../../../../../src/dashboards/index.ts';
+import { textOf } from '../../../../../src/server/dashboards/index.ts';
 import { applyFieldConfig, displayOf } from '../data/field_config.ts';
 import { type Reading, readingsOf } from '../data/reduce.ts';
 import { colored, DataLink, Figure, figureWidth, type PanelProps, Placeholder, tiles } from './common.tsx';

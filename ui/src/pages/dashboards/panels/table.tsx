@@ -6,7 +6,14 @@ import {
   getFrameDisplayName,
 } from '@grafana/data';
 import { type UIEvent, useMemo, useState } from 'react';
-import { at, listOf, numberOf, textOf, textsOf, type Values } from '../../../../../src/dashboards/index.ts';
+import {
+  at,
+  listOf,
+  numberOf,
+  textOf,
+  textsOf,
+  type Values,
+} from '../../../../../src/server/dashboards/index.ts';
 import { customOf, displayOf, formatted, nameOf } from '../data/field_config.ts';
 import { reduced, shareOf } from '../data/reduce.ts';
 import { Bar } from './bar_gauge.tsx';

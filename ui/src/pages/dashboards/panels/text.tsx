@@ -1,5 +1,5 @@
 import { Suspense } from 'react';
-import { interpolate, numberOf, textOf, textsOf } from '../../../../../src/dashboards/index.ts';
+import { interpolate, numberOf, textOf, textsOf } from '../../../../../src/server/dashboards/index.ts';
 import { dashboardPath, hasTags, useCatalog } from '../catalog.ts';
 import { FileLink } from '../links.tsx';
 import { Markdown, type PanelProps, Placeholder } from './common.tsx';

@@ -1,6 +1,6 @@
 import { fieldReducers } from '@grafana/data';
 import { useMemo } from 'react';
-import { at, fieldsOf, textOf, textsOf } from '../../../../../src/dashboards/index.ts';
+import { at, fieldsOf, textOf, textsOf } from '../../../../../src/server/dashboards/index.ts';
 import { formatted, nameOf } from '../data/field_config.ts';
 import { align } from '../data/lines.ts';
 import { reduced } from '../data/reduce.ts';

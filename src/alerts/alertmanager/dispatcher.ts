@@ -1,0 +1,598 @@
+/**
+ * The dispatcher routes alerts into groups. It flushes a group after group_wait, then every group_interval, and
+ * notifies each integration that has not been sent the group's current state. It is a pure state machine (events and
+ * time in, effects out) and runs on the leader only. The replicated notification log records what was sent, so a new
+ * leader, built from that log and the replicated alerts, neither repeats nor loses a notification.
+ */
+
+import type { Labels } from '../../lib/model/index.ts';
+import { AggregationGroup, groupId, groupKey } from './aggregation_group.ts';
+import { compareAlerts, isResolved, type StoredAlert } from './alert.ts';
+import { AlertStore } from './alert_store.ts';
+import type { AlertmanagerConfig } from './config.ts';
+import { decideNotification } from './dedup.ts';
+import {
+  type DispatcherEffect,
+  type DispatcherEvent,
+  type NotifyFailure,
+  type NotifyRequest,
+  warning,
+} from './effects.ts';
+import { InheritedIntents } from './inherited_intents.ts';
+import { type LoggedIntegration, withLogKeys } from './log_slots.ts';
+import type { AlertmanagerMetrics } from './metrics.ts';
+import { Muting } from './muting.ts';
+import {
+  type IntegrationKey,
+  type Intent,
+  idempotencyKey,
+  entryKey as integrationId,
+  intentAlertsMax,
+  type LogEntry,
+  type NotificationLog,
+  type NotificationRecord,
+  type Outcome,
+} from './notification_log.ts';
+import { isPartlyDelivered } from './partial_delivery.ts';
+import { type Integration, type IntegrationStatus, integrationsByReceiver } from './receivers.ts';
+import {
+  alertsOfIntent,
+  deadlineMs,
+  deliveredOutcome,
+  isComplete,
+  notifiedAlert,
+  requestFor,
+} from './requests.ts';
+import { RouteNode } from './route.ts';
+import { isShadowed } from './shadow.ts';
+import type { Silence } from './silence.ts';
+
+export interface DispatcherOptions {
+  readonly config: AlertmanagerConfig;
+  /** The node applies committed records to it; the dispatcher only reads it. */
+  readonly log: NotificationLog;
+  readonly silences: readonly Silence[];
+  /**
+   * No group is flushed before this delay: alerts must be restored first, or partial groups and inhibited alerts
+   * would be sent.
+   */
+  readonly startDelayMs: number;
+  /** How long the previous leader gets to report the outcomes of its open intents before they are sent again. */
+  readonly resumeDelayMs?: number;
+  /** 0 or absent: no limit. */
+  readonly perAlertnameLimit?: number | undefined;
+  /** Retention of notification log entries. */
+  readonly retentionMs?: number | undefined;
+  /** Without a quorum: notify anyway (a duplicate is better than a loss), or hold notifications back. */
+  readonly onQuorumLoss: 'notify' | 'hold';
+  readonly metrics?: AlertmanagerMetrics;
+}
+
+export const defaultStartDelayMs = 5_000;
+const groupsMax = 50_000;
+/** Resolved alerts stay in the store this long, for inhibition and merging. */
+const resolvedRetentionMs = 15 * 60_000;
+const gcIntervalMs = 60_000;
+
+type Phase = 'inherited' | 'intent' | 'sending' | 'outcome';
+
+/** A notification under way. */
+interface InFlight {
+  readonly request: NotifyRequest;
+  /** The group that began it; undefined: another leader did. */
+  readonly groupId: string | undefined;
+  phase: Phase;
+}
+
+interface UncommittedOutcome {
+  readonly record: Outcome;
+  /** The record was proposed, and the result is pending. */
+  offered: boolean;
+}
+
+export class Dispatcher {
+  readonly #options: DispatcherOptions;
+  #config: AlertmanagerConfig;
+  #root: RouteNode;
+  #muting: Muting;
+  #silences: readonly Silence[];
+  #integrations: ReadonlyMap<string, readonly Integration[]>;
+  readonly #alerts: AlertStore;
+  #groups = new Map<string, AggregationGroup>();
+  readonly #inFlight = new Map<string, InFlight>();
+  /** Keys of `#inFlight` by integration and group: one at a time. */
+  readonly #running = new Map<string, string>();
+  /** Outcomes that could not be committed yet, by integration and group; they count as committed here. */
+  readonly #uncommitted = new Map<string, UncommittedOutcome>();
+  #slotCount = 0;
+  #startAtMs = 0;
+  readonly #inherited: InheritedIntents;
+  #lastGcMs = 0;
+
+  constructor(options: DispatcherOptions) {
+    this.#options = options;
+    this.#inherited = new InheritedIntents(options.resumeDelayMs ?? 0);
+    this.#alerts = new AlertStore(options.perAlertnameLimit ?? 0);
+    this.#config = options.config;
+    this.#silences = options.silences;
+    this.#root = new RouteNode(options.config.route);
+    this.#muting = new Muting(options.config, options.silences);
+    this.#integrations = integrationsByReceiver(options.config);
+  }
+
+  /** Called once, on becoming leader: notifications that were begun and not concluded are completed. */
+  start(nowMs: number, alerts: readonly StoredAlert[] = []): DispatcherEffect[] {
+    this.#startAtMs = nowMs + this.#options.startDelayMs;
+    this.#lastGcMs = nowMs;
+    const { entries, intents } = this.#options.log.snapshot();
+    const announced = new Set(
+      [...entries, ...intents].flatMap(({ groupKey, firing }) => firing.map((each) => each + groupKey)),
+    );
+    for (const alert of alerts) {
+      this.#muting.inhibitor.put(this.#alerts.put(alert, nowMs));
+      for (const route of this.#root.match(alert.labels)) {
+        // A resolved alert matters only to groups that have announced it as firing.
+        const isOver =
+          isResolved(alert, nowMs) &&
+          !announced.has(alert.fingerprint + groupKey(route, route.groupLabels(alert.labels)));
+        if (!isOver) this.#insert(alert, route, nowMs);
+      }
+    }
+    for (const intent of intents) this.#inherit(intent, nowMs);
+    return this.#resume(nowMs);
+  }
+
+  get config(): AlertmanagerConfig {
+    return this.#config;
+  }
+
+  get root(): RouteNode {
+    return this.#root;
+  }
+
+  get muting(): Muting {
+    return this.#muting;
+  }
+
+  get silences(): readonly Silence[] {
+    return this.#silences;
+  }
+
+  get alerts(): readonly StoredAlert[] {
+    return [...this.#alerts.values()];
+  }
+
+  get groups(): readonly AggregationGroup[] {
+    return [...this.#groups.values()];
+  }
+
+  /** The time of the next tick that has work; undefined if there is none until alerts arrive. */
+  nextDueMs(): number | undefined {
+    let due = this.#inherited.nextDueMs;
+    for (const group of this.#groups.values()) due = Math.min(due ?? group.nextFlushMs, group.nextFlushMs);
+    return due;
+  }
+
+  step(event: DispatcherEvent, nowMs: number): DispatcherEffect[] {
+    switch (event.kind) {
+      case 'alerts':
+        return this.#receive(event.alerts, nowMs);
+      case 'tick':
+        return this.#tick(nowMs);
+      case 'config':
+        return this.#reconfigure(event.config, nowMs);
+      case 'silences':
+        this.#silences = event.silences;
+        this.#muting.setSilences(event.silences);
+        return [];
+      case 'committed':
+        return this.#committed(event.record);
+      case 'commitFailed':
+        return this.#commitFailed(event.record, nowMs);
+      case 'told':
+        this.#told(event.outcome);
+        return [];
+      case 'stillSending':
+        this.#inherited.postpone(event.keys, nowMs);
+        return [];
+      case 'retrying':
+        this.#noteError(event.key, event.message);
+        return [];
+      case 'clockStepped':
+        this.#clockStepped(event.stepMs);
+        return [];
+      case 'notified':
+        return this.#notified(event.key, event.failure, nowMs);
+    }
+  }
+
+  #receive(reports: readonly StoredAlert[], nowMs: number): DispatcherEffect[] {
+    const { metrics } = this.#options;
+    const alerts: StoredAlert[] = [];
+    const effects: DispatcherEffect[] = [{ kind: 'saveAlerts', alerts, removed: [] }];
+    const resolved = reports.filter((report) => isResolved(report, nowMs)).length;
+    metrics?.received.inc({ status: 'resolved' }, resolved);
+    metrics?.received.inc({ status: 'firing' }, reports.length - resolved);
+    for (const report of reports) {
+      const limit = this.#alerts.exceededLimit(report, nowMs);
+      if (limit === undefined) alerts.push(this.#accept(report, nowMs, effects));
+      else {
+        (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
+        const fields = { limit, alert: report.labels.get('alertname') };
+        if (effects.length === 1) effects.push(warning('alert refused: too many alerts', fields));
+      }
+    }
+    return effects;
+  }
+
+  #accept(report: StoredAlert, nowMs: number, effects: DispatcherEffect[]): StoredAlert {
+    const before = this.#alerts.get(report.fingerprint);
+    const alert = this.#alerts.put(report, nowMs);
+    this.#muting.inhibitor.put(alert);
+    // Senders repeat a resolved alert for 15 minutes; it must not return to groups that have announced it.
+    const isRepeat =
+      before !== undefined &&
+      isResolved(before, nowMs) &&
+      isResolved(alert, nowMs) &&
+      alert.startsAtMs <= before.endsAtMs;
+    if (isRepeat) for (const group of this.#groupsWith(alert)) group.alerts.set(alert.fingerprint, alert);
+    else
+      for (const route of this.#root.match(alert.labels)) effects.push(...this.#insert(alert, route, nowMs));
+    return alert;
+  }
+
+  #groupsWith({ labels, fingerprint }: StoredAlert): AggregationGroup[] {
+    const groups = this.#root
+      .match(labels)
+      .flatMap((route) => this.#groups.get(groupId(route, route.groupLabels(labels))) ?? []);
+    return groups.filter((group) => group.alerts.has(fingerprint));
+  }
+
+  /** Timers and the lifetimes of firing alerts measure elapsed time. */
+  #clockStepped(stepMs: number): void {
+    this.#startAtMs += stepMs;
+    this.#inherited.shift(stepMs);
+    for (const group of this.#groups.values()) group.nextFlushMs += stepMs;
+    for (const alert of this.#alerts.shift(stepMs)) {
+      this.#muting.inhibitor.put(alert);
+      for (const group of this.#groupsWith(alert)) group.alerts.set(alert.fingerprint, alert);
+    }
+  }
+
+  #insert(alert: StoredAlert, route: RouteNode, nowMs: number): DispatcherEffect[] {
+    const labels = route.groupLabels(alert.labels);
+    const existing = this.#groups.get(groupId(route, labels));
+    if (existing !== undefined) {
+      existing.alerts.set(alert.fingerprint, alert);
+      return [];
+    }
+    if (this.#groups.size >= groupsMax) {
+      this.#options.metrics?.limited.inc();
+      return [warning('alert refused: too many aggregation groups', { groupsMax })];
+    }
+    const group = new AggregationGroup(route, labels, 0);
+    group.alerts.set(alert.fingerprint, alert);
+    group.nextFlushMs = this.#firstFlushMs(group, alert, nowMs);
+    this.#groups.set(group.id, group);
+    this.#options.metrics?.groups.set(this.#groups.size);
+    return [];
+  }
+
+  /**
+   * A group in the notification log keeps its schedule. A new one waits group_wait, unless its alert is already
+   * older.
+   */
+  #firstFlushMs(group: AggregationGroup, alert: StoredAlert, nowMs: number): number {
+    const { groupWaitMs, groupIntervalMs } = group.route.options;
+    const earliest = Math.max(nowMs, this.#startAtMs);
+    let lastMs: number | undefined;
+    for (const { target } of this.#loggedIntegrations(group)) {
+      const entry = this.#entry(target);
+      // Without firing alerts the incident was over, and this is another.
+      if (entry === undefined || entry.firing.length === 0) continue;
+      lastMs = Math.max(lastMs ?? entry.timestampMs, entry.timestampMs);
+    }
+    if (lastMs !== undefined && lastMs + groupIntervalMs > nowMs)
+      return Math.max(earliest, lastMs + groupIntervalMs);
+    if (alert.startsAtMs + groupWaitMs < nowMs) return earliest;
+    return Math.max(earliest, nowMs + groupWaitMs);
+  }
+
+  #tick(nowMs: number): DispatcherEffect[] {
+    const effects = this.#resume(nowMs);
+    for (const outcome of this.#uncommitted.values()) {
+      if (outcome.offered) continue;
+      outcome.offered = true;
+      effects.push({ kind: 'persistOutcome', record: outcome.record });
+    }
+    for (const group of this.#groups.values()) {
+      if (group.nextFlushMs > nowMs) continue;
+      group.nextFlushMs = nowMs + group.route.options.groupIntervalMs;
+      effects.push(...this.#flush(group, nowMs));
+      if (group.idle) this.#groups.delete(group.id);
+    }
+    this.#options.metrics?.groups.set(this.#groups.size);
+    return [...effects, ...this.#collectGarbage(nowMs)];
+  }
+
+  #collectGarbage(nowMs: number): DispatcherEffect[] {
+    if (Math.abs(nowMs - this.#lastGcMs) < gcIntervalMs) return [];
+    this.#lastGcMs = nowMs;
+    const removed: string[] = [];
+    for (const alert of this.#alerts.values()) {
+      const isRecent = Math.max(alert.endsAtMs, alert.updatedAtMs) > nowMs - resolvedRetentionMs;
+      if (isRecent || this.#groupsWith(alert).length > 0) continue;
+      this.#alerts.delete(alert);
+      this.#muting.inhibitor.forget(alert);
+      removed.push(alert.fingerprint);
+    }
+    return [{ kind: 'saveAlerts', alerts: [], removed }];
+  }
+
+  #flush(group: AggregationGroup, nowMs: number): DispatcherEffect[] {
+    const { options } = group.route;
+    const all = [...group.alerts.values()];
+    const alerts = this.#muting.filter(all, options, nowMs, (reason, count) =>
+      this.#options.metrics?.suppressed.inc({ reason }, count),
+    );
+    const effects: DispatcherEffect[] = [];
+    // An alert that has timed out is saved as resolved before that is announced, or the next leader would revive it.
+    const ended = all.filter((alert) => isResolved(alert, nowMs));
+    if (ended.length > 0) effects.push({ kind: 'saveAlerts', alerts: ended, removed: [] });
+    const waiting: string[] = [];
+    let blocked = false;
+    if (alerts.length > 0) {
+      for (const logged of this.#loggedIntegrations(group)) {
+        // Decided again at the next flush, when the outcome of the running notification is known.
+        if (this.#running.has(integrationId(logged.target))) {
+          blocked = true;
+          continue;
+        }
+        const begun = this.#decide(group, logged, alerts, nowMs);
+        if (begun === undefined) continue;
+        effects.push(begun.effect);
+        waiting.push(begun.key);
+      }
+    }
+    group.beginFlush(waiting, blocked, nowMs);
+    return effects;
+  }
+
+  /** Begins a notification of one integration; undefined if there is nothing to send. */
+  #decide(
+    group: AggregationGroup,
+    { integration, target }: LoggedIntegration,
+    alerts: readonly StoredAlert[],
+    nowMs: number,
+  ): { key: string; effect: DispatcherEffect } | undefined {
+    const firing = alerts.filter((alert) => !isResolved(alert, nowMs)).map((alert) => alert.fingerprint);
+    const resolved = alerts.filter((alert) => isResolved(alert, nowMs)).map((alert) => alert.fingerprint);
+    const entry = this.#entry(target);
+    const { repeatIntervalMs, groupIntervalMs } = group.route.options;
+    const { sendResolved } = integration;
+    const decision = decideNotification({
+      entry,
+      firing: new Set(firing),
+      resolved: new Set(resolved),
+      sendResolved,
+      repeatIntervalMs,
+      nowMs,
+    });
+    this.#options.metrics?.decisions.inc({ integration: integration.integration, reason: decision.reason });
+    if (!decision.notify) {
+      group.errors?.delete(integrationId(target));
+      return undefined;
+    }
+    const sent = alerts
+      .filter((alert) => sendResolved || !isResolved(alert, nowMs))
+      .sort(compareAlerts)
+      .map((alert) => notifiedAlert(alert, !isResolved(alert, nowMs), nowMs));
+    const intent: Intent = {
+      ...target,
+      position: integration.index,
+      key: idempotencyKey(target, firing, resolved, entry),
+      groupLabels: group.labels.toRecord(),
+      routeLabelTemplates: group.route.options.labels,
+      reason: decision.reason,
+      ...(decision.isRetry && { isRetry: true }),
+      firing,
+      resolved,
+      alerts: sent.slice(0, intentAlertsMax),
+      alertsOmitted: Math.max(0, sent.length - intentAlertsMax),
+      createdAtMs: nowMs,
+      groupIntervalMs,
+      repeatIntervalMs,
+    };
+    const request = requestFor(intent, sent, entry, nowMs);
+    // Only resolved alerts, with send_resolved off: the log entry drops its firing alerts, and nothing is sent.
+    const quiet = sent.length === 0;
+    this.#begin({ request, groupId: group.id, phase: quiet ? 'outcome' : 'intent' });
+    const effect: DispatcherEffect = quiet
+      ? { kind: 'persistOutcome', record: deliveredOutcome(request, nowMs, this.#options.retentionMs) }
+      : { kind: 'persistIntent', record: { kind: 'intent', intent } };
+    return { key: intent.key, effect };
+  }
+
+  #begin(flight: InFlight): void {
+    const { intent } = flight.request;
+    this.#inFlight.set(intent.key, flight);
+    this.#running.set(integrationId(intent), intent.key);
+    this.#slotCount = Math.max(this.#slotCount, intent.index + 1);
+  }
+
+  #loggedIntegrations({ route, key }: AggregationGroup): LoggedIntegration[] {
+    return withLogKeys(this.#integrations.get(route.options.receiver) ?? [], key, {
+      count: Math.max(this.#options.log.slotCount, this.#slotCount),
+      occupant: (slot) =>
+        this.#inFlight.get(this.#running.get(integrationId(slot)) ?? '')?.request.intent ?? this.#entry(slot),
+    });
+  }
+
+  #entry(target: IntegrationKey): LogEntry | undefined {
+    return this.#uncommitted.get(integrationId(target))?.record.entry ?? this.#options.log.entry(target);
+  }
+
+  #committed(record: NotificationRecord): DispatcherEffect[] {
+    if (record.kind === 'outcome') {
+      for (const [id, outcome] of this.#uncommitted) {
+        if (outcome.record.key === record.key) this.#uncommitted.delete(id);
+      }
+      this.#conclude(record.key, isComplete(record));
+      return [];
+    }
+    const flight = this.#inFlight.get(record.intent.key);
+    if (flight?.phase !== 'intent') return [];
+    flight.phase = 'sending';
+    return [{ kind: 'notify', request: flight.request }];
+  }
+
+  /** Takes up a notification that another leader began. */
+  #inherit(intent: Intent, nowMs: number): void {
+    const request = requestFor(intent, alertsOfIntent(intent, this.#alerts), this.#entry(intent), nowMs);
+    // Without its alerts there is nothing to send; the group's next flush decides anew.
+    if (request.alerts.length === 0) return;
+    this.#begin({ request, groupId: undefined, phase: 'inherited' });
+    this.#inherited.add(intent.key, nowMs);
+  }
+
+  #resume(nowMs: number): DispatcherEffect[] {
+    return this.#inherited.takeDue(nowMs).flatMap((key): DispatcherEffect[] => {
+      const flight = this.#inFlight.get(key);
+      if (flight?.phase !== 'inherited') return [];
+      flight.phase = 'sending';
+      const { intent } = flight.request;
+      const fields = { receiver: intent.receiver, groupKey: intent.groupKey, key };
+      const message = 'Completing a notification that another leader began';
+      return [
+        { kind: 'log', level: 'info', message, fields },
+        { kind: 'notify', request: { ...flight.request, deadlineMs: deadlineMs(intent, nowMs) } },
+      ];
+    });
+  }
+
+  #commitFailed(record: NotificationRecord, nowMs: number): DispatcherEffect[] {
+    if (record.kind === 'outcome') {
+      const begun = this.#inFlight.get(record.key)?.request.intent;
+      const intent = begun ?? record.entry;
+      if (intent !== undefined) this.#keepUncommitted(integrationId(intent), record);
+      this.#conclude(record.key, isComplete(record));
+      if (begun === undefined) return [];
+      // Logged once, however often the record is proposed.
+      const fields = { receiver: begun.receiver, groupKey: begun.groupKey };
+      return [warning('Failed to commit the outcome of a notification; retrying', fields)];
+    }
+    const { key, receiver } = record.intent;
+    const flight = this.#inFlight.get(key);
+    if (flight === undefined || flight.phase !== 'intent') return [];
+    const fields = { receiver, groupKey: record.intent.groupKey };
+    if (this.#options.onQuorumLoss === 'hold') {
+      this.#conclude(key, false);
+      return [warning('notification held back: its intent could not be committed', fields)];
+    }
+    flight.phase = 'sending';
+    return [
+      warning('notifying without a committed intent, it may be sent twice', fields),
+      { kind: 'notify', request: { ...flight.request, deadlineMs: deadlineMs(record.intent, nowMs) } },
+    ];
+  }
+
+  #keepUncommitted(id: string, record: Outcome): void {
+    const before = this.#uncommitted.get(id)?.record;
+    // A failure must not hide what was delivered.
+    const kept = before?.entry !== undefined && record.entry === undefined ? before : record;
+    this.#uncommitted.set(id, { record: kept, offered: false });
+  }
+
+  /** A later entry in the notification log wins. */
+  #told(outcome: Outcome): void {
+    const { entry } = outcome;
+    if (entry === undefined) return;
+    const known = this.#entry(entry);
+    if (known === undefined || known.timestampMs < entry.timestampMs) {
+      this.#keepUncommitted(integrationId(entry), outcome);
+      const running = this.#running.get(integrationId(entry)) ?? '';
+      if (this.#inFlight.get(running)?.phase === 'inherited') this.#conclude(running, true);
+    }
+  }
+
+  #notified(key: string, failure: NotifyFailure | undefined, nowMs: number): DispatcherEffect[] {
+    const flight = this.#inFlight.get(key);
+    if (flight === undefined || flight.phase !== 'sending') return [];
+    flight.phase = 'outcome';
+    const isFailure = failure !== undefined && failure.reason !== 'contextCanceled';
+    this.#noteError(key, isFailure ? failure.message : undefined);
+    const record: Outcome =
+      failure === undefined || isPartlyDelivered(flight.request)
+        ? deliveredOutcome(flight.request, nowMs, this.#options.retentionMs)
+        : { kind: 'outcome', key, atMs: nowMs, entry: undefined };
+    if (!isFailure) return [{ kind: 'persistOutcome', record }];
+    const { receiver, groupKey } = flight.request.intent;
+    const fields = { receiver, groupKey, reason: failure.reason, err: failure.message };
+    return [warning('notification failed', fields), { kind: 'persistOutcome', record }];
+  }
+
+  #noteError(key: string, message: string | undefined): void {
+    const flight = this.#inFlight.get(key);
+    if (flight === undefined) return;
+    const { intent } = flight.request;
+    const group =
+      this.#groups.get(flight.groupId ?? '') ?? this.groups.find((each) => each.key === intent.groupKey);
+    if (message === undefined) group?.errors?.delete(integrationId(intent));
+    else if (group !== undefined) group.errors = new Map(group.errors).set(integrationId(intent), message);
+  }
+
+  statusOf(group: AggregationGroup): IntegrationStatus[] {
+    return this.#loggedIntegrations(group).map(({ integration, target }) => {
+      const [id, entry] = [integrationId(target), this.#entry(target)];
+      return {
+        ...integration,
+        notified: new Set(entry?.firing),
+        notifiedAtMs: entry?.timestampMs ?? 0,
+        isShadowed: isShadowed(entry),
+        sending: new Set(this.#inFlight.get(this.#running.get(id) ?? '')?.request.intent.firing),
+        error: group.errors?.get(id),
+      };
+    });
+  }
+
+  #conclude(key: string, ok: boolean): void {
+    const flight = this.#inFlight.get(key);
+    if (flight === undefined) return;
+    this.#inFlight.delete(key);
+    this.#running.delete(integrationId(flight.request.intent));
+    const group = this.#groups.get(flight.groupId ?? '');
+    if (group === undefined) return;
+    group.conclude(key, ok);
+    if (group.idle) this.#groups.delete(group.id);
+  }
+
+  /** A new configuration: alerts are routed again, groups that exist in both keep their state. */
+  #reconfigure(config: AlertmanagerConfig, nowMs: number): DispatcherEffect[] {
+    const before = this.#groups;
+    this.#config = config;
+    this.#root = new RouteNode(config.route);
+    this.#muting = new Muting(config, this.#silences);
+    this.#integrations = integrationsByReceiver(config);
+    this.#groups = new Map();
+    const effects: DispatcherEffect[] = [];
+    for (const alert of this.#alerts.values()) {
+      this.#muting.inhibitor.put(alert);
+      for (const route of this.#root.match(alert.labels)) {
+        // Resolved alerts that every receiver was notified of have left their group for good.
+        const known = before.get(groupId(route, route.groupLabels(alert.labels)));
+        if (isResolved(alert, nowMs) && known?.alerts.has(alert.fingerprint) !== true) continue;
+        effects.push(...this.#insert(alert, route, nowMs));
+      }
+    }
+    for (const group of this.#groups.values()) {
+      const same = before.get(group.id);
+      if (same !== undefined) group.inherit(same);
+    }
+    return effects;
+  }
+
+  /** The receivers of the routes that match a label set. */
+  receiversOf(labels: Labels): string[] {
+    return this.#root.match(labels).map((route) => route.options.receiver);
+  }
+}

@@ -1,0 +1,231 @@
+/**
+ * Executes the dispatcher's `notify` effects: finds the integration, retries with backoff until the deadline, and
+ * updates metrics. Never rejects; the outcome goes back to the dispatcher.
+ */
+import { type Clock, delay, errorText, type Logger, type Random } from '../../../lib/base/index.ts';
+import type { AlertmanagerConfig } from '../config.ts';
+import type { NotifyFailure, NotifyRequest } from '../effects.ts';
+import { type FailureReason, NotifyError } from '../errors.ts';
+import type { AlertmanagerMetrics } from '../metrics.ts';
+import { type ConfiguredNotifier, notifiersByName, notifiersOf, settingsDigest } from '../receivers.ts';
+import { Deadline } from './deadline.ts';
+import { Notification } from './notification.ts';
+import { createPostClient, type PostClient } from './post_client.ts';
+import { expandRouteLabels } from './route_labels.ts';
+import { ServiceHttp } from './service_http.ts';
+import { NotificationTemplates } from './templates.ts';
+import { Throttle, ThrottledError } from './throttle.ts';
+
+const backoffFirstMs = 500;
+const backoffFactor = 1.5;
+const backoffMaxMs = 60_000;
+/** Jitter: each pause varies by this fraction in either direction. */
+const backoffSpread = 0.5;
+
+export interface NotifiersDeps {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly externalUrl: string;
+  readonly metrics?: AlertmanagerMetrics;
+}
+
+export interface Retries {
+  readonly onRetry: (message: string) => void;
+  /** Lets the attempt in flight finish, and starts no other. */
+  readonly stop: AbortSignal;
+}
+
+/** Each target has its own connections, so one that hangs delays no other. */
+interface Target extends ConfiguredNotifier {
+  readonly client: PostClient;
+  readonly throttle: Throttle;
+  readonly settings: string;
+}
+
+/** The integrations of one configuration; closed when it is replaced. */
+export class Notifiers {
+  readonly #deps: NotifiersDeps;
+  readonly #targets: ReadonlyMap<string, readonly Target[]>;
+  readonly #templates: NotificationTemplates;
+  readonly #closed = new AbortController();
+  #activeCount = 0;
+
+  constructor(config: AlertmanagerConfig, deps: NotifiersDeps) {
+    this.#deps = deps;
+    this.#templates = new NotificationTemplates(config.templateFiles ?? [], () => deps.clock.nowMs());
+    const target = (each: ConfiguredNotifier): Target => ({
+      ...each,
+      settings: settingsDigest(each.config),
+      client: createPostClient(each.config.httpConfig ?? config.global.httpConfig),
+      throttle: new Throttle(),
+    });
+    this.#targets = new Map(
+      config.receivers.map((receiver) => [receiver.name, notifiersOf(receiver).map(target)]),
+    );
+    if (deps.metrics !== undefined) initializeMetrics(deps.metrics);
+  }
+
+  /** Stops retries. Requests in flight finish first: the service may have accepted them, and would get them twice. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    if (this.#activeCount > 0) return;
+    await Promise.all([...this.#targets.values()].flat().map((target) => target.client.close()));
+  }
+
+  /** Whether the configuration has this intent's integration, unchanged. */
+  has({ receiver, integration, settings }: NotifyRequest['intent']): boolean {
+    const targets = this.#targets.get(receiver) ?? [];
+    return targets.some((each) => each.integration === integration && each.settings === settings);
+  }
+
+  /**
+   * Undefined: delivered. It ends as `contextCanceled`, which counts as no failure, when `signal` is aborted, when a
+   * retry is due after `close` or `retries.stop`, or when a reload has removed the integration.
+   */
+  async notify(
+    request: NotifyRequest,
+    signal: AbortSignal,
+    receiverData: Record<string, string> = {},
+    retries?: Retries,
+  ): Promise<NotifyFailure | undefined> {
+    const { clock, metrics, log } = this.#deps;
+    const { integration, receiver, groupKey } = request.intent;
+    const target = this.#targetOf(request.intent);
+    if (target === undefined) {
+      const message = `receiver ${JSON.stringify(receiver)} has no such ${integration} integration on this node`;
+      log.warn({ receiver, integration, groupKey }, `Dropped a notification: ${message}`);
+      return { reason: 'contextCanceled', message };
+    }
+    metrics?.notifications.inc({ integration });
+    const deadline = new Deadline(clock, request.deadlineMs - clock.nowMs());
+    let failure: NotifyFailure | undefined;
+    this.#activeCount++;
+    try {
+      const limited = AbortSignal.any([signal, deadline.signal]);
+      const stop = AbortSignal.any([this.#closed.signal, retries?.stop ?? signal]);
+      const send = await this.#sender(target, request, { signal: limited, cancelled: signal }, receiverData);
+      failure = await this.#retry(send, limited, stop, (attempt, error) => {
+        if (error.retryAfterMs !== undefined) deadline.outlast(error.retryAfterMs);
+        log.warn(
+          { receiver, integration, groupKey, attempt, err: error.message },
+          'notify attempt failed, will retry later',
+        );
+        retries?.onRetry(`${integration}: ${error.message}`);
+      });
+    } finally {
+      deadline.cancel();
+      this.#activeCount--;
+      if (this.#closed.signal.aborted) await this.close();
+    }
+    if (failure === undefined) return undefined;
+    const late = deadline.signal.aborted && failure.reason === 'other';
+    const reason = signal.aborted ? 'contextCanceled' : late ? 'contextDeadlineExceeded' : failure.reason;
+    if (reason !== 'contextCanceled') metrics?.notificationsFailed.inc({ integration, reason });
+    return { reason, message: `${integration}: ${failure.message}` };
+  }
+
+  async #retry(
+    send: () => Promise<void>,
+    signal: AbortSignal,
+    stop: AbortSignal,
+    failed: (attempt: number, error: NotifyError) => void,
+  ): Promise<NotifyFailure | undefined> {
+    const { clock, random } = this.#deps;
+    let pauseMs = backoffFirstMs;
+    let last: NotifyError | undefined;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        signal.throwIfAborted();
+        await send();
+        return undefined;
+      } catch (error) {
+        // The deadline cut this attempt short, so the previous response is the more useful error.
+        const problem = toNotifyError(error);
+        last = signal.aborted ? (last ?? problem) : problem;
+        if (!last.retry || signal.aborted) return { reason: last.reason, message: last.message };
+        failed(attempt, last);
+      }
+      const spread = 1 - backoffSpread + 2 * backoffSpread * random.next();
+      const waitMs = Math.max(pauseMs * spread, last.retryAfterMs ?? 0);
+      // The deadline or a shutdown may end the pause early; the loop condition handles both.
+      await delay(clock, waitMs, AbortSignal.any([signal, stop])).catch(() => undefined);
+      if (stop.aborted && !signal.aborted) return { reason: 'contextCanceled', message: last.message };
+      if (last.retryAfterMs === undefined) pauseMs = Math.min(backoffMaxMs, pauseMs * backoffFactor);
+    }
+  }
+
+  #targetOf({
+    integration,
+    receiver,
+    settings,
+    position,
+    index,
+  }: NotifyRequest['intent']): Target | undefined {
+    const ofKind = this.#targets.get(receiver)?.filter((each) => each.integration === integration) ?? [];
+    // A reload may have reordered the integrations since the intent was made.
+    return ofKind.find((each) => each.settings === settings) ?? ofKind[position ?? index];
+  }
+
+  /** Returns the function that makes one attempt. */
+  async #sender(
+    { notifier, config, client, throttle }: Target,
+    { intent, alerts, omitted }: NotifyRequest,
+    { signal, cancelled }: { readonly signal: AbortSignal; readonly cancelled: AbortSignal },
+    receiverData: Record<string, string>,
+  ): Promise<() => Promise<void>> {
+    const { clock, metrics, log } = this.#deps;
+    const { integration, receiver, groupKey, routeLabelTemplates } = intent;
+    const context = { ...this.#deps, templates: this.#templates, signal, receiverData };
+    const group = { ...intent, alerts, omitted };
+    const onError = (label: string, err: string): void =>
+      log.warn({ receiver, groupKey, label, err }, 'Failed to expand a route label; sending without it');
+    const routeLabels =
+      routeLabelTemplates && (await expandRouteLabels(routeLabelTemplates, group, { ...context, onError }));
+    const notification = new Notification({ ...group, routeLabels }, config.maxAlerts ?? 0, context);
+    const http = new ServiceHttp(client, notification, config.timeoutMs ?? 0, throttle);
+    return async () => {
+      const startMs = clock.monotonicMs();
+      let isRequest = true;
+      try {
+        await notifier.send(config, notification, http);
+      } catch (error) {
+        isRequest = !(error instanceof ThrottledError);
+        if (isRequest && !cancelled.aborted) metrics?.requestsFailed.inc({ integration });
+        throw error;
+      } finally {
+        if (isRequest) {
+          metrics?.requests.inc({ integration });
+          metrics?.latency.observe({ integration }, (clock.monotonicMs() - startMs) / 1000);
+        }
+      }
+    };
+  }
+}
+
+const failureReasons: readonly FailureReason[] = [
+  'clientError',
+  'serverError',
+  'contextCanceled',
+  'contextDeadlineExceeded',
+  'other',
+];
+const initialized = new WeakSet<AlertmanagerMetrics>();
+
+/** The series start at zero, so that `rate()` sees the first failure. */
+function initializeMetrics(metrics: AlertmanagerMetrics): void {
+  if (initialized.has(metrics)) return;
+  initialized.add(metrics);
+  for (const integration of notifiersByName.keys()) {
+    for (const counter of [metrics.notifications, metrics.requests, metrics.requestsFailed])
+      counter.inc({ integration }, 0);
+    for (const reason of failureReasons) metrics.notificationsFailed.inc({ integration, reason }, 0);
+    metrics.latency.zero({ integration });
+  }
+}
+
+function toNotifyError(error: unknown): NotifyError {
+  return error instanceof NotifyError
+    ? error
+    : new NotifyError('other', false, errorText(error), { cause: error });
+}

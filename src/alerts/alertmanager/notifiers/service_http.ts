@@ -1,0 +1,95 @@
+/** HTTP requests of one notification. URLs often contain secrets, so errors never include them. */
+import { RedirectError, requestErrorText, retryAfterMs, statusText } from '../../../lib/http/index.ts';
+import { NotifyError } from '../errors.ts';
+import { encodeJson } from './encoding.ts';
+import type { Notification } from './notification.ts';
+import type { PostClient, PostResponse } from './post_client.ts';
+import { excerpt } from './response.ts';
+import { Throttle } from './throttle.ts';
+
+const responseBytesMax = 1024 * 1024;
+/** Request Timeout and Too Many Requests. */
+const temporaryStatuses: readonly number[] = [408, 429];
+
+interface ServiceRequest {
+  /** Default: POST. */
+  readonly method?: 'GET' | 'POST' | 'PUT';
+  readonly url: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly json?: unknown;
+  readonly body?: string;
+  /** Statuses that are retried in addition to 5xx, 408 and 429. */
+  readonly retryStatuses?: readonly number[] | 'all';
+  /** For a service that states its wait in the body of a refusal, instead of in `Retry-After`. */
+  readonly retryAfterMs?: (response: PostResponse) => number | undefined;
+  /** The response is not shown by `test-receiver`. */
+  readonly hasSecretResponse?: boolean;
+}
+
+export class ServiceHttp {
+  readonly #client: PostClient;
+  readonly #notification: Notification;
+  readonly #timeoutMs: number;
+  readonly #throttle: Throttle;
+
+  /** With a `timeoutMs` of 0, only the notification's deadline applies. */
+  constructor(
+    client: PostClient,
+    notification: Notification,
+    timeoutMs: number,
+    throttle: Throttle = new Throttle(),
+  ) {
+    this.#client = client;
+    this.#notification = notification;
+    this.#timeoutMs = timeoutMs;
+    this.#throttle = throttle;
+  }
+
+  /** Resolves with a 2xx response. */
+  async request(request: ServiceRequest): Promise<PostResponse> {
+    if (!URL.canParse(request.url)) throw new Error('the URL is empty or invalid');
+    const { clock } = this.#notification;
+    this.#throttle.check(request.url, clock.monotonicMs());
+    const response = await this.#exchange(request);
+    const { status, text } = response;
+    const body = text === '' ? '' : `: ${excerpt(response)}`;
+    if (status >= 200 && status < 300) {
+      this.#notification.onResponse(statusText(status) + (request.hasSecretResponse ? '' : body));
+      return response;
+    }
+    const { retryStatuses = [] } = request;
+    const retry =
+      status >= 500 || retryStatuses === 'all' || [...temporaryStatuses, ...retryStatuses].includes(status);
+    const reason = status >= 500 ? 'serverError' : status >= 400 ? 'clientError' : 'other';
+    const redirect =
+      status < 400 && 'location' in response.headers ? ' (a redirect that was not followed)' : '';
+    const refusal = new NotifyError(reason, retry, `unexpected status code ${status}${redirect}${body}`);
+    const waitMs = retryAfterMs(response, clock.nowMs()) ?? request.retryAfterMs?.(response);
+    if (!retry || waitMs === undefined) throw refusal;
+    throw this.#throttle.hold(request.url, refusal, waitMs, clock.monotonicMs());
+  }
+
+  async #exchange({ method = 'POST', url, headers, json, body }: ServiceRequest): Promise<PostResponse> {
+    const { clock, signal } = this.#notification;
+    const timeout = new AbortController();
+    const expire = (): void => timeout.abort(new Error('configured timeout reached'));
+    const timer = this.#timeoutMs > 0 ? clock.after(this.#timeoutMs, expire) : undefined;
+    const contentType = json === undefined ? {} : { 'content-type': 'application/json' };
+    try {
+      const request = {
+        method,
+        url,
+        headers: { 'user-agent': 'Torchring', ...contentType, ...headers },
+        ...(method === 'GET' ? {} : { body: json === undefined ? (body ?? '') : encodeJson(json) }),
+        signal: AbortSignal.any([signal, timeout.signal]),
+      };
+      return await this.#client.request(request, responseBytesMax);
+    } catch (cause) {
+      // Not retried: some services redirect after they have acted on the request.
+      if (cause instanceof RedirectError) throw new NotifyError('other', false, cause.message);
+      throw new NotifyError('other', true, `request failed: ${requestErrorText(cause)}`, { cause });
+    } finally {
+      timer?.cancel();
+    }
+  }
+}

@@ -1,0 +1,62 @@
+/** The notification templates of one configuration: the defaults, overridden by the user's files. */
+import { errorText } from '../../../lib/base/index.ts';
+import {
+  alertmanagerFunctions,
+  type CompiledTemplate,
+  compileTemplate,
+  defaultTemplateLimits,
+  stringArg,
+  type TemplateFunctions,
+  TemplateLibrary,
+  type TemplateValue,
+  templateFunction,
+} from '../../../lib/template/index.ts';
+import type { TemplateFile } from '../config_types.ts';
+import { defaultTemplates } from './default_templates.ts';
+
+/** Enough for the default templates over a group of 10,000 alerts. */
+const limits = { ...defaultTemplateLimits, outputLengthMax: 32 << 20, workMax: 10_000_000 };
+
+export class NotificationTemplates {
+  readonly #functions: TemplateFunctions;
+  readonly #library: TemplateLibrary;
+  /** Keyed by strings of the configuration, which bounds its size. */
+  readonly #compiled = new Map<string, CompiledTemplate>();
+
+  /** Throws TemplateParseError, which names the file and line. */
+  constructor(files: readonly TemplateFile[], nowMs: () => number) {
+    this.#functions = alertmanagerFunctions(nowMs);
+    this.#library = new TemplateLibrary(this.#functions);
+    for (const [name, text] of Object.entries(defaultTemplates)) this.#library.add(name, text);
+    for (const { path, text } of files) this.#library.add(path, text);
+  }
+
+  expand(
+    template: string,
+    format: 'text' | 'html',
+    data: TemplateValue,
+    signal: AbortSignal,
+    routeLabel: (name: string) => string | Promise<string>,
+  ): Promise<string> {
+    const functions = { routeLabels: templateFunction(1, 1, (args) => routeLabel(stringArg(args, 0))) };
+    return this.#compile(template).execute(data, { limits, signal, functions, html: format === 'html' });
+  }
+
+  /** Finds syntax errors and calls of undefined templates without executing anything. */
+  problem(template: string): string | undefined {
+    try {
+      const [missing] = this.#compile(template).undefinedTemplates();
+      return missing === undefined ? undefined : `template "${missing}" is not defined`;
+    } catch (error) {
+      return errorText(error);
+    }
+  }
+
+  #compile(template: string): CompiledTemplate {
+    const compiled =
+      this.#compiled.get(template) ??
+      compileTemplate(template, this.#functions, { library: this.#library, name: 'notification' });
+    this.#compiled.set(template, compiled);
+    return compiled;
+  }
+}

@@ -1,0 +1,48 @@
+/** One alert of an alerting rule: a label set that the expression returned, and its state. */
+import type { Labels } from '../../lib/model/index.ts';
+
+export type AlertState = 'inactive' | 'pending' | 'firing';
+
+export interface Alert {
+  readonly labels: Labels;
+  annotations: Readonly<Record<string, string>>;
+  state: AlertState;
+  /** The expression's value at the last evaluation that returned it. */
+  value: number;
+  /** Since when the expression returns it, milliseconds. */
+  activeAtMs: number;
+  firedAtMs: number | undefined;
+  /** Set once resolved: undefined means still active. */
+  resolvedAtMs: number | undefined;
+  lastSentAtMs: number | undefined;
+  /** The end time that was last sent to the receiver. */
+  validUntilMs: number | undefined;
+  keepFiringSinceMs: number | undefined;
+  /** It fired before a gap in evaluation. Until then, or until it is seen again, it is neither resolved nor sent. */
+  unconfirmedUntilMs?: number | undefined;
+}
+
+/** A resolved alert is kept and resent for 15 minutes, since receivers may have been down. */
+export const resolvedRetentionMs: number = 15 * 60_000;
+
+export const isUnconfirmed = (alert: Alert, timeMs: number): boolean =>
+  alert.unconfirmedUntilMs !== undefined && timeMs < alert.unconfirmedUntilMs;
+
+/** Pending alerts are not sent. A resolution is sent at once, everything else every `resendDelayMs`. */
+export function needsSending(alert: Alert, timeMs: number, resendDelayMs: number): boolean {
+  if (alert.state === 'pending' || isUnconfirmed(alert, timeMs)) return false;
+  const lastSentAtMs = alert.lastSentAtMs ?? Number.NEGATIVE_INFINITY;
+  if (alert.resolvedAtMs !== undefined && alert.resolvedAtMs > lastSentAtMs) return true;
+  return lastSentAtMs + resendDelayMs < timeMs;
+}
+
+/** Moves an alert's timestamps with a step of the clock, so that `for` and `keep_firing_for` measure elapsed time. */
+export function shiftAlert(alert: Alert, stepMs: number): void {
+  alert.activeAtMs += stepMs;
+  if (alert.firedAtMs !== undefined) alert.firedAtMs += stepMs;
+  if (alert.resolvedAtMs !== undefined) alert.resolvedAtMs += stepMs;
+  if (alert.keepFiringSinceMs !== undefined) alert.keepFiringSinceMs += stepMs;
+  if (alert.unconfirmedUntilMs !== undefined) alert.unconfirmedUntilMs += stepMs;
+  // The end time that the receiver knows belongs to the old clock.
+  alert.lastSentAtMs = undefined;
+}

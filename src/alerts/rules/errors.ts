@@ -1,0 +1,55 @@
+import { CodedError } from '../../lib/base/index.ts';
+
+export class DuplicateAlertLabelsError extends CodedError {
+  override readonly name = 'DuplicateAlertLabelsError';
+  constructor() {
+    super(
+      'duplicate_alert_labels',
+      'vector contains metrics with the same labelset after applying alert labels',
+    );
+  }
+}
+
+export class DuplicateRecordingLabelsError extends CodedError {
+  override readonly name = 'DuplicateRecordingLabelsError';
+  constructor() {
+    super(
+      'duplicate_recording_labels',
+      'vector contains metrics with the same labelset after applying rule labels',
+    );
+  }
+}
+
+export class RuleLimitError extends CodedError {
+  override readonly name = 'RuleLimitError';
+  constructor(limit: number, count: number, what: 'alerts' | 'series') {
+    super('rule_limit', `exceeded limit of ${limit} with ${count} ${what}`);
+  }
+}
+
+/** Storage refused some of the rule's results because of a limit, and stored the others. */
+export class ResultsRefusedError extends CodedError {
+  override readonly name = 'ResultsRefusedError';
+  constructor(reason: string) {
+    super('results_refused', reason);
+  }
+}
+
+/** The rule's query could not see all data; the rule keeps its state. */
+export class PartialDataError extends CodedError {
+  override readonly name = 'PartialDataError';
+  constructor(warnings: readonly string[]) {
+    const why = warnings.length > 0 ? `: ${warnings.join('; ')}` : '';
+    super('partial_data', `query result is incomplete; the rule holds its state${why}`);
+  }
+}
+
+export class RuleSuspendedError extends CodedError {
+  override readonly name = 'RuleSuspendedError';
+  constructor() {
+    super(
+      'rule_suspended',
+      'the rule holds its state: this node has no quorum, and another node may be evaluating it',
+    );
+  }
+}

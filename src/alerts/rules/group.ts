@@ -1,0 +1,499 @@
+/**
+ * A rule group: its rules evaluated one after another at one timestamp, results written between them so that
+ * later rules see earlier ones, series that vanished marked stale, alerts sent. No timers and no clock of its
+ * own beyond measuring: whoever drives it asks for the next slot and calls `evaluate`.
+ */
+
+import { type Clock, errorText, type Logger, predecessors } from '../../lib/base/index.ts';
+import { type Labels, setStaleNaN, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
+import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
+import type { RuleGroupConfig } from './config.ts';
+import { PartialDataError, ResultsRefusedError, RuleSuspendedError } from './errors.ts';
+import { forgetGroup, type RuleMetrics } from './metrics.ts';
+import { MissedSteps } from './missed_steps.ts';
+import { type OutgoingOptions, postedAlert } from './outgoing.ts';
+import { forEachPaced } from './paced.ts';
+import { QueryBatches } from './query_batches.ts';
+import { RecordingRule } from './recording_rule.ts';
+import { type RestoreOptions, restoreForState } from './restore.ts';
+import { resumeRule } from './resume.ts';
+import type { Rule } from './rule.ts';
+import { type GroupSchedule, groupSchedule, nextSlot } from './schedule.ts';
+import type { SharedGroupState } from './shared_state.ts';
+import type { StepInputs } from './step_inputs.ts';
+import type {
+  AlertSink,
+  Appender,
+  BatchQueryFunc,
+  GroupQueryFunc,
+  PartialDataPolicy,
+  QueryResponse,
+  SeriesReader,
+  VectorSample,
+} from './types.ts';
+
+export interface RuleGroupOptions {
+  /** Used where the group has no interval of its own. */
+  readonly defaultIntervalMs: number;
+  readonly defaultQueryOffsetMs: number;
+  readonly resendDelayMs: number;
+  readonly partialData: PartialDataPolicy;
+  readonly outgoing: OutgoingOptions;
+  readonly restore: RestoreOptions;
+}
+
+export const defaultResendDelayMs = 60_000;
+
+export interface RuleGroupDeps {
+  readonly query: GroupQueryFunc;
+  /** Without it every query runs alone. */
+  readonly queryBatch?: BatchQueryFunc;
+  readonly append: Appender;
+  /**
+   * Called when a rule's results for a step are stored. Marks stale the series that a predecessor has left behind: the
+   * group itself marks only those that vanish between two of its own steps.
+   */
+  readonly onStored?: (ruleIndex: number, timestampMs: number) => Promise<unknown> | undefined;
+  readonly sendAlerts: AlertSink;
+  /** Without it nothing is restored. */
+  readonly readSeries?: SeriesReader;
+  /** Without it missed steps stay empty. */
+  readonly stepInputs?: StepInputs;
+  /** Without it the group's state lives in memory only. */
+  readonly shared?: SharedGroupState;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics?: RuleMetrics;
+}
+
+/** Evaluations before the `for` state is restored: scrapes and recording rules must have caught up. */
+const evaluationsBeforeRestore = 2;
+/** Attempts to restore from incomplete data before the rule goes on without. */
+const restoreAttemptsMax = 10;
+const alertsPerPostMax = 1000;
+
+const staleValue = new Float64Array(1);
+setStaleNaN(staleValue, 0);
+
+/** Names a group in metrics and the API; group names need not be unique across files. */
+export function ruleGroupKey(file: string, name: string): string {
+  return `${file};${name}`;
+}
+
+export class RuleGroup {
+  readonly config: RuleGroupConfig;
+  readonly key: string;
+  readonly schedule: GroupSchedule;
+  readonly queryOffsetMs: number;
+  readonly rules: readonly Rule[];
+  readonly #options: RuleGroupOptions;
+  readonly #deps: RuleGroupDeps;
+  /** Series that each rule wrote the last time, by key. */
+  readonly #seriesBefore: Map<string, Labels>[];
+  #lastSlotMs: number | undefined;
+  #evaluations = 0;
+  #restoreAttempts = 0;
+  #restorePending: boolean;
+  readonly #missedSteps: MissedSteps | undefined;
+  readonly #batches: QueryBatches | undefined;
+  /** Rules whose saved alerts are loaded and not yet resumed. */
+  #unresumed = new Set<AlertingRule>();
+  /** Rules that skip the current step, with the reason. */
+  #deferred: ReadonlyMap<Rule, unknown> | undefined;
+  lastEvaluationMs: number | undefined;
+  evaluationDurationMs = 0;
+
+  constructor(config: RuleGroupConfig, options: RuleGroupOptions, deps: RuleGroupDeps) {
+    this.config = config;
+    this.key = ruleGroupKey(config.file, config.name);
+    this.schedule = groupSchedule(config.file, config.name, config.intervalMs || options.defaultIntervalMs);
+    this.queryOffsetMs = config.queryOffsetMs ?? options.defaultQueryOffsetMs;
+    this.#options = options;
+    this.#deps = deps;
+    this.#restorePending = deps.readSeries !== undefined;
+    const { externalLabels, externalUrl } = options.outgoing;
+    this.rules = config.rules.map((rule) =>
+      rule.alert === ''
+        ? new RecordingRule({ config: rule, groupLabels: config.labels })
+        : new AlertingRule({ config: rule, groupLabels: config.labels, externalLabels, externalUrl }),
+    );
+    for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
+    this.#seriesBefore = this.rules.map(() => new Map());
+    this.#publishMetrics();
+    this.#missedSteps = this.#trackMissedSteps();
+    this.#batches = deps.queryBatch && new QueryBatches(config, this.rules, deps.queryBatch, deps.clock);
+    deps.shared?.attach(this.alertingRules);
+  }
+
+  #publishMetrics(): void {
+    const { metrics } = this.#deps;
+    metrics?.rules.set({ rule_group: this.key }, this.rules.length);
+    metrics?.interval.set({ rule_group: this.key }, this.schedule.intervalMs / 1000);
+    // Starts the counter at 0, or `increase()` would miss the first failure.
+    metrics?.evaluationFailures.inc({ rule_group: this.key }, 0);
+  }
+
+  /** For a group that stops on this node: its last evaluation must not look overdue. */
+  removeMetrics(): void {
+    if (this.#deps.metrics !== undefined) forgetGroup(this.#deps.metrics, this.key);
+  }
+
+  #trackMissedSteps(): MissedSteps | undefined {
+    const { stepInputs: inputs, readSeries, clock, metrics } = this.#deps;
+    if (inputs === undefined || readSeries === undefined) return undefined;
+    return new MissedSteps({
+      rules: this.rules.filter((rule) => rule instanceof RecordingRule),
+      intervalMs: this.schedule.intervalMs,
+      queryOffsetMs: this.queryOffsetMs,
+      clock,
+      readSeries,
+      inputs,
+      evaluate: (rule, slotMs, signal) => this.#evaluateMissed(rule, slotMs, signal),
+      write: async (rule, samples, slotMs, signal) => {
+        await this.#write(this.rules.indexOf(rule), samples, slotMs, signal);
+        metrics?.backfilled.inc({ rule_group: this.key });
+      },
+      onGap: (steps) => metrics?.leftEmpty.inc({ rule_group: this.key }, steps),
+    });
+  }
+
+  async #evaluateMissed(
+    rule: RecordingRule,
+    slotMs: number,
+    signal: AbortSignal,
+  ): Promise<VectorSample[] | undefined> {
+    const context = this.#context(slotMs, signal);
+    let lacksPast = false;
+    const samples = await rule.evaluate({
+      ...context,
+      query: async (...args) => {
+        const answer = await context.query(...args);
+        lacksPast = answer.lacksPast === true;
+        return answer;
+      },
+    });
+    return lacksPast ? undefined : samples;
+  }
+
+  /** Loads the saved alerts if the group has just arrived on this node. */
+  async takeOver(): Promise<void> {
+    if (this.#deps.shared?.mustTakeOver !== true) return;
+    await this.#deps.shared.takeOver();
+    this.#unresumed = new Set(this.alertingRules);
+    this.#missedSteps?.forget();
+  }
+
+  /** Throws if the rule must not evaluate this slot. */
+  async #prepare(rule: Rule, slotMs: number, signal: AbortSignal): Promise<void> {
+    const { shared, readSeries } = this.#deps;
+    if (this.#deferred?.has(rule)) throw this.#deferred.get(rule);
+    if (!(rule instanceof AlertingRule)) return;
+    if (shared?.isSuspended) throw new RuleSuspendedError();
+    if (shared?.mustTakeOver) await this.takeOver();
+    // One attempt only: a read that keeps failing must not stop the rule for good.
+    if (!this.#unresumed.delete(rule) || readSeries === undefined) return;
+    const timeMs = slotMs - this.queryOffsetMs;
+    try {
+      await resumeRule(rule, {
+        ...this.#options.restore,
+        ...this.schedule,
+        slotMs,
+        timeMs,
+        readSeries,
+        signal,
+      });
+    } finally {
+      this.#restorePending ||= !rule.restored;
+    }
+  }
+
+  get alertingRules(): AlertingRule[] {
+    return this.rules.filter((rule) => rule instanceof AlertingRule);
+  }
+
+  /** The slot to evaluate next; due at once when it is not in the future. */
+  nextSlotMs(nowMs: number): number {
+    return nextSlot(this.schedule, this.#lastSlotMs, nowMs).slotMs;
+  }
+
+  /** Carries the schedule and the alerts over a step of the wall clock, in whole intervals so that slots keep their phase. */
+  clockStepped(stepMs: number): void {
+    const { intervalMs } = this.schedule;
+    const shiftMs = Math.round(stepMs / intervalMs) * intervalMs;
+    if (shiftMs === 0) return;
+    this.#missedSteps?.forget();
+    if (this.#lastSlotMs !== undefined) this.#lastSlotMs += shiftMs;
+    for (const rule of this.alertingRules) for (const alert of rule.alerts) shiftAlert(alert, shiftMs);
+  }
+
+  /**
+   * Evaluates all rules for the slot `slotMs`. Rules fail one by one, into their health; only an aborted
+   * signal makes it reject.
+   */
+  async evaluate(slotMs: number, signal: AbortSignal): Promise<void> {
+    // The state came from a node, or an earlier run, whose clock was ahead.
+    if (this.#lastSlotMs !== undefined && slotMs < this.#lastSlotMs)
+      this.clockStepped(slotMs - this.schedule.intervalMs - this.#lastSlotMs);
+    // A predecessor under another placement key may have removed them as it stopped.
+    if (this.#evaluations === 0) this.#publishMetrics();
+    this.#countSlot(slotMs);
+    this.lastEvaluationMs = this.#deps.clock.nowMs();
+    const startMs = this.#deps.clock.monotonicMs();
+    // Each alerting rule tries again, and reports the failure.
+    await this.takeOver().catch(() => undefined);
+    this.#deferred = await this.#missedSteps?.catchUp(slotMs, signal);
+    const stepStartMs = this.#deps.clock.monotonicMs();
+    const sends: Promise<void>[] = [];
+    let samples = 0;
+    for (const [i, rule] of this.rules.entries()) {
+      signal.throwIfAborted();
+      samples += await this.#evaluateRule(i, rule, slotMs, signal, sends);
+    }
+    this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - stepStartMs);
+    await Promise.all(sends);
+    await this.#deps.shared?.prune();
+    this.#evaluations++;
+    if (this.#restorePending && this.#evaluations >= evaluationsBeforeRestore) await this.#restore(signal);
+    this.evaluationDurationMs = this.#deps.clock.monotonicMs() - startMs;
+    const group = { rule_group: this.key };
+    this.#deps.metrics?.lastSamples.set(group, samples);
+    this.#deps.metrics?.groupDuration.observe(this.evaluationDurationMs / 1000);
+    this.#deps.metrics?.lastDuration.set(group, this.evaluationDurationMs / 1000);
+    this.#deps.metrics?.lastEvaluation.set(group, this.lastEvaluationMs / 1000);
+  }
+
+  #countSlot(slotMs: number): void {
+    const group = { rule_group: this.key };
+    const last = this.#lastSlotMs ?? slotMs - this.schedule.intervalMs;
+    const missed = Math.max(0, Math.round((slotMs - last) / this.schedule.intervalMs) - 1);
+    this.#deps.metrics?.iterationsMissed.inc(group, missed);
+    this.#deps.metrics?.iterations.inc(group, missed + 1);
+    this.#lastSlotMs = slotMs;
+  }
+
+  async #evaluateRule(
+    index: number,
+    rule: Rule,
+    slotMs: number,
+    signal: AbortSignal,
+    sends: Promise<void>[],
+  ): Promise<number> {
+    const { clock, metrics, log } = this.#deps;
+    const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal);
+    const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
+    rule.status.lastEvaluationMs = clock.nowMs();
+    // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
+    const wasFailing = rule.status.health === 'err';
+    metrics?.evaluations.inc({ rule_group: this.key });
+    let written = 0;
+    try {
+      await this.#prepare(rule, slotMs, signal);
+      const samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, slotMs, signal));
+      rule.status.succeed();
+      if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
+      // Staleness markers would hide the state that is still to be restored.
+      if (rule instanceof RecordingRule || rule.restored) await this.#write(index, samples, slotMs, signal);
+      if (rule instanceof RecordingRule) this.#missedSteps?.written(rule, slotMs);
+      written = samples.length;
+      rule.status.failures = 0;
+      if (wasFailing) log.info({ group: this.config.name, rule: rule.name }, 'Rule evaluation recovered');
+    } catch (error) {
+      signal.throwIfAborted();
+      rule.status.fail(errorText(error));
+      rule.status.failures++;
+      if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, slotMs, error);
+      if (error instanceof PartialDataError || error instanceof RuleSuspendedError) {
+        metrics?.held.inc({ rule_group: this.key });
+        // Held alerts go on being reported, or their receiver would take them for resolved.
+        if (rule instanceof AlertingRule) this.#send(rule, slotMs, sends);
+      } else {
+        metrics?.evaluationFailures.inc({ rule_group: this.key });
+      }
+      if (!wasFailing) {
+        log.warn(
+          { group: this.config.name, file: this.config.file, rule: rule.name, err: error },
+          'Evaluating rule failed',
+        );
+      }
+    }
+    const durationMs = clock.monotonicMs() - startMs;
+    rule.status.evaluationDurationMs = durationMs;
+    metrics?.evaluationDuration.observe(durationMs / 1000);
+    return written;
+  }
+
+  /** The first query of an evaluation is the rule's own; later ones come from its templates. */
+  #ruleContext(
+    index: number,
+    batched: QueryResponse | undefined,
+    slotMs: number,
+    signal: AbortSignal,
+  ): EvaluationContext {
+    const context = this.#context(slotMs, signal);
+    let isFirst = true;
+    return {
+      ...context,
+      query: async (expr, timeMs, querySignal) => {
+        if (!isFirst) return context.query(expr, timeMs, querySignal);
+        isFirst = false;
+        const answer = batched ?? (await context.query(expr, timeMs, querySignal));
+        this.#batches?.answered(index, answer);
+        return answer;
+      },
+    };
+  }
+
+  #context(slotMs: number, signal: AbortSignal): EvaluationContext {
+    return {
+      timeMs: slotMs,
+      queryOffsetMs: this.queryOffsetMs,
+      limit: this.config.limit,
+      query: (expr, timeMs, querySignal) => this.#deps.query(expr, timeMs, querySignal, this.config),
+      partialData: this.config.partialData ?? this.#options.partialData,
+      clock: this.#deps.clock,
+      signal,
+      noteExpansion: (isGood) => {
+        this.#deps.metrics?.expansions.inc();
+        if (!isGood) this.#deps.metrics?.expansionFailures.inc();
+      },
+    };
+  }
+
+  /** Writes a rule's samples, and stale markers for the series that it no longer has. */
+  async #write(
+    index: number,
+    samples: readonly VectorSample[],
+    slotMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const timestampMs = slotMs - this.queryOffsetMs;
+    if (samples.length > 0 || this.#seriesBefore[index]?.size !== 0)
+      await this.#append(index, samples, timestampMs, signal);
+    const marking = this.#deps.onStored?.(index, timestampMs);
+    // Later rules of the group must not read series that have ended.
+    if (marking !== undefined && this.rules[index] instanceof RecordingRule) await marking;
+  }
+
+  async #append(
+    index: number,
+    samples: readonly VectorSample[],
+    timestampMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const builder = new WriteBatchBuilder();
+    const series = new Map<string, Labels>();
+    const pacing = { clock: this.#deps.clock, signal };
+    await forEachPaced(samples, pacing, ({ labels, value, histogram }) => {
+      series.set(labels.key(), labels);
+      if (histogram === undefined) builder.add(labels, timestampMs, value);
+      else builder.addHistogram(labels, timestampMs, histogram);
+    });
+    await forEachPaced(this.#seriesBefore[index] ?? [], pacing, ([key, labels]) => {
+      if (!series.has(key)) builder.addFrom(labels, timestampMs, staleValue, 0);
+    });
+    try {
+      if (builder.sampleCount > 0) await this.#deps.append(builder.finish());
+    } catch (error) {
+      // The other results are stored, and need staleness markers when they end.
+      if (error instanceof ResultsRefusedError) this.#seriesBefore[index] = series;
+      throw error;
+    }
+    this.#seriesBefore[index] = series;
+  }
+
+  #send(rule: AlertingRule, slotMs: number, sends: Promise<void>[]): void {
+    sends.push(this.#saveAndPost(rule, slotMs));
+  }
+
+  /** Saved first, so that the group's next node knows of every alert that was sent. */
+  async #saveAndPost(rule: AlertingRule, slotMs: number): Promise<void> {
+    const { shared } = this.#deps;
+    if (shared !== undefined) await shared.save(rule);
+    await this.#post(
+      rule,
+      rule.alertsToSend(slotMs, this.#options.resendDelayMs, this.schedule.intervalMs),
+      slotMs,
+    );
+  }
+
+  /** Alerts that could not be sent count as unsent, so the next evaluation retries them. */
+  async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number): Promise<void> {
+    const { shared, clock } = this.#deps;
+    if (due.length === 0 || shared?.isSuspended) return;
+    // Counted from now: after a stalled evaluation, an end counted from the slot may have passed, which means resolved.
+    const earliestEndMs = shared?.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
+    try {
+      for (let at = 0; at < due.length; at += alertsPerPostMax) {
+        const alerts = due.slice(at, at + alertsPerPostMax);
+        const posted = alerts.flatMap((alert) => {
+          alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, earliestEndMs);
+          return postedAlert(alert, rule.config.expr, this.#options.outgoing) ?? [];
+        });
+        if (posted.length > 0) await this.#deps.sendAlerts(posted);
+        for (const alert of alerts) alert.lastSentAtMs = slotMs;
+      }
+    } catch (error) {
+      this.#deps.metrics?.alertSendFailures.inc({ rule_group: this.key });
+      this.#deps.log.warn({ group: this.config.name, rule: rule.name, err: error }, 'sending alerts failed');
+    }
+  }
+
+  /** Sends every firing and recently resolved alert again: for a dispatcher that just took over. */
+  async resendAlerts(nowMs: number): Promise<void> {
+    await this.takeOver();
+    const validUntilMs = nowMs + 4 * Math.max(this.schedule.intervalMs, this.#options.resendDelayMs);
+    const posts = this.alertingRules
+      .filter((rule) => !this.#unresumed.has(rule))
+      .map((rule) => {
+        const due = rule.alerts.filter((alert) => alert.state !== 'pending' && !isUnconfirmed(alert, nowMs));
+        for (const alert of due) alert.validUntilMs = validUntilMs;
+        return this.#post(rule, due, nowMs);
+      });
+    await Promise.all(posts);
+  }
+
+  async #restore(signal: AbortSignal): Promise<void> {
+    const { readSeries, clock, log } = this.#deps;
+    if (readSeries === undefined) return;
+    this.#restoreAttempts++;
+    for (const rule of this.alertingRules) {
+      if (rule.restored) continue;
+      const outcome = await restoreForState(rule, clock.nowMs(), readSeries, this.#options.restore, signal);
+      if (outcome.error !== undefined)
+        log.warn({ rule: rule.name, err: outcome.error }, 'restoring alert state failed');
+      rule.restored = !outcome.retry || this.#restoreAttempts >= restoreAttemptsMax;
+    }
+    this.#restorePending = this.alertingRules.some((rule) => !rule.restored);
+  }
+
+  /** Deletes the saved alerts of a group that has been removed from the configuration. */
+  async retire(): Promise<void> {
+    await this.#deps.shared?.clear();
+  }
+
+  /**
+   * Continues the group that a reload has replaced, wherever it was in resuming its alerts. Rules are matched by name and
+   * labels; equal ones by expression, or else in order.
+   */
+  inherit(previous: RuleGroup): void {
+    const identity = ({ name, labels }: AlertingRule): string => `${name}\n${labels.key()}`;
+    const rules = this.alertingRules;
+    const before = predecessors(
+      previous.alertingRules,
+      rules,
+      (rule) => identity(rule) + rule.config.expr,
+      identity,
+    );
+    for (const [i, rule] of rules.entries()) {
+      const from = before[i];
+      rule.restored = from?.restored ?? true;
+      if (from === undefined) continue;
+      rule.replaceAlerts(from.alerts);
+      rule.inheritedActiveAtMs = from.inheritedActiveAtMs;
+      if (previous.#unresumed.has(from)) this.#unresumed.add(rule);
+    }
+    this.#restorePending = rules.some((rule) => !rule.restored);
+    if (previous.schedule.intervalMs === this.schedule.intervalMs) this.#lastSlotMs = previous.#lastSlotMs;
+  }
+}

@@ -1,0 +1,22 @@
+/** Loops over a rule's results, which may be millions, while the worker goes on with scrapes, writes and queries. */
+import { type Clock, Pace } from '../../lib/base/index.ts';
+
+/** Most rules have fewer results than this, and never read the clock. */
+const itemsPerCheck = 1024;
+
+/** Rejects with the signal's reason, or with what `visit` throws. */
+export async function forEachPaced<T>(
+  items: Iterable<T>,
+  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  visit: (item: T) => void | Promise<void>,
+): Promise<void> {
+  let pace: Pace | undefined;
+  let count = 0;
+  for (const item of items) {
+    const pending = visit(item);
+    if (pending !== undefined) await pending;
+    if (++count % itemsPerCheck !== 0) continue;
+    pace ??= new Pace(clock, signal, true);
+    if (pace.due) await pace.pause();
+  }
+}

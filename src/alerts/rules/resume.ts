@@ -1,0 +1,73 @@
+/**
+ * Resumes an alerting rule on a node that has just loaded its saved alerts. The saved state holds transitions only, so
+ * ALERTS_FOR_STATE tells how long the rule went unevaluated. It also covers alerts that could not be saved: during a
+ * rolling upgrade, or without a quorum.
+ */
+import { isStaleNaN, type SeriesColumns } from '../../lib/model/index.ts';
+import type { AlertingRule } from './alerting_rule.ts';
+import { stateMatchers } from './restore.ts';
+import type { SeriesReader } from './types.ts';
+
+/** A longer gap, beyond two intervals, is an outage: it does not count towards `for`. */
+const failoverMsMax = 60_000;
+/** After an outage, scrapes need this long before an empty result means that an alert has cleared. */
+const warmUpMsMax = 120_000;
+const warmUpIntervals = 15;
+
+export interface ResumeOptions {
+  /** The timestamp of the samples that the coming evaluation writes. */
+  readonly timeMs: number;
+  readonly slotMs: number;
+  readonly intervalMs: number;
+  readonly outageToleranceMs: number;
+  readonly readSeries: SeriesReader;
+  readonly signal: AbortSignal;
+}
+
+interface Recorded {
+  readonly activeAtMs: number;
+  readonly ageMs: number;
+}
+
+/** The alerts that were active at their last sample, by label set. */
+function recordedAlerts(series: readonly SeriesColumns[], timeMs: number): Map<string, Recorded> {
+  const recorded = new Map<string, Recorded>();
+  for (const { labels, timestamps, values } of series) {
+    const last = timestamps.length - 1;
+    if (last < 0 || isStaleNaN(values, last)) continue;
+    const activeAtMs = (values[last] as number) * 1000;
+    recorded.set(labels.withoutMetricName().key(), {
+      activeAtMs,
+      ageMs: timeMs - (timestamps[last] as number),
+    });
+  }
+  return recorded;
+}
+
+/** Leaves `rule.restored` false where Prometheus' restore after an outage is still to run. Rejects if the read fails. */
+export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Promise<void> {
+  const { timeMs, slotMs, intervalMs } = options;
+  const gapMsMax = failoverMsMax + 2 * intervalMs;
+  const fromMs = timeMs - Math.max(options.outageToleranceMs, gapMsMax);
+  const isStateless = rule.config.forMs === 0 && rule.alerts.length === 0;
+  const { series, incomplete } = isStateless
+    ? { series: [], incomplete: false }
+    : await options.readSeries(stateMatchers(rule), fromMs, timeMs, options.signal);
+  const recorded = recordedAlerts(series, timeMs);
+  const recent = [...recorded].filter(
+    ([, { ageMs, activeAtMs }]) => ageMs <= gapMsMax && activeAtMs >= 0 && activeAtMs <= slotMs,
+  );
+  rule.inheritedActiveAtMs = new Map(recent.map(([key, { activeAtMs }]) => [key, activeAtMs]));
+  rule.restored = recorded.size === 0 || recent.length > 0;
+  const kept = rule.alerts.filter((alert) => {
+    const gapMs = recorded.get(alert.labels.key())?.ageMs ?? (incomplete ? 0 : slotMs - alert.activeAtMs);
+    const isOutage = gapMs > gapMsMax;
+    if (alert.state === 'firing' && gapMs > 2 * intervalMs) {
+      alert.unconfirmedUntilMs =
+        slotMs + Math.min(warmUpMsMax, (isOutage ? warmUpIntervals : 2) * intervalMs);
+      if (isOutage && rule.config.keepFiringForMs > 0) alert.keepFiringSinceMs ??= slotMs - gapMs;
+    }
+    return alert.state !== 'pending' || !isOutage;
+  });
+  rule.replaceAlerts(kept);
+}

@@ -1,0 +1,72 @@
+/** What a rule group needs from its surroundings, and what it hands out. */
+import type { FloatHistogram, Labels, Matcher, SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
+
+export interface VectorSample {
+  readonly labels: Labels;
+  /** 0 beside a histogram. */
+  readonly value: number;
+  readonly histogram?: FloatHistogram;
+}
+
+export interface QueryResponse {
+  readonly vector: readonly VectorSample[];
+  /** Some data that the query needs could not be read. */
+  readonly incomplete: boolean;
+  /** Older data is missing, even if the present is complete. */
+  readonly lacksPast?: boolean;
+  readonly warnings: readonly string[];
+  /** Absent: unknown, so the query never joins a batch. */
+  readonly samplesRead?: number | undefined;
+  /** The metric names that a query which ran alone selects. Absent: any. */
+  readonly metricsRead?: readonly string[] | undefined;
+}
+
+/** An instant query at `timeMs`; a scalar result is a vector of one element without labels. */
+export type QueryFunc = (expr: string, timeMs: number, signal: AbortSignal) => Promise<QueryResponse>;
+
+/** The same, with the group that runs the query. */
+export type GroupQueryFunc = (
+  expr: string,
+  timeMs: number,
+  signal: AbortSignal,
+  group: { readonly file: string; readonly name: string },
+) => Promise<QueryResponse>;
+
+/** Several small queries at once. An answer is undefined where its query has to run alone. */
+export type BatchQueryFunc = (
+  /** `wasEmpty`: the query read no sample the last time. */
+  queries: readonly { readonly expr: string; readonly wasEmpty: boolean }[],
+  timeMs: number,
+  signal: AbortSignal,
+  group: Parameters<GroupQueryFunc>[3],
+) => Promise<readonly (QueryResponse | undefined)[]>;
+
+/** Writes rule results; rejects when they were not accepted. */
+export type Appender = (batch: WriteBatch) => Promise<void>;
+
+/** An alert as it is posted to an Alertmanager (`POST /api/v2/alerts`); times in RFC 3339. */
+export interface PostedAlert {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly startsAt: string;
+  readonly endsAt: string;
+  readonly generatorURL: string;
+}
+
+/** Sends alerts to the notifier. Rejects if they were not accepted; they are then retried. */
+export type AlertSink = (alerts: readonly PostedAlert[]) => Promise<void>;
+
+/** Raw samples, stale markers included: an instant query can't tell when a series' last sample was written. */
+export type SeriesReader = (
+  matchers: readonly Matcher[],
+  fromMs: number,
+  toMs: number,
+  signal: AbortSignal,
+  /** Rejects above this size. Default: no limit. */
+  bytesMax?: number,
+) => Promise<{ readonly series: readonly SeriesColumns[]; readonly incomplete: boolean }>;
+
+export type RuleHealth = 'unknown' | 'ok' | 'err';
+
+/** What a rule does when its query's answer is incomplete. */
+export type PartialDataPolicy = 'hold' | 'evaluate';

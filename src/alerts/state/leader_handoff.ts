@@ -1,0 +1,84 @@
+/**
+ * Passes the state that a former leader or stand-in could not commit to the next leader, which would otherwise repeat
+ * notifications.
+ */
+
+import { type Clock, delay, errorText, type Logger } from '../../lib/base/index.ts';
+import type { Outcome, StoredAlert } from '../alertmanager/index.ts';
+import type { PostedAlert } from '../rules/index.ts';
+import { UncommittedOutcomes } from './uncommitted_outcomes.ts';
+
+const alertsPerPostMax = 1_000;
+const attemptsMax = 10;
+const retryMs = 500;
+
+interface Deps {
+  readonly hasLeader: () => boolean;
+  readonly sendOutcome: (outcome: Outcome) => Promise<void>;
+  readonly sendAlerts: (alerts: readonly PostedAlert[]) => Promise<void>;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const posted = (alert: StoredAlert): PostedAlert => ({
+  labels: alert.labels.toRecord(),
+  annotations: alert.annotations,
+  startsAt: new Date(Math.min(alert.startsAtMs, alert.endsAtMs)).toISOString(),
+  endsAt: new Date(alert.endsAtMs).toISOString(),
+  generatorURL: alert.generatorUrl,
+});
+
+export class LeaderHandoff {
+  readonly #deps: Deps;
+  readonly #outcomes = new UncommittedOutcomes();
+  readonly #alerts = new Map<string, StoredAlert>();
+  #sending: Promise<void> = Promise.resolve();
+
+  #runs = 0;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  add(outcomes: readonly Outcome[], alerts: readonly StoredAlert[]): void {
+    for (const outcome of outcomes) this.#outcomes.add(outcome);
+    for (const alert of alerts) this.#alerts.set(alert.fingerprint, alert);
+    this.send();
+  }
+
+  /** Call whenever the leader changes. */
+  send(): void {
+    this.#runs++;
+    this.#sending = this.#sending.then(() => this.#sendWithRetries()).finally(() => this.#runs--);
+  }
+
+  get isSending(): boolean {
+    return this.#runs > 0;
+  }
+
+  async #sendWithRetries(): Promise<void> {
+    const { hasLeader, sendOutcome, clock, log } = this.#deps;
+    for (let attempt = 1; attempt <= attemptsMax && hasLeader(); attempt++) {
+      try {
+        await this.#sendAlerts();
+        await this.#outcomes.bring(sendOutcome);
+        return;
+      } catch (error) {
+        if (attempt < attemptsMax) await delay(clock, retryMs);
+        else
+          log.warn(
+            { err: errorText(error) },
+            'Failed to tell the leader about notifications sent without a quorum',
+          );
+      }
+    }
+  }
+
+  async #sendAlerts(): Promise<void> {
+    while (this.#alerts.size > 0) {
+      const batch = [...this.#alerts.values()].slice(0, alertsPerPostMax);
+      await this.#deps.sendAlerts(batch.map(posted));
+      for (const { fingerprint } of batch) this.#alerts.delete(fingerprint);
+    }
+  }
+}

@@ -1,0 +1,217 @@
+/**
+ * A rule group's alerts in the Raft state: one entry per alert, written when the alert changes state and never for an
+ * evaluation that changes none. Writes are fenced by the epoch of the shard that places the group.
+ */
+
+import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
+import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import type { Alert, AlertingRule, SharedGroupState } from '../rules/index.ts';
+import { inBatches } from './entry_queue.ts';
+import { putJson, readJson } from './replication.ts';
+import { digest, prefixOf, type RuleStateKeys } from './rule_state_keys.ts';
+
+/** Per rule. More would evict the state of other rules, and keep the control thread busy with Raft entries. */
+const savedAlertsMax = 20_000;
+/** Prometheus' default lifetime. A short resend delay must not make a failover under load look like a resolve. */
+const failoverLifetimeMs = 4 * 60_000;
+/** Entries are rewritten daily, so only those of groups that no longer run expire. */
+const dayMs = 24 * 3_600_000;
+const entryLifetimeMs = 7 * dayMs;
+
+/** What a node's rule groups need to know of the cluster. */
+export interface RuleAuthority {
+  /** By shard; null where this node is not the owner. */
+  readonly epochs: readonly (number | null)[];
+  readonly hasQuorum: boolean;
+  /** See QuorumWatch. */
+  readonly mayActAlone: boolean;
+  readonly hasOtherMembers: boolean;
+}
+
+export interface RuleStateDeps {
+  readonly authority: () => RuleAuthority;
+  /** The committed entries in these namespaces. */
+  readonly load: (namespaces: readonly string[]) => Promise<readonly KeyedEntry[]>;
+  readonly commit: (updates: readonly EntryUpdate[], fence: ShardFence) => Promise<void>;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+interface SavedAlert extends Omit<Alert, 'labels' | 'value' | 'lastSentAtMs' | 'validUntilMs'> {
+  readonly labels: readonly string[];
+  /** As text, because JSON has no NaN. */
+  readonly value: string;
+}
+
+function signatureOf({ state, activeAtMs, resolvedAtMs, keepFiringSinceMs }: Alert, nowMs: number): string {
+  return `${state} ${activeAtMs} ${resolvedAtMs} ${keepFiringSinceMs} ${Math.floor((nowMs - activeAtMs) / dayMs)}`;
+}
+
+function toSaved({
+  labels,
+  value,
+  lastSentAtMs,
+  validUntilMs,
+  unconfirmedUntilMs,
+  ...rest
+}: Alert): SavedAlert {
+  return { ...rest, labels: labels.flat, value: String(value) };
+}
+
+function fromSaved(saved: SavedAlert): Alert {
+  const unsent = { lastSentAtMs: undefined, validUntilMs: undefined };
+  return { ...saved, ...unsent, labels: Labels.fromSortedFlat(saved.labels), value: Number(saved.value) };
+}
+
+export class ReplicatedRuleState implements SharedGroupState {
+  readonly #deps: RuleStateDeps;
+  readonly #shard: number;
+  readonly #currentKeys: () => RuleStateKeys;
+  #keys: RuleStateKeys | undefined;
+  /** The key prefix of each rule's entries. */
+  #prefixes = new Map<AlertingRule, string>();
+  /**
+   * The committed signatures, by key prefix and label set. An empty signature means that the outcome of the write is
+   * unknown.
+   */
+  readonly #saved = new Map<string, Map<string, string>>();
+  /** The ownership under which the alerts in memory are current. */
+  #epoch: number | undefined;
+  #mayHaveDetached = false;
+  #hasWarned = false;
+
+  /** `keys` returns the keys of the group as it is configured now. */
+  constructor(shard: number, keys: () => RuleStateKeys, deps: RuleStateDeps) {
+    this.#deps = deps;
+    this.#shard = shard;
+    this.#currentKeys = keys;
+  }
+
+  get fence(): ShardFence {
+    return { shard: this.#shard, epoch: this.#epoch ?? 0 };
+  }
+
+  get isSuspended(): boolean {
+    const { epochs, hasQuorum, mayActAlone } = this.#deps.authority();
+    return epochs[this.#shard] === null || !(hasQuorum || mayActAlone);
+  }
+
+  get mustTakeOver(): boolean {
+    return !this.isSuspended && this.#deps.authority().epochs[this.#shard] !== this.#epoch;
+  }
+
+  get lifetimeMinMs(): number {
+    return this.#deps.authority().hasOtherMembers ? failoverLifetimeMs : 0;
+  }
+
+  attach(rules: readonly AlertingRule[]): void {
+    const keys = this.#currentKeys();
+    this.#keys = keys;
+    this.#prefixes = new Map(rules.map((rule, i) => [rule, keys.prefixes[i] as string]));
+    this.#mayHaveDetached = true;
+  }
+
+  async takeOver(): Promise<void> {
+    const epoch = this.#deps.authority().epochs[this.#shard] ?? 0;
+    const keys = this.#keys as RuleStateKeys;
+    const stored = Map.groupBy(await this.#deps.load(keys.namespaces), ({ key }) => prefixOf(key));
+    // Between consecutive epochs there was no other owner, so memory is at least as new as the saved state.
+    const isContinued = epoch - 1 === this.#epoch;
+    this.#epoch = epoch;
+    this.#saved.clear();
+    const prefixes = new Set(stored.keys());
+    const sources = keys.sources(prefixes);
+    for (const prefix of keys.abandoned(prefixes)) this.#read(prefix, stored);
+    for (const [i, rule] of [...this.#prefixes.keys()].entries()) {
+      const alerts = this.#read(sources[i] ?? '', stored);
+      if (!isContinued) rule.replaceAlerts(alerts);
+      for (const alert of rule.alerts) alert.lastSentAtMs = undefined;
+    }
+    this.#mayHaveDetached = true;
+  }
+
+  #read(prefix: string, stored: ReadonlyMap<string, readonly KeyedEntry[]>): Alert[] {
+    const signatures = new Map<string, string>();
+    const alerts = (stored.get(prefix) ?? []).map((entry) => {
+      const alert = fromSaved(readJson(entry));
+      signatures.set(alert.labels.key(), signatureOf(alert, entry.expiresAtMs - entryLifetimeMs));
+      return alert;
+    });
+    if (alerts.length > 0) this.#saved.set(prefix, signatures);
+    return alerts;
+  }
+
+  async save(rule: AlertingRule): Promise<boolean> {
+    const prefix = this.#prefixes.get(rule);
+    if (prefix === undefined || this.mustTakeOver) return false;
+    const { alerts } = rule;
+    if (alerts.length <= savedAlertsMax) return this.#write(prefix, alerts);
+    if (!this.#hasWarned) {
+      this.#deps.log.warn(
+        { rule: rule.name, alerts: alerts.length, limit: savedAlertsMax },
+        'Too many alerts to replicate; after a failover the others are restored from ALERTS_FOR_STATE',
+      );
+    }
+    this.#hasWarned = true;
+    return this.#write(prefix, alerts.slice(0, savedAlertsMax));
+  }
+
+  clear(): Promise<void> {
+    this.#prefixes.clear();
+    this.#mayHaveDetached = true;
+    return this.prune();
+  }
+
+  async prune(): Promise<void> {
+    if (!this.#mayHaveDetached) return;
+    const attached = new Set(this.#prefixes.values());
+    const claimed = this.#keys?.claimed();
+    const detached = [...this.#saved.keys()].filter((prefix) => !attached.has(prefix));
+    // Another group has the same rule, and continues these entries.
+    for (const prefix of detached) if (claimed?.has(prefix)) this.#saved.delete(prefix);
+    const unused = detached.filter((prefix) => this.#saved.has(prefix));
+    this.#mayHaveDetached = unused.length > 0;
+    if (unused.length === 0) return;
+    // Alerts whose key has changed are saved under the new one first.
+    const saves = await Promise.all([...this.#prefixes.keys()].map((rule) => this.save(rule)));
+    if (!saves.includes(false)) await Promise.all(unused.map((prefix) => this.#write(prefix, [])));
+  }
+
+  /** Returns whether the Raft state now has exactly these alerts under the prefix. */
+  async #write(prefix: string, alerts: readonly Alert[]): Promise<boolean> {
+    if (alerts.length === 0 && !this.#saved.has(prefix)) return true;
+    if (!this.#deps.authority().hasQuorum || this.isSuspended) return false;
+    const nowMs = this.#deps.clock.nowMs();
+    const saved = this.#saved.get(prefix) ?? new Map<string, string>();
+    const wanted = new Map(alerts.map((alert) => [alert.labels.key(), signatureOf(alert, nowMs)]));
+    const updates: EntryUpdate[] = [];
+    for (const alert of alerts) {
+      const key = alert.labels.key();
+      if (saved.get(key) === wanted.get(key)) continue;
+      updates.push(putJson('rule', prefix + digest(key), toSaved(alert), nowMs + entryLifetimeMs));
+      saved.set(key, '');
+    }
+    for (const key of saved.keys()) {
+      if (!wanted.has(key)) updates.push({ space: 'rule', remove: prefix + digest(key) });
+    }
+    if (updates.length === 0) return true;
+    this.#saved.set(prefix, saved);
+    if (!(await this.#commit(updates))) return false;
+    if (wanted.size === 0) this.#saved.delete(prefix);
+    else this.#saved.set(prefix, wanted);
+    return true;
+  }
+
+  async #commit(all: readonly EntryUpdate[]): Promise<boolean> {
+    const { commit, log } = this.#deps;
+    const { fence } = this;
+    try {
+      for (const updates of inBatches(all)) await commit(updates, fence);
+      return true;
+    } catch (error) {
+      log.debug({ err: errorText(error) }, 'Failed to replicate rule state; retrying at the next evaluation');
+      return false;
+    }
+  }
+}

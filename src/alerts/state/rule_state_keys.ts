@@ -1,0 +1,90 @@
+/**
+ * Names the Raft entries of a group's alerts: `GROUP NAME/ALERT NAME AND LABELS.CONDITION/ALERT`, each part as a digest.
+ * A key depends on its own rule alone, and not on the file's path, which may differ between nodes.
+ */
+import { hash } from 'node:crypto';
+import { Labels } from '../../lib/model/index.ts';
+import type { IdentifiedGroup, RuleGroupConfig } from '../rules/index.ts';
+import { legacyGroupIds, legacyPrefixes } from './compat/rule_state_keys.ts';
+
+export const digest = (text: string): string => hash('sha256', text, 'base64url').slice(0, 12);
+
+export const namespaceOf = (key: string): string => key.slice(0, key.indexOf('/'));
+export const prefixOf = (key: string): string => key.slice(0, key.lastIndexOf('/') + 1);
+/** The part of a prefix that stays when the rule's expression or durations are edited. */
+const stemOf = (prefix: string): string => prefix.slice(0, prefix.indexOf('.') + 1);
+
+const without = (all: Iterable<string>, others: ReadonlySet<string>): string[] =>
+  [...all].filter((each) => !others.has(each));
+
+interface RuleKey {
+  readonly identity: string;
+  readonly prefix: string;
+}
+
+const keysByGroup = new WeakMap<RuleGroupConfig, readonly RuleKey[]>();
+
+function ruleKeys(group: RuleGroupConfig): readonly RuleKey[] {
+  const keys =
+    keysByGroup.get(group) ??
+    group.rules
+      .filter(({ alert }) => alert !== '')
+      .map(({ alert, labels, expr, forMs, keepFiringForMs }) => {
+        const identity = JSON.stringify([alert, Labels.fromRecord({ ...group.labels, ...labels }).flat]);
+        const condition = digest(`${forMs} ${keepFiringForMs} ${expr}`);
+        return { identity, prefix: `${digest(`name ${group.name}`)}/${digest(identity)}.${condition}/` };
+      });
+  keysByGroup.set(group, keys);
+  return keys;
+}
+
+const prefixesOf = ({ config }: IdentifiedGroup): string[] => ruleKeys(config).map(({ prefix }) => prefix);
+
+export class RuleStateKeys {
+  /** Where each alerting rule of the group saves its alerts. */
+  readonly prefixes: readonly string[];
+  /** The first parts of all keys that the group may have to read. */
+  readonly namespaces: readonly string[];
+  readonly #own: readonly string[];
+  readonly #legacy: readonly string[];
+  readonly #namesakes: () => readonly IdentifiedGroup[];
+
+  /**
+   * `namesakes` returns the configured groups of this name, including this one unless it has been removed.
+   * `isUpgraded`: no member runs release 0.2.0.
+   */
+  constructor(group: IdentifiedGroup, namesakes: () => readonly IdentifiedGroup[], isUpgraded: boolean) {
+    const identities = ruleKeys(group.config).map(({ identity }) => identity);
+    this.#own = prefixesOf(group);
+    this.#legacy = legacyPrefixes(group.id, identities, digest);
+    this.#namesakes = namesakes;
+    this.prefixes = isUpgraded ? this.#own : this.#legacy;
+    this.namespaces = [`name ${group.config.name}`, ...legacyGroupIds(group, namesakes())].map(digest);
+  }
+
+  /** The prefixes of all configured rules that share the group's namespace. */
+  claimed(): Set<string> {
+    return new Set(this.#namesakes().flatMap(prefixesOf));
+  }
+
+  /** The stored prefix that each rule continues, if any. */
+  sources(stored: ReadonlySet<string>): (string | undefined)[] {
+    const claimed = this.claimed();
+    const abandoned = Map.groupBy(without(stored, claimed), stemOf);
+    const empty = Map.groupBy(without(claimed, stored), stemOf);
+    return this.#own.map((prefix, i) => {
+      const exact = [prefix, this.#legacy[i] as string].find((each) => stored.has(each));
+      if (exact !== undefined) return exact;
+      // The rule was edited while it did not run, unless another rule of its name and labels may be the edited one.
+      const [former, ...others] = abandoned.get(stemOf(prefix)) ?? [];
+      return others.length === 0 && empty.get(stemOf(prefix))?.length === 1 ? former : undefined;
+    });
+  }
+
+  /** The stored prefixes that no rule writes any more, and that no other group may still want to continue. */
+  abandoned(stored: ReadonlySet<string>): string[] {
+    const claimed = this.claimed();
+    const othersStems = new Set(without([...claimed].map(stemOf), new Set(this.#own.map(stemOf))));
+    return without(stored, claimed).filter((prefix) => !othersStems.has(stemOf(prefix)));
+  }
+}

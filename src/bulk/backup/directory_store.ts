@@ -1,0 +1,53 @@
+/** Objects as files below a directory, which is created with the first one. */
+import { randomUUID } from 'node:crypto';
+import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { unlessMissing } from '../../storage/disk/index.ts';
+import type { ObjectStore, StoredObject } from './object_store.ts';
+
+export class DirectoryStore implements ObjectStore {
+  readonly location: string;
+
+  constructor(location: string) {
+    this.location = location;
+  }
+
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    const path = resolve(this.location, key);
+    const created = await mkdir(dirname(path), { recursive: true });
+    // Two backups may write the same block at once.
+    const temporary = `${path}.${randomUUID()}.tmp`;
+    try {
+      await writeFile(temporary, bytes, { flush: true });
+      await rename(temporary, path);
+    } catch (cause) {
+      await rm(temporary, { force: true });
+      throw new Error(`cannot write ${path}: ${(cause as Error).message}`, { cause });
+    }
+    if (process.platform === 'win32') return;
+    for (let changed = path; ; changed = dirname(changed)) {
+      const parent = await open(dirname(changed));
+      await parent.sync().finally(() => parent.close());
+      if (changed === (created ?? path)) return;
+    }
+  }
+
+  get(key: string): Promise<Uint8Array | undefined> {
+    return unlessMissing(readFile(join(this.location, key)));
+  }
+
+  async *list(folder: string): AsyncGenerator<StoredObject> {
+    for (const name of (await unlessMissing(readdir(join(this.location, folder)))) ?? []) {
+      const key = `${folder}/${name}`;
+      const found = await unlessMissing(stat(join(this.location, key)));
+      if (found?.isDirectory()) yield* this.list(key);
+      else if (found !== undefined) yield { key, bytes: found.size, modifiedMs: found.mtimeMs };
+    }
+  }
+
+  delete(key: string): Promise<void> {
+    return rm(join(this.location, key), { force: true });
+  }
+
+  async close(): Promise<void> {}
+}

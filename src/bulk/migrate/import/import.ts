@@ -1,0 +1,125 @@
+/** `torchring import`: reads a source, reports what it found, writes it to the cluster and verifies the result. */
+import { resolve } from 'node:path';
+import { type Clock, errorText } from '../../../lib/base/index.ts';
+import { type Bucket, openBucket, type S3Options } from '../../backup/index.ts';
+import type { TransferClient } from '../../transfer/index.ts';
+import { counted, type Progress, shownTime } from '../progress.ts';
+import { openBucketSource } from './bucket_source.ts';
+import { Copy } from './copy.ts';
+import { countSamples } from './count.ts';
+import { Findings } from './findings.ts';
+import { openOpenMetrics } from './openmetrics_source.ts';
+import { openPrometheus } from './prometheus_source.ts';
+import { planLines, summaryLines } from './report.ts';
+import { ResumeFile } from './resume_file.ts';
+import { type ImportSelection, Scope } from './scope.ts';
+import type { Source } from './source.ts';
+
+export interface ImportOptions extends ImportSelection {
+  readonly format: 'prometheus' | 'openmetrics';
+  /** For the format `prometheus`, also `s3://BUCKET/PREFIX`. */
+  readonly path: string;
+  readonly s3?: S3Options;
+  readonly isDryRun: boolean;
+  /** Where the progress is saved. */
+  readonly stateDirectory: string;
+  readonly saveIntervalMs?: number;
+}
+
+export interface ImportContext {
+  readonly client: TransferClient;
+  readonly clock: Clock;
+  readonly progress: Progress;
+  /** Prints a line of the result. */
+  readonly print: (line: string) => void;
+}
+
+const saveIntervalMsDefault = 10_000;
+/** A cluster that ran beside Prometheus has scrapes within this time before the source's newest sample. */
+const overlapProbeMs = 600_000;
+
+/** Resolves with whether everything selected was readable and is in the cluster. Rejects with a message for the user. */
+export async function importSamples(options: ImportOptions, context: ImportContext): Promise<boolean> {
+  const { format, path, s3 = {} } = options;
+  const bucket = format === 'prometheus' ? await openBucket(path, s3, context.clock) : undefined;
+  try {
+    return await importFrom(bucket, options, context);
+  } finally {
+    await bucket?.close();
+  }
+}
+
+async function importFrom(
+  bucket: Bucket | undefined,
+  options: ImportOptions,
+  context: ImportContext,
+): Promise<boolean> {
+  const { client, progress, print } = context;
+  const findings = new Findings((where, reason) => progress.say(`Error: ${where} is damaged: ${reason}`));
+  const scope = new Scope(options, client, findings);
+  const open = options.format === 'prometheus' ? openPrometheus : openOpenMetrics;
+  const source = await (bucket === undefined
+    ? open(options.path, scope, progress)
+    : openBucketSource(bucket, scope, progress));
+  try {
+    if (options.format === 'prometheus' && source.parts.length > 0) await warnOfOverlap(client, findings);
+    for (const line of planLines(source, scope, client.info)) progress.say(line);
+    if (source.parts.length === 0) throw new Error(`no samples to import in ${options.path}`);
+    if (options.isDryRun) print('Dry run: nothing was imported.');
+    const isComplete = options.isDryRun || (await copyAndVerify(source, findings, options, context));
+    if (findings.damage.size > 0)
+      print(`Skipped damaged data in: ${[...findings.damage.keys()].join(', ')}.`);
+    return isComplete && findings.damage.size === 0;
+  } finally {
+    source.close();
+  }
+}
+
+async function warnOfOverlap(client: TransferClient, { minMs, maxMs, warnings }: Findings): Promise<void> {
+  if ((await countSamples(client, { minMs: Math.max(minMs, maxMs - overlapProbeMs), maxMs }, ['up'])) === 0)
+    return;
+  warnings.add(
+    `The cluster already has scrapes from before ${shownTime(maxMs)}. If it scraped the same targets itself, their series would get ` +
+      'twice the samples; set --end to the time when it began. Samples of an earlier import are not duplicated.',
+  );
+}
+
+async function copyAndVerify(
+  { parts }: Source,
+  findings: Findings,
+  options: ImportOptions,
+  context: ImportContext,
+): Promise<boolean> {
+  const { clock, progress, print } = context;
+  const { path, selectors, range, labels, normalizes, saveIntervalMs = saveIntervalMsDefault } = options;
+  const command = [
+    path.startsWith('s3://') ? path : resolve(path),
+    selectors,
+    range,
+    labels,
+    normalizes,
+    options.replicaLabels,
+  ];
+  const resume = new ResumeFile(options.stateDirectory, command, (text) => progress.say(`Warning: ${text}`));
+  const copy = new Copy({ ...context, parts, selectors, findings, resume, saveIntervalMs });
+  const resumed = copy.samples;
+  if (resumed > 0) progress.say(`Resuming after ${counted(resumed, 'sample')} that an earlier run imported.`);
+  const beganMs = clock.monotonicMs();
+  try {
+    await copy.write();
+    const incomplete = await copy.verify();
+    const outcome = { counts: await copy.flush(), resumed, elapsedMs: clock.monotonicMs() - beganMs };
+    resume.remove();
+    for (const line of summaryLines(outcome, findings)) print(line);
+    for (const [{ name }, missing] of incomplete) {
+      print(
+        `Verification failed: the cluster lacks ${counted(missing, 'sample')} of ${name}. Check its size retention and its logs.`,
+      );
+    }
+    if (incomplete.size === 0)
+      print(`Verified ${counted(copy.samples, 'sample')}: none is missing in the cluster.`);
+    return incomplete.size === 0;
+  } catch (error) {
+    throw new Error(`the import stopped: ${errorText(error)}. Run the same command again to resume`);
+  }
+}

@@ -1,0 +1,79 @@
+/** What an import tells the user before it starts and when it has ended. */
+import { formatDuration } from '../../../lib/model/index.ts';
+import type { TransferClient, WriteCounts } from '../../transfer/index.ts';
+import { counted, grouped, roughDuration, shownTime } from '../progress.ts';
+import type { Findings } from './findings.ts';
+import type { Scope } from './scope.ts';
+import { dayMs, type Source } from './source.ts';
+
+function estimatedSamples({ parts }: Source): number {
+  return parts.reduce((sum, part) => sum + part.samples, 0);
+}
+
+export function planLines(
+  source: Source,
+  { findings, stored }: Scope,
+  info: TransferClient['info'],
+): string[] {
+  const lines: string[] = [];
+  if (source.parts.length > 0) {
+    const samples = counted(Math.ceil(estimatedSamples(source)), 'sample');
+    lines.push(
+      `Found about ${samples} from ${shownTime(findings.minMs)} to ${shownTime(findings.maxMs)} in ${source.description}.`,
+    );
+  }
+  if (source.needs !== undefined) lines.push(source.needs);
+  const warnings = [...findings.warnings];
+  if (findings.expired > 0) {
+    const samples = `about ${counted(Math.ceil(findings.expired), 'sample')}`;
+    const days = Math.ceil((info.nowMs - findings.oldestExpiredMs) / dayMs) + 1;
+    warnings.push(
+      info.retentionMs === 0
+        ? `Skipping ${samples} from before 1970.`
+        : `Skipping ${samples} from ${shownTime(findings.oldestExpiredMs)} to ${shownTime(stored.minMs)}: they are older than the ` +
+            `cluster's retention of ${formatDuration(info.retentionMs)}. To keep them, set --storage.tsdb.retention.time=${days}d or more on every node and import again.`,
+    );
+  }
+  if (info.retentionBytes > 0 && source.bytes > info.retentionBytes) {
+    const megabytes = (bytes: number): string => `${grouped(bytes / 2 ** 20)} MiB`;
+    warnings.push(
+      `The blocks take ${megabytes(source.bytes)}, and the size retention is ${megabytes(info.retentionBytes)} per node. A node that exceeds it deletes its oldest samples.`,
+    );
+  }
+  if (findings.future > 0) {
+    warnings.push(
+      `Skipping about ${counted(Math.ceil(findings.future), 'sample')} with timestamps after ${shownTime(stored.maxMs)}, which is ahead of the cluster's clock. OpenMetrics timestamps must be in seconds.`,
+    );
+  }
+  if (findings.unnormalized !== undefined) {
+    warnings.push(
+      `Some le or quantile values are spelled as in Prometheus 2, for example in ${findings.unnormalized}. Torchring and Prometheus 3 ` +
+        'scrape "1" as "1.0", so new samples go to another series. To join the two, import with --normalize-le-quantile.',
+    );
+  }
+  return [...lines, ...warnings.map((warning) => `Warning: ${warning}`)];
+}
+
+export interface Outcome {
+  readonly counts: WriteCounts;
+  /** Samples that an earlier run wrote. */
+  readonly resumed: number;
+  readonly elapsedMs: number;
+}
+
+export function summaryLines({ counts, resumed, elapsedMs }: Outcome, findings: Findings): string[] {
+  const { added, present, conflicting, expired, future } = counts;
+  const lines = [
+    `Imported ${counted(added + present, 'sample')} in ${roughDuration(elapsedMs)}: ${grouped(added)} new, ${grouped(present)} already in the cluster.`,
+  ];
+  if (resumed > 0) lines.push(`An earlier run had imported ${counted(resumed, 'sample')}.`);
+  if (conflicting > 0)
+    lines.push(
+      `Skipped ${counted(conflicting, 'sample')} for which the cluster has another value at the same timestamp.`,
+    );
+  const old = Math.ceil(expired + findings.expired);
+  if (old > 0) lines.push(`Skipped about ${counted(old, 'sample')} older than the retention.`);
+  const ahead = Math.ceil(future + findings.future);
+  if (ahead > 0) lines.push(`Skipped about ${counted(ahead, 'sample')} with timestamps in the future.`);
+  return lines;
+}

@@ -1,0 +1,35 @@
+/** What an import reads from: samples in the order that the cluster stores best, day by day and shard by shard. */
+import type { SeriesColumns } from '../../../lib/model/index.ts';
+
+export const dayMs = 86_400_000;
+/** A series' group is its shard modulo this. */
+export const groupCount = 128;
+
+/** A day of blocks or of a file, or the head. */
+export interface Part {
+  readonly name: string;
+  /** Equal in a later run only if the part has the same samples. */
+  readonly key: string;
+  /** An estimate. */
+  readonly samples: number;
+  /** If present, makes the part readable until another is fetched. `onProgress` receives the bytes downloaded and to download. */
+  readonly fetch?: (onProgress: (bytes: number, total: number) => void) => Promise<void>;
+  /** Can be called again. The columns are valid until the next series. */
+  read(group: number): Iterable<SeriesColumns>;
+}
+
+export interface Source {
+  /** For example "3 blocks and the WAL". */
+  readonly description: string;
+  /** Size on disk, where that says something about the size in the cluster; otherwise 0. */
+  readonly bytes: number;
+  /** Newest first, because recent history is what users look at first. */
+  readonly parts: readonly Part[];
+  /** What the import will need, for the user. */
+  readonly needs?: string;
+  close(): void;
+}
+
+export function dayName(day: number): string {
+  return new Date(day * dayMs).toISOString().slice(0, 10);
+}

@@ -1,0 +1,42 @@
+/** How samples are divided into blocks: by shard, by time and by size. */
+import { placementShard, type ShardTable } from '../../cluster/index.ts';
+import type { Labels, SeriesColumns } from '../../lib/model/index.ts';
+import { type BlockSpan, blockRangeMs, compactedBlockRangeMs } from '../../storage/tsdb/index.ts';
+
+/** The decoded size of a block's series, as `decodedBytes` counts it: about two million float samples. */
+export const decodedBlockBytes: number = 32 << 20;
+
+const seriesBytes = 512;
+const histogramBytes = 640;
+
+/** An estimate of the memory that a series takes. */
+export function decodedBytes({
+  labels,
+  timestamps,
+  histograms,
+  startTimes,
+  summaries,
+}: SeriesColumns): number {
+  let bytes =
+    seriesBytes + timestamps.length * (startTimes === undefined ? 16 : 24) + (summaries?.byteLength ?? 0);
+  for (const text of labels.flat) bytes += text.length;
+  for (const histogram of histograms ?? []) {
+    if (histogram === null) continue;
+    const { positiveBuckets, negativeBuckets, customValues } = histogram;
+    bytes += histogramBytes + 8 * (positiveBuckets.length + negativeBuckets.length + customValues.length);
+  }
+  return bytes;
+}
+
+/** The range of the block that compaction leaves for this time: a day once that is over, and two hours until then. */
+export function spanAt(timeMs: number, nowMs: number): BlockSpan {
+  const dayMs = timeMs - (timeMs % compactedBlockRangeMs);
+  if (dayMs + compactedBlockRangeMs + blockRangeMs <= nowMs)
+    return { startMs: dayMs, lengthMs: compactedBlockRangeMs };
+  return { startMs: timeMs - (timeMs % blockRangeMs), lengthMs: blockRangeMs };
+}
+
+export function shardFinder(shards: number, placement: ShardTable['placement']): (labels: Labels) => number {
+  const rules = new Map(placement?.jobs.map(({ job, labels }) => [job, labels]));
+  return (labels) => placementShard(labels, shards, rules.get(labels.get('job')));
+}

@@ -1,0 +1,173 @@
+/** Reads many series of a shard with bounded memory, and compares series with the stored ones. */
+import { sortInSteps } from '../../lib/base/index.ts';
+import {
+  type Labels,
+  lowerBound,
+  Matcher,
+  pickPoints,
+  pointsOf,
+  type SeriesColumns,
+  Summary,
+  seriesOfPoints,
+  seriesWithin,
+  summaryAt,
+} from '../../lib/model/index.ts';
+import {
+  compactedBlockRangeMs,
+  compareMetricFirst,
+  type Pausing,
+  type ShardStore,
+} from '../../storage/tsdb/index.ts';
+import { decodedBytes } from './blocks.ts';
+import type { BlockCounts, TimeRange } from './protocol.ts';
+
+type Store = Pick<ShardStore, 'series' | 'select' | 'keptFromMs'>;
+
+/** Series are read in groups of about this decoded size. */
+const groupBytes = 4 << 20;
+const groupSeriesMin = 16;
+/** Sizes differ widely between metrics, so a group must stay affordable when its series are much larger than the last. */
+const groupSeriesMax = 512;
+
+/** The series that pass any of the matcher sets, in the order of `compareMetricFirst`, starting behind `after`. */
+export async function* storedSeries(
+  store: Store,
+  anyOf: readonly (readonly Matcher[])[],
+  range: TimeRange,
+  { breathe }: Pausing,
+  after?: Labels,
+): AsyncGenerator<SeriesColumns> {
+  const listed = new Map<string, Labels>();
+  for (const matchers of anyOf) {
+    for (const labels of await store.series(matchers, range.fromMs, range.toMs))
+      if (after === undefined || compareMetricFirst(labels, after) > 0) listed.set(labels.key(), labels);
+  }
+  const sorting = sortInSteps([...listed.values()], compareMetricFirst);
+  let step = sorting.next();
+  for (; step.done !== true; step = sorting.next()) await breathe();
+  const sorted = step.value;
+  for (let from = 0, size = groupSeriesMin; from < sorted.length; ) {
+    const group = sorted.slice(from, from + size);
+    let bytes = 1;
+    for (const series of await selectExactly(store, group, range)) {
+      if (series === undefined) continue;
+      bytes += decodedBytes(series);
+      yield series;
+    }
+    from += size;
+    size = Math.min(Math.ceil((size * groupBytes) / bytes), groupSeriesMax);
+    await breathe();
+  }
+}
+
+/** The samples of each of these series; undefined where there are none. Reads few others if the series are neighbours. */
+async function selectExactly(
+  store: Store,
+  wanted: readonly Labels[],
+  { fromMs, toMs }: TimeRange,
+): Promise<(SeriesColumns | undefined)[]> {
+  const names = new Set(wanted.flatMap(({ flat }) => flat.filter((_, i) => i % 2 === 0)));
+  const matchers = Array.from(names, (name) =>
+    Matcher.oneOf(name, new Set(wanted.map((labels) => labels.get(name)))),
+  );
+  const found = new Map((await store.select(matchers, fromMs, toMs)).map((one) => [one.labels.key(), one]));
+  return wanted.map((labels) => found.get(labels.key()));
+}
+
+/**
+ * Counts which samples of `given`, all of them within the range, the store has already. `keep` gets each series without the
+ * summaries that would replace stored samples.
+ */
+export async function compareWithStored(
+  store: Store,
+  given: AsyncIterable<SeriesColumns>,
+  { fromMs, toMs }: TimeRange,
+  keep?: (series: SeriesColumns) => void,
+): Promise<BlockCounts> {
+  const counts = { added: 0, present: 0, conflicting: 0, expired: 0 };
+  // Summaries reach back from their time, so the rest of the day matters too.
+  const dayMs = fromMs - (fromMs % compactedBlockRangeMs);
+  const range = {
+    fromMs: keep === undefined ? fromMs : dayMs,
+    toMs: toMs - (toMs % compactedBlockRangeMs) + compactedBlockRangeMs - 1,
+  };
+  const stored = new Set((await store.series([], range.fromMs, range.toMs)).map((labels) => labels.key()));
+  let group: SeriesColumns[] = [];
+  let bytes = 0;
+  const compareGroup = async (): Promise<void> => {
+    const wanted = group.map(({ labels }) => labels);
+    const found = await selectExactly(store, wanted, range);
+    for (const [i, series] of group.entries()) {
+      const kept = withoutReplacing(series, found[i]);
+      counts.present += series.timestamps.length - kept.timestamps.length;
+      compareSeries(kept, found[i], counts);
+      keep?.(kept);
+    }
+    [group, bytes] = [[], 0];
+  };
+  for await (const all of given) {
+    const series = seriesWithin(all, store.keptFromMs(all.labels), Number.POSITIVE_INFINITY);
+    counts.expired += all.timestamps.length - series.timestamps.length;
+    if (stored.size === 0 || !stored.has(series.labels.key())) {
+      counts.added += series.timestamps.length;
+      keep?.(series);
+      continue;
+    }
+    group.push(series);
+    bytes += decodedBytes(series);
+    if (bytes >= groupBytes || group.length >= groupSeriesMax) await compareGroup();
+  }
+  if (group.length > 0) await compareGroup();
+  return counts;
+}
+
+/** Leaves out each summary within whose span the store has anything but an equal or larger summary at its end. */
+function withoutReplacing(given: SeriesColumns, stored: SeriesColumns | undefined): SeriesColumns {
+  if (given.summaries === undefined || stored === undefined) return given;
+  const { timestamps: times, summaries } = stored;
+  const kept: number[] = [];
+  for (const [i, timeMs] of given.timestamps.entries()) {
+    const count = summaryAt(given.summaries, i, Summary.Count);
+    const first = lowerBound(
+      times,
+      0,
+      times.length,
+      timeMs - summaryAt(given.summaries, i, Summary.SpanMs) + 1,
+    );
+    const firstMs = times[first] ?? Number.POSITIVE_INFINITY;
+    if (firstMs > timeMs || (firstMs === timeMs && summaryAt(summaries, first, Summary.Count) >= count))
+      kept.push(i);
+  }
+  return seriesOfPoints(given.labels, pickPoints(pointsOf(given), kept));
+}
+
+const wordsOf = ({ buffer, byteOffset, length }: Float64Array): Int32Array =>
+  new Int32Array(buffer, byteOffset, length * 2);
+
+function compareSeries(given: SeriesColumns, stored: SeriesColumns | undefined, counts: BlockCounts): void {
+  const { timestamps: times, values } = stored ?? {
+    timestamps: new Float64Array(),
+    values: new Float64Array(),
+  };
+  const [givenWords, storedWords] = [wordsOf(given.values), wordsOf(values)];
+  for (let i = 0, j = 0; i < given.timestamps.length; i++) {
+    const timeMs = given.timestamps[i] as number;
+    while (j < times.length && (times[j] as number) < timeMs) j++;
+    if (times[j] !== timeMs) {
+      const isCovered = (times[j] ?? Infinity) - summaryAt(stored?.summaries, j, Summary.SpanMs) < timeMs;
+      if (isCovered) counts.present++;
+      else counts.added++;
+      continue;
+    }
+    const a = given.histograms?.[i] ?? null;
+    const b = stored?.histograms?.[j] ?? null;
+    const isSame =
+      a === null || b === null
+        ? a === b &&
+          givenWords[2 * i] === storedWords[2 * j] &&
+          givenWords[2 * i + 1] === storedWords[2 * j + 1]
+        : a.equals(b);
+    if (isSame) counts.present++;
+    else counts.conflicting++;
+  }
+}

@@ -1,0 +1,182 @@
+/** Requests to a provider's HTTP API, with a deadline, a size limit and retries when throttled. */
+import { promisify } from 'node:util';
+import { gunzip } from 'node:zlib';
+import type { HttpClientConfig } from '../../lib/config/index.ts';
+import {
+  BodyBeginning,
+  type HttpConnections,
+  openDispatcher,
+  type Reply,
+  requestErrorText,
+  retryAfterMs,
+  send,
+  shownUrl,
+  statusText,
+  type TakeChunk,
+} from '../../lib/http/index.ts';
+import { ApiError } from './errors.ts';
+import type { DiscoveryDeps } from './refresh.ts';
+import { backoffMs, pause, withDeadline } from './waiting.ts';
+
+const bodyBytesMax = 128 * 1024 * 1024;
+const errorLengthMax = 500;
+const attemptsMax = 3;
+const retryAfterMsMax = 60_000;
+const throttledStatuses: readonly number[] = [429, 503];
+const poolLimits = { perOriginMax: 64, idleMs: 5 * 60_000, connectTimeoutMs: 10_000 };
+const gunzipAsync = promisify(gunzip);
+
+export interface ApiRequest {
+  readonly url: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly method?: 'GET' | 'POST' | 'PUT';
+  readonly body?: string;
+  readonly timeoutMs?: number;
+  /** Called when a successful response begins. The body is then streamed instead of returned. */
+  readonly stream?: () => TakeChunk;
+}
+
+export interface ApiResponse extends Reply {
+  readonly text: string;
+}
+
+export class ApiClient {
+  readonly #config: HttpClientConfig;
+  readonly #deps: DiscoveryDeps;
+  readonly #socketPath: string | undefined;
+  #pool: Promise<HttpConnections> | undefined;
+
+  constructor(config: HttpClientConfig, deps: DiscoveryDeps, socketPath?: string) {
+    this.#config = config;
+    this.#deps = deps;
+    this.#socketPath = socketPath;
+  }
+
+  /** Rejects with ApiError unless the status is 200. */
+  async request(request: ApiRequest, signal: AbortSignal): Promise<ApiResponse> {
+    const { clock, random } = this.#deps;
+    for (let attempt = 1; ; attempt++) {
+      const response = await withDeadline(
+        clock,
+        signal,
+        (limited) => this.#send(request, limited),
+        request.timeoutMs,
+      ).catch((cause: unknown) => {
+        // The connection may be dead without having closed, and HTTP/2 would reuse it.
+        if (!signal.aborted)
+          this.#pool?.then(
+            (pool) => pool.retire(),
+            () => undefined,
+          );
+        throw new ApiError(0, `${this.#describe(request)}: ${requestErrorText(cause)}`, { cause });
+      });
+      const { status, text } = response;
+      if (status === 200) return response;
+      const waitMs = retryAfterMs(response, clock.nowMs()) ?? backoffMs(attempt, random);
+      if (!throttledStatuses.includes(status) || attempt === attemptsMax || waitMs > retryAfterMsMax) {
+        throw new ApiError(
+          status,
+          `${this.#describe(request)}: server returned HTTP status ${statusText(status)}: ${errorDetail(text)}`,
+        );
+      }
+      await pause(clock, waitMs, signal);
+    }
+  }
+
+  async json<T>(request: ApiRequest, signal: AbortSignal): Promise<T> {
+    const { text } = await this.request(request, signal);
+    try {
+      return JSON.parse(text) as T;
+    } catch (cause) {
+      throw new ApiError(0, `${this.#describe(request)}: the response is not valid JSON`, { cause });
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#pool?.then(
+      (pool) => pool.destroy(),
+      () => undefined,
+    );
+  }
+
+  #describe({ url, method = 'GET' }: ApiRequest): string {
+    const socket = this.#socketPath === undefined ? '' : ` on ${this.#socketPath}`;
+    return `${method} "${shownUrl(url).replace(/\?.*/, '')}"${socket}`;
+  }
+
+  async #send(
+    { url, method = 'GET', headers, body, stream }: ApiRequest,
+    signal: AbortSignal,
+  ): Promise<ApiResponse> {
+    this.#pool ??= openDispatcher({ ...this.#config, socketPath: this.#socketPath }, poolLimits).catch(
+      (error: unknown) => {
+        this.#pool = undefined;
+        throw error;
+      },
+    );
+    const received = new BodyBeginning(bodyBytesMax);
+    const result = await send(
+      {
+        url,
+        signal,
+        method,
+        ...(body === undefined ? {} : { body }),
+        headers: {
+          'user-agent': `Torchring/${this.#deps.version}`,
+          'accept-encoding': stream ? 'identity' : 'gzip',
+          ...headers,
+        },
+        receive: ({ status }) => (status === 200 && stream ? stream() : received.take),
+      },
+      this.#config,
+      await this.#pool,
+    );
+    if (received.isCut) throw new Error(`the response is larger than ${bodyBytesMax} bytes`);
+    const bytes =
+      result.headers['content-encoding'] === 'gzip'
+        ? await gunzipAsync(received.bytes, { maxOutputLength: bodyBytesMax })
+        : received.bytes;
+    return { ...result, text: bytes.toString() };
+  }
+}
+
+/** The message of a JSON error response, or else the start of its text. */
+function errorDetail(text: string): string {
+  try {
+    const body = JSON.parse(text) as { message?: string; error?: { message?: string } };
+    return (body.message ?? body.error?.message ?? text).slice(0, errorLengthMax);
+  } catch {
+    return text
+      .slice(0, errorLengthMax)
+      .replace(/(<[^>]*>|\s)+/g, ' ')
+      .trim();
+  }
+}
+
+/** Omits empty parameters, and repeats those that are lists. */
+export function queryString(
+  parameters: Readonly<Record<string, string | readonly string[] | undefined>>,
+): string {
+  const query = new URLSearchParams();
+  for (const [name, values] of Object.entries(parameters)) {
+    for (const value of [values].flat()) if (value) query.append(name, value);
+  }
+  return query.toString();
+}
+
+const pagesMax = 10_000;
+
+/** Collects a paged list. `readPage` gets an empty token for the first page. */
+export async function allPages<T>(
+  readPage: (token: string) => Promise<{ items: readonly T[]; next: string | undefined }>,
+): Promise<T[]> {
+  const pages: (readonly T[])[] = [];
+  for (let token = ''; pages.length < pagesMax; ) {
+    const { items, next } = await readPage(token);
+    pages.push(items);
+    if (!next) return pages.flat();
+    if (next === token) throw new ApiError(0, 'the server returned the same page token twice');
+    token = next;
+  }
+  throw new ApiError(0, `the list has more than ${pagesMax} pages`);
+}

@@ -1,0 +1,41 @@
+/** The errors of discovery: invalid target lists, and failed requests for them. */
+import { CodedError } from '../../lib/base/index.ts';
+
+/** A list of target groups (file, HTTP answer) that is not one. */
+export class BadTargetsError extends CodedError {
+  override readonly name = 'BadTargetsError';
+  constructor(message: string, options?: { cause?: unknown }) {
+    super('bad_target_groups', message, options);
+  }
+}
+
+/** No DNS server gave an answer that says anything about a name. */
+export class DnsError extends CodedError {
+  override readonly name = 'DnsError';
+  constructor(message: string, options?: { cause?: unknown }) {
+    super('dns_lookup', message, options);
+  }
+}
+
+/** No list of targets came from a URL. */
+export class HttpDiscoveryError extends CodedError {
+  override readonly name = 'HttpDiscoveryError';
+  constructor(message: string, options?: { cause?: unknown }) {
+    super('http_discovery', message, options);
+  }
+}
+
+/** A request to a provider's API failed. */
+export class ApiError extends CodedError {
+  override readonly name = 'ApiError';
+  /** The HTTP status, or 0 without a usable response. */
+  readonly status: number;
+
+  constructor(status: number, message: string, options?: { cause?: unknown }) {
+    super('discovery_api', message, options);
+    this.status = status;
+  }
+}
+
+export const hasStatus = (error: unknown, status: number): boolean =>
+  error instanceof ApiError && error.status === status;

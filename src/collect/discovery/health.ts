@@ -1,0 +1,44 @@
+/** Reports a failing provider in the log and as the problem `discovery_failed`. */
+import { errorText, type Logger } from '../../lib/base/index.ts';
+import type { DiscoveryMetrics } from './metrics.ts';
+
+interface HealthDeps {
+  readonly log: Logger;
+  readonly metrics: DiscoveryMetrics;
+}
+
+export class ProviderHealth {
+  readonly #mechanism: string;
+  readonly #deps: HealthDeps;
+  #withdraw: (() => void) | undefined;
+
+  constructor(mechanism: string, deps: HealthDeps) {
+    this.#mechanism = mechanism;
+    this.#deps = deps;
+  }
+
+  fail(error: unknown): void {
+    const mechanism = this.#mechanism;
+    const err = errorText(error);
+    this.#deps.log.error({ mechanism, err }, 'Service discovery failed; keeping the previous targets');
+    this.report([err]);
+  }
+
+  /** Replaces the reported problems, without logging. */
+  report(reasons: readonly string[]): void {
+    this.clear();
+    this.#withdraw = this.#deps.metrics.problems.watch(() =>
+      reasons.map((reason) => ({
+        code: 'discovery_failed',
+        severity: 'error',
+        message: `Service discovery (${this.#mechanism}) failed: ${reason}`,
+      })),
+    );
+  }
+
+  /** Call after a success, and when the provider stops. */
+  clear(): void {
+    this.#withdraw?.();
+    this.#withdraw = undefined;
+  }
+}

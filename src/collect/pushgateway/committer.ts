@@ -1,0 +1,145 @@
+/**
+ * Runs on the Raft leader: orders all changes, checks them and commits them in batches. One batch is in flight at a
+ * time, so other Raft commands wait behind one at most.
+ */
+
+import {
+  type ClusterNode,
+  type EntryUpdate,
+  ProposalError,
+  proposalErrorCodes,
+} from '../../cluster/index.ts';
+import type { Clock, Logger } from '../../lib/base/index.ts';
+import { type Change, type Decision, decide, neverMs, removeGroups } from './changes.ts';
+import { decodeGroup } from './group.ts';
+import { GroupIndex } from './group_index.ts';
+import { recordRemovals } from './removals.ts';
+import { newPace, runSteps, type Steps } from './steps.ts';
+
+export type Outcome =
+  | { readonly kind: 'committed' }
+  /** The change may have been committed, but cannot be after one that is submitted later. */
+  | { readonly kind: 'retry' }
+  | { readonly kind: 'refused'; readonly status: number; readonly message: string };
+
+type Cluster = Pick<ClusterNode, 'isLeader' | 'term' | 'keyed' | 'proposer'>;
+
+interface Waiting {
+  readonly change: Change;
+  readonly term: number;
+  readonly resolve: (outcome: Outcome) => void;
+}
+
+/** A batch is closed at this size. Its last change, even a wipe, still fits into the command. */
+const batchBytes = 128 * 1024;
+const updateOverheadBytes = 40;
+const waitingMax = 512;
+const sweepIntervalMs = 1_000;
+/** Each leader commits this before it reads the groups. Release 0.2.0 also reads it as proof that all members support pushes. */
+const inUseMarker = { key: 'in-use', payload: Buffer.from('true'), expiresAtMs: neverMs };
+
+export class Committer {
+  readonly #cluster: Cluster;
+  readonly #clock: Clock;
+  readonly #log: Logger;
+  readonly #waiting: Waiting[] = [];
+  #current: { readonly term: number; readonly index: GroupIndex } | undefined;
+  #isRunning = false;
+  #nextSweepMs = 0;
+
+  constructor(deps: { cluster: Cluster; clock: Clock; log: Logger }) {
+    this.#cluster = deps.cluster;
+    this.#clock = deps.clock;
+    this.#log = deps.log;
+  }
+
+  /** The change is proposed in `term` or never, so that a delayed message cannot undo later changes. */
+  async submit(change: Change, term: number): Promise<Outcome> {
+    if (!this.#leadsIn(term) || this.#waiting.length >= waitingMax) return { kind: 'retry' };
+    const outcome = new Promise<Outcome>((resolve) => this.#waiting.push({ change, term, resolve }));
+    if (!this.#isRunning) void this.#drain();
+    return outcome;
+  }
+
+  #leadsIn(term: number): boolean {
+    return this.#cluster.isLeader() && this.#cluster.term() === term;
+  }
+
+  async #drain(): Promise<void> {
+    this.#isRunning = true;
+    try {
+      while (this.#waiting[0] !== undefined) await this.#commitBatch(this.#waiting[0].term);
+    } catch (error) {
+      // The index may contain changes that were not committed.
+      this.#current = undefined;
+      for (const { resolve } of this.#waiting.splice(0)) resolve({ kind: 'retry' });
+      if (!(error instanceof ProposalError))
+        this.#log.error({ err: error }, 'Failed to commit pushed metrics');
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  async #commitBatch(term: number): Promise<void> {
+    if (this.#current?.term !== term) {
+      // Once this is applied, so is every earlier proposal that will ever be.
+      await this.#propose(term, [{ space: 'pushState', put: inUseMarker }]);
+      this.#current = { term, index: await runSteps(newPace(this.#clock), this.#buildIndex()) };
+    }
+    const { index } = this.#current;
+    await this.#sweep(index, term);
+    const decisions = await runSteps(newPace(this.#clock), this.#decideBatch(index));
+    await this.#propose(term, this.#updatesOf(decisions));
+    for (const { refusal } of decisions) {
+      const outcome: Outcome =
+        refusal === undefined
+          ? { kind: 'committed' }
+          : { kind: 'refused', status: refusal.statusCode, message: refusal.message };
+      this.#waiting.shift()?.resolve(outcome);
+    }
+  }
+
+  *#buildIndex(): Steps<GroupIndex> {
+    const index = new GroupIndex();
+    for (const entry of [...this.#cluster.keyed('push').entries()]) {
+      yield* index.put(entry, decodeGroup(entry.payload));
+      yield;
+    }
+    return index;
+  }
+
+  /** Expired groups must neither count towards the limits nor conflict with a push. */
+  async #sweep(index: GroupIndex, term: number): Promise<void> {
+    if (this.#clock.monotonicMs() < this.#nextSweepMs) return;
+    this.#nextSweepMs = this.#clock.monotonicMs() + sweepIntervalMs;
+    const expired = index.keysExpiredAt(this.#clock.nowMs());
+    const decision = await runSteps(newPace(this.#clock), removeGroups(index, expired));
+    if (expired.length > 0) await this.#propose(term, this.#updatesOf([decision]));
+  }
+
+  #updatesOf(decisions: readonly Decision[]): EntryUpdate[] {
+    const updates = decisions.flatMap((decision) => decision.updates);
+    const removed = decisions.flatMap((decision) => decision.removed ?? []);
+    if (removed.length > 0)
+      updates.push(recordRemovals(this.#cluster, removed, Math.floor(this.#clock.nowMs())));
+    return updates;
+  }
+
+  *#decideBatch(index: GroupIndex): Steps<Decision[]> {
+    const decisions: Decision[] = [];
+    let bytes = 0;
+    for (const { change } of [...this.#waiting]) {
+      const decision = yield* decide(index, change, Math.floor(this.#clock.nowMs()));
+      decisions.push(decision);
+      for (const update of decision.updates)
+        bytes += updateOverheadBytes + ('put' in update ? update.put.payload.length : 0);
+      if (bytes >= batchBytes) break;
+    }
+    return decisions;
+  }
+
+  async #propose(term: number, updates: readonly EntryUpdate[]): Promise<void> {
+    if (!this.#leadsIn(term)) throw new ProposalError(proposalErrorCodes.noLeader, 'the leader has changed');
+    await this.#cluster.proposer.proposeAsLeader({ kind: 'updateEntries', updates });
+  }
+}

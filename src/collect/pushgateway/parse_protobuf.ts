@@ -1,0 +1,63 @@
+/** Parses a push of length-delimited MetricFamily messages. */
+import { fromBinary } from '@bufbuild/protobuf';
+import { BinaryReader } from '@bufbuild/protobuf/wire';
+import { MetricFamilySchema, MetricSchema } from '../../../proto/gen/io/prometheus/client/metrics_pb.ts';
+import { errorText } from '../../lib/base/index.ts';
+import { quoteGo } from '../../lib/model/index.ts';
+import { PushError } from './errors.ts';
+import { metricTypes, type ParsedFamily } from './group.ts';
+import { linesMax } from './parse_text.ts';
+import type { Steps } from './steps.ts';
+
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** A metric is decoded without a pause. */
+const metricBytesMax = 256 * 1024;
+
+export function isDelimitedProtobuf(contentType: string): boolean {
+  const [type, ...parameters] = contentType.toLowerCase().replace(/[\s"]/g, '').split(';');
+  return (
+    type === 'application/vnd.google.protobuf' &&
+    parameters.includes('encoding=delimited') &&
+    parameters.includes('proto=io.prometheus.client.metricfamily')
+  );
+}
+
+export function* parseProtobuf(body: Buffer): Steps<ParsedFamily[]> {
+  const families = new Map<string, ParsedFamily>();
+  let count = 0;
+  try {
+    for (const reader = new BinaryReader(body); reader.pos < reader.len; ) {
+      const family = fromBinary(MetricFamilySchema, reader.bytes());
+      count += 1 + family.metric.length;
+      if (count > linesMax) throw new Error(`more than ${linesMax} metrics`);
+      const type = metricTypes[family.type];
+      if (type === undefined)
+        throw new Error(`${quoteGo(family.name)} has the unsupported type ${family.type}`);
+      const help = Object.hasOwn(family, 'help') ? family.help : undefined;
+      families.set(family.name, {
+        name: family.name,
+        help,
+        type,
+        metrics: yield* readMetrics(family.metric),
+      });
+      yield;
+    }
+  } catch (error) {
+    throw new PushError(400, `cannot parse the protobuf body: ${errorText(error)}`);
+  }
+  return [...families.values()];
+}
+
+function* readMetrics(encoded: readonly Uint8Array[]): Steps<ParsedFamily['metrics']> {
+  const metrics = [];
+  for (const bytes of encoded) {
+    if (bytes.length > metricBytesMax) throw new Error(`a metric is larger than ${metricBytesMax} bytes`);
+    const values = fromBinary(MetricSchema, bytes);
+    const labels = values.label
+      .splice(0)
+      .map(({ name, value }) => [utf8.decode(name), utf8.decode(value)] as const);
+    metrics.push({ labels, values });
+    yield;
+  }
+  return metrics;
+}

@@ -1,0 +1,36 @@
+/**
+ * The groups that were removed last, as one entry of the Raft state. It is committed with the removal, so that the next
+ * leader can mark their series stale if this one stops first.
+ */
+import type { ClusterNode, EntryUpdate } from '../../cluster/index.ts';
+
+const key = 'removed';
+/** The leader writes the markers within a second, unless a shard is failing over. */
+const keptMs = 30_000;
+/** Leaves half of the space's bytes to its other entries. */
+const groupsMax = 2_000;
+/** By then queries no longer return the series anyway. */
+const expiryMs = 3_600_000;
+
+type Cluster = Pick<ClusterNode, 'keyed'>;
+type Removal = readonly [timeMs: number, groupIds: readonly string[]];
+
+function removals(cluster: Cluster): Removal[] {
+  const entry = cluster.keyed('pushState').get(key);
+  return entry === undefined ? [] : JSON.parse(Buffer.from(entry.payload).toString());
+}
+
+export const removedGroupIds = (cluster: Cluster): string[] => removals(cluster).flatMap(([, ids]) => ids);
+
+export function recordRemovals(cluster: Cluster, groupIds: readonly string[], nowMs: number): EntryUpdate {
+  const recent = removals(cluster).filter(([timeMs]) => timeMs > nowMs - keptMs);
+  const kept: Removal[] = [];
+  let room = groupsMax;
+  for (const [timeMs, ids] of [[nowMs, groupIds] as const, ...recent]) {
+    if (room > 0) kept.push([timeMs, ids.slice(0, room)]);
+    // A time takes as many bytes as an ID.
+    room -= ids.length + 1;
+  }
+  const payload = new Uint8Array(Buffer.from(JSON.stringify(kept)));
+  return { space: 'pushState', put: { key, payload, expiresAtMs: nowMs + expiryMs } };
+}

@@ -1,0 +1,242 @@
+/**
+ * Receives and decompresses a target's response. All targets of a thread share one `BodyRoom`, which bounds the total
+ * size of their bodies, compressed or not.
+ */
+import { promisify } from 'node:util';
+import { gunzip, gunzipSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
+import { ByteBudget, Gate } from '../../lib/base/index.ts';
+import type { TakeChunk } from '../../lib/http/index.ts';
+import { ScrapeError } from './errors.ts';
+import { Gunzip } from './gunzip.ts';
+
+/** No exposition is read beyond this, whatever body_size_limit says. */
+const bodyBytesMax = 512 * 1024 * 1024;
+/**
+ * Up to here, compressed and not, a body is decompressed at once, in a few milliseconds at most: through libuv's threads
+ * it would take several trips, each dearer than the work.
+ */
+const compressedBytesAtOnceMax = 256 * 1024;
+const bytesAtOnceMax = 4 * 1024 * 1024;
+const chunkBytes = 64 * 1024;
+/** How much larger than the last one a body may be and still be unpacked into memory of its own size. */
+const likelyGrowth = 1.25;
+
+/** Shared by all scrapes of a thread. */
+export class BodyRoom {
+  /** Limits received bytes, compressed or not, until they are parsed or decompressed. */
+  readonly received: ByteBudget;
+  /** Large bodies are decompressed and parsed one at a time. The queue is bounded by the number of targets. */
+  readonly unpacking: Gate = new Gate({
+    max: 1,
+    waitingMax: Number.POSITIVE_INFINITY,
+    whenFull: () => new ScrapeError('body_room', 'too many scrapes are queued'),
+  });
+
+  /** For small, plain gzip bodies, which most are. */
+  readonly gunzip: Gunzip = new Gunzip();
+
+  constructor(receivedBytesMax: number = bodyBytesMax) {
+    this.received = new ByteBudget(receivedBytesMax);
+  }
+}
+
+const nothing = new Uint8Array(0);
+
+export interface Body {
+  readonly bytes: Uint8Array;
+  /**
+   * Frees the body's memory and budget; it must not be read afterwards. Left to the garbage collector, bodies would
+   * cause repeated full collections.
+   */
+  readonly release: () => void;
+}
+
+export interface BodyOptions {
+  /** As the header content-encoding has it. */
+  readonly encoding: string;
+  /** About how large the uncompressed body will be; 0 when that is not known. */
+  readonly bytesExpected: number;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * The body itself where it is not compressed; otherwise what it unpacks to, and what was received is released. Rejects with
+ * ScrapeError `body_size_limit`, with zlib's errors, or with the signal's reason.
+ */
+export async function unpackBody(
+  received: ReceivedBody,
+  { encoding, bytesExpected, signal }: BodyOptions,
+  room: BodyRoom,
+): Promise<Body> {
+  const { bytes, limit } = received;
+  const decompressor = decompressors[encoding.toLowerCase()];
+  if (decompressor === undefined) return { bytes, release: () => received.release() };
+  try {
+    const compressed = { bytes, decompressor, limit: limit - 1, bytesExpected };
+    const { gunzip, unpacking } = room;
+    if (decompressor === decompressors['gzip'] && bytes.length <= compressedBytesAtOnceMax) {
+      const unpacked = gunzip.unpack(bytes, Math.min(limit - 1, bytesAtOnceMax));
+      if (unpacked !== undefined) return { bytes: unpacked, release: () => gunzip.giveBack(unpacked) };
+    }
+    return unpackAtOnce(compressed) ?? (await unpackInTurn(compressed, signal, unpacking));
+  } catch (cause) {
+    if (cause instanceof RangeError) throw bodySizeError();
+    throw cause;
+  } finally {
+    received.release();
+  }
+}
+
+/**
+ * Sized by Content-Length, or growing by doubling. The operating system allocates only pages that are written,
+ * whereas copying a large body would block the thread.
+ */
+export class ReceivedBody {
+  readonly #budget: ByteBudget;
+  /** The limit on the uncompressed size. */
+  readonly limit: number;
+  #memory: Uint8Array = nothing;
+  /** False while that is the first chunk itself. */
+  #isOwn = false;
+  /** The connection is done with a chunk when the next one comes, or the answer has ended. */
+  #lastChunk: Uint8Array = nothing;
+  length = 0;
+  #announced = 0;
+
+  /** `bytesMax`: bound on the uncompressed body; 0: only the absolute one. */
+  constructor(budget: ByteBudget, bytesMax: number) {
+    this.#budget = budget;
+    this.limit = bytesMax > 0 ? Math.min(bytesMax, bodyBytesMax) : bodyBytesMax;
+  }
+
+  get bytes(): Uint8Array {
+    return this.#memory.subarray(0, this.length);
+  }
+
+  /** `contentLength`: the header of that name. It may lie. */
+  announce(contentLength: string): void {
+    const bytes = Number(contentLength);
+    this.#announced = bytes < this.limit ? bytes : 0;
+  }
+
+  /** Throws ScrapeError `body_size_limit`, or `body_room` when other targets have used up the shared budget. */
+  readonly take: TakeChunk = (chunk) => {
+    if (this.length + chunk.length >= this.limit) throw bodySizeError();
+    if (!this.#budget.take(chunk.length)) {
+      const message = 'concurrent scrape bodies exceed the memory limit of the worker; set body_size_limit';
+      throw new ScrapeError('body_room', message);
+    }
+    const end = this.length + chunk.length;
+    if (this.length === 0) this.#memory = chunk;
+    else {
+      if (!this.#isOwn || end > this.#memory.length)
+        this.#grow(end <= this.#announced ? this.#announced : end * 2);
+      this.#memory.set(chunk, this.length);
+      if (this.#lastChunk.buffer !== chunk.buffer) detach(this.#lastChunk);
+    }
+    this.#lastChunk = chunk;
+    this.length = end;
+    return true;
+  };
+
+  #grow(bytes: number): void {
+    const memory = Buffer.allocUnsafeSlow(bytes);
+    memory.set(this.bytes);
+    if (this.#isOwn) detach(this.#memory);
+    this.#memory = memory;
+    this.#isOwn = true;
+  }
+
+  release(): void {
+    this.#budget.giveBack(this.length);
+    if (this.#isOwn) detach(this.#memory);
+    detach(this.#lastChunk);
+    this.#memory = nothing;
+    this.#lastChunk = nothing;
+    this.length = 0;
+    this.#isOwn = false;
+  }
+}
+
+type Decompress = (
+  compressed: Uint8Array,
+  limits: { maxOutputLength: number; chunkSize: number },
+) => Promise<Buffer>;
+
+interface Decompressor {
+  readonly inThreads: Decompress;
+  readonly atOnce: (...given: Parameters<Decompress>) => Buffer;
+}
+
+/** By content-encoding; an encoding that is none of these was not asked for, and the body is taken as it is. */
+const decompressors: Readonly<Record<string, Decompressor>> = {
+  gzip: { inThreads: promisify(gunzip), atOnce: gunzipSync },
+  zstd: { inThreads: promisify(zstdDecompress), atOnce: zstdDecompressSync },
+};
+
+interface Compressed {
+  readonly bytes: Uint8Array;
+  readonly decompressor: Decompressor;
+  /** Of the uncompressed bytes. */
+  readonly limit: number;
+  readonly bytesExpected: number;
+}
+
+/** Undefined when that would take long. Throws RangeError beyond the limit. */
+function unpackAtOnce({ bytes, decompressor, limit, bytesExpected }: Compressed): Body | undefined {
+  if (bytes.length > compressedBytesAtOnceMax || bytesExpected > bytesAtOnceMax) return undefined;
+  const chunks = Math.ceil(bytesExpected / chunkBytes) + 1;
+  try {
+    const limits = { maxOutputLength: Math.min(limit, bytesAtOnceMax), chunkSize: chunks * chunkBytes };
+    const unpacked = decompressor.atOnce(bytes, limits);
+    return { bytes: unpacked, release: () => detach(unpacked) };
+  } catch (cause) {
+    if (!(cause instanceof RangeError) || limit <= bytesAtOnceMax) throw cause;
+    return undefined;
+  }
+}
+
+/** The turn lasts until the body is released. Rejects with RangeError beyond the limit. */
+async function unpackInTurn(compressed: Compressed, signal: AbortSignal, turn: Gate): Promise<Body> {
+  await turn.enter(signal);
+  try {
+    const unpacked = await unpackInThreads(compressed);
+    const release = (): void => {
+      detach(unpacked);
+      turn.leave();
+    };
+    return { bytes: unpacked, release };
+  } catch (cause) {
+    turn.leave();
+    throw cause;
+  }
+}
+
+/**
+ * In one piece: many would have to be joined, and leave holes in the allocator's heaps. Where the size is not known the piece
+ * is as large as the limit, of which only what is written takes memory.
+ */
+async function unpackInThreads({
+  bytes,
+  decompressor,
+  limit,
+  bytesExpected,
+}: Compressed): Promise<Uint8Array> {
+  const likely = Math.ceil(bytesExpected * likelyGrowth);
+  if (bytesExpected > bytesAtOnceMax && likely < limit) {
+    try {
+      return await decompressor.inThreads(bytes, { maxOutputLength: likely, chunkSize: likely + 1 });
+    } catch (cause) {
+      if (!(cause instanceof RangeError)) throw cause;
+    }
+  }
+  return decompressor.inThreads(bytes, { maxOutputLength: limit, chunkSize: limit + 1 });
+}
+
+/** Frees a buffer that is not shared. Buffers from Node's pool, recognized by their size, are left alone. */
+function detach({ buffer }: Uint8Array): void {
+  const { byteLength } = buffer;
+  if (buffer instanceof ArrayBuffer && byteLength > 0 && byteLength !== Buffer.poolSize) buffer.transfer(0);
+}
+
+const bodySizeError = (): ScrapeError => new ScrapeError('body_size_limit', 'body size limit exceeded');

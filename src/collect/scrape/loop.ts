@@ -1,0 +1,402 @@
+/**
+ * Scrapes one target; the caller decides when. A scrape is atomic: its batch has either the whole exposition, or only
+ * staleness markers for the series of the last good scrape. It has the report series either way.
+ */
+import {
+  assert,
+  type Clock,
+  CodedError,
+  errorText,
+  type Observations,
+  Pace,
+  systemRandom,
+} from '../../lib/base/index.ts';
+import {
+  type ColumnPool,
+  formatDuration,
+  type Labels,
+  TextCache,
+  type WriteBatch,
+} from '../../lib/model/index.ts';
+import { ScrapeBatches } from './batches.ts';
+import { ScrapeCollector, type ScrapeCounts } from './collector.ts';
+import type { ScrapeConfig } from './config_types.ts';
+import { ScrapeError } from './errors.ts';
+import { acceptHeader, type ExpositionFormat, expositionFormat } from './exposition/content_type.ts';
+import { CustomBucketsSink } from './exposition/custom_buckets.ts';
+import { OpenMetricsReader } from './exposition/openmetrics.ts';
+import { ProtobufReader } from './exposition/protobuf.ts';
+import type { ExpositionOptions, ExpositionReader, ExpositionSink } from './exposition/sink.ts';
+import { TextReader } from './exposition/text.ts';
+import type { HttpClient, HttpResponse } from './http_client.ts';
+import { MetadataStore } from './metadata.ts';
+import type { ScrapeMetrics } from './metrics.ts';
+import type { Relabeler } from './relabel.ts';
+import { ReportSeries } from './report.ts';
+import { SampleLabeler } from './sample_labels.ts';
+import { SeriesCache } from './series_cache.ts';
+import { StandingScrapes } from './standing_scrapes.ts';
+import type { Target } from './target.ts';
+
+export interface ScrapeLoopDeps {
+  readonly target: Target;
+  readonly config: ScrapeConfig;
+  /** The job's `metricRelabelConfigs`, compiled. */
+  readonly metricRelabeler: Relabeler;
+  readonly client: HttpClient;
+  readonly clock: Clock;
+  readonly metrics: ScrapeMetrics;
+  /** For the User-Agent: `Torchring/<version>`. */
+  readonly version: string;
+  /** Seeds the hash tables that are keyed by exposed text. Random if absent. */
+  readonly hashSeed?: number;
+  /** Strings shared with other loops of this thread; without it the loop has its own. */
+  readonly texts?: TextCache;
+  /** The columns of the batches, shared likewise. */
+  readonly columns?: ColumnPool;
+  /** Called when a series to which staleness applies is exposed for the first time, or again. */
+  readonly onNewSeries?: ((labels: Labels) => void) | undefined;
+  /** Called for each failed request. */
+  readonly logFailure?: (target: string, message: string) => void;
+  /** How much older than the scrape a sample may be for the store to accept it. A reload can change that. */
+  readonly sampleAgeMsMax?: () => number;
+}
+
+type Reader = new (body: Uint8Array, sink: ExpositionSink, options: ExpositionOptions) => ExpositionReader;
+
+const readers: Readonly<Record<ExpositionFormat, Reader>> = {
+  text: TextReader,
+  openmetrics: OpenMetricsReader,
+  protobuf: ProtobufReader,
+};
+/** Bytes parsed between two checks of the clock: a few thousand new series, which take 10 to 20 ms. */
+const bytesAtOnce = 1 << 16;
+
+/** One bit for each. */
+const dialects: Readonly<Record<ExpositionFormat, number>> = { text: 1, openmetrics: 2, protobuf: 4 };
+const dialectsEnd = 8;
+
+/** What the store refused of a scrape. */
+export interface RefusedSamples {
+  readonly outOfOrder: number;
+  /** Another value for a time that has one. */
+  readonly duplicates: number;
+  readonly outOfBounds: number;
+  readonly exemplarsOutOfOrder: number;
+}
+
+export interface ScrapeResult {
+  /** Samples, staleness markers and report series, all of one target. Its owner gives it back with `release`. */
+  readonly batch: WriteBatch;
+  readonly health: 'up' | 'down';
+  /** Empty when up. */
+  readonly lastError: string;
+  readonly timestampMs: number;
+  readonly durationMs: number;
+  readonly counts: Readonly<ScrapeCounts>;
+  /** Uncompressed; 0 when nothing was read, -1 when body_size_limit was exceeded. */
+  readonly bodyBytes: number;
+  /** How many of the batch's first samples the target exposed. */
+  readonly exposedSamples: number;
+  /** Which of these are zeros at start times, added by the scrape. */
+  readonly zeros: readonly number[];
+}
+
+export class ScrapeLoop {
+  readonly target: Target;
+  readonly metadata: MetadataStore;
+  readonly #deps: ScrapeLoopDeps;
+  readonly #cache: SeriesCache;
+  readonly #batches: ScrapeBatches;
+  readonly #labeler: SampleLabeler;
+  readonly #report: ReportSeries;
+  readonly #texts: TextCache;
+  /** Undefined where more than values is read of a known exposition. */
+  readonly #standing: StandingScrapes | undefined;
+  readonly #options: ExpositionOptions;
+  /** Makes native histograms of classic ones, where the job wants that. */
+  readonly #customBuckets: CustomBucketsSink | undefined;
+  readonly #headers: Readonly<Record<string, string>>;
+  readonly #intervalLengths: Observations;
+  #isScraping = false;
+  #startedAtMs: number | undefined;
+  #lastBodyBytes = 0;
+  #format: { readonly contentType: string; readonly format: ExpositionFormat } | undefined;
+
+  constructor(deps: ScrapeLoopDeps) {
+    const { target, config } = deps;
+    this.target = target;
+    this.#deps = deps;
+    this.#labeler = new SampleLabeler(config, target.publicLabels, deps.metricRelabeler);
+    this.#report = new ReportSeries(
+      target.publicLabels,
+      { timeoutMs: target.timeoutMs, sampleLimit: config.sampleLimit },
+      config.extraScrapeMetrics,
+    );
+    const hashSeed = deps.hashSeed ?? systemRandom().below(2 ** 32);
+    this.metadata = new MetadataStore(hashSeed);
+    this.#cache = new SeriesCache(hashSeed);
+    this.#batches = new ScrapeBatches(this.#cache, deps.columns);
+    this.#texts = deps.texts ?? new TextCache(hashSeed);
+    this.#options = {
+      typeAndUnitLabels: config.features.typeAndUnitLabels,
+      startTimes: config.features.startTimeZeroSamples,
+      classicHistograms: config.alwaysScrapeClassicHistograms,
+    };
+    if (config.convertClassicHistogramsToNhcb) {
+      this.#customBuckets = new CustomBucketsSink(hashSeed, config.alwaysScrapeClassicHistograms);
+    }
+    const isPlain = !config.convertClassicHistogramsToNhcb && !config.features.startTimeZeroSamples;
+    this.#standing = isPlain ? new StandingScrapes(this.metadata, this.#cache) : undefined;
+    this.#intervalLengths = deps.metrics.intervalLength.of(formatDuration(target.intervalMs));
+    this.#headers = headersOf(deps);
+  }
+
+  /**
+   * Scrapes once and stamps the samples with `timestampMs` (the scheduled time). Never rejects on account of the
+   * target, but with the signal's reason. Not to be called while a scrape runs.
+   */
+  async scrape(timestampMs: number, signal?: AbortSignal): Promise<ScrapeResult> {
+    assert(!this.#isScraping, 'one scrape of a target at a time');
+    this.#isScraping = true;
+    const startedAtMs = this.#deps.clock.monotonicMs();
+    this.#observeInterval(startedAtMs);
+    try {
+      const response = await this.#get(signal);
+      if (!(response instanceof ScrapeError)) {
+        try {
+          return await this.#take(response, timestampMs, startedAtMs, signal);
+        } finally {
+          response.release?.();
+        }
+      }
+      const bodyBytes = response.code === 'body_size_limit' ? -1 : 0;
+      this.#deps.logFailure?.(this.target.url, response.message);
+      return this.#failed(this.#collector(timestampMs), timestampMs, startedAtMs, bodyBytes, response);
+    } finally {
+      this.#isScraping = false;
+    }
+  }
+
+  async #get(signal: AbortSignal | undefined): Promise<HttpResponse | ScrapeError> {
+    try {
+      return await this.#deps.client.get({
+        url: this.target.url,
+        headers: this.#headers,
+        timeoutMs: this.target.timeoutMs,
+        bodyBytesMax: this.#deps.config.bodySizeLimitBytes,
+        bodyBytesExpected: this.#lastBodyBytes,
+        ...(signal === undefined ? {} : { signal }),
+      });
+    } catch (error) {
+      if (error instanceof ScrapeError) return error;
+      throw error;
+    }
+  }
+
+  /** A scrape that fails without being tried, such as when the job's target_limit is exceeded. */
+  fail(timestampMs: number, reason: string): ScrapeResult {
+    const startedAtMs = this.#deps.clock.monotonicMs();
+    const error = new ScrapeError('target', reason);
+    return this.#failed(this.#collector(timestampMs), timestampMs, startedAtMs, 0, error);
+  }
+
+  /**
+   * Releases a batch, whose columns a later scrape reuses. Do not release a batch that may still be read, such as
+   * after an append timed out.
+   */
+  release(batch: WriteBatch): void {
+    this.#batches.release(batch);
+  }
+
+  /** Counts what the store refused of a scrape's batch. */
+  noteRefused({ outOfOrder, duplicates, outOfBounds, exemplarsOutOfOrder }: RefusedSamples): void {
+    const { metrics } = this.#deps;
+    if (outOfOrder > 0) metrics.outOfOrder.inc(outOfOrder);
+    if (duplicates > 0) metrics.duplicates.inc(duplicates);
+    if (outOfBounds > 0) metrics.outOfBounds.inc(outOfBounds);
+    if (exemplarsOutOfOrder > 0) metrics.exemplarsOutOfOrder.inc(exemplarsOutOfOrder);
+  }
+
+  /** How many spellings of series are remembered; bounded by what a good scrape holds. */
+  get cachedSpellings(): number {
+    return this.#cache.entryCount;
+  }
+
+  /** The series of the last scrape to which staleness applies, and the report series. */
+  currentSeries(): Labels[] {
+    return [...this.#cache.trackedSeries(), ...this.#report.labels];
+  }
+
+  async #take(
+    { body, contentType }: HttpResponse,
+    timestampMs: number,
+    startedAtMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<ScrapeResult> {
+    this.#lastBodyBytes = body.length;
+    const collector = this.#collector(timestampMs);
+    if (contentType === this.#format?.contentType && this.#standing?.take(body, collector) === true)
+      return this.#finish(collector, timestampMs, startedAtMs, body.length, undefined);
+    try {
+      // An empty answer counts as good but says nothing about its format.
+      if (body.length > 0) await this.#parse(body, contentType, collector, signal);
+    } catch (error) {
+      // The caller that cancelled the scrape may have ended the loop already.
+      if (signal?.aborted === true) throw error;
+      if (!(error instanceof CodedError)) throw error;
+      return this.#failed(collector, timestampMs, startedAtMs, body.length, error);
+    }
+    const addStale = (series: number): void => collector.addStale(series);
+    if (body.length > 0) {
+      this.#cache.commit(addStale);
+      this.metadata.scrapeDone();
+    } else this.#abandon(addStale);
+    const result = this.#finish(collector, timestampMs, startedAtMs, body.length, undefined);
+    if (this.#format?.format !== 'protobuf')
+      this.#standing?.note(body, collector.isRepeated && this.metadata.isSettled);
+    return result;
+  }
+
+  /** Everything that the last good scrape held is stale. */
+  #abandon(addStale: (series: number) => void): void {
+    this.#cache.abandon(addStale);
+    this.#standing?.forget();
+  }
+
+  /** Rejects with ExpositionError, ScrapeError, HistogramError, or the signal's reason. */
+  async #parse(
+    body: Uint8Array,
+    contentType: string,
+    collector: ScrapeCollector,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    // Most responses have the same content type as the previous one.
+    if (this.#format?.contentType !== contentType) {
+      const format = expositionFormat(contentType, this.#deps.config.fallbackScrapeProtocol);
+      this.#format = { contentType, format };
+    }
+    const { format } = this.#format;
+    const dialect = dialects[format];
+    this.#cache.speak(dialect);
+    this.metadata.begin(dialect, format === 'openmetrics');
+    const numbering = this.#batches.numbering * dialectsEnd + dialect;
+    const sink = this.#customBuckets?.begin(collector, numbering) ?? collector;
+    try {
+      const reader = new readers[format](body, sink, this.#options);
+      if (reader.read(bytesAtOnce)) await this.#readOn(reader, signal);
+      this.#customBuckets?.end();
+    } finally {
+      this.#countExceeded(collector);
+    }
+    if (collector.isOverSampleLimit) throw new ScrapeError('sample_limit', 'sample limit exceeded');
+    if (collector.isOverBucketLimit) {
+      throw new ScrapeError('bucket_limit', 'histogram bucket limit exceeded');
+    }
+  }
+
+  /** Yields, so that a large exposition does not block the thread. */
+  async #readOn(reader: ExpositionReader, signal: AbortSignal | undefined): Promise<void> {
+    const pace = new Pace(this.#deps.clock, signal ?? new AbortController().signal, true);
+    do {
+      if (pace.due) await pace.pause();
+    } while (reader.read(bytesAtOnce));
+  }
+
+  /** Limits count also where the scrape then fails for another reason. */
+  #countExceeded(collector: ScrapeCollector): void {
+    const { metrics } = this.#deps;
+    if (collector.isOverSampleLimit) metrics.exceededSampleLimit.inc();
+    if (collector.isOverBucketLimit) metrics.exceededBucketLimit.inc();
+  }
+
+  #failed(
+    collector: ScrapeCollector,
+    timestampMs: number,
+    startedAtMs: number,
+    bodyBytes: number,
+    error: unknown,
+  ): ScrapeResult {
+    collector.discard();
+    this.#abandon((series) => collector.addStale(series));
+    return this.#finish(collector, timestampMs, startedAtMs, bodyBytes, error);
+  }
+
+  #finish(
+    collector: ScrapeCollector,
+    timestampMs: number,
+    startedAtMs: number,
+    bodyBytes: number,
+    error: unknown,
+  ): ScrapeResult {
+    const { counts } = collector;
+    const durationMs = this.#deps.clock.monotonicMs() - startedAtMs;
+    const isUp = error === undefined;
+    this.#report.write({ isUp, durationMs, ...counts, bodyBytes }, (index, labels, value) =>
+      collector.addReport(index, labels, value),
+    );
+    this.#count(counts, durationMs, bodyBytes, error);
+    return {
+      batch: collector.batch(),
+      health: isUp ? 'up' : 'down',
+      lastError: isUp ? '' : errorText(error),
+      timestampMs,
+      durationMs,
+      counts,
+      bodyBytes,
+      exposedSamples: collector.exposedSamples,
+      zeros: collector.zeros,
+    };
+  }
+
+  #collector(timestampMs: number): ScrapeCollector {
+    return new ScrapeCollector({
+      cache: this.#cache,
+      batches: this.#batches,
+      config: this.#deps.config,
+      labeler: this.#labeler,
+      metadata: this.metadata,
+      texts: this.#texts,
+      onNewSeries: this.#deps.onNewSeries,
+      timestampMs,
+      nowMs: this.#deps.clock.nowMs(),
+      sampleAgeMsMax: this.#deps.sampleAgeMsMax?.() ?? Number.POSITIVE_INFINITY,
+    });
+  }
+
+  #observeInterval(startedAtMs: number): void {
+    if (this.#startedAtMs !== undefined)
+      this.#intervalLengths.observe((startedAtMs - this.#startedAtMs) / 1000);
+    this.#startedAtMs = startedAtMs;
+  }
+
+  #count(counts: ScrapeCounts, durationMs: number, bodyBytes: number, error: unknown): void {
+    const { metrics } = this.#deps;
+    const result = error === undefined ? 'ok' : error instanceof CodedError ? error.code : 'unknown';
+    metrics.scrapes.inc({ result });
+    metrics.duration.observe(durationMs / 1000);
+    if (bodyBytes > 0) metrics.bodyBytes.inc(bodyBytes);
+    if (error === undefined) metrics.samples.inc(counts.kept);
+    if (counts.duplicates > 0) metrics.duplicates.inc(counts.duplicates);
+    if (counts.outOfBounds > 0) metrics.outOfBounds.inc(counts.outOfBounds);
+    if (result === 'body_size_limit') metrics.exceededBodySize.inc();
+    if (result === 'label_limit') metrics.exceededLabelLimits.inc();
+  }
+}
+
+/** The last headers that were made for each job. Its targets mostly have the same timeout, and share them. */
+const jobHeaders = new WeakMap<ScrapeConfig, Readonly<Record<string, string>>>();
+const timeoutHeader = 'x-prometheus-scrape-timeout-seconds';
+
+function headersOf({ config, target, version }: ScrapeLoopDeps): Readonly<Record<string, string>> {
+  const [known, timeout] = [jobHeaders.get(config), String(target.timeoutMs / 1000)];
+  if (known?.[timeoutHeader] === timeout) return known;
+  const headers = {
+    accept: acceptHeader(config.scrapeProtocols, config.metricNameEscapingScheme),
+    'accept-encoding': config.enableCompression ? 'gzip, zstd;q=0.5' : 'identity',
+    'user-agent': `Torchring/${version}`,
+    [timeoutHeader]: timeout,
+  };
+  jobHeaders.set(config, headers);
+  return headers;
+}

@@ -1,0 +1,183 @@
+/**
+ * Finds the series that a writer has left behind: those whose newest sample is from one of its runs (a scrape or an
+ * evaluation), and that a later run lacks. If the writer has ended, the later run is the one that did not happen.
+ */
+import {
+  FloatHistogram,
+  fromFlat,
+  isStaleNaN,
+  type Labels,
+  lowerBound,
+  type Matcher,
+  metricNameLabel,
+  type SeriesColumns,
+  setStaleNaN,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../lib/model/index.ts';
+import {
+  heartbeatName,
+  isOnSchedule,
+  matchersOf,
+  selectorOf,
+  type TargetWriter,
+  type Writer,
+} from './writer.ts';
+
+export interface SeriesRequest {
+  readonly matchers: readonly Matcher[];
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** Older samples of a series may be left out. */
+  readonly isNewestOnly: boolean;
+}
+
+/** Reads raw samples from the whole cluster. */
+export type ReadSeries = (request: SeriesRequest) => Promise<readonly SeriesColumns[]>;
+
+export interface Search {
+  readonly writer: Writer;
+  readonly nowMs: number;
+  readonly lookbackMs: number;
+  readonly read: ReadSeries;
+  /** Rule results can have all labels of a target, and by chance its timestamps. */
+  readonly isRuleResult: (labels: Labels, timeMs: number | undefined) => boolean;
+}
+
+export interface Successor {
+  /** The timestamp of a run whose samples are all stored. */
+  readonly completedMs: number;
+  /** The successor has itself marked the series that ended after this run. */
+  readonly firstMs: number;
+  /** For series with exposed timestamps, which do not show the run that wrote them. */
+  readonly exposes?: () => (labels: Labels) => boolean;
+}
+
+export interface Leftovers {
+  readonly markers: WriteBatch;
+  /** Whether a series that matches the selector has a newer sample from another writer. */
+  readonly isContinued: boolean;
+}
+
+/** The timestamps of a writer's runs. */
+interface Runs {
+  has(timeMs: number): boolean;
+  /** The run after `timeMs`, or when it would have been due. */
+  after(timeMs: number): number;
+}
+
+/** Samples may be this far ahead of the clock. */
+const aheadMsMax = 10 * 60_000;
+
+const staleValue = new Float64Array(1);
+setStaleNaN(staleValue, 0);
+
+const newestMs = ({ timestamps }: SeriesColumns): number => timestamps.at(-1) ?? Number.NaN;
+
+function isStale({ values, histograms }: SeriesColumns): boolean {
+  return histograms?.at(-1)?.isStale ?? isStaleNaN(values, values.length - 1);
+}
+
+function rangeOf({ writer, nowMs, lookbackMs }: Search): { fromMs: number; toMs: number } {
+  const offsetMs = writer.kind === 'rule' ? writer.queryOffsetMs : 0;
+  return { fromMs: Math.floor(nowMs - offsetMs - lookbackMs), toMs: Math.floor(nowMs + aheadMsMax) };
+}
+
+/** The recent samples of all series that have these labels. */
+export function readAll(labels: Labels, search: Search): Promise<readonly SeriesColumns[]> {
+  return search.read({ matchers: matchersOf(selectorOf(labels)), ...rangeOf(search), isNewestOnly: false });
+}
+
+/** The timestamps of the target's recent scrapes, on any node. */
+export async function scrapeTimes(writer: TargetWriter, search: Search): Promise<Float64Array> {
+  const labels = fromFlat(writer.heartbeat);
+  const found = await readAll(labels, search);
+  return found.find((series) => series.labels.equals(labels))?.timestamps ?? new Float64Array(0);
+}
+
+/** Markers for the series that were written before the successor's run, and not by it. */
+export async function replacedSeries(search: Search, successor: Successor): Promise<WriteBatch | undefined> {
+  const { writer } = search;
+  const { completedMs, firstMs, exposes } = successor;
+  const times = writer.kind === 'target' ? await scrapeTimes(writer, search) : undefined;
+  if (times !== undefined && !((times[0] ?? firstMs) < firstMs)) return undefined;
+  const runs = runsOf(writer, times);
+  const markers = new WriteBatchBuilder();
+  let isExposed: ((labels: Labels) => boolean) | undefined;
+  for (const series of await liveSeries(search)) {
+    const timeMs = newestMs(series);
+    if (timeMs >= completedMs) continue;
+    if (hasExposedTimestamps(writer)) {
+      isExposed ??= exposes?.();
+      if (isExposed?.(series.labels) === false) mark(markers, series, completedMs);
+    } else if (runs.has(timeMs)) mark(markers, series, Math.min(runs.after(timeMs), completedMs));
+  }
+  return markers.finish();
+}
+
+/** Markers for the series of a writer that has no successor. Runs of the last interval are left alone. */
+export async function abandonedSeries(search: Search, times: Float64Array | undefined): Promise<Leftovers> {
+  const { writer, nowMs } = search;
+  const runs = runsOf(writer, times);
+  const untilMs = nowMs - writer.intervalMs - (writer.kind === 'rule' ? writer.queryOffsetMs : 0);
+  const lastRunMs = times?.findLast((timeMs) => timeMs <= untilMs);
+  const markers = new WriteBatchBuilder();
+  let ownMs = Number.NEGATIVE_INFINITY;
+  let foreignMs = Number.NEGATIVE_INFINITY;
+  for (const series of await liveSeries(search)) {
+    const timeMs = newestMs(series);
+    if (hasExposedTimestamps(writer) && lastRunMs !== undefined) {
+      const endMs = runs.after(lastRunMs);
+      if (timeMs < endMs) mark(markers, series, endMs);
+    } else if (!runs.has(timeMs)) foreignMs = Math.max(foreignMs, timeMs);
+    else if (timeMs <= untilMs) {
+      ownMs = Math.max(ownMs, timeMs);
+      mark(markers, series, runs.after(timeMs));
+    }
+  }
+  return { markers: markers.finish(), isContinued: foreignMs > ownMs };
+}
+
+/** Only the labels tell such series from those of other targets, so the selector must be the target's own. */
+const hasExposedTimestamps = (writer: Writer): boolean =>
+  writer.kind === 'target' && writer.tracksTimestamps && !writer.isShared;
+
+function runsOf(writer: Writer, times: Float64Array = new Float64Array(0)): Runs {
+  const { intervalMs } = writer;
+  if (writer.kind === 'rule') {
+    return { has: (timeMs) => isOnSchedule(writer, timeMs), after: (ms) => ms + intervalMs };
+  }
+  return {
+    has: (timeMs) => times[lowerBound(times, 0, times.length, timeMs)] === timeMs,
+    after: (timeMs) => times[lowerBound(times, 0, times.length, timeMs + 1)] ?? timeMs + intervalMs,
+  };
+}
+
+/** The series that match the writer's selector and are not stale, without those that are known to be another's. */
+async function liveSeries(search: Search): Promise<SeriesColumns[]> {
+  const { writer, read, isRuleResult } = search;
+  const found = await read({ matchers: matchersOf(writer.selector), ...rangeOf(search), isNewestOnly: true });
+  const live = found.filter((series) => series.timestamps.length > 0 && !isStale(series));
+  if (writer.kind === 'rule') return live;
+  const own = fromFlat(writer.heartbeat);
+  const otherTargets = Map.groupBy(
+    live
+      .filter(({ labels }) => labels.get(metricNameLabel) === heartbeatName && !labels.equals(own))
+      .map(({ labels }) => labels.withoutMetricName()),
+    (labels) => labels.get('instance'),
+  );
+  const isOfOtherTarget = (labels: Labels): boolean =>
+    otherTargets
+      .get(labels.get('instance'))
+      ?.some((target) => [...target].every(([name, value]) => labels.get(name) === value)) === true;
+  const timeOf = (series: SeriesColumns): number | undefined =>
+    hasExposedTimestamps(writer) ? undefined : newestMs(series);
+  return live.filter(
+    (series) => !isRuleResult(series.labels, timeOf(series)) && !isOfOtherTarget(series.labels),
+  );
+}
+
+function mark(markers: WriteBatchBuilder, { labels, histograms }: SeriesColumns, timeMs: number): void {
+  if (histograms?.at(-1)) markers.addHistogram(labels, timeMs, FloatHistogram.stale);
+  else markers.addFrom(labels, timeMs, staleValue, 0);
+}

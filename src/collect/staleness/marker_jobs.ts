@@ -1,0 +1,87 @@
+/** Reads a writer's series and stores the markers, a few writers at a time, and retries while shards are unavailable. */
+import { type Clock, delay, errorText, Gate, type Logger } from '../../lib/base/index.ts';
+import type { SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
+import type { Search, SeriesRequest } from './ended_series.ts';
+import type { Writer } from './writer.ts';
+
+export interface MarkerDeps {
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Older series are not returned by queries anyway. */
+  readonly lookbackMs: number;
+  readonly read: (
+    request: SeriesRequest,
+    signal: AbortSignal,
+  ) => Promise<{ readonly series: readonly SeriesColumns[]; readonly isIncomplete: boolean }>;
+  /** Rejects if a shard is unavailable. Markers that a newer sample has overtaken are dropped silently. */
+  readonly append: (markers: WriteBatch) => Promise<void>;
+}
+
+type Find = (search: Search) => Promise<WriteBatch | undefined>;
+
+const runningMax = 8;
+const retryPausesMs = [2_000, 10_000, 45_000];
+
+export class MarkerJobs {
+  readonly #deps: MarkerDeps;
+  readonly #isRuleResult: Search['isRuleResult'];
+  /** The number of writers bounds the queue. */
+  readonly #gate = new Gate({
+    max: runningMax,
+    waitingMax: Number.POSITIVE_INFINITY,
+    whenFull: () => new RangeError('too many writers'),
+  });
+
+  constructor(deps: MarkerDeps, isRuleResult: Search['isRuleResult']) {
+    this.#deps = deps;
+    this.#isRuleResult = isRuleResult;
+  }
+
+  /** Like `run`, but resolves after the first attempt. */
+  start(writer: Writer, find: Find, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => void this.run(writer, find, signal, resolve).then(resolve));
+  }
+
+  /** Stores the markers that `find` returns. Never rejects. */
+  async run(writer: Writer, find: Find, signal: AbortSignal, onRetry?: () => void): Promise<void> {
+    const { clock, log } = this.#deps;
+    for (let attempt = 0; !signal.aborted; attempt++) {
+      const pauseMs = retryPausesMs[attempt];
+      try {
+        if (await this.#attempt(writer, find, signal)) return;
+      } catch (error) {
+        if (pauseMs === undefined && !signal.aborted) {
+          log.warn(
+            { selector: Object.fromEntries(writer.selector), err: errorText(error) },
+            'Failed to write staleness markers; ended series remain visible for the lookback delta',
+          );
+        }
+      }
+      if (pauseMs === undefined) return;
+      onRetry?.();
+      await delay(clock, pauseMs, signal).catch(() => undefined);
+    }
+  }
+
+  /** Resolves with whether all shards could be read. */
+  async #attempt(writer: Writer, find: Find, signal: AbortSignal): Promise<boolean> {
+    const { clock, lookbackMs, append } = this.#deps;
+    let isComplete = true;
+    const read = async (request: SeriesRequest): Promise<readonly SeriesColumns[]> => {
+      const { series, isIncomplete } = await this.#deps.read(request, signal);
+      if (isIncomplete) isComplete = false;
+      return series;
+    };
+    // Thousands may wait, and adding a listener to a signal takes time in proportion to those that it has.
+    await this.#gate.enter(new AbortController().signal);
+    try {
+      signal.throwIfAborted();
+      const isRuleResult = this.#isRuleResult;
+      const markers = await find({ writer, nowMs: clock.nowMs(), lookbackMs, read, isRuleResult });
+      if (markers !== undefined && markers.refs.length > 0 && !signal.aborted) await append(markers);
+    } finally {
+      this.#gate.leave();
+    }
+    return isComplete;
+  }
+}

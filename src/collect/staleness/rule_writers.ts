@@ -1,0 +1,95 @@
+/** The writers of rule groups: one for each name that a group records or alerts under. */
+import { type Labels, metricNameLabel } from '../../lib/model/index.ts';
+import { isOnSchedule, type RuleWriter, type Selector, selectorOf, writerId } from './writer.ts';
+
+const alertSeriesNames = ['ALERTS', 'ALERTS_FOR_STATE'];
+
+/** One rule of a group. */
+export interface RuleOutput {
+  readonly type: 'recording' | 'alerting';
+  readonly name: string;
+  /** The labels that the rule and its group set. Those of alerts are templates, and are ignored. */
+  readonly labels: Labels;
+}
+
+export interface GroupOutput {
+  /** Unique among the groups. */
+  readonly key: string;
+  readonly intervalMs: number;
+  /** The time of any evaluation, modulo the interval. */
+  readonly offsetMs: number;
+  readonly queryOffsetMs: number;
+  readonly rules: readonly RuleOutput[];
+}
+
+/** The writer of each rule. Rules with the same name have the same writer. */
+export function ruleWriters(group: GroupOutput): RuleWriter[] {
+  const { key, intervalMs, offsetMs, queryOffsetMs, rules } = group;
+  const phaseMs = (((offsetMs - queryOffsetMs) % intervalMs) + intervalMs) % intervalMs;
+  const writers: RuleWriter[] = [];
+  const byName = Map.groupBy(rules.entries(), ([, { type, name }]) => `${type} ${name}`);
+  for (const [name, namesakes] of byName) {
+    const selector = commonSelector(namesakes.map(([, rule]) => rule));
+    const writer = {
+      kind: 'rule',
+      id: writerId(key, name),
+      intervalMs,
+      phaseMs,
+      queryOffsetMs,
+      selector,
+    } as const;
+    for (const [index] of namesakes) writers[index] = writer;
+  }
+  return writers;
+}
+
+function commonSelector(rules: readonly RuleOutput[]): Selector {
+  const { type, name, labels } = rules[0] as RuleOutput;
+  if (type === 'alerting') {
+    return [
+      [metricNameLabel, alertSeriesNames],
+      ['alertname', [name]],
+    ];
+  }
+  const common = selectorOf(labels).filter(([label, [value]]) =>
+    rules.every((rule) => rule.labels.get(label) === value),
+  );
+  return [[metricNameLabel, [name]], ...common];
+}
+
+/** The rule writers of the whole configuration, wherever they run. */
+export class ConfiguredRules {
+  readonly #ids = new Set<string>();
+  readonly #byMetric = new Map<string, RuleWriter[]>();
+  /** The longest interval of the writers with a selector. */
+  readonly #intervals = new Map<string, number>();
+
+  constructor(groups: readonly GroupOutput[]) {
+    for (const writer of new Set(groups.flatMap(ruleWriters))) {
+      this.#ids.add(writer.id);
+      const name = writer.selector[0]?.[1][0] ?? '';
+      if (this.#byMetric.get(name)?.push(writer) === undefined) this.#byMetric.set(name, [writer]);
+      const text = JSON.stringify(writer.selector);
+      this.#intervals.set(text, Math.max(writer.intervalMs, this.#intervals.get(text) ?? 0));
+    }
+  }
+
+  has({ id }: RuleWriter): boolean {
+    return this.#ids.has(id);
+  }
+
+  /** Whether a rule may have written the series, at `timeMs` if that is given. */
+  isResult(labels: Labels, timeMs: number | undefined): boolean {
+    const name = labels.get(metricNameLabel);
+    if (alertSeriesNames.includes(name)) return true;
+    const mayHaveWritten = (writer: RuleWriter): boolean =>
+      (timeMs === undefined || isOnSchedule(writer, timeMs)) &&
+      writer.selector.every(([label, values]) => values.includes(labels.get(label)));
+    return this.#byMetric.get(name)?.some(mayHaveWritten) === true;
+  }
+
+  /** The interval of a rule that may continue the writer's series, as after its group was renamed. */
+  successorIntervalMs({ selector }: RuleWriter): number | undefined {
+    return this.#intervals.get(JSON.stringify(selector));
+  }
+}

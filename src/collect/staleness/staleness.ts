@@ -1,0 +1,310 @@
+/**
+ * Writes the staleness markers that no running writer knows about. A target or rule marks the series that vanish
+ * between two of its own runs, and writes nothing when it stops. Each writer is listed in the shard that places it, and
+ * that shard's owner marks what the writer has left behind: after its successor's first run, or once it is clear that
+ * there is none. See docs/design/staleness.md.
+ */
+import { setMaxListeners } from 'node:events';
+import { delay, errorText } from '../../lib/base/index.ts';
+import { Labels, metricNameLabel } from '../../lib/model/index.ts';
+import { abandonedSeries, readAll, replacedSeries, type Successor, scrapeTimes } from './ended_series.ts';
+import { type MarkerDeps, MarkerJobs } from './marker_jobs.ts';
+import { changedGroups, type PushTakeover, pushedWriter, pushHeartbeatName } from './pushed_groups.ts';
+import { ConfiguredRules, type GroupOutput } from './rule_writers.ts';
+import { decodeWriter, type TargetWriter, type Writer } from './writer.ts';
+
+/** The writers that are listed in this worker's shards, as texts by ID. */
+export interface WriterLists {
+  /** Whether this node owns the shard and this worker hosts it. */
+  owns(shard: number): boolean;
+  /** The owned shards that have data. */
+  shards(): readonly number[];
+  get(shard: number, id: string): string | undefined;
+  entries(shard: number): Iterable<readonly [id: string, text: string]>;
+  /** The empty text removes the writer. */
+  set(shard: number, id: string, text: string): Promise<void>;
+}
+
+export interface WriterSpec {
+  readonly id: string;
+  readonly shard: number;
+  readonly describe: () => Writer;
+  /** For a target that this node scrapes whichever node owns the shard. It is not listed. */
+  readonly isLocal?: boolean;
+  readonly exposes?: Successor['exposes'];
+}
+
+/** Held by a writer for as long as it runs in this worker. */
+export interface WriterLease {
+  /**
+   * All samples of a run are stored. May be called after `close`, for a run that was in progress. If the run is followed
+   * by a search for leftovers, returns a promise of the first attempt, which never rejects.
+   */
+  wrote(timestampMs: number): Promise<unknown> | undefined;
+  /** `describe` returns something new. */
+  changed(): void;
+  close(): void;
+}
+
+interface Holder {
+  readonly spec: WriterSpec;
+  lastMs: number | undefined;
+}
+
+interface Running {
+  /** Targets with equal labels are one writer, as are a group's rules with the same name. */
+  holders: Holder[];
+  /** The predecessor, whose description may differ. */
+  former: Writer | undefined;
+  isListed: boolean;
+  /** Runs that are still to be followed by a search for leftovers. */
+  searchesLeft: number;
+  firstMs: number | undefined;
+}
+
+/** A target's former owner may still be scraping it during the first run. */
+const searchesAfterStart = { target: 2, rule: 1 } as const;
+const notStarted = Number.POSITIVE_INFINITY;
+/** Another writer that continues the series has its first run within one interval, and needs time for it. */
+const sharedGraceIntervals = 1.5;
+/** Nodes load a changed rule file at different times. */
+const renameWaitMs = 90_000;
+
+export class Staleness {
+  /** Whether this worker has been given all targets of a job in a shard. */
+  hasAllTargets: (job: string, shard: number) => boolean = () => false;
+  /** The configuration may lack jobs and rules that still exist. */
+  isConfigPartial = false;
+  readonly #lists: WriterLists;
+  readonly #deps: MarkerDeps;
+  readonly #jobs: MarkerJobs;
+  readonly #running = new Map<string, Running>();
+  readonly #ending = new Map<string, AbortController>();
+  readonly #stop = new AbortController();
+  #rules: ConfiguredRules | undefined;
+
+  constructor(lists: WriterLists, deps: MarkerDeps) {
+    this.#lists = lists;
+    this.#deps = deps;
+    setMaxListeners(0, this.#stop.signal);
+    this.#jobs = new MarkerJobs(deps, (labels, timeMs) => this.#rules?.isResult(labels, timeMs) === true);
+  }
+
+  stop(): void {
+    this.#stop.abort();
+    for (const ending of this.#ending.values()) ending.abort();
+  }
+
+  /** All configured groups, wherever they run. */
+  setRules(groups: readonly GroupOutput[]): void {
+    this.#rules = new ConfiguredRules(groups);
+    this.review();
+  }
+
+  open(spec: WriterSpec): WriterLease {
+    const { id } = spec;
+    this.#ending.get(id)?.abort();
+    this.#ending.delete(id);
+    const holder: Holder = { spec, lastMs: undefined };
+    const running = this.#running.get(id) ?? {
+      ...{ holders: [], former: undefined, isListed: false },
+      ...{ searchesLeft: notStarted, firstMs: undefined },
+    };
+    running.holders = [...running.holders, holder];
+    this.#running.set(id, running);
+    return {
+      wrote: (timestampMs) => {
+        if (running.holders.includes(holder)) return this.#wrote(running, holder, timestampMs);
+        this.#wroteAfterClose(spec);
+        return undefined;
+      },
+      changed: () => {
+        running.isListed = false;
+      },
+      close: () => this.#close(running, holder),
+    };
+  }
+
+  /** Ends the listed writers that are not configured any more. Call when that may have changed. */
+  review(): void {
+    for (const shard of this.#lists.shards()) this.#review(shard);
+  }
+
+  #review(shard: number): void {
+    for (const [id, text] of this.#lists.entries(shard)) {
+      if (this.#running.has(id) || this.#ending.has(id)) continue;
+      const writer = decodeWriter(text);
+      if (writer?.id !== id) continue;
+      const isKnown = writer.kind === 'rule' ? !this.isConfigPartial : this.hasAllTargets(writer.job, shard);
+      if (isKnown) this.#end(writer, shard, false);
+    }
+  }
+
+  /** Samples that another node wrote to these shards have arrived, as after a network partition. */
+  received(shards: ReadonlySet<number>): void {
+    this.review();
+    for (const running of this.#running.values()) {
+      if (running.holders.some(({ spec }) => shards.has(spec.shard))) expectLeftovers(running);
+    }
+  }
+
+  /** This node has begun to store the pushed groups. Never rejects. */
+  markPushed(takeover: PushTakeover): Promise<void> {
+    const { signal } = this.#stop;
+    const heartbeat = Labels.fromRecord({ [metricNameLabel]: pushHeartbeatName });
+    return this.#jobs.run(
+      pushedWriter(heartbeat, takeover.intervalMs),
+      async (search) => {
+        for (const group of changedGroups(await readAll(heartbeat, search), takeover))
+          this.#markReplaced(group, takeover).catch(() => undefined);
+        return undefined;
+      },
+      signal,
+    );
+  }
+
+  #close(running: Running, holder: Holder): void {
+    if (!running.holders.includes(holder)) return;
+    running.holders = running.holders.filter((other) => other !== holder);
+    if (running.holders.length > 0) {
+      if (holder.lastMs !== undefined) running.former = holder.spec.describe();
+      expectLeftovers(running);
+      return;
+    }
+    const { id, shard, describe, isLocal = false } = holder.spec;
+    this.#running.delete(id);
+    if (!isLocal && !this.#lists.owns(shard)) return;
+    // A writer that has not run yet does not know its series.
+    const listed = holder.lastMs === undefined ? decodeWriter(this.#lists.get(shard, id) ?? '') : undefined;
+    this.#end(listed ?? describe(), shard, isLocal);
+  }
+
+  #wrote(running: Running, holder: Holder, timestampMs: number): Promise<unknown> | undefined {
+    holder.lastMs = timestampMs;
+    running.firstMs ??= timestampMs;
+    if (running.isListed && running.searchesLeft === 0) return undefined;
+    const writer = holder.spec.describe();
+    if (!running.isListed) this.#list(running, holder.spec, writer);
+    const { former = writer } = running;
+    const writers = searchText(former) === searchText(writer) ? [writer] : [writer, former];
+    const untilMs = completedMs(running);
+    if (running.searchesLeft === 0 || untilMs === undefined) return undefined;
+    // A rule that fills in missed steps may start before its predecessor's last step, so the current step counts instead.
+    const isPast =
+      writer.kind === 'rule' && untilMs + writer.queryOffsetMs + writer.intervalMs < this.#deps.clock.nowMs();
+    if (isPast && running.searchesLeft !== notStarted) return undefined;
+    running.searchesLeft = Math.min(running.searchesLeft, searchesAfterStart[writer.kind]) - (isPast ? 0 : 1);
+    if (running.searchesLeft === 0) running.former = undefined;
+    const { exposes } = holder.spec;
+    const isAlone = exposes !== undefined && running.holders.length === 1;
+    const successor = { completedMs: untilMs, firstMs: running.firstMs, ...(isAlone && { exposes }) };
+    return Promise.allSettled(writers.map((one) => this.#markReplaced(one, successor)));
+  }
+
+  /** Rejects only when stopped. */
+  async #markReplaced(writer: Writer, successor: Successor): Promise<void> {
+    const { signal } = this.#stop;
+    // Another target may match the selector and have the same timestamps. Its samples must arrive first.
+    if (writer.kind === 'target' && writer.isShared)
+      await delay(this.#deps.clock, writer.intervalMs / 2, signal);
+    await this.#jobs.start(writer, (search) => replacedSeries(search, successor), signal);
+  }
+
+  #list(running: Running, { id, shard, isLocal }: WriterSpec, writer: Writer): void {
+    running.isListed = true;
+    const [listed, text] = [this.#lists.get(shard, id), JSON.stringify(writer)];
+    if (isLocal === true || listed === text) return;
+    if (listed !== undefined && running.searchesLeft > 0) running.former ??= decodeWriter(listed);
+    this.#lists.set(shard, id, text).catch((error: unknown) => {
+      running.isListed = false;
+      this.#deps.log.debug({ shard, err: errorText(error) }, 'Failed to list a writer; retrying');
+    });
+  }
+
+  /** The successor may have searched before these samples arrived. */
+  #wroteAfterClose({ id, shard, describe }: WriterSpec): void {
+    const running = this.#running.get(id);
+    const writer = describe();
+    if (running !== undefined) expectLeftovers(running);
+    else if (this.#lists.owns(shard)) this.#end(writer, shard, false);
+    else if (writer.kind === 'target') this.#searchBehindSuccessor(writer).catch(() => undefined);
+  }
+
+  /** Rejects only when stopped. */
+  async #searchBehindSuccessor(writer: TargetWriter): Promise<void> {
+    const { signal } = this.#stop;
+    await delay(this.#deps.clock, 2 * writer.intervalMs, signal);
+    await this.#jobs.run(
+      writer,
+      async (search) => {
+        const times = await scrapeTimes(writer, search);
+        const completedMs = times.findLast((timeMs) => timeMs <= search.nowMs - writer.intervalMs) ?? 0;
+        return replacedSeries(search, { completedMs, firstMs: completedMs });
+      },
+      signal,
+    );
+  }
+
+  #end(writer: Writer, shard: number, isLocal: boolean): void {
+    const { id } = writer;
+    const isEnded = (): boolean =>
+      (isLocal || this.#lists.owns(shard)) && !(writer.kind === 'rule' && this.#rules?.has(writer) !== false);
+    if (this.#stop.signal.aborted || this.#ending.has(id) || !isEnded()) return;
+    const ending = new AbortController();
+    this.#ending.set(id, ending);
+    const end = async (): Promise<void> => {
+      await this.#markAbandoned(writer, isEnded, ending.signal);
+      if (!ending.signal.aborted && !isLocal && isEnded()) await this.#lists.set(shard, id, '');
+    };
+    // After a failure the writer is still listed, and the next review finds it.
+    end()
+      .catch(() => undefined)
+      .finally(() => this.#ending.get(id) === ending && this.#ending.delete(id));
+  }
+
+  /** Rejects when aborted. */
+  async #markAbandoned(writer: Writer, isEnded: () => boolean, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#deps;
+    const { intervalMs } = writer;
+    const startMs = clock.monotonicMs();
+    const isShared = writer.kind === 'rule' || writer.isShared;
+    let waitMs: number | undefined = intervalMs * (isShared ? sharedGraceIntervals : 1);
+    while (waitMs !== undefined) {
+      await delay(clock, waitMs, signal);
+      waitMs = undefined;
+      const waitedMs = clock.monotonicMs() - startMs;
+      await this.#jobs.run(
+        writer,
+        async (search) => {
+          if (!isEnded()) return undefined;
+          const times = writer.kind === 'target' ? await scrapeTimes(writer, search) : undefined;
+          // The former owner has scraped once more, or its clock is ahead.
+          const earlyMs = (times?.at(-1) ?? 0) + intervalMs - search.nowMs;
+          const { markers, isContinued } = await abandonedSeries(search, times);
+          if (earlyMs > 0 && waitedMs < 3 * intervalMs) waitMs = Math.min(earlyMs, intervalMs);
+          const successorMs = writer.kind === 'rule' ? this.#rules?.successorIntervalMs(writer) : undefined;
+          const isExpected = successorMs !== undefined && waitedMs < renameWaitMs + successorMs;
+          if (isExpected && !isContinued && markers.refs.length > 0) waitMs = intervalMs;
+          return waitMs === undefined ? markers : undefined;
+        },
+        signal,
+      );
+    }
+  }
+}
+
+/** The newest run that all holders have completed or passed. */
+function completedMs({ holders }: Running): number | undefined {
+  const oldestMs = Math.min(...holders.map(({ lastMs }) => lastMs ?? Number.NEGATIVE_INFINITY));
+  return Number.isFinite(oldestMs) ? oldestMs : undefined;
+}
+
+function expectLeftovers(running: Running): void {
+  running.searchesLeft = notStarted;
+  running.firstMs = Number.POSITIVE_INFINITY;
+  running.isListed = false;
+}
+
+/** Equal for writers whose series are found in the same way. */
+const searchText = (writer: Writer): string =>
+  JSON.stringify(writer.kind === 'target' ? { ...writer, job: '', intervalMs: 0 } : writer);

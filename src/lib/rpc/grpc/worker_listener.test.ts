@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { type Clock, silentLogger, systemClock } from '../../base/index.ts';
+import { ChannelClient } from '../channel/client.ts';
+import { closedError } from '../channel/pipe.ts';
+import { ChannelServer } from '../channel/server.ts';
+import { TransportError } from '../errors.ts';
+import { openListener as listen } from '../open_listener.ts';
+import type { ClusterTlsFiles } from '../tls_files.ts';
+
+const certificates = join(import.meta.dirname, '../../../server/web/testing/tls');
+const filesOf = (name: string): ClusterTlsFiles => ({
+  caFile: join(certificates, 'ca.pem'),
+  certFile: join(certificates, `${name}.pem`),
+  keyFile: join(certificates, `${name}.key`),
+  serverName: 'localhost',
+});
+
+interface Given {
+  readonly nodeId: string;
+  readonly secret?: string;
+  readonly tls?: ClusterTlsFiles;
+  readonly clock?: Clock;
+  readonly clusterId?: string;
+  readonly ports?: readonly number[];
+}
+
+/** A listener that echoes each request, and the nodes that have called it. */
+async function openListener(
+  context: TestContext,
+  { nodeId, secret = 's', tls, clock = systemClock, clusterId = '', ports = [] }: Given,
+) {
+  const callers: string[] = [];
+  const identity = { clusterName: 'c', secret, nodeId, protocolMin: 1, protocolMax: 1 };
+  const listener = await listen(
+    { identity, host: '127.0.0.1', tls, ports },
+    {
+      clusterId: () => clusterId,
+      clock,
+      log: silentLogger,
+      onCaller: (caller, pipe) => {
+        callers.push(caller);
+        new ChannelServer(pipe, async ({ payload }) => [payload], systemClock);
+      },
+    },
+  );
+  context.after(() => listener.close());
+  const dial = async (port: number): Promise<ChannelClient> => {
+    const client = new ChannelClient(await listener.dial({ host: '127.0.0.1', port }), {
+      peer: 'b',
+      clock: systemClock,
+    });
+    context.after(() => client.close(closedError('done')));
+    return client;
+  };
+  return { listener, callers, dial };
+}
+
+for (const isSecured of [false, true]) {
+  test(`workers of one cluster connect, ${isSecured ? 'with' : 'without'} TLS`, async (context) => {
+    const tls = isSecured ? { tls: filesOf('server') } : {};
+    const a = await openListener(context, { nodeId: 'a', ...tls });
+    const b = await openListener(context, { nodeId: 'b', ...tls });
+    const client = await a.dial(b.listener.port);
+    const payload = new Uint8Array(3 << 20).fill(7);
+    assert.deepEqual(await client.request({ kind: '', shards: [], payload, deadlineMs: 60_000 }), [payload]);
+    assert.deepEqual(b.callers, ['a']);
+  });
+}
+
+test('a worker with another secret, or without a certificate of the cluster, is refused', async (context) => {
+  const a = await openListener(context, { nodeId: 'a' });
+  const other = await openListener(context, { nodeId: 'x', secret: 'other' });
+  await assert.rejects(other.dial(a.listener.port), /secret differs/);
+  const secured = await openListener(context, { nodeId: 'b', tls: filesOf('server') });
+  await assert.rejects(a.dial(secured.listener.port), TransportError);
+  const stranger = await openListener(context, { nodeId: 'c', tls: filesOf('stranger') });
+  await assert.rejects(stranger.dial(secured.listener.port), TransportError);
+  assert.deepEqual([...a.callers, ...secured.callers], []);
+  a.listener.close();
+  await assert.rejects(other.dial(a.listener.port), TransportError);
+});
+
+test('a connection that succeeds after its timeout, as after a partition, does no harm', async (context) => {
+  const deadlines: (() => void)[] = [];
+  const after: Clock['after'] = (_, run) => {
+    deadlines.push(run);
+    return { cancel: () => undefined };
+  };
+  const a = await openListener(context, { nodeId: 'a', clock: { ...systemClock, after } });
+  const b = await openListener(context, { nodeId: 'b' });
+  const late = a.dial(b.listener.port);
+  deadlines.pop()?.();
+  await assert.rejects(late, /connection timed out/);
+  await a.dial(b.listener.port);
+});
+
+test('a worker with another cluster ID is refused', async (context) => {
+  const a = await openListener(context, { nodeId: 'a', clusterId: 'ours' });
+  const b = await openListener(context, { nodeId: 'b', clusterId: 'theirs' });
+  await assert.rejects(a.dial(b.listener.port), /cluster ID mismatch/);
+  assert.deepEqual(b.callers, []);
+});
+
+test('a worker skips ports that are in use, and names the flag when none is free', async (context) => {
+  const a = await openListener(context, { nodeId: 'a' });
+  const b = await openListener(context, { nodeId: 'b', ports: [a.listener.port, 0] });
+  await a.dial(b.listener.port);
+  assert.equal(b.callers.length, 1);
+  await assert.rejects(
+    openListener(context, { nodeId: 'c', ports: [a.listener.port] }),
+    /--cluster\.worker-ports/,
+  );
+});

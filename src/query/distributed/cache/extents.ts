@@ -1,0 +1,128 @@
+/** An LRU cache of computed range query steps, by query. Pure. */
+import { lowerBound } from '../../../lib/model/index.ts';
+import type { MatrixSeries } from '../../promql/index.ts';
+
+/** The change sequence of each source when the read began, by the source's incarnation. */
+export type Marks = ReadonlyMap<number, number>;
+
+export interface Extent {
+  readonly marks: Marks;
+  /** The first and last cached step. */
+  readonly startMs: number;
+  readonly endMs: number;
+  /** Sorted by labels. */
+  readonly series: readonly MatrixSeries[];
+  /** About downsampled data in any of the steps. */
+  readonly infos: readonly string[];
+}
+
+const seriesBytes = 200;
+const labelBytes = 60;
+const sampleBytes = 16;
+/** An overestimate. */
+const histogramBytes = 1_000;
+
+function bytesOf({ series }: Extent): number {
+  let bytes = seriesBytes;
+  for (const { labels, timestamps, histograms } of series) {
+    bytes += seriesBytes + labels.flat.length * labelBytes + timestamps.length * sampleBytes;
+    if (histograms !== undefined) bytes += histograms.length * histogramBytes;
+  }
+  return bytes;
+}
+
+export class Extents {
+  readonly bytesMax: number;
+  /** Least recently used first. */
+  readonly #extents = new Map<string, { readonly extent: Extent; readonly bytes: number }>();
+  #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.bytesMax = bytesMax;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get(key: string): Extent | undefined {
+    const found = this.#extents.get(key);
+    if (found === undefined) return undefined;
+    this.#extents.delete(key);
+    this.#extents.set(key, found);
+    return found.extent;
+  }
+
+  /** One that would take more than a quarter of the memory is not kept. */
+  set(key: string, extent: Extent): void {
+    this.delete(key);
+    const bytes = bytesOf(extent) + key.length;
+    if (bytes > this.bytesMax / 4) return;
+    this.#extents.set(key, { extent, bytes });
+    this.#bytes += bytes;
+    for (const oldest of this.#extents.keys()) {
+      if (this.#bytes <= this.bytesMax) break;
+      this.delete(oldest);
+    }
+  }
+
+  delete(key: string): void {
+    this.#bytes -= this.#extents.get(key)?.bytes ?? 0;
+    this.#extents.delete(key);
+  }
+}
+
+/** The samples with fromMs <= t <= toMs; series without any are left out. */
+export function within(series: readonly MatrixSeries[], fromMs: number, toMs: number): MatrixSeries[] {
+  return series.flatMap((one) => {
+    const { timestamps, values, histograms } = one;
+    const from = lowerBound(timestamps, 0, timestamps.length, fromMs);
+    const to = lowerBound(timestamps, from, timestamps.length, toMs + 1);
+    if (from === to) return [];
+    if (from === 0 && to === timestamps.length) return [one];
+    return [
+      {
+        labels: one.labels,
+        timestamps: timestamps.slice(from, to),
+        values: values.slice(from, to),
+        ...(histograms === undefined ? {} : { histograms: histograms.slice(from, to) }),
+      },
+    ];
+  });
+}
+
+/** Both sorted by labels, and all samples of `before` older than those of `after`. */
+export function joined(before: readonly MatrixSeries[], after: readonly MatrixSeries[]): MatrixSeries[] {
+  const all: MatrixSeries[] = [];
+  let at = 0;
+  for (const one of after) {
+    let order = -1;
+    for (; at < before.length; at++) {
+      order = (before[at] as MatrixSeries).labels.compare(one.labels);
+      if (order >= 0) break;
+      all.push(before[at] as MatrixSeries);
+    }
+    if (at < before.length && order === 0) all.push(concatenated(before[at++] as MatrixSeries, one));
+    else all.push(one);
+  }
+  for (; at < before.length; at++) all.push(before[at] as MatrixSeries);
+  return all;
+}
+
+function concatenated(a: MatrixSeries, b: MatrixSeries): MatrixSeries {
+  const column = (first: Float64Array, second: Float64Array): Float64Array => {
+    const both = new Float64Array(first.length + second.length);
+    both.set(first);
+    both.set(second, first.length);
+    return both;
+  };
+  const histogramsOf = ({ histograms, timestamps }: MatrixSeries): NonNullable<MatrixSeries['histograms']> =>
+    histograms ?? Array.from(timestamps, () => null);
+  const hasHistograms = a.histograms !== undefined || b.histograms !== undefined;
+  return {
+    labels: b.labels,
+    timestamps: column(a.timestamps, b.timestamps),
+    values: column(a.values, b.values),
+    ...(hasHistograms ? { histograms: [...histogramsOf(a), ...histogramsOf(b)] } : {}),
+  };
+}

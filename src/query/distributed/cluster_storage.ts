@@ -1,0 +1,105 @@
+/**
+ * The cluster as a PromQL storage that merges raw series from all nodes. Expressions that cannot be pushed down read
+ * through it.
+ */
+import { inSlices } from '../../lib/base/index.ts';
+import type { Matcher, SeriesColumns } from '../../lib/model/index.ts';
+import {
+  Column,
+  decodeSeriesInSteps,
+  type EngineLimits,
+  MemoryLimitError,
+  type SelectRequest,
+  type Storage,
+} from '../promql/index.ts';
+import type { Attempt, FanOut } from './fan_out.ts';
+import { mergeSeries } from './merge.ts';
+import { ExecuteKind, encodeSelect } from './payload.ts';
+import type { ShardsAt } from './replicas.ts';
+import type { LiesWhole } from './whole_selections.ts';
+
+/** A query's read limits. Without `memoryMax`, or with 0, bytes are unlimited. */
+export type ReadLimits = Pick<EngineLimits, 'timeoutMs' | 'memoryMax' | 'isEssential'>;
+
+const textOf = ({ matchers }: SelectRequest): string => `{${matchers.join()}}`;
+
+/** A node with only some samples of a series can neither detect histogram resets nor compute totals. */
+const forJoining = (request: SelectRequest): SelectRequest => ({
+  ...request,
+  unneeded: (request.unneeded ?? 0) & ~Column.buckets,
+  takesTotals: false,
+});
+
+/** Reads raw series of some nodes' shards under one table. */
+export class HoldersStorage implements Storage {
+  readonly #attempt: Attempt;
+  readonly #sets: readonly ShardsAt[];
+  readonly #limits: ReadLimits;
+
+  constructor(attempt: Attempt, sets: readonly ShardsAt[], limits: ReadLimits) {
+    this.#attempt = attempt;
+    this.#sets = sets;
+    this.#limits = limits;
+  }
+
+  async select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]> {
+    const { timeoutMs, memoryMax = 0, isEssential } = this.#limits;
+    const tellsShards = this.#attempt.calls !== undefined;
+    const asked = this.#attempt.assignment.scattered.length === 0 ? request : forJoining(request);
+    const payload = (tableVersion: number): Uint8Array =>
+      encodeSelect({ tableVersion, deadlineMs: timeoutMs, tellsShards }, asked, memoryMax, isEssential);
+    const send = { kind: ExecuteKind.Select, payload, text: textOf(request) };
+    const responses = await Promise.all(
+      this.#sets.map((at) => {
+        const { near, far } = this.#attempt.split([at]);
+        const own = Promise.all(near.map((here) => this.#attempt.selectNear(here, asked, signal)));
+        return Promise.all([own, this.#attempt.ask(far, send, signal)]);
+      }),
+    );
+    const payloads = responses.flatMap(([, far]) => far);
+    // Each node enforced the limit only on its own part. A payload is about as large as its decoded columns.
+    const bytes = payloads.reduce((sum, { length }) => sum + length, 0);
+    if (memoryMax > 0 && bytes > memoryMax) throw new MemoryLimitError(memoryMax);
+    request.charge?.(bytes);
+    const lists: (readonly SeriesColumns[])[] = [];
+    for (const [own, far] of responses) {
+      lists.push(...own);
+      for (const payload of far) lists.push(await inSlices(decodeSeriesInSteps(payload), request.pace));
+    }
+    return inSlices(mergeSeries(lists), request.pace);
+  }
+
+  /** Groups of a few shards, if all are whole in this thread. Each group checks that the table has not changed. */
+  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
+    return this.#attempt.partsNear(this.#sets, matchers, false, spanMs);
+  }
+}
+
+/** Reads everything, each selection under the newest table. */
+export class ClusterStorage implements Storage {
+  readonly #fanOut: FanOut;
+  readonly #limits: ReadLimits;
+  readonly #liesWhole: LiesWhole;
+
+  /** Only selections for which `liesWhole` is true are split into parts; by default none. */
+  constructor(fanOut: FanOut, limits: ReadLimits, liesWhole: LiesWhole = () => false) {
+    this.#fanOut = fanOut;
+    this.#limits = limits;
+    this.#liesWhole = liesWhole;
+  }
+
+  select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]> {
+    const asked = this.#liesWhole(request.matchers) ? request : forJoining(request);
+    return this.#fanOut.underOneTable(signal, [request.matchers], async (attempt) => {
+      const { whole, scattered } = attempt.assignment;
+      const sets = [...whole, ...scattered];
+      const series = await new HoldersStorage(attempt, sets, this.#limits).select(asked, signal);
+      attempt.tellNear(sets, textOf(request));
+      return series;
+    });
+  }
+
+  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
+    return this.#liesWhole(matchers) ? this.#fanOut.parts(matchers, spanMs) : [];
+  }
+}

@@ -1,0 +1,221 @@
+/**
+ * Runs one query over the cluster: parses it, sends every aggregation that may be computed where the data lies as text,
+ * merges the partial aggregates, fetches raw series for what is left, and finishes.
+ */
+import { type Clock, Pace } from '../../lib/base/index.ts';
+import {
+  type Charge,
+  decodePartial,
+  distribute,
+  type Engine,
+  type EngineLimits,
+  type Expr,
+  evaluatePartial,
+  explain,
+  type Fragment,
+  finishPartial,
+  MemoryScope,
+  mergePartials,
+  type PartialAggregate,
+  QueryError,
+  QueryProfile,
+  type QueryRange,
+  type QueryResult,
+  SeriesApartError,
+  type Sources,
+  selectorsOf,
+} from '../promql/index.ts';
+import { BroadcastRefusedError, throwForPlan, withBroadcastSides } from './broadcast_sides.ts';
+import { ClusterStorage, HoldersStorage } from './cluster_storage.ts';
+import { IncompleteResultError, StaleTableError } from './errors.ts';
+import { type ExternalSeries, withExternal } from './external_series.ts';
+import { type Attempt, FanOut } from './fan_out.ts';
+import { Gaps } from './missing.ts';
+import { type NodeCall, NodeCalls } from './node_calls.ts';
+import { ExecuteKind, encodePartialRequest } from './payload.ts';
+import type { Replicas, SeriesPlacement } from './replicas.ts';
+import { SharedFragments } from './shared_fragments.ts';
+import { wholeSelections } from './whole_selections.ts';
+
+/** How often a query is run again because the rules of placement have changed meanwhile. */
+const placementChangesMax = 8;
+
+const oneShardEach: SeriesPlacement = { since: 0, mixed: [] };
+
+export interface CoordinatedQuery {
+  readonly expr: string;
+  readonly range: QueryRange & { readonly instant: boolean };
+  readonly limits: EngineLimits;
+  /** The step of subqueries that name none: the global evaluation interval. */
+  readonly subqueryStepMs: number;
+  /** False turns an answer that lacks data into IncompleteResultError. */
+  readonly partialResponse: boolean;
+  /** Counts the samples of each step. Default false. */
+  readonly countsSteps?: boolean;
+  /** Gives the plan of the query with what its operators did. Default false. */
+  readonly explains?: boolean;
+  /** Gives what each node did. Default false. */
+  readonly tellsNodes?: boolean;
+  /** Joined with the cluster's series, so nothing is pushed down. */
+  readonly external?: ExternalSeries | undefined;
+}
+
+export interface CoordinatedResult extends QueryResult {
+  /** True when recent data may be missing, so that a rule must not use the result. */
+  readonly isUnsettled: boolean;
+  readonly explain?: string;
+  readonly nodes?: readonly NodeCall[];
+}
+
+export class Coordinator {
+  readonly #engine: Engine;
+  readonly #replicas: Replicas;
+  readonly #clock: Clock;
+
+  constructor(engine: Engine, replicas: Replicas, clock: Clock) {
+    this.#engine = engine;
+    this.#replicas = replicas;
+    this.#clock = clock;
+  }
+
+  /** Rejects with QueryError (parse, limits, time), what `Replicas.assignment` throws, IncompleteResultError, or the signal's reason. */
+  async run(query: CoordinatedQuery, signal: AbortSignal): Promise<CoordinatedResult> {
+    // Checked first, so that the engine does not wrap it as an error of the expression.
+    this.#replicas.assignment();
+    const may = { setLabels: true, broadcast: this.#replicas.takesJoins === true };
+    for (let changes = 0; ; changes++) {
+      const placement = this.#replicas.placement?.() ?? oneShardEach;
+      // A query that ran while the placement rules changed may have seen some series twice.
+      const isRight = (): boolean =>
+        changes >= placementChangesMax ||
+        signal.aborted ||
+        (this.#replicas.placement?.() ?? oneShardEach).since === placement.since;
+      try {
+        const result = await this.#run(query, placement, may, signal);
+        if (isRight()) return result;
+      } catch (error) {
+        if (error instanceof SeriesApartError && may.setLabels) may.setLabels = false;
+        else if (error instanceof BroadcastRefusedError) may.broadcast = false;
+        else if (isRight()) throw error;
+      }
+    }
+  }
+
+  async #run(
+    query: CoordinatedQuery,
+    { mixed, labels = [] }: SeriesPlacement,
+    may: { readonly setLabels: boolean; readonly broadcast: boolean },
+    signal: AbortSignal,
+  ): Promise<CoordinatedResult> {
+    const gaps = new Gaps();
+    const calls =
+      query.explains === true || query.tellsNodes === true ? new NodeCalls(this.#clock) : undefined;
+    const fanOut = new FanOut(this.#replicas, gaps, calls);
+    const parsed = this.#engine.parse(query.expr);
+    const options = {
+      limits: query.limits,
+      text: query.expr,
+      subqueryStepMs: query.subqueryStepMs,
+      countsSteps: query.countsSteps === true,
+    };
+    const liesWhole = await wholeSelections(this.#engine, parsed, query.range, mixed, options);
+    const plan = distribute(parsed, query.range, {
+      text: query.expr,
+      subqueryStepMs: query.subqueryStepMs,
+      canPush: (selectors) =>
+        query.external === undefined && selectors.every(({ matchers }) => liesWhole(matchers)),
+      maySet: (label) => may.setLabels && !['job', 'instance', ...labels].includes(label),
+      broadcasts: may.broadcast,
+    });
+    const fragments = new SharedFragments(plan.fragments);
+    const profile = query.explains === true ? new QueryProfile(this.#clock) : undefined;
+    const charge = this.#engine.memoryFor(query.limits);
+    const evaluate = (expr: Expr, abort: AbortSignal): Promise<QueryResult> =>
+      this.#engine
+        .evaluate(expr, query.range, sources, abort, { ...options, charge, ...(profile && { profile }) })
+        .catch(throwUnwrapped);
+    const sources: Sources = {
+      storage: withExternal(new ClusterStorage(fanOut, query.limits, liesWhole), query.external),
+      remote: {
+        fetch: async (fragment, abort) => {
+          const memory = new MemoryScope(charge);
+          const partial = await fragments.get(fragment, () =>
+            withBroadcastSides(
+              fragment,
+              (side) => evaluate(side, abort),
+              (sides) =>
+                fanOut.underOneTable(
+                  abort,
+                  selectorsOf(fragment.expr).map(({ matchers }) => matchers),
+                  (attempt) => this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
+                ),
+            ),
+          );
+          const pace = new Pace(this.#clock, abort, query.limits.isEssential);
+          return finishPartial(partial, fragment, pace, query.expr).finally(() => memory.resize(0));
+        },
+      },
+    };
+    const result = await evaluate(plan.expr, signal).catch((error: unknown) => throwForPlan(error, plan));
+    const gapWarnings = gaps.warnings();
+    if (gapWarnings.length > 0 && !query.partialResponse) throw new IncompleteResultError(gapWarnings);
+    return {
+      value: result.value,
+      infos: result.infos,
+      warnings: [...gapWarnings, ...(query.external?.warnings ?? []), ...result.warnings],
+      isUnsettled: gaps.isUnsettled,
+      stats: result.stats,
+      ...(calls === undefined ? {} : { nodes: calls.list }),
+      ...(profile === undefined
+        ? {}
+        : { explain: `${explain(plan, query.expr, profile)}\n\n${calls}`.trimEnd() }),
+    };
+  }
+
+  /** Partial aggregates from where shards lie whole; shards on the move are aggregated here, from raw series. */
+  async #fetch(
+    fragment: Fragment,
+    sides: Uint8Array[],
+    attempt: Attempt,
+    { limits, subqueryStepMs, countsSteps = false }: CoordinatedQuery,
+    charge: Charge,
+    signal: AbortSignal,
+  ): Promise<PartialAggregate> {
+    const request = {
+      kind: ExecuteKind.Partial,
+      text: fragment.text,
+      payload: (tableVersion: number): Uint8Array =>
+        encodePartialRequest(
+          { tableVersion, deadlineMs: limits.timeoutMs, tellsShards: attempt.calls !== undefined },
+          { ...fragment, expr: fragment.text, ...limits, subqueryStepMs, countsSteps, sides },
+        ),
+    };
+    const { whole, scattered } = attempt.assignment;
+    // What lies in this thread is aggregated here, too: without a message, and without encoding its state.
+    const { near, far } = attempt.split(whole);
+    const storage = new HoldersStorage(attempt, [...scattered, ...near], limits);
+    const [payloads, here] = await Promise.all([
+      attempt.ask(far, request, signal),
+      evaluatePartial(this.#engine, fragment.text, fragment, storage, signal, {
+        limits,
+        subqueryStepMs,
+        countsSteps,
+        charge,
+        sides,
+      }).catch(throwUnwrapped),
+    ]);
+    attempt.tellNear([...scattered, ...near], fragment.text, here.samples);
+    const pace = new Pace(this.#clock, signal, limits.isEssential);
+    let merged = here;
+    for (const payload of payloads) {
+      merged = await mergePartials(merged, decodePartial(payload, here), pace);
+      if (pace.due) await pace.pause();
+    }
+    return merged;
+  }
+}
+
+/** The engine wraps a table change as an evaluation error, but it must be retried. */
+function throwUnwrapped(error: unknown): never {
+  throw error instanceof QueryError && error.cause instanceof StaleTableError ? error.cause : error;
+}

@@ -1,0 +1,272 @@
+/**
+ * Sends requests to the nodes that hold the data and collects the workers' payloads. When the shard table moves under
+ * it, the whole piece of work is done again by the new table: half an answer by each would count shards twice or never.
+ */
+import { CodedError, errorText } from '../../lib/base/index.ts';
+import type { Matcher, SeriesColumns } from '../../lib/model/index.ts';
+import { QueryError, type SampleStats, type SelectRequest, type Storage } from '../promql/index.ts';
+import { ReplicaUnreachableError, StaleTableError } from './errors.ts';
+import { Gaps, lostSamplesReason } from './missing.ts';
+import type { NodeCalls } from './node_calls.ts';
+import { narrowed, pinnedShards } from './pinned.ts';
+import type { Assignment, OpenShards, Replicas, ShardsAt } from './replicas.ts';
+import { openResponse, type Unreadable } from './response.ts';
+import type { ShardReads } from './shard_reads.ts';
+
+/** How often a query follows a moving table before it gives up. */
+const tableMovesMax = 8;
+
+export interface FanOutRequest {
+  readonly kind: string;
+  /** The payload for executors, bound to the table version that chose them. */
+  readonly payload: (tableVersion: number) => Uint8Array;
+  /** What it is for, for `explain`. */
+  readonly text?: string;
+}
+
+/** One running query's access to the data. */
+export class FanOut {
+  readonly #replicas: Replicas;
+  readonly gaps: Gaps;
+  readonly #calls: NodeCalls | undefined;
+  /** Nodes that did not answer this query, with why. They are not asked again. */
+  readonly #silent = new Map<string, string>();
+
+  /** `calls` records the requests, for `explain` and `stats`. */
+  constructor(replicas: Replicas, gaps: Gaps, calls?: NodeCalls) {
+    this.#replicas = replicas;
+    this.gaps = gaps;
+    this.#calls = calls;
+  }
+
+  /**
+   * The shards needed for the matchers in groups of a few, if all are in this thread; otherwise none. They are opened
+   * at once, so that the table cannot change first.
+   */
+  parts(matchers: readonly Matcher[], spanMs?: number): readonly Storage[] {
+    // The recorder could not tell when the last part was read.
+    if (this.#calls !== undefined) return [];
+    const assignment = narrowed(this.#replicas.assignment(), pinnedShards([matchers], this.#replicas));
+    if (assignment.missing.length > 0 || assignment.scattered.length > 0 || assignment.isFrozen) return [];
+    try {
+      return new Attempt(this.#replicas, assignment, this.gaps, this.#silent).partsNear(
+        assignment.whole,
+        matchers,
+        true,
+        spanMs,
+      );
+    } catch (error) {
+      if (error instanceof StaleTableError) return [];
+      throw error;
+    }
+  }
+
+  /**
+   * Runs `work`, which reads series that pass one of the matcher sets at least, under one assignment, again when the table moves; what an attempt that was given up could not reach is
+   * no gap. Rejects with the query's own error, the signal's reason, or StaleTableError when the table never came to rest.
+   */
+  async underOneTable<T>(
+    signal: AbortSignal,
+    selections: readonly (readonly Matcher[])[],
+    work: (attempt: Attempt) => Promise<T>,
+  ): Promise<T> {
+    let moves = 0;
+    let mayBeNear = true;
+    while (true) {
+      signal.throwIfAborted();
+      // Both must use one table, since the shard of a target's series depends on it.
+      const shards = pinnedShards(selections, this.#replicas);
+      const chosen = this.#replicas.assignment(this.#silent, mayBeNear ? selections : undefined);
+      const assignment = narrowed(chosen, shards);
+      const gaps = new Gaps();
+      try {
+        const done = await work(new Attempt(this.#replicas, assignment, gaps, this.#silent, this.#calls));
+        if (chosen.isNear === true && !gaps.isEmpty) {
+          mayBeNear = false;
+          continue;
+        }
+        for (const away of assignment.missing) gaps.add(away, 'is down', away.isSettled);
+        if (assignment.isFrozen) gaps.addFrozen();
+        this.gaps.join(gaps);
+        return done;
+      } catch (error) {
+        // Each retry excludes one more node, so the loop ends.
+        if (error instanceof ReplicaUnreachableError) continue;
+        if (!(error instanceof StaleTableError) || moves++ === tableMovesMax) throw error;
+        await this.#replicas.newerTable(assignment.tableVersion, signal);
+      }
+    }
+  }
+}
+
+/** One try at a piece of work, under one table. */
+export class Attempt {
+  readonly assignment: Assignment;
+  readonly #replicas: Replicas;
+  readonly #gaps: Gaps;
+  readonly #silent: Map<string, string>;
+  readonly calls: NodeCalls | undefined;
+  /** Records this thread's reads, for `explain` and `stats`. */
+  readonly #reads: ShardReads | undefined;
+
+  constructor(
+    replicas: Replicas,
+    assignment: Assignment,
+    gaps: Gaps,
+    silent: Map<string, string>,
+    calls?: NodeCalls,
+  ) {
+    this.calls = calls;
+    this.#reads = calls?.watchNear();
+    this.#replicas = replicas;
+    this.assignment = assignment;
+    this.#gaps = gaps;
+    this.#silent = silent;
+  }
+
+  /** What of `sets` this thread reads itself, and what is to be asked for. */
+  split(sets: readonly ShardsAt[]): { near: readonly ShardsAt[]; far: readonly ShardsAt[] } {
+    const { near: replicas } = this.#replicas;
+    if (replicas === undefined) return { near: [], far: sets };
+    const near: ShardsAt[] = [];
+    const far: ShardsAt[] = [];
+    for (const at of sets) {
+      const here = replicas.shardsOf(at);
+      if (here.length === at.shards.length) near.push(at);
+      // Keeps the list's identity until the table changes, because caches are keyed by it.
+      else if (here.length === 0) far.push(at);
+      else {
+        const own = new Set(here);
+        near.push({ nodeId: at.nodeId, shards: here });
+        far.push({ nodeId: at.nodeId, shards: at.shards.filter((shard) => !own.has(shard)) });
+      }
+    }
+    return { near, far };
+  }
+
+  /**
+   * The shards of `sets` in groups of a few, if all are whole in this thread; otherwise none. Each group checks the
+   * table when it is read, or now if `isOpenedNow`.
+   */
+  partsNear(
+    sets: readonly ShardsAt[],
+    matchers: readonly Matcher[],
+    isOpenedNow: boolean,
+    spanMs: number | undefined,
+  ): readonly Storage[] {
+    const { near, far } = this.split(sets);
+    const [all] = near;
+    // Of several nodes two may have samples of the same series.
+    if (all === undefined || far.length > 0 || near.length > 1) return [];
+    const groups = this.#replicas.near?.groups(all.shards, matchers, spanMs) ?? [];
+    return groups.map((shards) => {
+      const at = { nodeId: all.nodeId, shards };
+      const opened = isOpenedNow ? this.open(at) : undefined;
+      return { select: (request, signal) => this.selectNear(at, request, signal, opened) };
+    });
+  }
+
+  /** Records what this thread read of `sets` for `text`, and what it computed if there are `stats`. */
+  tellNear(sets: readonly ShardsAt[], text: string, stats?: SampleStats): void {
+    if (this.calls === undefined) return;
+    const { near } = this.split(sets);
+    const [first] = near;
+    const shards = near.flatMap((at) => at.shards);
+    if (first !== undefined) this.calls.addNear({ ...first, shards }, text, this.#reads?.list ?? [], stats);
+  }
+
+  /** Opens shards of this thread. Throws StaleTableError when any has moved. */
+  open({ shards }: ShardsAt): OpenShards | undefined {
+    return this.#replicas.near?.open(shards, this.assignment.tableVersion);
+  }
+
+  /** Raw series of shards that lie in this thread. What can't be read becomes a gap, as with another node. */
+  selectNear(
+    at: ShardsAt,
+    request: SelectRequest,
+    signal: AbortSignal,
+    opened?: OpenShards,
+  ): Promise<readonly SeriesColumns[]> {
+    const watched = this.#reads?.watched(request) ?? request;
+    return this.readNear(at, (shards) => shards.select(watched, signal), signal, opened);
+  }
+
+  /** The same for any list that is read of them. */
+  async readNear<T>(
+    at: ShardsAt,
+    read: (shards: OpenShards) => Promise<readonly T[]>,
+    signal: AbortSignal,
+    opened?: OpenShards,
+  ): Promise<readonly T[]> {
+    try {
+      const shards = opened ?? this.open(at);
+      if (shards === undefined) return [];
+      const found = await read(shards);
+      if (shards.unreadable !== undefined) this.#addUnreadable(at, shards.unreadable);
+      return found;
+    } catch (error) {
+      this.#addFailed(at, error, signal);
+      return [];
+    }
+  }
+
+  /** Asks all nodes of `sets` at once. A node that can't be asked becomes a gap. */
+  async ask(sets: readonly ShardsAt[], request: FanOutRequest, signal: AbortSignal): Promise<Uint8Array[]> {
+    if (sets.length === 0) return [];
+    const payload = request.payload(this.assignment.tableVersion);
+    const responses = await Promise.all(
+      sets.map((at) => this.#requestFromNode(at, request, payload, signal)),
+    );
+    return responses.flat();
+  }
+
+  async #requestFromNode(
+    at: ShardsAt,
+    request: Omit<FanOutRequest, 'payload'>,
+    payload: Uint8Array,
+    signal: AbortSignal,
+  ): Promise<Uint8Array[]> {
+    const reason = this.#silent.get(at.nodeId);
+    if (reason !== undefined) {
+      this.#gaps.add(at, reason, false);
+      return [];
+    }
+    try {
+      const done = this.calls?.begin(at, request.kind, request.text ?? request.kind);
+      const responses = await this.#replicas.execute(at, request.kind, payload, signal);
+      done?.(responses);
+      return responses.map((response) => {
+        const { payload, unreadable } = openResponse(response);
+        if (unreadable !== undefined) this.#addUnreadable(at, unreadable);
+        return payload;
+      });
+    } catch (error) {
+      this.#throwFinal(error, signal);
+      const hasOthers = this.#replicas.avoid?.(at, this.#silent) === true;
+      this.#silent.set(at.nodeId, silenceOf(error));
+      if (hasOthers) throw new ReplicaUnreachableError(this.assignment.tableVersion);
+      this.#addFailed(at, error, signal);
+      return [];
+    }
+  }
+
+  /** Throws what ends the query or the attempt. */
+  #throwFinal(error: unknown, signal: AbortSignal): void {
+    if (signal.aborted || error instanceof QueryError || error instanceof StaleTableError) throw error;
+  }
+
+  #addFailed(at: ShardsAt, error: unknown, signal: AbortSignal): void {
+    this.#throwFinal(error, signal);
+    this.#gaps.add(at, silenceOf(error), false);
+  }
+
+  #addUnreadable({ nodeId }: ShardsAt, { shards, reason }: Unreadable): void {
+    // Lost samples do not come back, so rules must not wait for them.
+    if (reason.startsWith(lostSamplesReason)) this.#gaps.add({ nodeId, shards }, reason, true);
+    else this.#gaps.add({ nodeId, shards }, `cannot read its disk (${reason})`, false);
+  }
+}
+
+function silenceOf(error: unknown): string {
+  return `did not answer (${error instanceof CodedError ? error.code : errorText(error)})`;
+}

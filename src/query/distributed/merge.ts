@@ -1,0 +1,49 @@
+/**
+ * Merges series that several nodes sent for one shard. Samples form a grow-only set, so the merge is a union; for
+ * equal timestamps the first node's value wins. Values are copied as bits.
+ */
+import { assert, atOnce, endsStep, type Steps, sortInSteps } from '../../lib/base/index.ts';
+import { pointsOf, type SeriesColumns, seriesOfPoints, unitePoints } from '../../lib/model/index.ts';
+
+/** Merges two columns of one series into one, ascending in time without repeats. */
+function mergeColumns(a: SeriesColumns, b: SeriesColumns): SeriesColumns {
+  assert(
+    (a.summedSamples ?? b.summedSamples) === undefined,
+    'a series that is merged has not been summed up',
+  );
+  return seriesOfPoints(a.labels, unitePoints(pointsOf(a), pointsOf(b)));
+}
+
+/** One entry per label set, sorted by labels, as each of the lists is. */
+export function* mergeSeries(lists: readonly (readonly SeriesColumns[])[]): Steps<readonly SeriesColumns[]> {
+  const filled = lists.filter((list) => list.length > 0);
+  const [only = []] = filled;
+  return filled.length <= 1 ? only : yield* sortAndJoin(([] as SeriesColumns[]).concat(...filled));
+}
+
+/** One entry per label set, sorted by labels. May reorder `series`. */
+export function* sortAndJoin(series: SeriesColumns[]): Steps<readonly SeriesColumns[]> {
+  let hasRepeats = false;
+  const sorted = yield* sortInSteps(series, (a, b) => {
+    const order = a.labels.compare(b.labels);
+    if (order === 0) hasRepeats = true;
+    return order;
+  });
+  return hasRepeats ? yield* joinInSteps(sorted) : sorted;
+}
+
+/** One entry per label set, of series sorted by labels. The same array where no two have the same labels. */
+export function joinRepeated(sorted: readonly SeriesColumns[]): readonly SeriesColumns[] {
+  return atOnce(joinInSteps(sorted));
+}
+
+function* joinInSteps(sorted: readonly SeriesColumns[]): Steps<readonly SeriesColumns[]> {
+  const joined: SeriesColumns[] = [];
+  for (let at = 0; at < sorted.length; at++) {
+    const [last, series] = [joined.at(-1), sorted[at] as SeriesColumns];
+    if (last?.labels.equals(series.labels) === true) joined[joined.length - 1] = mergeColumns(last, series);
+    else joined.push(series);
+    if (endsStep(at)) yield;
+  }
+  return joined.length === sorted.length ? sorted : joined;
+}

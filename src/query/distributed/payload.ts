@@ -1,0 +1,219 @@
+/** The payloads of read requests (proto/torchring/v1/query.proto) to and from bytes. */
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import {
+  type ExecutePayload,
+  ExecutePayloadSchema,
+  type LabelMatcher,
+  PastChangeListSchema,
+  type SelectPart,
+  StringListSchema,
+} from '../../../proto/gen/torchring/v1/query_pb.ts';
+import { ByteWriter } from '../../lib/base/index.ts';
+import { Matcher, type MatchType, type PastChangeList } from '../../lib/model/index.ts';
+import type { HistogramUse, SelectRequest } from '../promql/index.ts';
+
+export const ExecuteKind = {
+  Select: 'select',
+  Partial: 'partial',
+  Series: 'series',
+  LabelNames: 'label_names',
+  LabelValues: 'label_values',
+  Exemplars: 'exemplars',
+  PastChanges: 'past_changes',
+  Presence: 'presence',
+  Batch: 'batch',
+} as const;
+export type ExecuteKind = (typeof ExecuteKind)[keyof typeof ExecuteKind];
+
+export interface LookupRequest {
+  /** Series that match any of these sets; none = every series. */
+  readonly anyOf: readonly (readonly Matcher[])[];
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The first so many in order are enough; absent or 0: all. */
+  readonly limit?: number;
+}
+
+const uint32Max = 2 ** 32 - 1;
+
+type MatcherInit = Pick<LabelMatcher, 'type' | 'name' | 'value'>;
+
+const matcherInits = (matchers: readonly Matcher[]): MatcherInit[] =>
+  matchers.map(({ type, name, value }) => ({ type, name, value }));
+
+/** Throws CodedError on a matcher that does not compile. */
+export function matchersOf(matchers: readonly MatcherInit[]): Matcher[] {
+  return matchers.map(({ type, name, value }) => Matcher.create(type as MatchType, name, value));
+}
+
+interface Envelope {
+  readonly tableVersion: number;
+  readonly deadlineMs: number;
+  /** The answer says what was read of each shard. Default false. */
+  readonly tellsShards?: boolean;
+}
+
+/** What an executor needs to know of a selection. */
+type SelectPartRequest = Pick<
+  SelectRequest,
+  'matchers' | 'fromMs' | 'toMs' | 'newestAt' | 'sampled' | 'unneeded'
+>;
+
+/** The samples may take `memoryMax` bytes there, 0: any number. */
+export function encodeSelect(
+  envelope: Envelope,
+  part: SelectPartRequest,
+  memoryMax: number,
+  isEssential = false,
+): Uint8Array {
+  const { matchers, fromMs, toMs, newestAt, sampled, unneeded = 0 } = part;
+  return encode(envelope, {
+    case: 'select',
+    value: {
+      matchers: matcherInits(matchers),
+      fromMs: BigInt(fromMs),
+      toMs: BigInt(toMs),
+      newestFirstMs: BigInt(newestAt?.firstMs ?? 0),
+      newestStepMs: BigInt(newestAt?.stepMs ?? 0),
+      newestSteps: newestAt?.steps ?? 0,
+      sampledLengthMs: BigInt(sampled?.lengthMs ?? 0),
+      sampledStepMs: BigInt(sampled?.stepMs ?? 0),
+      memoryMax: BigInt(memoryMax),
+      isEssential,
+      unneeded,
+    },
+  });
+}
+
+export function selectRequestOf(part: SelectPart): SelectRequest {
+  const { matchers, fromMs, toMs, newestFirstMs, newestStepMs, newestSteps } = part;
+  const newestAt = { firstMs: Number(newestFirstMs), stepMs: Number(newestStepMs), steps: newestSteps };
+  const sampled = {
+    firstMs: Number(fromMs),
+    lengthMs: Number(part.sampledLengthMs),
+    stepMs: Number(part.sampledStepMs),
+  };
+  return {
+    matchers: matchersOf(matchers),
+    fromMs: Number(fromMs),
+    toMs: Number(toMs),
+    stepMs: newestAt.stepMs,
+    ...(newestSteps === 0 ? {} : { newestAt }),
+    ...(sampled.stepMs === 0 ? {} : { sampled }),
+  };
+}
+
+export interface PartialRequest {
+  readonly expr: string;
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly stepMs: number;
+  readonly lookbackMs: number;
+  readonly samplesMax: number;
+  /** The step of subqueries that name none. */
+  readonly subqueryStepMs: number;
+  readonly countsSteps: boolean;
+  readonly histogramUse?: HistogramUse;
+  readonly memoryMax?: number;
+  readonly isEssential?: boolean;
+  /** The encoded sides of its joins. */
+  readonly sides?: Uint8Array[];
+}
+
+export function encodePartialRequest(envelope: Envelope, part: PartialRequest): Uint8Array {
+  return encode(envelope, {
+    case: 'partial',
+    value: {
+      expr: part.expr,
+      startMs: BigInt(part.startMs),
+      endMs: BigInt(part.endMs),
+      stepMs: BigInt(part.stepMs),
+      lookbackMs: BigInt(part.lookbackMs),
+      samplesMax: BigInt(part.samplesMax),
+      subqueryStepMs: BigInt(part.subqueryStepMs),
+      countsSteps: part.countsSteps,
+      histogramUse: part.histogramUse ?? 0,
+      memoryMax: BigInt(part.memoryMax ?? 0),
+      isEssential: part.isEssential === true,
+      sides: part.sides ?? [],
+    },
+  });
+}
+
+export function encodeLookup(
+  envelope: Envelope,
+  kind: 'series' | 'labelNames' | 'labelValues' | 'exemplars',
+  request: LookupRequest,
+  label = '',
+): Uint8Array {
+  const value = {
+    anyOf: request.anyOf.map((matchers) => ({ matchers: matcherInits(matchers) })),
+    fromMs: BigInt(request.fromMs),
+    toMs: BigInt(request.toMs),
+    label,
+    limit: Math.min(request.limit ?? 0, uint32Max),
+  };
+  return encode(envelope, { case: kind, value });
+}
+
+type PayloadInit = Parameters<typeof create<typeof ExecutePayloadSchema>>[1];
+type PartInit = NonNullable<PayloadInit> extends { part?: infer P } ? NonNullable<P> : never;
+
+function encode({ tableVersion, ...envelope }: Envelope, part: PartInit): Uint8Array {
+  const message = create(ExecutePayloadSchema, { ...envelope, tableVersion: BigInt(tableVersion), part });
+  return toBinary(ExecutePayloadSchema, message);
+}
+
+/** Throws on bytes that are no ExecutePayload. */
+export function decodePayload(bytes: Uint8Array): ExecutePayload {
+  return fromBinary(ExecutePayloadSchema, bytes);
+}
+
+export function encodePastChangesRequest(envelope: Envelope): Uint8Array {
+  return encode(envelope, { case: 'pastChanges', value: {} });
+}
+
+export function encodePastChanges({ life, sequence, changes }: PastChangeList): Uint8Array {
+  const list = create(PastChangeListSchema, {
+    life: BigInt(life),
+    sequence: BigInt(sequence),
+    sequences: changes.map((change) => BigInt(change.sequence)),
+    fromMs: changes.map(({ fromMs }) => BigInt(fromMs)),
+  });
+  return toBinary(PastChangeListSchema, list);
+}
+
+export function decodePastChanges(bytes: Uint8Array): PastChangeList {
+  const { life, sequence, sequences, fromMs } = fromBinary(PastChangeListSchema, bytes);
+  const changes = sequences.map((one, i) => ({ sequence: Number(one), fromMs: Number(fromMs[i]) }));
+  return { life: Number(life), sequence: Number(sequence), changes };
+}
+
+/** Field 1 of `StringList`, length-delimited. */
+const stringListTag = 0x0a;
+
+/** A `StringList`, written directly: the protobuf library allocates for each of what may be 100,000 label values. */
+export function encodeStrings(values: readonly string[]): Uint8Array {
+  const writer = new ByteWriter();
+  for (const value of values) {
+    writer.u8(stringListTag);
+    writer.text(value);
+  }
+  return writer.finish();
+}
+
+export function decodeStrings(bytes: Uint8Array): string[] {
+  return fromBinary(StringListSchema, bytes).values;
+}
+
+/** Restricts an encoded ExecutePayload. Protobuf merges concatenated messages. */
+export function withScope(payload: Uint8Array, scope: readonly (readonly Matcher[])[]): Uint8Array {
+  const message = create(ExecutePayloadSchema, {
+    scope: scope.map((one) => ({ matchers: matcherInits(one) })),
+  });
+  const suffix = toBinary(ExecutePayloadSchema, message);
+  const joined = new Uint8Array(payload.length + suffix.length);
+  joined.set(payload);
+  joined.set(suffix, payload.length);
+  return joined;
+}

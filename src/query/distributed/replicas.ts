@@ -1,0 +1,123 @@
+/**
+ * The interface through which a query reaches data: which node has which shard, and a call that runs a payload on a
+ * node's workers. src/query/serving implements it over the peer channel; planner tests open no socket.
+ */
+
+import type { Matcher, PastChangeList } from '../../lib/model/index.ts';
+import type { Storage } from '../promql/index.ts';
+import type { Unreadable } from './response.ts';
+import type { UnevenRetention } from './uneven_retention.ts';
+
+/** Each gives the first `limit` in order at most; 0: all, in no order. */
+export interface LabelLists {
+  labelNames(matchers: readonly Matcher[], fromMs: number, toMs: number, limit: number): Promise<string[]>;
+  labelValues(
+    name: string,
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    limit: number,
+  ): Promise<string[]>;
+}
+
+export interface ShardsAt {
+  readonly nodeId: string;
+  readonly shards: readonly number[];
+}
+
+export interface UnreachableShards extends ShardsAt {
+  /**
+   * True when the shards' present owner has had time to collect new samples. Only the past is missing then, so rules
+   * can be evaluated.
+   */
+  readonly isSettled: boolean;
+}
+
+export interface Assignment {
+  readonly tableVersion: number;
+  /** Shards that lie whole on one node: what is computed there is exact. */
+  readonly whole: readonly ShardsAt[];
+  /**
+   * Shards whose samples are on several live nodes during a move, so only raw series may be merged. For equal
+   * timestamps the first node wins.
+   */
+  readonly scattered: readonly ShardsAt[];
+  /** Shards for which a node with data is down. */
+  readonly missing: readonly UnreachableShards[];
+  /** There is no quorum: other nodes may use a newer table and store data that this one does not list. */
+  readonly isFrozen?: boolean;
+  /** Chosen to involve few nodes in a small query. Other replicas may be able to read what these cannot. */
+  readonly isNear?: boolean;
+}
+
+/** Shards that the asking thread reads itself. */
+export interface OpenShards extends Storage, LabelLists {
+  /** What had to be left out of the answers until now. */
+  readonly unreadable: Unreadable | undefined;
+  /** Covers all shards of this thread. */
+  readonly pastChanges: PastChangeList;
+}
+
+/** The asking thread's own shards, which need no message and no codec. */
+export interface NearReplicas {
+  /** Those of the given shards that lie here. */
+  shardsOf(at: ShardsAt): readonly number[];
+  /** The shards in groups that are worth reading one after the other. */
+  groups(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    spanMs?: number,
+  ): readonly (readonly number[])[];
+  /** Throws StaleTableError when any of them has moved since `tableVersion`. */
+  open(shards: readonly number[], tableVersion: number): OpenShards;
+}
+
+/** How series are spread over shards. */
+export interface SeriesPlacement {
+  /** Grows with every change of the rules. */
+  readonly since: number;
+  /** The labels that place some job's series, besides job and instance. Default none. */
+  readonly labels?: readonly string[];
+  /** Jobs whose series may lie in several shards, as far as their samples are not newer than `mixedUntilMs`. */
+  readonly mixed: readonly { readonly job: string; readonly mixedUntilMs: number }[];
+}
+
+export interface NodeSet {
+  has(nodeId: string): boolean;
+}
+
+export interface Replicas {
+  readonly unevenRetention?: readonly UnevenRetention[];
+  /** Whether every node understands batches and presence requests. Default false. */
+  readonly takesBatches?: boolean;
+  /** Whether every node can evaluate a join with a broadcast side. Default false. */
+  readonly takesJoins?: boolean;
+  /** Where the asking thread has shards. */
+  readonly near?: NearReplicas | undefined;
+  /**
+   * `silent` nodes did not respond to the running query, and are left out where other replicas will do. With
+   * `selections`, the result may be `isNear`.
+   */
+  assignment(silent?: NodeSet, selections?: readonly (readonly Matcher[])[]): Assignment;
+  /** The shard of a target with a non-empty instance. Undefined if its series span several; absent if unknown. */
+  shardOfTarget?(job: string, instance: string): number | undefined;
+  /** Absent: every series lies in one shard. */
+  placement?(): SeriesPlacement;
+  /**
+   * One opaque answer per worker that holds any of the shards. Rejects with StaleTableError when the node knows a newer
+   * table, with any other error when it can't answer.
+   */
+  execute(
+    at: ShardsAt,
+    kind: string,
+    payload: Uint8Array,
+    signal: AbortSignal,
+  ): Promise<readonly Uint8Array[]>;
+  /**
+   * Notes that a node does not respond, so that queries avoid it for a while. Returns whether a node that is not
+   * `silent` has some of these shards. Absent without replicas.
+   */
+  avoid?(at: ShardsAt, silent: NodeSet): boolean;
+  /** Resolves when a table newer than `version` is known here, or after a short while. */
+  newerTable(version: number, signal: AbortSignal): Promise<void>;
+}

@@ -1,0 +1,103 @@
+/**
+ * The encoding of an executor's result: one status byte, then the payload or the error as JSON. That keeps a query's
+ * own error (too many samples, a bad expression) distinct from an unreachable node. If shards were left out or the
+ * query is explained, a length-prefixed JSON text with those details precedes the payload.
+ */
+import { CodedError, errorText } from '../../lib/base/index.ts';
+import { QueryError, type QueryErrorType, SeriesApartError } from '../promql/index.ts';
+import { StaleTableError } from './errors.ts';
+import type { ShardRead } from './shard_reads.ts';
+
+const okByte = 0;
+const errorByte = 1;
+const notesByte = 2;
+const notesHeaderBytes = 5;
+const seriesApart = 'series_apart';
+
+/** Shards that are here and could not be read, and why. */
+export interface Unreadable {
+  readonly shards: readonly number[];
+  readonly reason: string;
+}
+
+/** Older executors write only the gaps. */
+interface WireNotes extends Unreadable {
+  readonly reads?: readonly ShardRead[];
+}
+
+interface WireError {
+  readonly code: string;
+  readonly message: string;
+  readonly errorType?: QueryErrorType;
+  readonly asked?: number;
+  readonly known?: number;
+}
+
+export function okResponse(
+  payload: Uint8Array,
+  unreadable?: Unreadable,
+  reads?: readonly ShardRead[],
+): Uint8Array<ArrayBuffer> {
+  if (unreadable !== undefined || reads !== undefined) {
+    const gaps = unreadable ?? { shards: [], reason: '' };
+    return notesResponse(payload, reads === undefined ? gaps : { ...gaps, reads });
+  }
+  const response = new Uint8Array(payload.length + 1);
+  response[0] = okByte;
+  response.set(payload, 1);
+  return response;
+}
+
+function notesResponse(payload: Uint8Array, notes: WireNotes): Uint8Array<ArrayBuffer> {
+  const text = new TextEncoder().encode(JSON.stringify(notes));
+  const response = new Uint8Array(notesHeaderBytes + text.length + payload.length);
+  response[0] = notesByte;
+  new DataView(response.buffer).setUint32(1, text.length, true);
+  response.set(text, notesHeaderBytes);
+  response.set(payload, notesHeaderBytes + text.length);
+  return response;
+}
+
+function wireOf(error: unknown): WireError {
+  if (!(error instanceof CodedError)) return { code: 'internal', message: errorText(error) };
+  const { code, message } = error;
+  if (error instanceof SeriesApartError) return { code: seriesApart, message };
+  if (error instanceof QueryError) return { code, message, errorType: error.errorType };
+  if (error instanceof StaleTableError) return { code, message, asked: error.asked, known: error.known };
+  return { code, message: errorText(error) };
+}
+
+export function errorResponse(error: unknown): Uint8Array<ArrayBuffer> {
+  const text = new TextEncoder().encode(JSON.stringify(wireOf(error)));
+  const response = new Uint8Array(text.length + 1);
+  response[0] = errorByte;
+  response.set(text, 1);
+  return response;
+}
+
+export interface Opened {
+  readonly payload: Uint8Array;
+  readonly unreadable?: Unreadable;
+  readonly reads?: readonly ShardRead[];
+}
+
+/** The payload of an answer. Throws QueryError, StaleTableError or CodedError as the executor met it. */
+export function openResponse(response: Uint8Array): Opened {
+  if (response[0] === okByte) return { payload: response.subarray(1) };
+  if (response[0] === notesByte) {
+    const size = new DataView(response.buffer, response.byteOffset, response.byteLength).getUint32(1, true);
+    const end = notesHeaderBytes + size;
+    const text = new TextDecoder().decode(response.subarray(notesHeaderBytes, end));
+    const { reads, shards, reason } = JSON.parse(text) as WireNotes;
+    return {
+      payload: response.subarray(end),
+      ...(shards.length === 0 ? {} : { unreadable: { shards, reason } }),
+      ...(reads === undefined ? {} : { reads }),
+    };
+  }
+  const wire = JSON.parse(new TextDecoder().decode(response.subarray(1))) as WireError;
+  if (wire.errorType !== undefined) throw new QueryError(wire.errorType, wire.message);
+  if (wire.code === seriesApart) throw new SeriesApartError();
+  if (wire.code === 'stale_table') throw new StaleTableError(wire.asked ?? 0, wire.known ?? 0);
+  throw new CodedError(wire.code, wire.message);
+}

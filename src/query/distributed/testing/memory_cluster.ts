@@ -1,0 +1,301 @@
+/**
+ * A cluster in memory for tests of the planner: nodes with workers, shards with series, a table that moves. Each node
+ * runs the real executor over its own share of the series; nothing is a socket, and payloads go through their codecs.
+ */
+import { Pace, type Random, systemClock } from '../../../lib/base/index.ts';
+import {
+  compareBytes,
+  type Labels,
+  type Matcher,
+  type PastChangeList,
+  PastChanges,
+  type SeriesColumns,
+} from '../../../lib/model/index.ts';
+import { Engine, type SelectRequest } from '../../promql/index.ts';
+import { GivenStorage } from '../../promql/testing/storage.ts';
+import { combineResponses } from '../combine.ts';
+import { StaleTableError } from '../errors.ts';
+import { execute, type LocalShards } from '../executor.ts';
+import type { ExemplarSeries } from '../exemplars.ts';
+import { joinRepeated } from '../merge.ts';
+import { ExecuteKind } from '../payload.ts';
+import type {
+  Assignment,
+  NearReplicas,
+  OpenShards,
+  Replicas,
+  SeriesPlacement,
+  ShardsAt,
+  UnreachableShards,
+} from '../replicas.ts';
+import { decodeBatch, encodeBatch, isBatch } from '../request_batches.ts';
+import { errorResponse, okResponse, type Unreadable } from '../response.ts';
+
+/** That the asking thread reads at a time. */
+const shardsOfGroup = 8;
+
+export const testLimits = { samplesMax: 1_000_000, timeoutMs: 10_000, lookbackMs: 300_000 } as const;
+export const testEngine = (): Engine =>
+  new Engine({ limits: testLimits, features: { experimentalFunctions: true }, clock: systemClock });
+
+/** For one shard, the series on each node. More than one node means that the shard is moving. */
+export type Holders = ReadonlyMap<string, readonly SeriesColumns[]>;
+
+class SeriesShards extends GivenStorage implements LocalShards {
+  readonly #labels: readonly Labels[];
+  readonly pastChanges: PastChangeList;
+
+  constructor(parts: readonly SeriesColumns[], pastChanges: PastChangeList) {
+    const series = joinRepeated(parts.toSorted((a, b) => a.labels.compare(b.labels)));
+    super(series);
+    this.pastChanges = pastChanges;
+    this.#labels = series.map(({ labels }) => labels);
+  }
+
+  /** Sums up whatever it is allowed to, as a store does with its blocks. */
+  override async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
+    const series = await super.select(request);
+    return request.takesTotals === true ? series.map(totalOf) : series;
+  }
+
+  #matching(matchers: readonly Matcher[]): Labels[] {
+    return this.#labels.filter((labels) => matchers.every((m) => m.matches(labels.get(m.name) ?? '')));
+  }
+
+  async series(matchers: readonly Matcher[], _from: number, _to: number, limit: number): Promise<Labels[]> {
+    return first(
+      limit,
+      this.#matching(matchers).sort((a, b) => a.compare(b)),
+    );
+  }
+
+  async labelNames(
+    matchers: readonly Matcher[],
+    _from: number,
+    _to: number,
+    limit: number,
+  ): Promise<string[]> {
+    const names = this.#matching(matchers).flatMap((labels) => Object.keys(labels.toRecord()));
+    return first(limit, [...new Set(names)].sort(compareBytes));
+  }
+
+  async labelValues(
+    name: string,
+    matchers: readonly Matcher[],
+    _from: number,
+    _to: number,
+    limit: number,
+  ): Promise<string[]> {
+    const values = this.#matching(matchers).flatMap((labels) => labels.get(name) ?? []);
+    return first(limit, [...new Set(values)].sort(compareBytes));
+  }
+
+  /** Of every series the last sample stands for an exemplar. */
+  async exemplars(anyOf: readonly (readonly Matcher[])[]): Promise<ExemplarSeries[]> {
+    const found = anyOf.flatMap((matchers) => this.#matching(matchers));
+    return found.map((labels) => ({ labels, exemplars: [{ labels, value: 1, timestampMs: 1500 }] }));
+  }
+}
+
+function totalOf(series: SeriesColumns): SeriesColumns {
+  const { labels, timestamps, values, histograms } = series;
+  if (histograms !== undefined || values.length === 0 || !values.every(Number.isSafeInteger)) return series;
+  const sum = Float64Array.of(values.reduce((a, b) => a + b));
+  return { labels, timestamps: timestamps.slice(-1), values: sum, summedSamples: values.length };
+}
+
+const first = <T>(limit: number, values: T[]): T[] => (limit > 0 ? values.slice(0, limit) : values);
+
+export class MemoryCluster implements Replicas {
+  readonly #engine: Engine;
+  readonly #workers: number;
+  #shards: readonly Holders[];
+  #tableVersion = 1;
+  /** What the coordinator knows of the table; nodes always know the newest. */
+  #known: { version: number; shards: readonly Holders[] };
+  /** Nodes that all members know to be down. */
+  readonly away: Map<string, { readonly isSettled: boolean }> = new Map();
+  /** Nodes that fail when they are asked, with what they fail. */
+  readonly failing: Map<string, Error> = new Map();
+  /** Nodes that have to leave shards out. */
+  readonly unreadable: Map<string, Unreadable> = new Map();
+  /** `node kind shards` per call. */
+  readonly calls: string[] = [];
+  /** Of all nodes. */
+  readonly pastChanges: PastChanges = new PastChanges();
+  /** Runs before a node answers. */
+  onExecute: (nodeId: string) => void = () => undefined;
+
+  takesJoins = true;
+
+  /** Whether a node makes one partial aggregate of those of its workers. */
+  combines = false;
+
+  /** As everybody knows. */
+  placed: SeriesPlacement = { since: 0, mixed: [] };
+
+  /** The asking thread is worker 0 of this node. */
+  nearNode: string | undefined;
+
+  constructor(shards: readonly Holders[], workers = 1, engine: Engine = testEngine()) {
+    this.#engine = engine;
+    this.#shards = shards;
+    this.#workers = workers;
+    this.#known = { version: 1, shards };
+  }
+
+  /** A new table; the coordinator hears of it when a node tells it that its own is old. */
+  move(shards: readonly Holders[]): void {
+    this.#tableVersion++;
+    this.#shards = shards;
+  }
+
+  assignment(): Assignment {
+    const whole = new Map<string, number[]>();
+    const scattered = new Map<string, number[]>();
+    const missing = new Map<string, number[]>();
+    const add = (to: Map<string, number[]>, node: string, shard: number): void => {
+      to.set(node, [...(to.get(node) ?? []), shard]);
+    };
+    for (const [shard, holders] of this.#known.shards.entries()) {
+      const living = [...holders.keys()].filter((node) => !this.away.has(node));
+      for (const node of living) add(living.length === 1 ? whole : scattered, node, shard);
+      for (const node of holders.keys()) if (this.away.has(node)) add(missing, node, shard);
+    }
+    const list = (of: Map<string, number[]>): ShardsAt[] =>
+      [...of].map(([nodeId, shards]) => ({ nodeId, shards }));
+    const isSettled = ({ nodeId }: ShardsAt): boolean => this.away.get(nodeId)?.isSettled === true;
+    const gone: UnreachableShards[] = list(missing).map((at) => ({ ...at, isSettled: isSettled(at) }));
+    return {
+      tableVersion: this.#known.version,
+      whole: list(whole),
+      scattered: list(scattered),
+      missing: gone,
+    };
+  }
+
+  async execute(at: ShardsAt, kind: string, payload: Uint8Array, signal: AbortSignal): Promise<Uint8Array[]> {
+    this.calls.push(`${at.nodeId} ${kind} ${at.shards.join(',')}`);
+    this.onExecute(at.nodeId);
+    const failure = this.failing.get(at.nodeId);
+    if (failure !== undefined) throw failure;
+    const asked = this.#known.version;
+    const current = this.#tableVersion;
+    const byWorker = Map.groupBy(at.shards, (shard) => shard % this.#workers);
+    const responses = await Promise.all(
+      [...byWorker.values()].map((own) => {
+        const series = own.flatMap((shard) => this.#shards[shard]?.get(at.nodeId) ?? []);
+        const context = {
+          engine: this.#engine,
+          shards: new SeriesShards(series, this.pastChanges),
+          startDeadline: (): void => undefined,
+          checkTable: (): void => {
+            if (asked < current) throw new StaleTableError(asked, current);
+          },
+        };
+        const unreadable = this.unreadable.get(at.nodeId);
+        const run = (one: Uint8Array): Promise<Uint8Array> =>
+          execute(one, context, signal).then((part) => okResponse(part, unreadable), errorResponse);
+        return isBatch(payload)
+          ? Promise.all(decodeBatch(payload).map(run)).then((parts) => okResponse(encodeBatch(parts)))
+          : run(payload);
+      }),
+    );
+    const isCombined = this.combines && kind === ExecuteKind.Partial;
+    return isCombined ? [await combineResponses(responses, new Pace(systemClock, signal))] : responses;
+  }
+
+  placement(): SeriesPlacement {
+    return this.placed;
+  }
+
+  /** The shard with a series of the target, as everybody knows. */
+  shardOfTarget(job: string, instance: string): number | undefined {
+    if (this.placed.mixed.some((mixed) => mixed.job === job)) return undefined;
+    const isOf = ({ labels }: SeriesColumns): boolean =>
+      labels.get('job') === job && labels.get('instance') === instance;
+    return this.#shards.findIndex((holders) => [...holders.values()].some((series) => series.some(isOf)));
+  }
+
+  get near(): NearReplicas | undefined {
+    const { nearNode } = this;
+    if (nearNode === undefined) return undefined;
+    const open = (shards: readonly number[], asked: number): OpenShards => {
+      this.calls.push(`${nearNode} near ${shards.join(',')}`);
+      this.onExecute(nearNode);
+      if (asked < this.#tableVersion) throw new StaleTableError(asked, this.#tableVersion);
+      const series = shards.flatMap((shard) => this.#shards[shard]?.get(nearNode) ?? []);
+      const unreadable = this.unreadable.get(nearNode);
+      return Object.assign(new SeriesShards(series, this.pastChanges), { unreadable });
+    };
+    const shardsOf = ({ nodeId, shards }: ShardsAt): number[] =>
+      nodeId === nearNode ? shards.filter((shard) => shard % this.#workers === 0) : [];
+    const groups = (shards: readonly number[]): number[][] =>
+      Array.from({ length: Math.ceil(shards.length / shardsOfGroup) }, (_, i) =>
+        shards.slice(i * shardsOfGroup, (i + 1) * shardsOfGroup),
+      );
+    return { shardsOf, groups, open };
+  }
+
+  newerTable(): Promise<void> {
+    this.#known = { version: this.#tableVersion, shards: this.#shards };
+    return Promise.resolve();
+  }
+}
+
+/** Every series on a random shard, with those that differ from it in their name only, every shard on a random node; a third of them halfway to another one. */
+export function scatter(
+  series: readonly SeriesColumns[],
+  shape: { readonly nodes: number; readonly shards: number; readonly random: Random },
+): Holders[] {
+  const { nodes, shards, random } = shape;
+  const lists = Array.from({ length: shards }, (): SeriesColumns[] => []);
+  const places = new Map<string, number>();
+  for (const one of series) {
+    const key = one.labels.withoutMetricName().key();
+    const place = places.get(key) ?? random.below(shards);
+    places.set(key, place);
+    lists[place]?.push(one);
+  }
+  return lists.map((list) => {
+    const owner = `n${random.below(nodes)}`;
+    const other = `n${random.below(nodes)}`;
+    if (owner === other || random.next() > 1 / 3) return new Map([[owner, list]]);
+    const parts = list.map((one) => split(one, random));
+    return new Map([
+      [owner, parts.map(([a]) => a)],
+      [other, parts.map(([, b]) => b)],
+    ]);
+  });
+}
+
+/** The shards after the series of a job have got other places: what is newer than `cutMs` lies in the next shard. */
+export function placedAnew(shards: readonly Holders[], job: string, cutMs: number): Holders[] {
+  const before = ({ timestamps }: SeriesColumns): number => timestamps.filter((time) => time <= cutMs).length;
+  const isOfJob = ({ labels }: SeriesColumns): boolean => labels.get('job') === job;
+  return shards.map((holders, shard) => {
+    const kept = [...holders].map(([node, list]): [string, readonly SeriesColumns[]] => {
+      return [node, list.map((one) => (isOfJob(one) ? part(one, 0, before(one)) : one))];
+    });
+    const from = shards.at(shard - 1) ?? new Map();
+    const come = [...from.values()].flat().filter(isOfJob);
+    const [owner = 'n0', own = []] = kept[0] ?? [];
+    const news = come.map((one) => part(one, before(one), one.timestamps.length));
+    return new Map([
+      ...kept,
+      [owner, joinRepeated([...own, ...news].sort((a, b) => a.labels.compare(b.labels)))],
+    ]);
+  });
+}
+
+/** Two overlapping parts of a series, each with samples that the other lacks. */
+function split(series: SeriesColumns, random: Random): [SeriesColumns, SeriesColumns] {
+  const count = series.timestamps.length;
+  const cut = random.below(count + 1);
+  const overlap = random.below(3);
+  return [part(series, 0, Math.min(count, cut + overlap)), part(series, Math.max(0, cut - overlap), count)];
+}
+
+function part({ labels, timestamps, values }: SeriesColumns, from: number, to: number): SeriesColumns {
+  return { labels, timestamps: timestamps.slice(from, to), values: values.slice(from, to) };
+}

@@ -1,0 +1,79 @@
+/**
+ * The broadcast side of a join, in runs of equal values: info metrics, the usual side, take a few bytes per series at any
+ * number of steps.
+ *
+ *     version, varint steps, label table, then per series: varint runs, then per run:
+ *     varint steps without a value before it, varint length, the value as a 64-bit float
+ */
+import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
+import { gridOf } from '../eval/grid.ts';
+import type { MatrixSeries, QueryRange, QueryValue, StepMatrix } from '../types.ts';
+import { boundedCount, checkVersion, readLabelTable, writeLabelTable } from './label_table.ts';
+
+const sideVersion = 1;
+/** Every worker that holds data decodes the side, to 9 bytes a cell. */
+const seriesMax = 20_000;
+const cellsMax = 2_000_000;
+
+function seriesOf(value: QueryValue): readonly MatrixSeries[] | undefined {
+  if (value.type === 'matrix') return value.series;
+  if (value.type !== 'vector' || value.histograms?.some((histogram) => histogram !== null)) return undefined;
+  const timestamps = Float64Array.of(value.timestampMs);
+  return value.labels.map((labels, i) => ({ labels, timestamps, values: value.values.subarray(i, i + 1) }));
+}
+
+/** `value` is a result over `range`. Undefined if it has native histograms or is too large to broadcast. */
+export function encodeSide(value: QueryValue, range: QueryRange): Uint8Array<ArrayBuffer> | undefined {
+  const { startMs, stepMs, steps } = gridOf(range.startMs, range.endMs, range.stepMs);
+  const series = seriesOf(value);
+  if (series === undefined || series.length > seriesMax || series.length * steps > cellsMax) return undefined;
+  if (series.some(({ histograms }) => histograms?.some((histogram) => histogram !== null))) return undefined;
+  const writer = new ByteWriter(64 + series.length * 64);
+  writer.u8(sideVersion);
+  writer.varint(steps);
+  writeLabelTable(
+    writer,
+    series.map(({ labels }) => labels),
+  );
+  for (const { timestamps, values } of series) {
+    const stepOf = (i: number): number => (steps === 1 ? 0 : ((timestamps[i] as number) - startMs) / stepMs);
+    const starts: number[] = [];
+    for (let i = 0; i < values.length; i++)
+      if (i === 0 || !Object.is(values[i], values[i - 1]) || stepOf(i) !== stepOf(i - 1) + 1) starts.push(i);
+    writer.varint(starts.length);
+    for (const [run, i] of starts.entries()) {
+      writer.varint(i === 0 ? stepOf(i) : stepOf(i) - stepOf(i - 1) - 1);
+      writer.varint((starts[run + 1] ?? values.length) - i);
+      writer.f64(values[i] as number);
+    }
+  }
+  return writer.finish();
+}
+
+/** Throws ByteFormatError on bytes that are no side for `range`. */
+export function decodeSide(bytes: Uint8Array, range: QueryRange): StepMatrix {
+  const { startMs, stepMs, steps } = gridOf(range.startMs, range.endMs, range.stepMs);
+  const reader = new ByteReader(bytes);
+  checkVersion(reader, sideVersion, 'the side of a join');
+  if (reader.varint() !== steps)
+    throw new ByteFormatError('the side of a join has other steps than its fragment');
+  const sets = readLabelTable(reader);
+  if (sets.length * steps > cellsMax) throw new ByteFormatError('the side of a join is too large');
+  const [allValues, allPresent] = [
+    new Float64Array(sets.length * steps),
+    new Uint8Array(sets.length * steps),
+  ];
+  const series = sets.map((labels, i) => {
+    const values = allValues.subarray(i * steps, (i + 1) * steps);
+    const present = allPresent.subarray(i * steps, (i + 1) * steps);
+    for (let runs = boundedCount(reader), to = 0; runs > 0; runs--) {
+      const from = to + reader.varint();
+      to = from + reader.varint();
+      if (to > steps) throw new ByteFormatError('a run ends after the last step');
+      values.fill(reader.f64(), from, to);
+      present.fill(1, from, to);
+    }
+    return { labels, values, present };
+  });
+  return { startMs, stepMs, steps, series };
+}

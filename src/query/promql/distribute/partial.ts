@@ -1,0 +1,138 @@
+/**
+ * Partial aggregates: a node's result for the series that it stores, merged by the coordinator. Both use the engine's
+ * AggregateState; this file adds the time range and the annotations.
+ */
+import { inSlices } from '../../../lib/base/index.ts';
+import { decodeSide } from '../codec/side.ts';
+import type { Engine, EvaluationOptions } from '../engine.ts';
+import { lineAndColumn } from '../errors.ts';
+import type { AggregateState, Pacing } from '../eval/aggregate/aggregate_state.ts';
+import { Annotations } from '../eval/annotations.ts';
+import { lastPairNotes, type PairNote } from '../eval/pair_notes.ts';
+import type { Sources } from '../eval/prefetch.ts';
+import { joinStats } from '../eval/sample_counts.ts';
+import { type AggregateExpr, type Fragment, unwrapParens } from '../parse/tree.ts';
+import type { QueryRange, RemoteResult, SampleStats, Storage } from '../types.ts';
+import { type Join, joinedStorage, mapJoins, sideLeaf, sideSource } from './broadcast.ts';
+import { everySeries, seriesOfEvery } from './every_series.ts';
+
+export interface PartialAggregate {
+  readonly startMs: number;
+  readonly stepMs: number;
+  readonly state: AggregateState;
+  /** With positions in the fragment's text. */
+  readonly warnings: readonly string[];
+  readonly infos: readonly string[];
+  readonly pairNotes: readonly PairNote[];
+  /** The samples read and held for it. */
+  readonly samples: SampleStats;
+}
+
+/** Evaluates a fragment over the series of `storage`, with the encoded `sides` of its joins. Rejects with a QueryError as Engine.evaluate does. */
+export async function evaluatePartial(
+  engine: Engine,
+  fragmentText: string,
+  range: QueryRange & Partial<Pick<Fragment, 'histogramUse'>>,
+  storage: Storage,
+  signal: AbortSignal,
+  { sides = [], ...options }: EvaluationOptions & { readonly sides?: readonly Uint8Array[] } = {},
+): Promise<PartialAggregate> {
+  const text = positionedText(fragmentText);
+  const parsed = unwrapParens(engine.parse(text));
+  const whole = parsed.kind === 'aggregate' ? parsed : everySeries(parsed);
+  const { expr, sources } =
+    sides.length === 0 ? { expr: whole, sources: { storage } } : withSides(whole, sides, range, storage);
+  const positioned = { ...options, text, fragment: range };
+  const { grid, ...partial } = await engine.evaluatePartial(expr, range, sources, signal, positioned);
+  return { startMs: grid.startMs, stepMs: grid.stepMs, ...partial };
+}
+
+function withSides(
+  whole: AggregateExpr,
+  encoded: readonly Uint8Array[],
+  range: QueryRange,
+  storage: Storage,
+): { expr: AggregateExpr; sources: Sources } {
+  const joins: Join[] = [];
+  const expr = mapJoins(whole, (join, _many, withSide) =>
+    withSide(sideLeaf(joins.push(join) - 1, join.side, range)),
+  );
+  if (joins.length !== encoded.length)
+    throw new RangeError(`${encoded.length} sides for ${joins.length} joins`);
+  const sides = encoded.map((bytes) => decodeSide(bytes, range));
+  return { expr, sources: { storage: joinedStorage(storage, joins, sides), remote: sideSource(sides) } };
+}
+
+/** Adds what the coordinator read for a broadcast side. */
+export function withSideStats(partial: PartialAggregate, side: SampleStats): PartialAggregate {
+  const { peakSamples, peakShared } = side.peakSamples > partial.samples.peakSamples ? side : partial.samples;
+  return { ...partial, samples: { ...joinStats(partial.samples, side), peakSamples, peakShared } };
+}
+
+/** Joins two partial aggregates of one fragment. The operands' states are used up. Rejects with what `pacing` throws. */
+export async function mergePartials(
+  a: PartialAggregate,
+  b: PartialAggregate,
+  pacing: Pacing,
+): Promise<PartialAggregate> {
+  for (const _ of a.state.merging(b.state)) if (pacing.due) await pacing.pause();
+  return {
+    ...a,
+    warnings: [...new Set([...a.warnings, ...b.warnings])],
+    infos: [...new Set([...a.infos, ...b.infos])],
+    pairNotes: lastPairNotes([...a.pairNotes, ...b.pairNotes]),
+    samples: joinStats(a.samples, b.samples),
+  };
+}
+
+/**
+ * The aggregation's result, groups in label order so that every placement of the data gives the same. `query` is the text
+ * that the fragment was cut from: annotations then have their position in it. Only once.
+ */
+export async function finishPartial(
+  partial: PartialAggregate,
+  fragment: Fragment,
+  pacing: Pacing,
+  query?: string,
+): Promise<RemoteResult> {
+  const { startMs, stepMs, state } = partial;
+  const annotations = new Annotations(query);
+  const ofPairs = new Annotations(positionedText(fragment.text));
+  ofPairs.ofPairs(partial.pairNotes);
+  for (const { warnings, infos } of [partial, ofPairs])
+    annotations.merge(inQuery(warnings, fragment, query), inQuery(infos, fragment, query));
+  const groups = [...state.groups].sort(([, a], [, b]) => a.labels.compare(b.labels));
+  state.groups.clear();
+  for (const [key, group] of groups) state.groups.set(key, group);
+  const series = await inSlices(state.finish(fragment.expr, annotations), pacing);
+  // The series arrive in shard order.
+  if (seriesOfEvery(fragment.expr) !== undefined) series.sort((a, b) => a.labels.compare(b.labels));
+  const { warnings, infos } = annotations;
+  return {
+    matrix: { startMs, stepMs, steps: state.setup.steps, series },
+    warnings,
+    infos,
+    samples: partial.samples,
+  };
+}
+
+/** With a blank in front, so that the start of the text, which some annotations point to, is no place in the fragment. */
+function positionedText(fragmentText: string): string {
+  return ` ${fragmentText}`;
+}
+
+/** `(LINE:COLUMN)` that ends an annotation. */
+const positionPattern = /\((\d+):(\d+)\)$/;
+
+/** Moves positions in the fragment's text to where it stands in the query; the start of the text is that of the query. */
+function inQuery(texts: readonly string[], fragment: Fragment, query: string | undefined): readonly string[] {
+  if (query === undefined) return texts;
+  const first = lineAndColumn(query, fragment.expr.span.start);
+  return texts.map((text) =>
+    text.replace(positionPattern, (_, line: string, column: string) => {
+      if (line === '1' && column === '1') return '(1:1)';
+      const inLine = line === '1' ? Number(column) + first.column - 2 : column;
+      return `(${Number(line) + first.line - 1}:${inLine})`;
+    }),
+  );
+}

@@ -1,0 +1,59 @@
+/**
+ * Selectors of which only the counts and sums of histograms matter: below histogram_count, histogram_sum and histogram_avg,
+ * and nothing that looks at buckets. As in Prometheus they deliver histograms without buckets, so that buckets that don't
+ * fit cause no notes. What the buckets tell of counter resets is kept as a hint.
+ */
+import { CounterResetHint, FloatHistogram, type SeriesColumns } from '../../../lib/model/index.ts';
+import { childrenOf, type Expr, HistogramUse, type VectorSelector } from '../parse/tree.ts';
+
+const readsTotals: ReadonlySet<string> = new Set(['histogram_count', 'histogram_sum', 'histogram_avg']);
+const readsBuckets: ReadonlySet<string> = new Set([
+  'histogram_quantile',
+  'histogram_quantiles',
+  'histogram_fraction',
+]);
+
+/** What is read of the histograms of a node's operands, where `use` is what is read of its own. */
+export function useBelow(node: Expr, use: HistogramUse): HistogramUse {
+  const func = node.kind === 'call' ? node.func : '';
+  const isTrim = node.kind === 'binary' && (node.op === '</' || node.op === '>/');
+  // A subquery skips samples, so resets must be looked for in the buckets of those that it has.
+  if (node.kind === 'subquery' || isTrim || readsBuckets.has(func)) return HistogramUse.buckets;
+  return use === HistogramUse.unknown && readsTotals.has(func) ? HistogramUse.totals : use;
+}
+
+/** The selectors below `expr` whose buckets nobody reads. */
+export function bucketlessSelectors(
+  expr: Expr,
+  around: HistogramUse = HistogramUse.unknown,
+): Set<VectorSelector> {
+  const found = new Set<VectorSelector>();
+  const open = [{ node: expr, use: around }];
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    const { node } = next;
+    if (node.kind === 'vector' && next.use === HistogramUse.totals) found.add(node);
+    const use = useBelow(node, next.use);
+    for (const child of childrenOf(node)) open.push({ node: child, use });
+  }
+  return found;
+}
+
+/** The same samples, histograms with their totals alone. */
+export function withoutBuckets(series: SeriesColumns): SeriesColumns {
+  if (series.histograms === undefined) return series;
+  let previous: FloatHistogram | undefined;
+  const histograms = series.histograms.map((histogram) => {
+    if (histogram === null || histogram.isStale) return histogram;
+    const { schema, count, sum } = histogram;
+    const counterResetHint = hintOf(histogram, previous);
+    previous = histogram.withHint(counterResetHint);
+    return new FloatHistogram({ schema, count, sum, counterResetHint });
+  });
+  return { ...series, histograms };
+}
+
+function hintOf(histogram: FloatHistogram, previous: FloatHistogram | undefined): CounterResetHint {
+  const { Unknown, Reset, NotReset } = CounterResetHint;
+  if (histogram.counterResetHint !== Unknown || previous === undefined) return histogram.counterResetHint;
+  return histogram.detectReset(previous) ? Reset : NotReset;
+}

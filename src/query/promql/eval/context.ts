@@ -1,0 +1,202 @@
+/**
+ * What all operators of one running query share: the data that was fetched, annotations, options, and the
+ * guards against running too long or holding too much.
+ */
+
+import { type Clock, Pace } from '../../../lib/base/index.ts';
+import type { SeriesColumns } from '../../../lib/model/index.ts';
+import { type QueryError, TooManySamplesError } from '../errors.ts';
+import type { Expr, Fragment, VectorSelector } from '../parse/tree.ts';
+import { type Charge, MemoryScope } from '../query_memory.ts';
+import type { RemoteResult, SampleStats } from '../types.ts';
+import type { Annotations } from './annotations.ts';
+import type { Grid, QueryTimes } from './grid.ts';
+import type { QueryProfile } from './profile.ts';
+import { type HeldMark, HeldSamples, type SampleCounts } from './sample_counts.ts';
+import type { TakeSeries, Value, VectorValue } from './values.ts';
+
+export interface QueryOptions {
+  readonly lookbackMs: number;
+  readonly samplesMax: number;
+  readonly charge: Charge;
+  /** The step of subqueries that name none. */
+  readonly subqueryStepMs: number;
+  readonly delayedNameRemoval: boolean;
+  readonly useStartTimes: boolean;
+  /** Series carry the types of their metrics as labels. */
+  readonly typeLabels: boolean;
+  /** Present if the expression is a fragment that other workers evaluate over other series. */
+  readonly fragment?: Partial<Pick<Fragment, 'histogramUse'>> | undefined;
+}
+
+/** A node's result by its samples. */
+export interface ResultSamples {
+  readonly samples: number;
+  /** A scalar: the same wherever it is computed. */
+  readonly isShared: boolean;
+  readonly atLastStep: number;
+}
+
+interface NodeMark {
+  readonly held: HeldMark;
+  readonly operandSamples: number;
+}
+
+/** State of one query. */
+export class QueryContext extends Pace {
+  readonly options: QueryOptions;
+  readonly times: QueryTimes;
+  readonly annotations: Annotations;
+  /** Records each operator's output for `explain`. */
+  readonly profile: QueryProfile | undefined;
+  readonly data: Map<VectorSelector, readonly SeriesColumns[]> = new Map<
+    VectorSelector,
+    readonly SeriesColumns[]
+  >();
+  /** The result of each fragment. An error is thrown when evaluation reaches it, so earlier errors take precedence. */
+  readonly remote: Map<number, RemoteResult | QueryError> = new Map<number, RemoteResult | QueryError>();
+  readonly #clock: Clock;
+  readonly #held = new HeldSamples();
+  /** Values at the last step of what was evaluated since a node began: its operands. */
+  #operandSamples = 0;
+  /** What subqueries gave for the part of the data at hand. */
+  #subquerySamples = 0;
+  #series = 0;
+  /** The samples that were fetched. */
+  readonly dataMemory: MemoryScope;
+  /** The results of operators; an operator's operands are released when it is done. */
+  readonly columnMemory: MemoryScope;
+  readonly #startedMs: number;
+
+  constructor(
+    options: QueryOptions,
+    times: QueryTimes,
+    annotations: Annotations,
+    deps: {
+      clock: Clock;
+      signal: AbortSignal;
+      isUrgent?: boolean | undefined;
+      profile?: QueryProfile | undefined;
+    },
+  ) {
+    super(deps.clock, deps.signal, deps.isUrgent);
+    this.profile = deps.profile;
+    this.options = options;
+    this.dataMemory = new MemoryScope(options.charge);
+    this.columnMemory = new MemoryScope(options.charge);
+    this.times = times;
+    this.annotations = annotations;
+    this.#clock = deps.clock;
+    this.#startedMs = deps.clock.monotonicMs();
+  }
+
+  /** Throws TooManySamplesError above the limit. */
+  hold(samples: number): void {
+    this.#held.add(samples, false);
+    this.#check(0);
+  }
+
+  /** Runs the inside of a subquery, whose samples are held until the series of all parts have passed. */
+  async insideSubquery(run: () => Promise<void>): Promise<void> {
+    const before = this.#held.total;
+    await run();
+    this.#subquerySamples += this.#held.total - before;
+  }
+
+  /** Starts the next part of the data. Samples are counted as if all parts were held at once. */
+  beginPart(): void {
+    this.hold(this.#subquerySamples);
+    this.#subquerySamples = 0;
+  }
+
+  /** For the window at hand: throws TooManySamplesError when so many beside those that are held are above the limit. */
+  holdBriefly(samples: number): void {
+    this.#held.look(0, samples);
+    this.#check(samples);
+  }
+
+  /**
+   * A node begins: what is held, and a count of its operands' values, until `settle`. What other places hold for a node
+   * is `heldElsewhere`.
+   */
+  begin(): NodeMark {
+    const mark = { held: this.#held.mark(), operandSamples: this.#operandSamples };
+    this.#operandSamples = 0;
+    return mark;
+  }
+
+  /**
+   * A node is done: back to what was held before it, plus its result. Prometheus computes some nodes step by step: of such
+   * a node operands and result are held together, and the operands' values at the step at hand once more.
+   */
+  settle({ held, operandSamples }: NodeMark, result: ResultSamples, isStepwise: boolean): void {
+    if (isStepwise) {
+      const beside = result.samples + this.#operandSamples;
+      this.#held.look(result.isShared ? 0 : beside, result.isShared ? beside : 0);
+      this.#check(beside);
+    }
+    this.#held.backTo(held);
+    this.#held.add(result.samples, result.isShared);
+    this.#operandSamples = operandSamples + result.atLastStep;
+    this.#check(0);
+  }
+
+  /** Adds the samples that other workers held for the next part of the query. */
+  heldElsewhere(stats: SampleStats): void {
+    this.#held.look(stats.peakSamples - stats.peakShared, stats.peakShared);
+    this.#check(stats.peakSamples);
+  }
+
+  /** So far, with what an evaluator has counted. */
+  stats({ total, perStep }: SampleCounts): SampleStats {
+    const { peak, peakShared } = this.#held;
+    const workMs = this.#clock.monotonicMs() - this.#startedMs;
+    const stats = { totalSamples: total, peakSamples: peak, peakShared, series: this.#series, workMs };
+    return perStep === undefined ? stats : { ...stats, samplesPerStep: perStep };
+  }
+
+  /** Data that was fetched for the query. Throws MemoryLimitError above the limit. */
+  holdData(series: number, bytes: number): void {
+    this.#series += series;
+    this.dataMemory.charge(bytes);
+  }
+
+  /** The data fetched so far is let go. */
+  releaseData(): void {
+    this.dataMemory.resize(0);
+    this.data.clear();
+  }
+
+  #check(beside: number): void {
+    if (this.#held.total + beside > this.options.samplesMax) throw new TooManySamplesError();
+  }
+}
+
+/** Below this many steps, reading the clock costs as much as evaluating a series. */
+const fewSteps = 32;
+/** A power of two less one. */
+const unaskedMax = 15;
+
+/** Tells a per-series loop whether a pause is due, without reading the clock for every series. */
+export function dueNowAndThen({ context, grid }: Pick<Evaluator, 'context' | 'grid'>): () => boolean {
+  if (grid.steps > fewSteps) return () => context.due;
+  let passed = 0;
+  return () => (++passed & unaskedMax) === 0 && context.due;
+}
+
+/** Evaluates expressions on one grid; given to functions, which evaluate their arguments with it. */
+export interface Evaluator {
+  readonly context: QueryContext;
+  readonly grid: Grid;
+  /** What is looked at on this grid. */
+  readonly counts: SampleCounts;
+  evaluate(expr: Expr): Promise<Value>;
+  /** Evaluates an expression of type instant vector. */
+  vector(expr: Expr): Promise<VectorValue>;
+  /** Streams the series one by one. The columns are read-only and valid until the next series. */
+  each(expr: Expr, take: TakeSeries): Promise<void>;
+  /** Evaluates an expression of type scalar: one value per step. */
+  scalar(expr: Expr): Promise<Float64Array>;
+  /** The same query on other steps, whose samples are counted apart: by default they don't count. */
+  on(grid: Grid, counts?: SampleCounts): Evaluator;
+}

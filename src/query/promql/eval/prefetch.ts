@@ -1,0 +1,234 @@
+/**
+ * Fetches everything a query reads before it is evaluated: each selector with exactly the time range that its
+ * offset, `@`, range and enclosing subqueries reach. Selectors that ask for the same thing share one request.
+ */
+
+import type { PartMemory, SeriesColumns } from '../../../lib/model/index.ts';
+import { ExecutionError, QueryError } from '../errors.ts';
+import { resolveDuration } from '../parse/durations.ts';
+import {
+  type AggregateExpr,
+  type BinaryExpr,
+  type Expr,
+  type Fragment,
+  type VectorSelector,
+  walk,
+} from '../parse/tree.ts';
+import { MemoryScope } from '../query_memory.ts';
+import { Column, type RemoteSource, type SelectRequest, type Storage } from '../types.ts';
+import { bucketlessSelectors, withoutBuckets } from './bucketless.ts';
+import { vectorBytes } from './column_bytes.ts';
+import type { QueryContext } from './context.ts';
+import { type Grid, instantReach, lookupsOf, rangeReach, subqueryGrid, type TimeRange } from './grid.ts';
+
+/** What the enclosing expressions tell a storage about a selector's use. */
+interface Hints {
+  readonly func?: string;
+  readonly grouping?: readonly string[];
+  readonly by?: boolean;
+}
+
+interface Read {
+  request: SelectRequest;
+  readonly nodes: VectorSelector[];
+  /** Columns that none of the nodes looks at. */
+  unneeded: number;
+}
+
+/** They look at whether and when there are samples. */
+const readsNoValues: ReadonlySet<string> = new Set([
+  'absent',
+  'absent_over_time',
+  'present_over_time',
+  'count_over_time',
+  'timestamp',
+  'count',
+  'group',
+]);
+
+/** Their column kernels have `ofTotal`. */
+const readsTotals: ReadonlySet<string> = new Set(['sum_over_time', 'avg_over_time', 'count_over_time']);
+
+/** Where the data of a query comes from. */
+export interface Sources {
+  readonly storage: Storage;
+  /** For expressions with remote leaves. */
+  readonly remote?: RemoteSource;
+  /** Of data that is let go before the next is fetched. */
+  readonly memory?: PartMemory;
+}
+
+/** Fills the context's data. Requests run side by side. */
+export async function prefetch(
+  expr: Expr,
+  grid: Grid,
+  context: QueryContext,
+  sources: Sources,
+  signal: AbortSignal,
+): Promise<void> {
+  const bucketless = bucketlessSelectors(expr, context.options.fragment?.histogramUse);
+  const plan = new ReadPlan(context, bucketless);
+  plan.visit(expr, grid, {});
+  const memory = sources.memory === undefined ? {} : { memory: sources.memory };
+  const reads = [...plan.reads.values()].map(async ({ request, nodes, unneeded }) => {
+    const reading = new MemoryScope(context.dataMemory.charge);
+    const series = await sources.storage.select(
+      { ...request, unneeded, ...memory, charge: reading.charge, pace: context },
+      signal,
+    );
+    reading.resize(0);
+    context.holdData(series.length, bytesOfSeries(series));
+    for (const node of nodes) {
+      context.data.set(node, bucketless.has(node) ? series.map(withoutBuckets) : series);
+    }
+  });
+  const remotes = [...plan.fragments.values()].map(async (fragment) => {
+    if (sources.remote === undefined) throw new ExecutionError(`there is no source for ${fragment.text}`);
+    const result = await sources.remote.fetch(fragment, signal).catch(failureOfExpression);
+    if (!(result instanceof QueryError)) context.dataMemory.charge(vectorBytes(result.matrix.series));
+    context.remote.set(fragment.id, result);
+  });
+  await Promise.all([...reads, ...remotes]);
+}
+
+/** The query's error must not depend on which worker fails first. Throws errors of other kinds. */
+function failureOfExpression(error: unknown): QueryError {
+  if (error instanceof QueryError && error.errorType === 'execution') return error;
+  throw error;
+}
+
+class ReadPlan {
+  readonly reads: Map<string, Read> = new Map<string, Read>();
+  readonly fragments: Map<number, Fragment> = new Map<number, Fragment>();
+  readonly #context: QueryContext;
+  readonly #bucketless: ReadonlySet<VectorSelector>;
+
+  constructor(context: QueryContext, bucketless: ReadonlySet<VectorSelector>) {
+    this.#bucketless = bucketless;
+    this.#context = context;
+  }
+
+  visit(expr: Expr, grid: Grid, hints: Hints): void {
+    const { times, options } = this.#context;
+    if (grid.steps === 0) this.#nothing(expr);
+    else if (expr.kind === 'vector') {
+      const reach = instantReach(expr, grid, times, options.lookbackMs);
+      const needed =
+        expr.extension === 'smoothed'
+          ? {}
+          : { newestAt: lookupsOf(expr, grid, times), ...sampledOf(reach, grid, options.lookbackMs) };
+      this.#add(expr, { matchers: expr.matchers, ...reach, stepMs: grid.stepMs, ...needed, ...hints });
+    } else if (expr.kind === 'matrix') {
+      const rangeMs = resolveDuration(expr.range, times, 'positive');
+      const reach = rangeReach(expr, grid, times, options.lookbackMs);
+      const { matchers, extension } = expr.selector;
+      const isOneWindow = grid.steps === 1 && extension === undefined;
+      const needed = isOneWindow && readsTotals.has(hints.func ?? '') && { takesTotals: true };
+      const sampled = extension === undefined && sampledOf(reach, grid, rangeMs);
+      this.#add(expr.selector, {
+        matchers,
+        ...reach,
+        stepMs: grid.stepMs,
+        rangeMs,
+        ...needed,
+        ...sampled,
+        ...hints,
+      });
+    } else if (expr.kind === 'subquery') {
+      this.visit(expr.expr, subqueryGrid(expr, grid, times, options.subqueryStepMs), {});
+    } else this.#inner(expr, grid, hints);
+  }
+
+  #inner(expr: Exclude<Expr, { kind: 'vector' | 'matrix' | 'subquery' }>, grid: Grid, hints: Hints): void {
+    switch (expr.kind) {
+      case 'number':
+      case 'string':
+        return;
+      case 'remote':
+        this.fragments.set(expr.fragment.id, expr.fragment);
+        return;
+      case 'paren':
+      case 'unary':
+        this.visit(expr.expr, grid, hints);
+        return;
+      case 'binary':
+        this.#binary(expr, grid);
+        return;
+      case 'aggregate':
+        if (expr.param !== undefined) this.visit(expr.param, grid, {});
+        this.visit(expr.expr, grid, aggregateHints(expr));
+        return;
+      case 'call': {
+        const { grouping, by } = hints;
+        const kept = grouping === undefined ? {} : { grouping, by: by === true };
+        for (const arg of expr.args) this.visit(arg, grid, { ...kept, func: expr.func });
+      }
+    }
+  }
+
+  /** A long chain leans to the left: followed without recursion. */
+  #binary(expr: BinaryExpr, grid: Grid): void {
+    const right: Expr[] = [];
+    let leftmost: Expr = expr;
+    for (; leftmost.kind === 'binary'; leftmost = leftmost.lhs) right.push(leftmost.rhs);
+    this.visit(leftmost, grid, {});
+    for (const operand of right.toReversed()) this.visit(operand, grid, {});
+  }
+
+  /** A subquery whose window holds no step: its selectors read nothing. */
+  #nothing(expr: Expr): void {
+    walk(expr, (node) => {
+      if (node.kind === 'vector') this.#context.data.set(node, []);
+    });
+  }
+
+  #add(node: VectorSelector, request: SelectRequest): void {
+    const matchers = request.matchers.map((matcher) => matcher.toString()).join(',');
+    const { fromMs, toMs, newestAt, sampled } = request;
+    const kind = newestAt === undefined ? 'all' : `${newestAt.stepMs}x${newestAt.steps}`;
+    // Whatever is done with the samples, they are the same: the hints are those of the first that needs every sample.
+    const key = `${fromMs} ${toMs} ${kind} ${sampled?.lengthMs}/${sampled?.stepMs} ${matchers}`;
+    const read = this.reads.get(key);
+    const unneeded =
+      (readsNoValues.has(request.func ?? '') ? Column.values : 0) |
+      (this.#bucketless.has(node) ? Column.buckets : 0) |
+      (this.#context.options.useStartTimes ? 0 : Column.startTimes);
+    if (read === undefined) this.reads.set(key, { request, nodes: [node], unneeded });
+    else {
+      read.nodes.push(node);
+      read.unneeded &= unneeded;
+      if (read.request.takesTotals === true && request.takesTotals !== true) read.request = request;
+    }
+  }
+}
+
+/** For steps that are far enough apart to leave most samples unread. */
+function sampledOf(
+  { fromMs, toMs }: TimeRange,
+  { stepMs }: Grid,
+  lengthMs: number,
+): Pick<SelectRequest, 'sampled'> {
+  const isSparse = toMs - fromMs >= lengthMs && lengthMs * 2 <= stepMs;
+  return isSparse ? { sampled: { firstMs: fromMs, lengthMs, stepMs } } : {};
+}
+
+function aggregateHints(expr: AggregateExpr): Hints {
+  return { func: expr.op, grouping: expr.grouping, by: !expr.without };
+}
+
+/** About what a native histogram of a few dozen buckets takes, and what a series takes beside its columns. */
+const histogramBytes = 400;
+const seriesBytes = 200;
+
+/** What series hold; columns of times that follow one another are often one and the same. */
+export function bytesOfSeries(series: readonly SeriesColumns[]): number {
+  let bytes = 0;
+  let times: Float64Array | undefined;
+  for (const { timestamps, values, histograms, summaries } of series) {
+    bytes += values.byteLength + (summaries?.byteLength ?? 0) + seriesBytes;
+    if (timestamps !== times) bytes += timestamps.byteLength;
+    times = timestamps;
+    if (histograms !== undefined) bytes += histograms.length * histogramBytes;
+  }
+  return bytes;
+}

@@ -1,0 +1,49 @@
+/**
+ * The raw series that were fetched for a selector, and what must be seen to before they are used.
+ */
+import {
+  isStaleNaN,
+  pickPoints,
+  pointsOf,
+  type SeriesColumns,
+  seriesOfPoints,
+} from '../../../lib/model/index.ts';
+import { ExecutionError } from '../errors.ts';
+import type { VectorSelector } from '../parse/tree.ts';
+import type { Evaluator } from './context.ts';
+
+/** The fetched series of a selector. */
+export function seriesOf(node: VectorSelector, evaluator: Evaluator): readonly SeriesColumns[] {
+  const columns = evaluator.context.data.get(node);
+  if (columns === undefined) throw new ExecutionError('the data of a selector was not fetched');
+  return columns;
+}
+
+/** Whether the sample at an index is a staleness marker, of a float or of a histogram. */
+export function isStale({ values, histograms }: SeriesColumns, index: number): boolean {
+  const histogram = histograms?.[index];
+  if (histogram) return histogram.isStale;
+  return Number.isNaN(values[index] as number) && isStaleNaN(values, index);
+}
+
+/** The series without its staleness markers; itself when it has none. */
+export function withoutStale(columns: SeriesColumns): SeriesColumns {
+  const { values, histograms } = columns;
+  if (histograms === undefined && !hasNaN(values)) return columns;
+  const kept: number[] = [];
+  for (let i = 0; i < values.length; i++) if (!isStale(columns, i)) kept.push(i);
+  return kept.length === values.length
+    ? columns
+    : seriesOfPoints(columns.labels, pickPoints(pointsOf(columns), kept));
+}
+
+/** Only NaN is not at least this. To call Number.isNaN for each value makes garbage until the caller is compiled in full. */
+export const leastNumber: number = Number.NEGATIVE_INFINITY;
+
+/** Loops over samples read `length` once: V8's middle tier calls a builtin for it each time. */
+export function hasNaN(values: Float64Array): boolean {
+  const { length } = values;
+  const least = leastNumber;
+  for (let i = 0; i < length; i++) if (!((values[i] as number) >= least)) return true;
+  return false;
+}

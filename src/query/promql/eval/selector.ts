@@ -1,0 +1,243 @@
+/**
+ * Instant selectors: at each step the newest sample inside the lookback window, nothing when that is a staleness
+ * marker.
+ */
+import { isStaleNaN, type Labels, type SeriesColumns } from '../../../lib/model/index.ts';
+import type { VectorSelector } from '../parse/tree.ts';
+import type { StepSeries } from '../types.ts';
+import { dueNowAndThen, type Evaluator, type QueryContext } from './context.ts';
+import { DownsamplingNotes } from './downsampling_notes.ts';
+import { interpolate } from './extended.ts';
+import { type Grid, lookupMs, type Shift, shiftOf } from './grid.ts';
+import { SeriesNotes } from './notes.ts';
+import { hasNaN, isStale, leastNumber, seriesOf, withoutStale } from './raw.ts';
+import { smoothMixed } from './smooth_mixed.ts';
+import { type ColumnSource, PassingColumns, type StepCells, StepColumns } from './step_columns.ts';
+import { type StepWindows, StepWindowsCache } from './step_windows.ts';
+import {
+  histogramSize,
+  noHistograms,
+  samplesOf,
+  type Taken,
+  type TakeSeries,
+  type VectorValue,
+} from './values.ts';
+
+/** What a step of the result holds: the sample's value, or its time or start time in seconds. */
+export type SelectorOutput = 'values' | 'timestamps' | 'startTimes';
+
+/** Series without any value are left out. `anchored` says nothing about an instant and changes nothing. */
+export async function evaluateSelector(
+  node: VectorSelector,
+  evaluator: Evaluator,
+  output: SelectorOutput = 'values',
+): Promise<VectorValue> {
+  const series: StepSeries[] = [];
+  const cells = new StepColumns(evaluator);
+  await eachSelected(node, evaluator, output, cells, (one) => void series.push(cells.counted(one)));
+  return { type: 'vector', series };
+}
+
+/** The same for streamed series; see Evaluator.each. */
+export async function passSelector(
+  node: VectorSelector,
+  evaluator: Evaluator,
+  take: TakeSeries,
+): Promise<void> {
+  await eachSelected(node, evaluator, 'values', new PassingColumns(evaluator.grid.steps), take);
+}
+
+async function eachSelected(
+  node: VectorSelector,
+  evaluator: Evaluator,
+  output: SelectorOutput,
+  cells: ColumnSource,
+  take: TakeSeries,
+): Promise<void> {
+  const { context, grid } = evaluator;
+  const shift = shiftOf(node, context.times);
+  const { lookbackMs } = context.options;
+  const windows = new StepWindowsCache(grid, shift, lookbackMs, cells.takesShared);
+  let taken: Taken;
+  const takeStepped = (series: StepSeries, count: number): void => {
+    if (count === 0) return;
+    evaluator.counts.addSeries(series, count);
+    context.hold(count);
+    taken = take(series);
+  };
+  const isDue = dueNowAndThen(evaluator);
+  const lookup = { grid, shift, lookbackMs, notes: new DownsamplingNotes(context.annotations, node.span) };
+  for (const columns of seriesOf(node, evaluator)) {
+    if (output === 'values' && node.extension === 'smoothed')
+      smoothSeries(columns, lookup, node, context, takeStepped);
+    else if (output === 'values' && columns.histograms === undefined && columns.summaries === undefined)
+      stepFloats(columns, windows.of(columns.timestamps), cells, takeStepped);
+    else if (output === 'values') stepMixed(columns, lookup, takeStepped);
+    else stepTimes(columns, lookup, output, takeStepped);
+    if (taken !== undefined) await taken;
+    taken = undefined;
+    if (isDue()) await context.pause();
+  }
+}
+
+/** Takes the series and its sample count separately, to avoid allocating an object per series. */
+type TakeStepped = (series: StepSeries, count: number) => void;
+
+/** Where the steps of a selector look. */
+interface Lookup {
+  readonly grid: Grid;
+  readonly shift: Shift;
+  readonly lookbackMs: number;
+  readonly notes: DownsamplingNotes;
+}
+
+/** `smoothed`: the value at the step, between the samples around it; before the first there is none. */
+function smoothSeries(
+  all: SeriesColumns,
+  lookup: Lookup,
+  node: VectorSelector,
+  { annotations }: QueryContext,
+  take: TakeStepped,
+): void {
+  const columns = withoutStale(all);
+  const { grid, shift, lookbackMs } = lookup;
+  if (columns.histograms !== undefined) {
+    const notes = new SeriesNotes(annotations, node.span, columns.labels.metricName);
+    const series = smoothMixed(columns, grid, shift, lookbackMs, notes, lookup.notes);
+    take(series, samplesOf(series));
+    return;
+  }
+  const { timestamps } = columns;
+  const values = new Float64Array(grid.steps);
+  const present = new Uint8Array(grid.steps);
+  let count = 0;
+  let next = 0;
+  for (let step = 0; step < grid.steps; step++) {
+    const atMs = lookupMs(grid, shift, step);
+    while (next < timestamps.length && (timestamps[next] as number) < atMs) next++;
+    const after = timestamps[next] ?? Number.POSITIVE_INFINITY;
+    const before = next > 0 ? (timestamps[next - 1] as number) : Number.NEGATIVE_INFINITY;
+    const continues = after !== atMs && lookup.notes.continuesTo(columns, next, atMs, lookbackMs);
+    if (after === atMs) values[step] = columns.values[next] as number;
+    else if (before <= atMs - lookbackMs && !continues) continue;
+    else if (after > atMs + lookbackMs && !continues) values[step] = columns.values[next - 1] as number;
+    else values[step] = interpolate(columns, next - 1, atMs, false);
+    present[step] = 1;
+    count++;
+  }
+  take({ labels: columns.labels, values, present }, count);
+}
+
+/** A view of fewer samples costs more than copying them. */
+const sharedStepsMin = 16;
+
+/** Of each window over the lookback the last sample. */
+function stepFloats(
+  { labels, values: samples }: SeriesColumns,
+  windows: StepWindows,
+  cells: ColumnSource,
+  take: TakeStepped,
+): void {
+  const { from, to, isPaced } = windows;
+  const coverage = windows.withAtLeast(1);
+  if (isPaced && to.length >= sharedStepsMin) {
+    const first = (to[0] as number) - 1;
+    const inARow = samples.subarray(first, first + to.length);
+    if (hasNaN(inARow)) stepStale(labels, samples, windows, cells.next(), take);
+    else if (cells.takesShared) take({ labels, values: inARow, present: coverage.present }, coverage.count);
+    else {
+      const { values, present } = cells.nextCovering(coverage);
+      values.set(inARow);
+      take({ labels, values, present }, coverage.count);
+    }
+    return;
+  }
+  const { values, present } = cells.nextCovering(coverage);
+  for (let step = 0; step < values.length; step++) {
+    const end = to[step] as number;
+    if (end === from[step]) continue;
+    const value = samples[end - 1] as number;
+    if (!(value >= leastNumber)) {
+      stepStale(labels, samples, windows, cells.next(), take);
+      return;
+    }
+    values[step] = value;
+  }
+  take({ labels, values, present }, coverage.count);
+}
+
+/** The same for series that may have staleness markers. */
+function stepStale(
+  labels: Labels,
+  samples: Float64Array,
+  { from, to }: StepWindows,
+  { values, present }: StepCells,
+  take: TakeStepped,
+): void {
+  let count = 0;
+  for (let step = 0; step < values.length; step++) {
+    const end = to[step] as number;
+    if (end === from[step]) continue;
+    const value = samples[end - 1] as number;
+    if (Number.isNaN(value) && isStaleNaN(samples, end - 1)) continue;
+    values[step] = value;
+    present[step] = 1;
+    count++;
+  }
+  take({ labels, values, present }, count);
+}
+
+/** Calls `take` for each step that has a sample, with the sample's index. */
+function eachStep(
+  columns: SeriesColumns,
+  { grid, shift, lookbackMs, notes }: Lookup,
+  take: (step: number, index: number) => void,
+): void {
+  const { timestamps } = columns;
+  let next = 0;
+  for (let step = 0; step < grid.steps; step++) {
+    const atMs = lookupMs(grid, shift, step);
+    while (next < timestamps.length && (timestamps[next] as number) <= atMs) next++;
+    const index = next - 1;
+    if (index < 0) continue;
+    const continues = notes.continuesTo(columns, next, atMs, lookbackMs);
+    if ((timestamps[index] as number) <= atMs - lookbackMs && !continues) continue;
+    if (!isStale(columns, index)) take(step, index);
+  }
+}
+
+/** A series that is downsampled or has histograms, perhaps beside floats. */
+function stepMixed(columns: SeriesColumns, lookup: Lookup, take: TakeStepped): void {
+  const { steps } = lookup.grid;
+  const values = new Float64Array(steps);
+  const present = new Uint8Array(steps);
+  const histograms = columns.histograms && noHistograms(steps);
+  let count = 0;
+  eachStep(columns, lookup, (step, index) => {
+    const histogram = columns.histograms?.[index] ?? null;
+    if (histograms !== undefined) histograms[step] = histogram;
+    if (histogram === null) values[step] = columns.values[index] as number;
+    present[step] = 1;
+    count += histogram === null ? 1 : histogramSize(histogram);
+  });
+  take({ labels: columns.labels, values, present, ...(histograms && { histograms }) }, count);
+}
+
+/** Floats and histograms alike; a start time that is not known is 0. */
+function stepTimes(
+  columns: SeriesColumns,
+  lookup: Lookup,
+  output: 'timestamps' | 'startTimes',
+  take: TakeStepped,
+): void {
+  const values = new Float64Array(lookup.grid.steps);
+  const present = new Uint8Array(lookup.grid.steps);
+  const times = columns[output];
+  let count = 0;
+  eachStep(columns, lookup, (step, index) => {
+    values[step] = (times?.[index] ?? 0) / 1000;
+    present[step] = 1;
+    count++;
+  });
+  take({ labels: columns.labels, values, present }, count);
+}

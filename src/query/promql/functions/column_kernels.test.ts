@@ -1,0 +1,184 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { atOnce } from '../../../lib/base/index.ts';
+import { Labels } from '../../../lib/model/index.ts';
+import type { Grid } from '../eval/grid.ts';
+import { SampleCounts } from '../eval/sample_counts.ts';
+import { StepWindowsCache } from '../eval/step_windows.ts';
+import { type RangeShape, runWindows, type Window, type WindowKernel } from '../eval/windows.ts';
+import {
+  type ColumnKernel,
+  countColumn,
+  extrapolatedColumn,
+  extremumColumn,
+  lastColumn,
+  lastTwoColumn,
+  resetsWithoutNaN,
+  sumColumn,
+} from './column_kernels.ts';
+import { extrapolated, ofLastTwo } from './extrapolation.ts';
+
+const shift = { atMs: undefined, offsetMs: 5_000 };
+
+function ofWindow(compute: (values: Float64Array) => number): WindowKernel {
+  return (window: Window) => {
+    window.result = compute(window.values.subarray(window.from, window.to));
+    return true;
+  };
+}
+
+const plainSum = (values: Float64Array): number => values.reduce((a, b) => a + b, 0);
+const better =
+  (isMax: boolean) =>
+  (a: number, b: number): number =>
+    (isMax ? b > a : b < a) || Number.isNaN(a) ? b : a;
+const marked = (values: Float64Array, from: number, to: number): number =>
+  plainSum(values.subarray(from, to));
+
+const kernels: readonly (readonly [name: string, column: ColumnKernel, windows: WindowKernel])[] = [
+  ['rate', extrapolatedColumn(true, true), extrapolated(true, true)],
+  ['increase', extrapolatedColumn(true, false), extrapolated(true, false)],
+  ['delta', extrapolatedColumn(false, false), extrapolated(false, false)],
+  ['irate', lastTwoColumn(true), ofLastTwo(true)],
+  ['idelta', lastTwoColumn(false), ofLastTwo(false)],
+  ['min', extremumColumn(false), ofWindow((values) => values.reduce(better(false)))],
+  ['max', extremumColumn(true), ofWindow((values) => values.reduce(better(true)))],
+  ['count', countColumn, ofWindow(({ length }) => length)],
+  ['last', lastColumn, ofWindow((values) => values.at(-1) as number)],
+];
+
+const value = fc.oneof(
+  { weight: 8, arbitrary: fc.integer({ min: -50, max: 1000 }) },
+  { weight: 1, arbitrary: fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY, 1e308, -1e308, 0, -0, 1e17) },
+);
+const gapMs = fc.oneof(
+  { weight: 8, arbitrary: fc.integer({ min: 1, max: 40_000 }) },
+  { weight: 1, arbitrary: fc.integer({ min: 1, max: 1_000_000 }) },
+);
+const series = fc.array(fc.tuple(gapMs, value), { maxLength: 60 });
+const grids = fc.record({
+  startMs: fc.integer({ min: 0, max: 100_000 }),
+  stepMs: fc.integer({ min: 1, max: 60_000 }),
+  steps: fc.integer({ min: 0, max: 60 }),
+});
+
+function columnsOf(list: readonly [number, number][]): { timestamps: Float64Array; values: Float64Array } {
+  let atMs = 0;
+  const timestamps = Float64Array.from(list, ([gap]) => {
+    atMs += gap;
+    return atMs;
+  });
+  return { timestamps, values: Float64Array.from(list, ([, one]) => one) };
+}
+
+function compute(kernel: ColumnKernel, cache: StepWindowsCache, list: [number, number][], { steps }: Grid) {
+  const { timestamps, values } = columnsOf(list);
+  const windows = cache.of(timestamps);
+  const { present, count } = windows.withAtLeast(kernel.samplesMin);
+  assert.equal(count, plainSum(Float64Array.from(present)));
+  const results = new Float64Array(steps);
+  kernel.fill(values, windows, results, windows.firstStep, kernel.scan?.(values));
+  // What a step without a result has does not count.
+  return { values: results.map((one, i) => (present[i] === 1 ? one : 0)), present };
+}
+
+test('a kernel of whole columns gives what that of windows gives, for series after series', () => {
+  fc.assert(
+    fc.property(
+      fc.array(series, { maxLength: 4 }),
+      grids,
+      fc.integer({ min: 1, max: 200_000 }),
+      fc.boolean(),
+      (all, grid, rangeMs, isPassing) => {
+        const range: RangeShape = { shift, rangeMs, lookbackMs: 0 };
+        for (const [name, column, windows] of kernels) {
+          const cache = new StepWindowsCache(grid, shift, rangeMs, isPassing);
+          // The same times again, as series of one target have them.
+          for (const list of all.flatMap((one) => [one, one])) {
+            const expected = { values: new Float64Array(grid.steps), present: new Uint8Array(grid.steps) };
+            atOnce(
+              runWindows({ labels: Labels.empty, ...columnsOf(list) }, range, grid, windows, [], {
+                ...expected,
+                counts: new SampleCounts(),
+              }),
+            );
+            const { values, present } = compute(column, cache, list, grid);
+            assert.deepEqual({ values, present }, expected, name);
+          }
+        }
+      },
+    ),
+    { numRuns: 300 },
+  );
+});
+
+test('a sum by running sums is exact where they are used', () => {
+  fc.assert(
+    fc.property(series, grids, fc.integer({ min: 1, max: 200_000 }), (list, grid, rangeMs) => {
+      const cache = new StepWindowsCache(grid, shift, rangeMs, false);
+      const { values } = compute(sumColumn(false, marked), cache, list, grid);
+      const { values: means } = compute(sumColumn(true, marked), cache, list, grid);
+      const { from, to } = cache.of(columnsOf(list).timestamps);
+      const samples = columnsOf(list).values;
+      for (let step = 0; step < grid.steps; step++) {
+        const window = samples.subarray(from[step], to[step]);
+        // Of integers, and so exact, if no value is huge.
+        if (window.some((one) => !(Math.abs(one) < 1e6))) continue;
+        assert.equal(values[step], plainSum(window) + 0);
+        if (window.length > 0 && values[step] !== 0 && samples.every((one) => Math.abs(one) < 1e6)) {
+          assert.equal(means[step], plainSum(window) / window.length);
+        }
+      }
+    }),
+    { numRuns: 500 },
+  );
+});
+
+test('sums that running sums cannot give exactly are computed range by range', () => {
+  const told: number[] = [];
+  const remember = (_values: Float64Array, from: number): number => {
+    told.push(from);
+    return 7;
+  };
+  const grid = { startMs: 1000, stepMs: 1000, steps: 5 };
+  const timestamps = Float64Array.of(1000, 2000, 3000, 4000, 5000);
+  const samples = Float64Array.of(1e30, 1, 0, Number.NaN, 2);
+  const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 1000, false).of(timestamps);
+  const values = new Float64Array(5);
+  sumColumn(false, remember).fill(samples, windows, values, 0);
+  // Beside 1e30 the others are lost.
+  assert.deepEqual([...values], [1e30, 7, 7, 7, 7]);
+  assert.deepEqual(told, [1, 2, 3, 4]);
+});
+
+test('values before resets are added one after the other, as they come', () => {
+  const grid = { startMs: 3000, stepMs: 1000, steps: 1 };
+  const timestamps = Float64Array.of(1000, 2000, 3000);
+  const windows = new StepWindowsCache(grid, { atMs: undefined, offsetMs: 0 }, 3000, false).of(timestamps);
+  const values = new Float64Array(1);
+  extrapolatedColumn(false, false).fill(Float64Array.of(1e300, 5, 0), windows, values, 0);
+  assert.equal(values[0], -1e300 * 1.5);
+  extrapolatedColumn(true, false).fill(Float64Array.of(1e300, 5, 0), windows, values, 0);
+  assert.equal(values[0], 5 * 1.5);
+});
+
+test('resets are found in one pass, unless any value is NaN', () => {
+  const { NaN: nan } = Number;
+  assert.deepEqual(resetsWithoutNaN(Float64Array.of(1, 2, 0, 0, 5, 4)), [2, 5]);
+  assert.deepEqual(resetsWithoutNaN(new Float64Array(0)), []);
+  for (const values of [[nan], [nan, 1], [1, nan], [2, 1, nan, 3]])
+    assert.equal(resetsWithoutNaN(Float64Array.from(values)), undefined);
+});
+
+test('a scan never vouches for samples among which is a NaN', () => {
+  const kernels = [extrapolatedColumn(true, true), sumColumn(false, () => 0)];
+  const samples = fc.array(fc.oneof(fc.integer(), fc.double({ noNaN: true })), { maxLength: 20 });
+  fc.assert(
+    fc.property(samples, fc.nat(), (values, place) => {
+      const column = Float64Array.from(values.toSpliced(place % (values.length + 1), 0, Number.NaN));
+      for (const { scan } of kernels) assert.equal(scan?.(column), undefined);
+    }),
+  );
+  for (const { scan } of kernels) assert.notEqual(scan?.(Float64Array.of(0.1, 0.2, 3)), undefined);
+});

@@ -1,0 +1,187 @@
+/**
+ * What the engine asks of its surroundings and what it answers: storage, ranges, limits, results, and the hooks
+ * by which a distributed planner moves parts of a query elsewhere.
+ */
+import type { Pace } from '../../lib/base/index.ts';
+import type {
+  FloatHistogram,
+  Labels,
+  Lookups,
+  Matcher,
+  PartMemory,
+  SampledRanges,
+  SeriesColumns,
+} from '../../lib/model/index.ts';
+import type { Fragment } from './parse/tree.ts';
+
+/** What series have beside their times, as bits. Of `values` the stale markers are always needed, of `buckets` what they tell of resets. */
+export const Column = { values: 1, buckets: 2, startTimes: 4 } as const;
+
+export interface SelectRequest {
+  readonly matchers: readonly Matcher[];
+  /** Both inclusive. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** Hints: what will be done with the series, for a storage that can use it. */
+  readonly func?: string;
+  readonly rangeMs?: number;
+  readonly stepMs: number;
+  readonly grouping?: readonly string[];
+  readonly by?: boolean;
+  /** Samples of floats that are not the newest at any of these instants are not looked at and may be left out. */
+  readonly newestAt?: Lookups;
+  /** Samples outside of these ranges, of which the first begins at `fromMs`, are not looked at and may be left out. */
+  readonly sampled?: SampledRanges;
+  /**
+   * Only the sum and the number of each series' samples are used; see `summedSamples`. A storage that may join samples of one
+   * series from several sources must not pass this on.
+   */
+  readonly takesTotals?: boolean;
+  /** The sum of each Column that is not looked at and may be left out. Default 0. */
+  readonly unneeded?: number;
+  /**
+   * Where the storage may put columns: they are done with when it is used again. For a part of the data, whose series may come
+   * in any order.
+   */
+  readonly memory?: PartMemory;
+  /** Receives the size of the samples as they are read, and throws to end a selection that is too large. */
+  readonly charge?: (bytes: number) => void;
+  /** A storage pauses by it while it sorts, merges or decodes many series. */
+  readonly pace?: Pace;
+  /** Wraps the read of each shard, for measurement. Used by sharded storages only. */
+  readonly readShard?: (
+    shard: number,
+    read: () => SeriesColumns[] | Promise<SeriesColumns[]>,
+  ) => SeriesColumns[] | Promise<SeriesColumns[]>;
+}
+
+export interface Storage {
+  /**
+   * Series sorted by labels, merged to one entry per label set, samples with fromMs <= t <= toMs. A downsampled series may have
+   * one more point on either side.
+   */
+  select(request: SelectRequest, signal: AbortSignal): Promise<readonly SeriesColumns[]>;
+  /**
+   * Splits the storage into parts that can be read one at a time, for the series that match. Series that differ only
+   * in name are in one part. Each part is consistent as of its own read. Absent or empty if the storage cannot be
+   * split. `spanMs` is the length of the time range to read.
+   */
+  parts?(matchers: readonly Matcher[], spanMs?: number): readonly Storage[];
+}
+
+/** Evaluation times startMs, startMs + stepMs, ... up to endMs; an instant has start = end. */
+export interface QueryRange {
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly stepMs: number;
+}
+
+export interface EngineLimits {
+  /** Samples that a query may hold in memory at once. */
+  readonly samplesMax: number;
+  readonly timeoutMs: number;
+  /** How far back an instant selector looks for a sample; the left edge is exclusive. */
+  readonly lookbackMs: number;
+  /** Bytes of data and results that a query may hold in one worker. Default: no limit. */
+  readonly memoryMax?: number;
+  /** Runs even when the node is close to its memory limit, as the queries of rules do. */
+  readonly isEssential?: boolean;
+}
+
+/** One series over all steps of a range; columns have one element per step. */
+export interface StepSeries {
+  readonly labels: Labels;
+  readonly values: Float64Array;
+  /** 1 where there is a value. */
+  readonly present: Uint8Array;
+  /**
+   * Where a step's value is a native histogram, that one, else null; `values` has 0 beside one. Meaningful only where
+   * `present` is 1. Absent when no step may have one. The histograms are shared and never change.
+   */
+  readonly histograms?: (FloatHistogram | null)[];
+  /** The metric name is still there for label functions and is dropped when the query ends. */
+  readonly dropName?: boolean;
+}
+
+export interface StepMatrix {
+  readonly startMs: number;
+  readonly stepMs: number;
+  readonly steps: number;
+  readonly series: readonly StepSeries[];
+}
+
+/**
+ * The samples of an instant, in columns: an object for each, alive until the answer is made, would cost the garbage collector
+ * more than computing it.
+ */
+export interface SampleVector {
+  readonly type: 'vector';
+  readonly timestampMs: number;
+  readonly labels: readonly Labels[];
+  /** 0 beside a histogram. */
+  readonly values: Float64Array;
+  /** As in SeriesColumns. */
+  readonly histograms?: readonly (FloatHistogram | null)[];
+}
+
+export interface MatrixSeries {
+  readonly labels: Labels;
+  readonly timestamps: Float64Array;
+  readonly values: Float64Array;
+  /** As in SeriesColumns. */
+  readonly histograms?: readonly (FloatHistogram | null)[];
+}
+
+/** 'vector' only for instant queries; range queries and instant queries of a range selector give 'matrix'. */
+export type QueryValue =
+  | { readonly type: 'scalar'; readonly timestampMs: number; readonly value: number }
+  | { readonly type: 'string'; readonly timestampMs: number; readonly text: string }
+  | SampleVector
+  | { readonly type: 'matrix'; readonly series: readonly MatrixSeries[] };
+
+/** Samples that were looked at and held, as Prometheus counts them. */
+export interface SampleStats {
+  readonly totalSamples: number;
+  readonly peakSamples: number;
+  /** Of the peak, what does not depend on series: scalars, and the window at hand. */
+  readonly peakShared: number;
+  /** Series that were read. */
+  readonly series: number;
+  /** Time spent reading and evaluating, summed over workers. */
+  readonly workMs: number;
+  /** One element a step; absent unless it was asked for. */
+  readonly samplesPerStep?: Float64Array;
+}
+
+/** In seconds. */
+export interface EvaluationTimings {
+  /** Until all data is there. */
+  readonly preparation: number;
+  readonly evaluation: number;
+  /** Of a matrix; part of the evaluation. */
+  readonly sorting: number;
+}
+
+export interface QueryStats {
+  readonly samples: SampleStats;
+  readonly timings: EvaluationTimings;
+}
+
+export interface QueryResult {
+  readonly value: QueryValue;
+  readonly warnings: readonly string[];
+  readonly infos: readonly string[];
+  readonly stats: QueryStats;
+}
+
+export interface RemoteResult {
+  readonly matrix: StepMatrix;
+  readonly warnings: readonly string[];
+  readonly infos: readonly string[];
+  /** What was looked at for it; absent means nothing. */
+  readonly samples?: SampleStats;
+}
+
+export interface RemoteSource {
+  fetch(fragment: Fragment, signal: AbortSignal): Promise<RemoteResult>;
+}

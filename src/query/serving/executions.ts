@@ -1,0 +1,108 @@
+/** Runs parts of queries over this worker's shards, for coordinators in other workers and nodes. */
+import { type Clock, CodedError, errorText, type Logger, Pace } from '../../lib/base/index.ts';
+import type { ChannelRequest } from '../../lib/rpc/index.ts';
+import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
+import { noTableError } from '../../storage/shards/index.ts';
+import {
+  decodeBatch,
+  encodeBatch,
+  errorResponse,
+  execute,
+  isBatch,
+  okResponse,
+  ShardReads,
+  StaleTableError,
+} from '../distributed/index.ts';
+import { type Engine, QueryTimeoutError, type Storage } from '../promql/index.ts';
+
+type ShardsRequest = Pick<ChannelRequest, 'shards' | 'payload'>;
+
+const tooLong = (): QueryTimeoutError => new QueryTimeoutError('expression evaluation');
+
+interface Deps {
+  readonly engine: Engine;
+  readonly hosted: Pick<HostedShards, 'view'>;
+  readonly view: ClusterView;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export class Executions {
+  readonly #deps: Deps;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** The shards must be this worker's. Errors are encoded in the result. */
+  run(request: ChannelRequest, signal: AbortSignal): Promise<Uint8Array> {
+    const { deadlineMs } = request;
+    const abort = new AbortController();
+    signal.addEventListener('abort', () => abort.abort(signal.reason));
+    return isBatch(request.payload)
+      ? this.#runBatch(request, deadlineMs, abort).catch(errorResponse)
+      : this.#runOne(request, deadlineMs, abort);
+  }
+
+  /** One part after the other. Only rules send batches, so they are urgent. */
+  async #runBatch(
+    { shards, payload }: ShardsRequest,
+    deadlineMs: number,
+    abort: AbortController,
+  ): Promise<Uint8Array<ArrayBuffer>> {
+    const { clock } = this.#deps;
+    const endMs = clock.monotonicMs() + deadlineMs;
+    const pace = new Pace(clock, abort.signal, true);
+    const responses: Uint8Array[] = [];
+    for (const part of decodeBatch(payload)) {
+      if (pace.due) await pace.pause();
+      const leftMs = endMs - clock.monotonicMs();
+      if (leftMs <= 0) abort.abort(tooLong());
+      abort.signal.throwIfAborted();
+      responses.push(await this.#runOne({ shards, payload: part }, leftMs, abort));
+    }
+    return okResponse(encodeBatch(responses));
+  }
+
+  async #runOne(
+    { shards, payload }: ShardsRequest,
+    deadlineMs: number,
+    abort: AbortController,
+  ): Promise<Uint8Array<ArrayBuffer>> {
+    const { engine, hosted, view, clock, log } = this.#deps;
+    const own = hosted.view(shards);
+    const stop = (): void => abort.abort(tooLong());
+    let reads: ShardReads | undefined;
+    let timer = clock.after(deadlineMs, stop);
+    const context = {
+      engine,
+      startDeadline: (askedMs: number): void => {
+        if (askedMs <= 0 || askedMs >= deadlineMs) return;
+        timer.cancel();
+        timer = clock.after(askedMs, stop);
+      },
+      shards: own,
+      checkTable: (version: number): void => {
+        // Without a table, this worker cannot tell whether its data is complete.
+        if (view.table.version === 0) throw noTableError();
+        view.checkFresh(version, shards);
+      },
+      watchedShards: (storage: Storage): Storage => {
+        reads = new ShardReads(clock);
+        return reads.watch(storage);
+      },
+    };
+    const { placedSince, table } = view;
+    try {
+      const part = await execute(payload, context, abort.signal);
+      // The shards were not read at one instant, so a series that moved to another shard may have been seen in both.
+      if (view.placedSince !== placedSince) throw new StaleTableError(table.version, view.table.version);
+      return okResponse(part, own.unreadable, reads?.list);
+    } catch (error) {
+      if (!(error instanceof CodedError)) log.error({ err: errorText(error) }, 'an execution failed');
+      return errorResponse(error);
+    } finally {
+      timer.cancel();
+    }
+  }
+}

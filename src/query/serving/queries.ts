@@ -1,0 +1,222 @@
+/** Runs queries over the cluster in this worker, and turns results into what the control thread hands out. */
+
+import type { Clock } from '../../lib/base/index.ts';
+import { Labels, type Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import {
+  type CoordinatedResult,
+  Coordinator,
+  type ExternalSeries,
+  type ExternalSources,
+  inPieces,
+  isCacheable,
+  plannedReads,
+  type RangeCache,
+  type Replicas,
+  requestPastChanges,
+  retentionWarnings,
+  runBatch,
+  scopedSources,
+  selectSeries,
+} from '../distributed/index.ts';
+import {
+  type Engine,
+  ExecutionError,
+  type QueryValue,
+  type SelectRequest,
+  selectorsOf,
+} from '../promql/index.ts';
+import type { BatchResults, BatchSpec, QuerySpec, ResponseMessage, VectorResult } from './messages.ts';
+import { statsJson } from './query_stats.ts';
+import type { AskingQuery } from './remote_replicas.ts';
+import { responseJson } from './response_json.ts';
+
+/** Until the configuration is known: Prometheus' default evaluation interval. */
+const subqueryStepMsDefault = 60_000;
+
+export class Queries {
+  /** Set while `remote_read` is configured. */
+  externalSources: ExternalSources | undefined;
+  readonly #engine: Engine;
+  /** Follows the global evaluation interval. */
+  #subqueryStepMs = subqueryStepMsDefault;
+  readonly #replicasFor: (deadlineMs: number, query?: AskingQuery) => Replicas;
+
+  readonly #clock: Clock;
+  readonly #cache: RangeCache;
+
+  constructor(
+    engine: Engine,
+    replicasFor: (deadlineMs: number, query?: AskingQuery) => Replicas,
+    { clock, cache }: { readonly clock: Clock; readonly cache: RangeCache },
+  ) {
+    this.#engine = engine;
+    this.#clock = clock;
+    this.#cache = cache;
+    this.#replicasFor = replicasFor;
+  }
+
+  setSubqueryStep(stepMs: number): void {
+    this.#subqueryStepMs = stepMs;
+  }
+
+  /** Rejects with QueryError or IncompleteResultError. */
+  async answer(spec: QuerySpec, signal: AbortSignal): Promise<ResponseMessage> {
+    const result = await this.#run(spec, signal);
+    const { stats, infos, explain, nodes } = result;
+    const { value, isCut } = limited(result.value, spec.seriesMax);
+    const more = {
+      ...(spec.stats === undefined
+        ? {}
+        : { stats: { ...statsJson(stats, spec, spec.queueSeconds ?? 0), nodes } }),
+      ...(explain === undefined ? {} : { explain }),
+    };
+    const bytesMax = spec.limits.memoryMax ?? Number.POSITIVE_INFINITY;
+    const data = await responseJson({ value }, spec.instant, more, {
+      clock: this.#clock,
+      signal,
+      bytesMax,
+      charge: this.#engine.memoryFor({}),
+    });
+    const warnings = isCut ? [...result.warnings, 'results truncated due to limit'] : result.warnings;
+    return { data, warnings, infos, stats };
+  }
+
+  /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
+  async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorResult> {
+    const { value, warnings, isUnsettled, stats } = await this.#run(spec, signal);
+    const metrics = selectorsOf(this.#engine.parse(spec.expr)).map(({ matchers }) => metricNameOf(matchers));
+    const isNamed = metrics.every((name) => name !== undefined);
+    return { samples: vectorOf(value), warnings, isUnsettled, stats, ...(isNamed && { metrics }) };
+  }
+
+  /** The same for several queries that were small the last time. */
+  async vectors({ queries, ...spec }: BatchSpec, signal: AbortSignal): Promise<BatchResults> {
+    const { startMs, endMs, stepMs, instant, limits, partialResponse } = spec;
+    const replicas = this.#replicasFor(limits.timeoutMs, { ...spec, isSmall: true });
+    // Retention warnings and remote reads are worked out query by query.
+    const isPlain = (replicas.unevenRetention?.length ?? 0) === 0 && this.externalSources === undefined;
+    if (replicas.takesBatches !== true || !isPlain) return [];
+    const range = { startMs, endMs, stepMs, instant };
+    const shared = { range, limits, partialResponse, subqueryStepMs: this.#subqueryStepMs };
+    const deps = { engine: this.#engine, replicas, clock: this.#clock };
+    return (await runBatch(queries, shared, deps, signal)).map((outcome) => {
+      if (typeof outcome === 'string') return outcome;
+      const { value, warnings, isUnsettled, stats } = outcome;
+      return { samples: vectorOf(value), warnings, isUnsettled, stats };
+    });
+  }
+
+  async #run(spec: QuerySpec, signal: AbortSignal): Promise<CoordinatedResult> {
+    const replicas = this.#replicasFor(spec.limits.timeoutMs, spec);
+    const sources = scopedSources(this.externalSources, spec.scope);
+    const external = sources && (await sources(() => this.plannedReads(spec)));
+    const result = await this.#evaluate(spec, replicas, external, signal);
+    const { unevenRetention = [] } = replicas;
+    if (unevenRetention.length === 0) return result;
+    const reads = await this.plannedReads(spec);
+    return { ...result, warnings: [...result.warnings, ...retentionWarnings(unevenRetention, reads)] };
+  }
+
+  /** What the query selects, without reading anything. */
+  plannedReads(spec: QuerySpec): ReturnType<typeof plannedReads> {
+    const options = { limits: spec.limits, subqueryStepMs: this.#subqueryStepMs };
+    return plannedReads(this.#engine, this.#engine.parse(spec.expr), spec, options);
+  }
+
+  #evaluate(
+    spec: QuerySpec,
+    replicas: Replicas,
+    external: ExternalSeries | undefined,
+    signal: AbortSignal,
+  ): Promise<CoordinatedResult> {
+    const { expr, startMs, endMs, stepMs, instant, limits, partialResponse, explains = false } = spec;
+    const { timeoutMs, lookbackMs } = limits;
+    const coordinator = new Coordinator(this.#engine, replicas, this.#clock);
+    const tellsNodes = spec.stats !== undefined;
+    const countsSteps = spec.stats === 'steps';
+    const subqueryStepMs = this.#subqueryStepMs;
+    const evaluateRange = (fromMs: number, toMs: number): Promise<CoordinatedResult> => {
+      const range = { startMs: fromMs, endMs: toMs, stepMs, instant };
+      const query = {
+        expr,
+        range,
+        limits,
+        partialResponse,
+        subqueryStepMs,
+        countsSteps,
+        explains,
+        tellsNodes,
+        external,
+      };
+      return coordinator.run(query, signal);
+    };
+    const selections = this.#stepwiseSelections(spec);
+    if (selections === undefined) return evaluateRange(startMs, endMs);
+    const evaluate = (fromMs: number): Promise<CoordinatedResult> =>
+      inPieces({ startMs: fromMs, endMs, stepMs }, limits.memoryMax ?? 0, evaluateRange);
+    if (external !== undefined || spec.isFresh || !this.#cache.isOn) return evaluate(startMs);
+    // Replicas learn of a change at different times, so the cache must ask the same replicas that were read.
+    const { isNear = false } = replicas.assignment(undefined, selections);
+    return this.#cache.run(
+      {
+        key: `${isNear} ${lookbackMs} ${subqueryStepMs} ${JSON.stringify(spec.scope ?? [])} ${expr}`,
+        startMs,
+        endMs,
+        stepMs,
+      },
+      () => requestPastChanges(replicas, selections, timeoutMs, signal),
+      evaluate,
+    );
+  }
+
+  /** The selections of a query whose steps may be cached, or computed in pieces. */
+  #stepwiseSelections(spec: QuerySpec): (readonly Matcher[])[] | undefined {
+    // Statistics are about what was done for this answer.
+    if (spec.instant || spec.explains || spec.stats !== undefined) return undefined;
+    try {
+      const parsed = this.#engine.parse(spec.expr);
+      const selectors = selectorsOf(parsed);
+      return isCacheable(parsed) && selectors.length > 0
+        ? selectors.map(({ matchers }) => matchers)
+        : undefined;
+    } catch {
+      // The evaluation says what is wrong.
+      return undefined;
+    }
+  }
+
+  /** Raw series of the whole cluster. */
+  select(
+    request: SelectRequest,
+    limits: Parameters<typeof selectSeries>[2] & { readonly timeoutMs: number },
+    signal: AbortSignal,
+  ): ReturnType<typeof selectSeries> {
+    return selectSeries(this.#replicasFor(limits.timeoutMs), request, limits, signal);
+  }
+}
+
+const metricNameOf = (matchers: readonly Matcher[]): string | undefined =>
+  matchers.find(({ type, name }) => type === MatchType.Equal && name === metricNameLabel)?.value;
+
+function limited(value: QueryValue, seriesMax: number): { value: QueryValue; isCut: boolean } {
+  if (seriesMax <= 0) return { value, isCut: false };
+  if (value.type === 'vector' && value.labels.length > seriesMax) {
+    return { value: { ...value, labels: value.labels.slice(0, seriesMax) }, isCut: true };
+  }
+  if (value.type === 'matrix' && value.series.length > seriesMax) {
+    return { value: { ...value, series: value.series.slice(0, seriesMax) }, isCut: true };
+  }
+  return { value, isCut: false };
+}
+
+function vectorOf(value: QueryValue): VectorResult['samples'] {
+  if (value.type === 'vector') {
+    const { labels, values, histograms } = value;
+    return labels.map((each, i) => {
+      const histogram = histograms?.[i] ?? null;
+      return { labels: each, value: values[i] as number, ...(histogram === null ? {} : { histogram }) };
+    });
+  }
+  if (value.type === 'scalar') return [{ labels: Labels.empty, value: value.value }];
+  throw new ExecutionError('rule result is not a vector or scalar');
+}

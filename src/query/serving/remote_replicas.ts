@@ -1,0 +1,203 @@
+/** A query's access to the shards of the whole cluster: directly for this worker's own, over the peer channel for the rest. */
+
+import { placementShard } from '../../cluster/index.ts';
+import { assert, type Clock } from '../../lib/base/index.ts';
+import { compileScope, Labels, type Matcher } from '../../lib/model/index.ts';
+import type { ClusterView, HostedShards, PeerChannel } from '../../storage/shards/index.ts';
+import { noTableError } from '../../storage/shards/index.ts';
+import type { UnevenRetention } from '../distributed/index.ts';
+import {
+  type Assignment,
+  ExecuteKind,
+  type NearReplicas,
+  type NodeSet,
+  type OpenShards,
+  pinnedShards,
+  type Replicas,
+  type Selectors,
+  type SeriesPlacement,
+  type ShardsAt,
+  scopedShards,
+  withinScope,
+  withScope,
+} from '../distributed/index.ts';
+import type { QuerySpec } from './messages.ts';
+
+/** How long a query waits for a newer table before it tries again with what there is. */
+const newerTableMs = 1_000;
+
+const noNodes: NodeSet = new Set<string>();
+
+/** The shards of this worker's own stores. */
+class OwnShards implements NearReplicas {
+  readonly #view: ClusterView;
+  readonly #hosted: HostedShards;
+
+  readonly #scope: Selectors | undefined;
+
+  constructor(view: ClusterView, hosted: HostedShards, scope: Selectors | undefined) {
+    this.#scope = scope;
+    this.#view = view;
+    this.#hosted = hosted;
+  }
+
+  shardsOf({ nodeId, shards }: ShardsAt): readonly number[] {
+    return nodeId === this.#view.self ? this.#hosted.ownOf(shards) : [];
+  }
+
+  groups(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    spanMs?: number,
+  ): readonly (readonly number[])[] {
+    return this.#hosted.groups(shards, matchers, spanMs);
+  }
+
+  open(shards: readonly number[], tableVersion: number): OpenShards {
+    this.#view.checkFresh(tableVersion, shards);
+    const all = this.#hosted.view(shards);
+    return this.#scope === undefined ? all : scopedShards(all, this.#scope);
+  }
+}
+
+/** Details of the requesting query; absent for other reads. */
+export type AskingQuery = Partial<
+  Pick<QuerySpec, 'scope' | 'traceparent' | 'isTableOld' | 'startMs' | 'endMs' | 'stepMs' | 'limits'>
+> & {
+  /** It is known to be small, so its series need not be counted. */
+  readonly isSmall?: boolean;
+};
+
+/**
+ * Series times milliseconds that a small query looks at in the whole cluster at most: some two milliseconds of work. Others are read by the
+ * owners of their shards, so that all nodes have a share of it.
+ */
+const smallSeriesMs = 3e9;
+/** Series times steps, likewise: few series at thousands of steps are much work. */
+const smallSeriesSteps = 30_000;
+/** Series in memory say nothing of what is long past. */
+const recentMs = 3_600_000;
+
+interface Deps {
+  readonly view: ClusterView;
+  readonly hosted: HostedShards;
+  readonly clock: Clock;
+  readonly peers: PeerChannel;
+}
+
+export class RemoteReplicas implements Replicas {
+  readonly near: NearReplicas;
+  readonly unevenRetention: readonly UnevenRetention[];
+  readonly takesBatches = true;
+  readonly takesJoins = true;
+  readonly #view: ClusterView;
+  readonly #deps: Deps;
+  readonly #deadlineMs: number;
+  /** By the last assignment that was given. */
+  #isNear = false;
+  readonly #query: AskingQuery;
+  readonly #scope: Selectors | undefined;
+
+  constructor(deps: Deps, deadlineMs: number, query: AskingQuery = {}) {
+    this.#query = query;
+    this.#scope = query.scope && compileScope(query.scope);
+    assert(this.#scope?.length !== 0, 'a scope has a selector');
+    this.unevenRetention = deps.hosted.unevenRetention;
+    this.near = new OwnShards(deps.view, deps.hosted, this.#scope);
+    this.#view = deps.view;
+    this.#deps = deps;
+    this.#deadlineMs = deadlineMs;
+  }
+
+  /** Throws CodedError `shard_unavailable` while this node knows no table: an empty answer would pass for a whole one. */
+  assignment(
+    silent?: ReadonlyMap<string, unknown>,
+    selections?: readonly (readonly Matcher[])[],
+  ): Assignment {
+    if (this.#view.table.version === 0) throw noTableError();
+    const assignment = this.#assignment(silent, selections);
+    this.#isNear = assignment.isNear === true || this.#query.isSmall === true;
+    return this.#query.isTableOld === true ? { ...assignment, isFrozen: true } : assignment;
+  }
+
+  #assignment(
+    silent: ReadonlyMap<string, unknown> | undefined,
+    selections: readonly (readonly Matcher[])[] | undefined,
+  ): Assignment {
+    if (silent !== undefined && silent.size > 0) return this.#view.assignmentWithout(silent);
+    const { nearAssignment: near } = this.#view;
+    return this.#isSmall(near, selections) ? near : this.#view.assignment;
+  }
+
+  /** Estimated from this thread's shards, since targets are spread evenly. */
+  #isSmall(near: Assignment, selections: readonly (readonly Matcher[])[] | undefined): boolean {
+    if (selections === undefined) return false;
+    if (this.#query.isSmall === true) return true;
+    const { hosted, clock } = this.#deps;
+    const { startMs, endMs, stepMs = 0, limits } = this.#query;
+    if (startMs === undefined || endMs === undefined || limits === undefined) return false;
+    // One node reads all of a single target anyway, so that may as well be this one.
+    if (pinnedShards(selections, this)?.size === 1) return true;
+    if (endMs < clock.nowMs() - recentMs) return false;
+    const here = near.whole.find(({ nodeId }) => nodeId === this.#view.self);
+    const own = here === undefined ? [] : hosted.ownOf(here.shards);
+    const steps = stepMs > 0 ? (endMs - startMs) / stepMs + 1 : 1;
+    const seriesMax =
+      Math.min(smallSeriesMs / (endMs - startMs + limits.lookbackMs), smallSeriesSteps / steps) *
+      (own.length / this.#view.table.shards.length);
+    let series = 0;
+    const scope = this.#scope;
+    const sets = scope === undefined ? selections : selections.flatMap((one) => withinScope(one, scope));
+    for (const matchers of sets) series += hosted.seriesCount(own, matchers);
+    return selections.length > 0 && own.length > 0 && series <= seriesMax;
+  }
+
+  shardOfTarget(job: string, instance: string): number | undefined {
+    const { shards, placement } = this.#view.table;
+    if (placement?.jobs.some((one) => one.job === job) === true) return undefined;
+    return placementShard(Labels.fromRecord({ job, instance }), shards.length);
+  }
+
+  placement(): SeriesPlacement {
+    const { placement } = this.#view.table;
+    const mixed = placement?.jobs.filter(({ mixedUntilMs }) => mixedUntilMs > 0) ?? [];
+    return {
+      since: placement?.since ?? 0,
+      mixed,
+      labels: placement?.jobs.flatMap(({ labels }) => labels) ?? [],
+    };
+  }
+
+  async execute(
+    at: ShardsAt,
+    kind: string,
+    payload: Uint8Array,
+    signal: AbortSignal,
+  ): Promise<readonly Uint8Array[]> {
+    const { clock, peers } = this.#deps;
+    const { nodeId, shards } = at;
+    const startMs = clock.monotonicMs();
+    const execution = {
+      nodeId,
+      shards,
+      kind,
+      payload: this.#scope === undefined ? payload : withScope(payload, this.#scope),
+      deadlineMs: this.#deadlineMs,
+      isReplaceable: this.#view.hasReplicas(nodeId, shards, noNodes),
+      traceparent: this.#query.traceparent,
+    };
+    const responses = await peers.execute(execution, { signal });
+    const isLittle = (this.#isNear && kind !== ExecuteKind.Batch) || kind === ExecuteKind.PastChanges;
+    if (isLittle && at.nodeId !== this.#view.self)
+      this.#view.notePace(at.nodeId, clock.monotonicMs() - startMs);
+    return responses;
+  }
+
+  avoid({ nodeId, shards }: ShardsAt, silent: NodeSet): boolean {
+    return this.#view.avoid(nodeId, shards, silent);
+  }
+
+  newerTable(version: number, signal: AbortSignal): Promise<void> {
+    return this.#view.table.version > version ? Promise.resolve() : this.#view.changed(newerTableMs, signal);
+  }
+}

@@ -1,0 +1,113 @@
+/** Applies the access file and the tenant headers to every request of a listener, and audits changes. */
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { CodedError } from '../../lib/base/index.ts';
+import {
+  auditNotes,
+  grantPermit,
+  isSameOrigin,
+  Params,
+  plainError,
+  type Role,
+  type RouteAccess,
+} from '../api/index.ts';
+import { type Access, anonymousName } from './access_file.ts';
+import type { AuditLog } from './audit_log.ts';
+import type { Authenticator, Caller } from './authenticator.ts';
+import { Denial } from './denial.ts';
+import { everybody, permitFor, type Tenancy } from './permits.ts';
+import type { Sessions } from './sessions.ts';
+import { hasTenantHeader, namedTenants } from './tenants.ts';
+
+export interface AccessControl {
+  /** Undefined without an access file. */
+  readonly access: () => Access | undefined;
+  /** The tenant label of the policy in force. Throws CodedError `unavailable` while that is not known yet. */
+  readonly tenantLabel: () => string | undefined;
+  /** Whether every member applies a scope to the reads that it serves for others. */
+  readonly canRestrict: () => boolean;
+  readonly authenticator: Authenticator;
+  readonly sessions: Sessions;
+  readonly audit: AuditLog;
+}
+
+const undeclared: RouteAccess = { role: 'admin', isScoped: false };
+
+/** Call before any route is added. */
+export function controlAccess(app: FastifyInstance, control: AccessControl): void {
+  const callers = new WeakMap<FastifyRequest, Caller>();
+  app.addHook('onRequest', async (request, reply) => {
+    const { role, isScoped } = request.routeOptions.config.access ?? undeclared;
+    const access = control.access();
+    if (request.is404 || role === 'anyone' || (access === undefined && !hasTenantHeader(request.headers)))
+      return undefined;
+    try {
+      const caller = access && (await control.authenticator.caller(access, request));
+      if (caller !== undefined) {
+        callers.set(request, caller);
+        assertIntended(request, caller, role);
+      }
+      const user = caller ?? everybody;
+      const needsLabel = hasTenantHeader(request.headers) || user.grants.some(({ tenants }) => tenants);
+      const label = needsLabel ? control.tenantLabel() : undefined;
+      const tenancy: Tenancy = { label, named: label === undefined ? [] : namedTenants(request.headers) };
+      const permit = permitFor(user, { role, isScoped }, tenancy);
+      if (permit.scope !== undefined && role !== 'writer' && !control.canRestrict())
+        throw new Denial(503, 'restricted reads need a started node, and every member to run release 0.3.0');
+      grantPermit(request, permit);
+      return undefined;
+    } catch (error) {
+      return sendDenial(reply, error instanceof CodedError ? new Denial(503, error.message) : error, control);
+    }
+  });
+  // Unlike onResponse, this also runs if the client has disconnected.
+  app.addHook('onSend', (request, reply, _payload, done) => {
+    const caller = callers.get(request);
+    if (caller !== undefined) auditRequest(control.audit, request, caller, reply.statusCode);
+    done();
+  });
+}
+
+/** Another site can make a browser send its cookie, certificate or password, but must not change anything with it. */
+function assertIntended(request: FastifyRequest, { credential }: Caller, role: Role): void {
+  const isAmbient = credential !== 'bearer' && credential !== 'none';
+  if (isAmbient && role !== 'viewer' && request.method !== 'GET' && !isSameOrigin(request))
+    throw new Denial(403, 'cross-origin browser requests cannot make changes');
+}
+
+/** Rethrows anything but a Denial. */
+export function sendDenial(
+  reply: FastifyReply,
+  error: unknown,
+  { authenticator }: AccessControl,
+): FastifyReply {
+  if (!(error instanceof Denial)) throw error;
+  if (error.status === 401) {
+    // A Basic challenge would open the browser's own dialog over the UI's login form.
+    const offersBasic = authenticator.hasPasswords && reply.request.headers['x-requested-with'] === undefined;
+    reply.header('www-authenticate', `${offersBasic ? 'Basic' : 'Bearer'} realm="Torchring"`);
+  }
+  if (error.status === 503) reply.header('retry-after', '1');
+  return plainError(reply, error.status, error.message);
+}
+
+function auditRequest(
+  audit: AuditLog,
+  request: FastifyRequest,
+  { name = anonymousName }: Caller,
+  status: number,
+): void {
+  const note = auditNotes.get(request);
+  const action = note?.action ?? request.routeOptions.config.access?.action;
+  // Anyone can send requests without a credential, so their refusals are not recorded.
+  if (action === undefined || status === 401) return;
+  const params = Params.of(request);
+  const given = ['id', 'match[]', 'start', 'end', 'gone'].flatMap((key) =>
+    params.all(key).map((value) => `${key}=${value}`),
+  );
+  const outcome = status < 400 && note?.hasFailed !== true ? 'done' : status === 403 ? 'denied' : 'failed';
+  const clientIP = (request.ip ?? '').replace(/^::ffff:/, '');
+  audit.record(
+    { user: name, action, subject: note?.subject ?? given.join(' '), outcome, status, clientIP },
+    note?.isRepeated,
+  );
+}

@@ -1,0 +1,164 @@
+/** The file of `--web.access.file`: who the users are, and what each may do. */
+import { dirname } from 'node:path';
+import { parse } from 'yaml';
+import { errorText } from '../../lib/base/index.ts';
+import {
+  ConfigError,
+  type Decoder,
+  decode,
+  decodeYaml,
+  type Fields,
+  findPlace,
+  type Report,
+} from '../../lib/config/index.ts';
+import type { SeriesScope } from '../../lib/model/index.ts';
+import { selectorField } from '../../storage/policy/index.ts';
+import { type Role, roles } from '../api/index.ts';
+import { tenantProblem } from './tenants.ts';
+import { sha256 } from './tokens.ts';
+
+const { checked, field, filePath, list, object, oneOf, optional, string } = decode;
+
+export const anonymousName = 'anonymous';
+const emptyList = 'the list is empty; remove the field to allow everything';
+
+/** A role, over all series or over some. */
+export interface Grant {
+  readonly role: Role | undefined;
+  readonly selectors?: SeriesScope | undefined;
+  readonly tenants?: readonly string[] | undefined;
+}
+
+export interface UserEntry extends Grant {
+  readonly name: string;
+  /** Empty for a user whose name the web configuration proves. */
+  readonly tokenSha256: string;
+}
+
+export interface OidcSettings {
+  readonly issuer: string;
+  readonly clientId: string;
+  readonly clientSecretFile: string;
+  readonly groupsClaim: string;
+  readonly groups: readonly (Grant & { readonly name: string })[];
+}
+
+export interface AccessFile {
+  readonly anonymous: Role | 'none' | undefined;
+  readonly users: readonly UserEntry[];
+  readonly oidc: OidcSettings | undefined;
+}
+
+export interface Access extends AccessFile {
+  /** Empty for a public client. */
+  readonly oidcSecret: string;
+}
+
+const grantFields: Fields<Grant & { name: string }> = {
+  name: field('name', string),
+  role: field('role', oneOf(roles)),
+  selectors: field('selectors', nonEmpty(list(selectorField, { nullItem: 'a selector is missing' }))),
+  tenants: field(
+    'tenants',
+    nonEmpty(list(checked(string, tenantProblem), { nullItem: 'a tenant is missing' })),
+  ),
+};
+
+/** An empty restriction must not pass for none. */
+function nonEmpty<T>(items: Decoder<readonly T[]>): Decoder<readonly T[] | undefined> {
+  const checkedItems = checked(items, ({ length }) => (length === 0 ? emptyList : undefined));
+  return optional(checkedItems);
+}
+
+function checkGrant({ name, role, selectors, tenants }: Grant & { name: string }, report: Report): void {
+  if (name === '') report('name is required');
+  if (role === undefined) report(`role is required: one of ${roles.join(', ')}`);
+  if (role === 'admin' && (selectors ?? tenants) !== undefined)
+    report('an admin cannot be restricted by selectors or tenants', 'role');
+}
+
+const tokenSha256 = decode.fromText('', (text) => {
+  // The value is not quoted, since it may be a token that was pasted by mistake.
+  if (!/^[0-9a-f]{64}$/i.test(text))
+    throw new Error('expected 64 hexadecimal digits, as `torchring access token` prints');
+  if (text.toLowerCase() === sha256('')) throw new Error('this is the hash of an empty token');
+  return text.toLowerCase();
+});
+
+const user = object<UserEntry>(
+  { ...grantFields, tokenSha256: field('token_sha256', tokenSha256) },
+  (entry, report) => {
+    checkGrant(entry, report);
+    if (entry.name === anonymousName) report(`the name ${anonymousName} is reserved`, 'name');
+  },
+);
+
+const oidc = object<OidcSettings>(
+  {
+    issuer: field('issuer', string),
+    clientId: field('client_id', string),
+    clientSecretFile: field('client_secret_file', filePath),
+    groupsClaim: field('groups_claim', string, 'groups'),
+    groups: field('groups', list(object(grantFields, checkGrant), { nullItem: 'a group is missing' })),
+  },
+  ({ issuer, clientId, groups }, report) => {
+    const url = URL.parse(issuer);
+    const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url?.hostname ?? '');
+    if (url?.protocol !== 'https:' && !(url?.protocol === 'http:' && isLoopback))
+      report('issuer must be an https URL, or an http URL of this machine', 'issuer');
+    if (clientId === '') report('client_id is required');
+    if (groups.length === 0) report('groups is required: only members of the listed groups may log in');
+  },
+);
+
+const accessFile = object<AccessFile>({
+  anonymous: field('anonymous', oneOf([...roles, 'none'] as const)),
+  users: field('users', list(user, { nullItem: 'a user is missing' })),
+  oidc: field('oidc', optional(oidc)),
+});
+
+/** Problems that involve several entries, or a field that the decoder reads as absent. */
+function crossProblems(text: string, { anonymous, users, oidc: settings }: AccessFile): [string, string][] {
+  const problems: [string, string][] = [];
+  if (anonymous === undefined && users.length === 0 && settings === undefined)
+    problems.push(['', 'the file admits nobody; set anonymous, users or oidc']);
+  const tokens = users.map((entry) => entry.tokenSha256 || `name ${entry.name}`);
+  for (const [at, token] of tokens.entries()) {
+    const first = tokens.indexOf(token);
+    if (first < at) problems.push([`users[${at}]`, `the same credential identifies users[${first}]`]);
+  }
+  const entries = [
+    ...users.map((grant, at) => [`users[${at}]`, grant] as const),
+    ...(settings?.groups ?? []).map((grant, at) => [`oidc.groups[${at}]`, grant] as const),
+  ];
+  const written = parse(text, { merge: true, uniqueKeys: false, logLevel: 'silent' }) ?? {};
+  const rawEntries: unknown[] = [...(written.users ?? []), ...(written.oidc?.groups ?? [])];
+  for (const [at, [path]] of entries.entries()) {
+    for (const name of ['selectors', 'tenants'])
+      if ((rawEntries[at] as Record<string, unknown>)[name] === null)
+        problems.push([`${path}.${name}`, emptyList]);
+  }
+  return problems;
+}
+
+/** `users[2].role` as `['users', 2, 'role']`. */
+const stepsOf = (path: string): (string | number)[] =>
+  (path.match(/\w+/g) ?? []).map((step) => (/^\d+$/.test(step) ? Number(step) : step));
+
+/** Rejects with ConfigError, or with the reader's error for the file itself. */
+export async function loadAccess(file: string, readText: (path: string) => Promise<string>): Promise<Access> {
+  const text = await readText(file);
+  const { value } = decodeYaml(text, accessFile, { file, directory: dirname(file) });
+  const problems = crossProblems(text, value);
+  let oidcSecret = '';
+  try {
+    if (value.oidc?.clientSecretFile) oidcSecret = (await readText(value.oidc.clientSecretFile)).trim();
+  } catch (error) {
+    problems.push(['oidc.client_secret_file', errorText(error)]);
+  }
+  if (problems.length === 0) return { ...value, oidcSecret };
+  throw new ConfigError(
+    file,
+    problems.map(([path, message]) => ({ ...findPlace(text, stepsOf(path)), field: path, message })),
+  );
+}

@@ -1,0 +1,149 @@
+/** `/api/v1/access`: logging in and out, the present user, and the audit log. Served beside every copy of the UI. */
+import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
+import { scopeText } from '../../lib/model/index.ts';
+import {
+  isSameOrigin,
+  needs,
+  Params,
+  parseForm,
+  plainError,
+  plainErrorHandler,
+  roles,
+  sendData,
+} from '../api/index.ts';
+import { type AccessControl, sendDenial } from './access_control.ts';
+import type { Access } from './access_file.ts';
+import type { Identity } from './authenticator.ts';
+import { loginCookie, originOf, readCookie, sessionCookie, setCookie } from './cookies.ts';
+import { Denial } from './denial.ts';
+import type { PendingLogin } from './oidc.ts';
+import { includes } from './permits.ts';
+import { sessionLifetimeMs } from './sessions.ts';
+
+const formBytesMax = 16 * 1024;
+const loginLifetimeMs = 10 * 60_000;
+const auditEntriesDefault = 1_000;
+const callbackPath = '/api/v1/access/oidc/callback';
+
+export interface AccessRoutesOptions {
+  readonly control: AccessControl;
+  /** `--web.external-url`, without a trailing slash. If it is empty or a path, the request's origin is used. */
+  readonly externalUrl: string;
+  /** The path of the UI that is served beside these routes. */
+  readonly uiPrefix: string;
+}
+
+export const accessRoutes: FastifyPluginAsync<AccessRoutesOptions> = async (app, options) => {
+  const { control } = options;
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser(
+    '*',
+    { parseAs: 'string', bodyLimit: formBytesMax },
+    async (_request: FastifyRequest, body: string) => parseForm(body),
+  );
+  app.setErrorHandler((error, request, reply) =>
+    error instanceof Denial ? sendDenial(reply, error, control) : plainErrorHandler(error, request, reply),
+  );
+  app.addHook('onRequest', async (request, reply) => {
+    reply.header('cache-control', 'no-store');
+    if (request.method === 'POST' && !isSameOrigin(request))
+      throw new Denial(403, 'cross-origin browser requests cannot log in or out');
+  });
+  app.get('/session', needs.nothing, async (request, reply) =>
+    sendData(reply, await sessionView(control, request)),
+  );
+  app.post('/login', needs.nothing, async (request, reply) => {
+    const params = Params.of(request);
+    const identity = await control.authenticator.identify(
+      accessOf(control),
+      params.text('user') ?? '',
+      params.text('secret') ?? '',
+    );
+    // An ID token expires sooner than a session would.
+    if (identity === undefined || identity.via === 'oidc')
+      throw new Denial(401, 'the token or password is wrong');
+    await logIn(control, reply, identity);
+    return reply.code(204).send();
+  });
+  app.post('/logout', needs.nothing, async (request, reply) => {
+    const token = readCookie(request, sessionCookie);
+    if (token !== undefined) await control.sessions.end(token);
+    setCookie(reply, sessionCookie, '', 0);
+    return reply.code(204).send();
+  });
+  app.get('/audit', needs.admin(), async (request, reply) => {
+    const limit = Params.of(request).text('limit') ?? String(auditEntriesDefault);
+    if (!/^[1-9]\d*$/.test(limit)) return plainError(reply, 400, 'limit must be a positive number');
+    return sendData(reply, await control.audit.list(Number(limit)));
+  });
+  registerOidc(app, options);
+};
+
+function accessOf(control: AccessControl): Access {
+  const access = control.access();
+  if (access === undefined)
+    throw new Denial(400, 'this node has no --web.access.file, so no login is needed');
+  return access;
+}
+
+async function logIn(control: AccessControl, reply: FastifyReply, identity: Identity): Promise<void> {
+  const user = control.authenticator.userOf(accessOf(control), identity);
+  if (user?.grants.some(({ role }) => includes(role, 'viewer')) !== true)
+    throw new Denial(403, `user ${user?.name} lacks the role viewer`);
+  setCookie(reply, sessionCookie, await control.sessions.begin(identity), sessionLifetimeMs);
+}
+
+async function sessionView(control: AccessControl, request: FastifyRequest): Promise<object> {
+  const access = control.access();
+  if (access === undefined) return { enabled: false, user: null, roles, restrictions: [] };
+  const { name, grants, credential } = await control.authenticator.caller(access, request);
+  const reading = grants.filter(({ role }) => includes(role, 'viewer'));
+  const restrictions = reading.map(({ selectors, tenants }) =>
+    [selectors && scopeText(selectors), tenants && `tenant ${tenants.join(' or ')}`]
+      .filter((part) => part)
+      .join(' in '),
+  );
+  return {
+    enabled: true,
+    user: credential === 'none' ? null : name,
+    credential,
+    roles: roles.filter((role) => grants.some((grant) => includes(grant.role, role))),
+    restrictions: restrictions.includes('') ? [] : restrictions,
+    hasPasswords: control.authenticator.hasPasswords,
+    hasOidc: access.oidc !== undefined,
+  };
+}
+
+function registerOidc(app: FastifyInstance, { control, externalUrl, uiPrefix }: AccessRoutesOptions): void {
+  app.get('/oidc/login', needs.nothing, async (request, reply) => {
+    const base = /^https?:/.test(externalUrl) ? externalUrl : originOf(request) + (externalUrl || uiPrefix);
+    const provider = await control.authenticator.provider(accessOf(control));
+    const { url, pending } = await provider.begin(base + callbackPath);
+    const page = Params.of(request).text('page') ?? '';
+    const kept = Buffer.from(JSON.stringify({ ...pending, page: page.length < 2_000 ? page : '' }));
+    setCookie(reply, loginCookie, kept.toString('base64url'), loginLifetimeMs);
+    return reply.redirect(url);
+  });
+  app.get('/oidc/callback', needs.nothing, async (request, reply) => {
+    const { page, ...pending } = pendingLogin(request);
+    setCookie(reply, loginCookie, '', 0);
+    const provider = await control.authenticator.provider(accessOf(control));
+    await logIn(control, reply, await provider.finish(pending, request.url.replace(/^[^?]*/, '')));
+    // Relative, so that it stays on this site and works behind a proxy that rewrites paths.
+    return reply.redirect(`../../../../${/^[a-z][\x21-\x7e]*$/.test(page) ? page : ''}`);
+  });
+}
+
+function pendingLogin(request: FastifyRequest): PendingLogin & { readonly page: string } {
+  try {
+    const kept = JSON.parse(Buffer.from(readCookie(request, loginCookie) ?? '', 'base64url').toString());
+    if (['state', 'nonce', 'verifier', 'redirectUri', 'page'].every((key) => typeof kept[key] === 'string'))
+      return kept;
+  } catch {
+    // Reported below.
+  }
+  throw new Denial(
+    400,
+    'this login has expired, or began at another host than --web.external-url; open the UI and log in again',
+  );
+}

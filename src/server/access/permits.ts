@@ -1,0 +1,98 @@
+/** Decides what a user may do on a route. Pure. */
+
+import { type MatcherSpec, MatchType, type SeriesScope } from '../../lib/model/index.ts';
+import type { Permit, Role, RouteAccess } from '../api/index.ts';
+import { anonymousName, type Grant } from './access_file.ts';
+import { Denial } from './denial.ts';
+
+export interface User {
+  /** Undefined without an access file. */
+  readonly name: string | undefined;
+  /** One for each entry or group that applies. They add up. */
+  readonly grants: readonly Grant[];
+}
+
+/** The caller on a node without an access file. */
+export const everybody: User = { name: undefined, grants: [{ role: 'admin' }] };
+
+export interface Tenancy {
+  /** The policy's tenant label, if it has one. */
+  readonly label: string | undefined;
+  /** From the request's header. */
+  readonly named: readonly string[];
+}
+
+export const includes = (role: Role | undefined, needed: Role): boolean =>
+  role === needed || role === 'admin' || (role === 'responder' && needed === 'viewer');
+
+/** Throws Denial. */
+export function permitFor(
+  user: User,
+  { role, isScoped }: RouteAccess & { role: Role },
+  tenancy: Tenancy,
+): Permit {
+  const { name } = user;
+  const grants = user.grants.filter((grant) => includes(grant.role, role));
+  if (grants.length === 0) {
+    if (name === anonymousName) throw new Denial(401, `a credential with the role ${role} is required`);
+    throw new Denial(403, `user ${name} lacks the role ${role}`);
+  }
+  const named = role === 'writer' ? writtenTenants(user, grants, tenancy) : tenancy.named;
+  const foreign = named.find((tenant) => !grants.some((grant) => grant.tenants?.includes(tenant) ?? true));
+  if (foreign !== undefined) throw new Denial(403, `user ${name} may not use the tenant ${foreign}`);
+
+  const scope = scopeOf(grants, { ...tenancy, named });
+  if (scope !== undefined && !isScoped)
+    throw new Denial(
+      403,
+      'this endpoint covers all series, so it is refused to a restricted user and with a tenant header',
+    );
+  const caller = [name, named.join('|')].filter((part) => part).join(' as tenant ') || undefined;
+  const [value] = named;
+  const { label } = tenancy;
+  const tenant =
+    role === 'writer' && label !== undefined && value !== undefined ? { label, value } : undefined;
+  return {
+    ...(name !== undefined && { user: name }),
+    ...(caller !== undefined && { caller }),
+    ...(scope && { scope }),
+    ...(tenant && { tenant }),
+  };
+}
+
+/** A write has one tenant. A writer with only one need not name it. */
+function writtenTenants({ name }: User, grants: readonly Grant[], { named }: Tenancy): readonly string[] {
+  if (named.length > 1) throw new Denial(400, 'a write must name one tenant, not several');
+  if (named.length === 1 || grants.some(({ tenants }) => tenants === undefined)) return named;
+  const own = [...new Set(grants.flatMap(({ tenants = [] }) => tenants))];
+  if (own.length > 1)
+    throw new Denial(400, `user ${name} has several tenants; name one in the X-Scope-OrgID header`);
+  return own;
+}
+
+/** Undefined if the grants allow all series. */
+function scopeOf(grants: readonly Grant[], { label, named }: Tenancy): SeriesScope | undefined {
+  const scope = grants.flatMap(({ selectors = [[]], tenants }) => {
+    const allowed = named.length === 0 ? tenants : named.filter((one) => tenants?.includes(one) ?? true);
+    if (allowed === undefined) return selectors;
+    if (label === undefined)
+      throw new Denial(
+        503,
+        'this user is limited to tenants, but the policy in force has no tenants section',
+      );
+    return allowed.length === 0
+      ? []
+      : selectors.map((selector) => [...selector, tenantMatcher(label, allowed)]);
+  });
+  return scope.some(({ length }) => length === 0) ? undefined : scope;
+}
+
+function tenantMatcher(name: string, tenants: readonly string[]): MatcherSpec {
+  const [only, second] = tenants;
+  if (only !== undefined && second === undefined) return { type: MatchType.Equal, name, value: only };
+  return {
+    type: MatchType.Regexp,
+    name,
+    value: tenants.map((one) => one.replace(/[.*()]/g, '\\$&')).join('|'),
+  };
+}

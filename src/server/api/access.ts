@@ -1,0 +1,77 @@
+/** What each route requires of its caller, and what the caller may then do. `src/server/access` enforces it. */
+import type { FastifyRequest } from 'fastify';
+import type { SeriesScope } from '../../lib/model/index.ts';
+
+export const roles = ['viewer', 'responder', 'writer', 'admin'] as const;
+export type Role = (typeof roles)[number];
+
+export interface RouteAccess {
+  readonly role: Role | 'anyone';
+  /** The route applies `Permit.scope` and `Permit.tenant`. Any other route is refused to a restricted caller. */
+  readonly isScoped: boolean;
+  /** The name of the change in the audit log. */
+  readonly action?: string;
+}
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    access?: RouteAccess;
+  }
+}
+
+type RouteOptions = { readonly config: { readonly access: RouteAccess } };
+
+const route = (access: RouteAccess): RouteOptions => ({ config: { access } });
+
+/** Route options that declare its access. A route without them is served to admins only, and fails a test. */
+export const needs: {
+  readonly nothing: RouteOptions;
+  /** Reads that are filtered by the caller's scope, or that reveal nothing about series. */
+  readonly viewer: RouteOptions;
+  /** Reads that cannot be filtered, such as the configuration. */
+  readonly fullViewer: RouteOptions;
+  readonly writer: RouteOptions;
+  readonly responder: (action: string) => RouteOptions;
+  readonly admin: (action?: string) => RouteOptions;
+} = {
+  nothing: route({ role: 'anyone', isScoped: false }),
+  viewer: route({ role: 'viewer', isScoped: true }),
+  fullViewer: route({ role: 'viewer', isScoped: false }),
+  writer: route({ role: 'writer', isScoped: true }),
+  responder: (action) => route({ role: 'responder', isScoped: true, action }),
+  admin: (action) => route({ role: 'admin', isScoped: false, ...(action === undefined ? {} : { action }) }),
+};
+
+/** Plain data, which is passed on to workers. */
+export interface Permit {
+  /** The authenticated user, if any. */
+  readonly user?: string | undefined;
+  /** Who asks, for the query queue and query activity: the user, the tenant or both. */
+  readonly caller?: string | undefined;
+  /** The series that the caller may read or write. Absent: all. */
+  readonly scope?: SeriesScope | undefined;
+  /** For writes: the label to set on every series. */
+  readonly tenant?: { readonly label: string; readonly value: string } | undefined;
+}
+
+const permits = new WeakMap<FastifyRequest, Permit>();
+const unrestricted: Permit = {};
+
+export const permitOf = (request: FastifyRequest): Permit => permits.get(request) ?? unrestricted;
+
+export function grantPermit(request: FastifyRequest, permit: Permit): void {
+  permits.set(request, permit);
+}
+
+/** Adds to a request's entry in the audit log. */
+export interface AuditNote {
+  /** Replaces the route's action. */
+  readonly action?: string;
+  readonly subject?: string;
+  /** The change failed, although the response has a successful status. */
+  readonly hasFailed?: boolean;
+  /** One of many requests of the same job, which share an entry. */
+  readonly isRepeated?: boolean;
+}
+
+export const auditNotes: WeakMap<FastifyRequest, AuditNote> = new WeakMap();

@@ -1,0 +1,172 @@
+/** The Alertmanager API as one caller may use it: alerts and silences outside their scope do not exist for them. */
+import { CodedError } from '../../../lib/base/index.ts';
+import {
+  isWithinScope,
+  Labels,
+  Matcher,
+  MatchType,
+  type SeriesScope,
+  scopeTest,
+  scopeText,
+} from '../../../lib/model/index.ts';
+import type { Permit } from '../access.ts';
+import type { AlertmanagerBackend, AlertsQuery } from '../backend.ts';
+import { ApiError } from '../errors.ts';
+
+export type PermittedAlertmanager = Omit<AlertmanagerBackend, 'status' | 'receivers' | 'reload'>;
+
+interface Alert {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly fingerprint?: string;
+  readonly status?: unknown;
+}
+
+interface Attempt {
+  readonly error?: string;
+  readonly message?: string;
+}
+
+interface WithDeliveries extends Alert {
+  readonly deliveries: readonly Attempt[];
+}
+
+/** An alert group, or a record of the notification history. */
+interface WithAlerts extends Attempt {
+  readonly alerts: readonly Alert[];
+  readonly routeLabels?: unknown;
+}
+
+interface Silence {
+  readonly id?: unknown;
+  readonly matchers: readonly Readonly<Record<string, unknown>>[];
+}
+
+const everyAlert: AlertsQuery = {
+  active: true,
+  silenced: true,
+  inhibited: true,
+  unprocessed: true,
+  muted: true,
+  filter: [],
+  receiverMatchers: [],
+};
+
+const forbidden = (message: string): ApiError => new ApiError('bad_data', message, { status: 403 });
+
+export function withPermit(backend: AlertmanagerBackend, permit: Permit): PermittedAlertmanager {
+  const { scope, user } = permit;
+  const postSilence = (silence: unknown): ReturnType<AlertmanagerBackend['postSilence']> =>
+    backend.postSilence(user === undefined ? silence : { ...(silence as object), createdBy: user });
+  const all: PermittedAlertmanager = {
+    alerts: (query) => backend.alerts(query),
+    alertGroups: (query) => backend.alertGroups(query),
+    alertDelivery: (query) => backend.alertDelivery(query),
+    notifications: (query) => backend.notifications(query),
+    postAlerts: (alerts) => backend.postAlerts(admitAlerts(alerts as Alert[], permit)),
+    postCanaryAlerts: (alerts) => backend.postCanaryAlerts(admitAlerts(alerts as Alert[], permit)),
+    silences: (filter) => backend.silences(filter),
+    silence: (id) => backend.silence(id),
+    postSilence,
+    expireSilence: (id) => backend.expireSilence(id),
+  };
+  return scope === undefined ? all : { ...all, ...scopedAlerts(all, scope), ...scopedSilences(all, scope) };
+}
+
+function admitAlerts(alerts: readonly Alert[], { scope, tenant }: Permit): readonly Alert[] {
+  const admitted =
+    tenant === undefined
+      ? alerts
+      : alerts.map((alert) => ({ ...alert, labels: { ...alert.labels, [tenant.label]: tenant.value } }));
+  if (scope === undefined) return admitted;
+  const isInScope = scopeTest(scope);
+  const outside = admitted.findIndex(({ labels }) => !isInScope(Labels.fromRecord(labels)));
+  if (outside >= 0) throw forbidden(`alert ${outside} is outside your selectors ${scopeText(scope)}`);
+  return admitted;
+}
+
+function scopedAlerts(all: PermittedAlertmanager, scope: SeriesScope): Partial<PermittedAlertmanager> {
+  const isInScope = scopeTest(scope);
+  const visible = <T extends Alert>(alerts: unknown): T[] =>
+    (alerts as T[]).filter(({ labels }) => isInScope(Labels.fromRecord(labels)));
+  const withVisible = (groups: unknown): WithAlerts[] =>
+    (groups as WithAlerts[])
+      .map((group) => ({ ...group, alerts: visible(group.alerts) }))
+      .filter(({ alerts }) => alerts.length > 0);
+  // A fingerprint can be computed from guessed labels, so a search for another's alert must find nothing.
+  const isOwn = async (fingerprint: string, records: readonly WithAlerts[]): Promise<boolean> => {
+    const isIt = (alert: Alert): boolean => alert.fingerprint === fingerprint;
+    return (
+      records.some(({ alerts }) => alerts.some(isIt)) || visible(await all.alerts(everyAlert)).some(isIt)
+    );
+  };
+  return {
+    alerts: async (query) => visible(await all.alerts(query)),
+    // Route labels are templates over all alerts of the group.
+    alertGroups: async (query) =>
+      withVisible(await all.alertGroups(query)).map(({ routeLabels: _, ...group }) => group),
+    alertDelivery: async (query) =>
+      visible<WithDeliveries>(await all.alertDelivery(query)).map((alert) => ({
+        ...alert,
+        deliveries: alert.deliveries.map(withoutError),
+      })),
+    async notifications(query) {
+      const records = withVisible(await all.notifications({ ...query, limit: Number.POSITIVE_INFINITY }));
+      if (query.fingerprint !== undefined && !(await isOwn(query.fingerprint, records))) return [];
+      return records.slice(0, query.limit).map((record) => {
+        const firing = record.alerts.filter(({ status }) => status === 'firing').length;
+        const status = firing > 0 ? 'firing' : 'resolved';
+        return { ...withoutError(record), status, firing, resolved: record.alerts.length - firing };
+      });
+    },
+  };
+}
+
+/** A receiver's or template's error may quote any alert of the group. */
+function withoutError<T extends Attempt>(attempt: T): T {
+  const { error, message } = attempt;
+  if (error === undefined) return attempt;
+  const hidden = 'the reason is shown only to users who may read all series';
+  const shown = message?.endsWith(error) ? message.slice(0, message.length - error.length) + hidden : hidden;
+  return { ...attempt, error: hidden, ...(message !== undefined && { message: shown }) };
+}
+
+function scopedSilences(all: PermittedAlertmanager, scope: SeriesScope): Partial<PermittedAlertmanager> {
+  const isOwn = (silence: unknown): boolean =>
+    isWithinScope((silence as Silence).matchers.flatMap(compiled), scope);
+  const silence = async (id: string): Promise<unknown> => {
+    const found = await all.silence(id);
+    if (!isOwn(found)) throw new CodedError('silence_not_found', `silence ${id} not found`);
+    return found;
+  };
+  return {
+    silence,
+    silences: async (filter) => ((await all.silences(filter)) as Silence[]).filter(isOwn),
+    async postSilence(posted) {
+      if (!isOwn(posted))
+        throw forbidden(
+          `the silence must include the matchers of one of your selectors: ${scopeText(scope)}`,
+        );
+      const { id } = posted as Silence;
+      if ((id ?? '') !== '') await silence(String(id));
+      return all.postSilence(posted);
+    },
+    async expireSilence(id) {
+      await silence(id);
+      await all.expireSilence(id);
+    },
+  };
+}
+
+/** A malformed matcher proves nothing. */
+function compiled({ name, value, isRegex, isEqual }: Silence['matchers'][number]): Matcher[] {
+  if (typeof name !== 'string' || typeof value !== 'string' || typeof isRegex !== 'boolean') return [];
+  if (typeof (isEqual ?? true) !== 'boolean') return [];
+  const [equal, unequal] = isRegex
+    ? [MatchType.Regexp, MatchType.NotRegexp]
+    : [MatchType.Equal, MatchType.NotEqual];
+  try {
+    return [Matcher.create(isEqual === false ? unequal : equal, name, value)];
+  } catch {
+    return [];
+  }
+}

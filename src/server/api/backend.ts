@@ -1,0 +1,380 @@
+/**
+ * What the HTTP APIs need from a node. `src/node` implements it over actors; the plugins here know nothing of
+ * threads, shards or other nodes. Times are milliseconds since the epoch, and label matchers are selector strings.
+ */
+import type { Problem } from '../../lib/base/index.ts';
+import type { SeriesScope } from '../../lib/model/index.ts';
+import type { Permit } from './access.ts';
+import type { RemoteBackend } from './remote_backend.ts';
+
+/** The JSON text of a result, made by a worker. `warnings` name the data that it lacks. */
+export interface Reply {
+  /** UTF-8 JSON of the API's `data` field. */
+  readonly data: Uint8Array;
+  readonly warnings: readonly string[];
+  readonly infos: readonly string[];
+}
+
+export interface Scoped {
+  /** Only what has labels in this scope. Absent: everything. */
+  readonly scope?: SeriesScope | undefined;
+}
+
+export interface QueryOptions extends Permit {
+  readonly timeoutMs?: number;
+  /** Maximum number of result series; 0 or absent means all. */
+  readonly limit?: number;
+  readonly lookbackMs?: number;
+  /** False turns an incomplete result into an error. If absent, the server's setting applies. */
+  readonly partialResponse?: boolean;
+  /** Includes statistics of the query, or also of each step. */
+  readonly stats?: 'query' | 'all';
+  /** Includes the query plan. Default false. */
+  readonly explains?: boolean;
+  /** Bypasses the result cache. Default false. */
+  readonly isFresh?: boolean;
+  /** The header of that name, for traces. */
+  readonly traceparent?: string;
+  /** For the query log. */
+  readonly request?: { readonly clientIP: string; readonly method: string; readonly path: string };
+}
+
+export interface SelectorsRequest extends Permit, Pick<QueryOptions, 'partialResponse'> {
+  /** Series selectors, e.g. `up{job="x"}`; none means every series (where the API allows it). */
+  readonly selectors: readonly string[];
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly limit?: number;
+}
+
+export interface TargetsFilter extends Scoped {
+  readonly state: 'active' | 'dropped' | 'any';
+  readonly scrapePool?: string;
+}
+
+export interface RulesFilter extends Scoped {
+  readonly type?: 'alert' | 'record';
+  readonly ruleNames: readonly string[];
+  readonly ruleGroups: readonly string[];
+  readonly files: readonly string[];
+  readonly excludeAlerts: boolean;
+  readonly match: readonly string[];
+  /** Groups per page; absent = all at once. */
+  readonly groupLimit?: number;
+  /** Where the previous page ended. */
+  readonly groupNextToken?: string;
+}
+
+export interface MetadataFilter extends Scoped {
+  readonly metric?: string;
+  /** Maximum number of metrics; 0 means none. */
+  readonly limit?: number;
+  readonly limitPerMetric?: number;
+}
+
+export interface TargetMetadataFilter extends Scoped {
+  readonly metric?: string;
+  /** Maximum number of entries. */
+  readonly limit?: number;
+  /** A selector for the labels of targets. */
+  readonly matchTarget?: string;
+}
+
+/** A notice for the banner of the web UI. */
+export interface Notification {
+  readonly text: string;
+  /** RFC 3339. */
+  readonly date: string;
+  /** False when the notification is withdrawn. */
+  readonly active: boolean;
+}
+
+export interface LiveNotifications {
+  list(): readonly Notification[];
+  /**
+   * Sends the active notifications and every change until the returned function is called. Undefined when there are
+   * too many listeners.
+   */
+  subscribe(listener: (notification: Notification) => void): (() => void) | undefined;
+}
+
+/** Each operation runs on all nodes, and rejects with CodedError `unavailable`, naming the nodes where it failed. */
+export interface AdminBackend {
+  deleteSeries(selectors: readonly string[], fromMs: number, toMs: number): Promise<void>;
+  cleanTombstones(): Promise<void>;
+  /** Resolves with the name of the snapshot. */
+  snapshot(): Promise<string>;
+}
+
+export interface ClusterMemberView {
+  readonly id: string;
+  /** alive, suspect, dead or left. */
+  readonly state: string;
+  /** The administrative status: active, draining, drained or forgotten. */
+  readonly status: string;
+  /** RFC 3339: when the node started or, if it is not alive, when the responding node noticed that. */
+  readonly since: string;
+  /** `node`, or `witness` for a voter without data. */
+  readonly role: string;
+  readonly zone: string;
+  /** The number of shards that it owns. */
+  readonly shards: number;
+  /** host:port for other nodes. */
+  readonly address: string;
+  readonly httpAddress: string;
+  readonly version: string;
+  /** Equal on nodes with the same configuration. */
+  readonly configHash: string;
+}
+
+/**
+ * Operator actions on a node: move its shards away, let it take shards again, remove it for good, make it the leader.
+ */
+export const clusterActions = ['drain', 'undrain', 'forget', 'transfer'] as const;
+export type ClusterAction = (typeof clusterActions)[number];
+
+/** A shard transfer between two nodes. */
+export interface MovementView {
+  readonly shard: number;
+  readonly from: string;
+  readonly to: string;
+  /** True for a handoff, whose data other replicas may lack until it arrives; false for a new replica. */
+  readonly handover: boolean;
+  /** The sender or the receiver is down. */
+  readonly waiting: boolean;
+  /** Null if the sender reports no progress. */
+  readonly progress: MoveProgressView | null;
+}
+
+export interface MoveProgressView {
+  readonly bytesDone: number;
+  /** An estimate; null if the node only receives what it missed while it was down. */
+  readonly bytesTotal: number | null;
+  /** Estimated time until all transfers between the two nodes end; null if nothing is being sent. */
+  readonly secondsLeft: number | null;
+}
+
+export interface JobPlacementView {
+  readonly job: string;
+  /** Empty when the job is placed by job and instance again. */
+  readonly labels: readonly string[];
+  /** Whether every member uses these labels. */
+  readonly settled: boolean;
+  /**
+   * RFC 3339: queries over older samples must first merge series from several shards. Null if none have to, or if all
+   * do because the change has not settled.
+   */
+  readonly mixedUntil: string | null;
+}
+
+/** The cluster as the responding node knows it. */
+export interface ClusterState {
+  readonly name: string;
+  /** The answering node. */
+  readonly self: string;
+  /** Null while no leader is known. */
+  readonly leader: string | null;
+  /** True without a quorum: the shard table and the silences cannot change. */
+  readonly frozen: boolean;
+  /** The node that sends notifications: the leader, or its stand-in without a quorum. Null if there is none. */
+  readonly notifier: string | null;
+  /** The shard table's version; 0 before the first. */
+  readonly version: number;
+  readonly members: readonly ClusterMemberView[];
+  /** Null before bootstrap. */
+  readonly controlGroup: {
+    readonly id: string;
+    readonly term: number;
+    readonly voters: readonly string[];
+  } | null;
+  readonly shards: readonly {
+    readonly shard: number;
+    readonly owner: string;
+    readonly epoch: number;
+    /** Nodes with a pending handoff, whose data other replicas may lack; the owner comes first. */
+    readonly holders: readonly string[];
+    /** Nodes assigned as replicas. */
+    readonly replicas: readonly string[];
+    /** Replicas that have every acknowledged sample, except those still with `holders`. */
+    readonly inSync: readonly string[];
+  }[];
+  readonly movements: readonly MovementView[];
+  /** Jobs whose series are spread over shards by labels, or have been. */
+  readonly placement: readonly JobPlacementView[];
+  /** What the nodes report about themselves, errors first. Absent from the responses of release 0.1.0. */
+  readonly problems?: readonly (Problem & { readonly node: string })[];
+}
+
+export interface StatusProblem extends Pick<Problem, 'code' | 'severity'> {
+  /** `cluster`: derived from the member list and the shard table. `node`: reported by nodes about themselves. */
+  readonly scope: 'cluster' | 'node';
+  /** The nodes that it is about, if any. */
+  readonly nodes: readonly string[];
+  readonly title: string;
+  readonly reason: string;
+  readonly remedy: string;
+}
+
+export interface Verdict {
+  readonly state: 'ok' | Problem['severity'];
+  /** `all is well`, or the numbers of errors and warnings. */
+  readonly summary: string;
+  /** Errors first. */
+  readonly problems: readonly StatusProblem[];
+}
+
+export interface ClusterView extends ClusterState {
+  readonly verdict: Verdict;
+}
+
+export interface PrometheusBackend {
+  /** Rejects with an error whose `errorType` is one of Prometheus' error kinds. */
+  query(expr: string, timeMs: number, options: QueryOptions, signal: AbortSignal): Promise<Reply>;
+  queryRange(
+    expr: string,
+    range: { readonly startMs: number; readonly endMs: number; readonly stepMs: number },
+    options: QueryOptions,
+    signal: AbortSignal,
+  ): Promise<Reply>;
+  series(request: SelectorsRequest, signal: AbortSignal): Promise<Reply>;
+  labelNames(request: SelectorsRequest, signal: AbortSignal): Promise<Reply>;
+  labelValues(name: string, request: SelectorsRequest, signal: AbortSignal): Promise<Reply>;
+  /** Exemplars of all selectors in an expression; without `data` when it has no selector. */
+  exemplars(expr: string, request: Omit<SelectorsRequest, 'selectors'>, signal: AbortSignal): Promise<Reply>;
+  /** An expression laid out over lines, as a JSON string. */
+  formatQuery(expr: string, signal: AbortSignal): Promise<Reply>;
+  /** An expression's syntax tree. */
+  parseQuery(expr: string, signal: AbortSignal): Promise<Reply>;
+  /** The `data` of /api/v1/targets over all nodes. */
+  targets(filter: TargetsFilter, signal: AbortSignal): Promise<Reply>;
+  scrapePools(): readonly string[];
+  /** The pools that have an active target in the scope. */
+  scrapePoolsIn(scope: SeriesScope, signal: AbortSignal): Promise<readonly string[]>;
+  /** The `data` of /api/v1/metadata: metric → [{type, help, unit}]. */
+  metadata(filter: MetadataFilter, signal: AbortSignal): Promise<Reply>;
+  /** The `data` of /api/v1/targets/metadata. */
+  targetMetadata(filter: TargetMetadataFilter, signal: AbortSignal): Promise<Reply>;
+  /** The `data` of /api/v1/status/tsdb, with at most `limit` entries per list. */
+  tsdbStatus(limit: number, signal: AbortSignal, permit: Permit): Promise<Reply>;
+  /** How many shard workers have replayed their WAL. */
+  walReplay(): { readonly min: number; readonly max: number; readonly current: number };
+  features(): Readonly<Record<string, Readonly<Record<string, boolean>>>>;
+  readonly notifications: LiveNotifications;
+  readonly admin: AdminBackend;
+  rules(filter: RulesFilter, signal: AbortSignal): Promise<Reply>;
+  alerts(signal: AbortSignal, scope?: SeriesScope): Promise<Reply>;
+  /** The text of the running configuration. */
+  configText(): string;
+  flags(): Readonly<Record<string, string>>;
+  runtimeInfo(): Promise<Readonly<Record<string, unknown>>>;
+  buildInfo(): Readonly<Record<string, string>>;
+  alertmanagers(): unknown;
+  /** Remote write, OTLP, remote read and federation. */
+  readonly remote: RemoteBackend;
+  cluster(): Promise<ClusterView>;
+  /**
+   * Rejects with CodedError: `bad_data` when the cluster's state forbids the change, `unavailable` without a leader.
+   */
+  changeCluster(action: ClusterAction, nodeId: string): Promise<void>;
+  /** The progress of each node's scrub. `start` first starts one at full speed wherever none is running. */
+  verifyCluster(start: boolean): Promise<readonly NodeVerification[]>;
+  reloadCluster(): Promise<readonly ReloadResult[]>;
+  /**
+   * Forms a new Raft group after the quorum is lost for good, or only plans it. `gone` are members that will not
+   * return. Rejects as `changeCluster` does.
+   */
+  recoverCluster(gone: readonly string[], isConfirmed: boolean): Promise<RecoveryView>;
+  /** The exposition of this node's own metrics, all threads summed. */
+  metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
+  healthy(): boolean;
+  ready(): boolean;
+  /** Rejects with the reason when the new configuration is invalid; the old one stays in force. */
+  reload(): Promise<void>;
+  quit(): void;
+}
+
+export interface AlertsQuery {
+  /** Only for the delivery status. */
+  readonly fingerprint?: string;
+  /** Whether to include alerts in each of these states. */
+  readonly active: boolean;
+  readonly silenced: boolean;
+  readonly inhibited: boolean;
+  readonly unprocessed: boolean;
+  /** For groups: whether to include those muted by a time interval. */
+  readonly muted: boolean;
+  /** Matchers, one each, that all must hold for an alert's labels. */
+  readonly filter: readonly string[];
+  /** Matchers that all must hold for the labels of one of its receivers. */
+  readonly receiverMatchers: readonly string[];
+  /** A pattern that compiles, for the whole name of one of its receivers. */
+  readonly receiver?: string;
+}
+
+/**
+ * The built-in Alertmanager as seen from any node; calls are answered by, or forwarded to, the leader. Rejections are
+ * CodedErrors: `not_supported` is answered with 501, `bad_matcher`, `bad_alert`, `bad_silence`, `bad_regex` and `bad_data`
+ * with 400, `silence_not_found` with 404, codes that mean "not now" with 503, all others with 500.
+ */
+export interface AlertmanagerBackend {
+  status(): Promise<unknown>;
+  receivers(matchers: readonly string[]): Promise<unknown>;
+  alerts(query: AlertsQuery): Promise<unknown>;
+  alertGroups(query: AlertsQuery): Promise<unknown>;
+  /** Why each active alert has or has not been notified. */
+  alertDelivery(query: AlertsQuery): Promise<unknown>;
+  notifications(query: NotificationsQuery): Promise<unknown>;
+  /** The list as posted, each an object with labels. The error message names the malformed alert. */
+  postAlerts(alerts: readonly unknown[]): Promise<void>;
+  /** The same for alerts that must reach no receiver. */
+  postCanaryAlerts(alerts: readonly unknown[]): Promise<void>;
+  silences(filter: readonly string[]): Promise<unknown>;
+  silence(id: string): Promise<unknown>;
+  /** The object as posted, with all required fields. */
+  postSilence(silence: unknown): Promise<{ readonly silenceID: string }>;
+  expireSilence(id: string): Promise<void>;
+  reload(): Promise<void>;
+}
+
+export interface NotificationsQuery {
+  readonly receiver: string | undefined;
+  readonly fingerprint: string | undefined;
+  readonly outcome: string | undefined;
+  readonly sinceMs: number;
+  readonly limit: number;
+}
+
+export interface RecoveryView {
+  /** The node whose Raft log is continued. */
+  readonly source: string;
+  /** Members that run with a new data directory. */
+  readonly emptied: readonly string[];
+  /** Members that are removed. */
+  readonly gone: readonly string[];
+  /** Members that are down and stay members. */
+  readonly down: readonly string[];
+  readonly shardCount: number;
+  /** Shards with samples that only emptied or gone members had. */
+  readonly lostShards: readonly number[];
+}
+
+export interface ReloadResult {
+  readonly node: string;
+  readonly role: string;
+  readonly status: 'reloaded' | 'failed' | 'down';
+  readonly configHash?: string;
+  /** Absent: the node has no policy. */
+  readonly policyHash?: string;
+  readonly error?: string;
+}
+
+export interface NodeVerification {
+  readonly node: string;
+  /** `idle`: no scrub has run since the node started. `unavailable`: it does not respond, as during a repair. */
+  readonly state: 'idle' | 'running' | 'done' | 'failed' | 'unavailable';
+  /** From 0 to 1. */
+  readonly progress: number;
+  readonly comparedShards: number;
+  readonly skippedShards: number;
+  readonly findings: readonly string[];
+}

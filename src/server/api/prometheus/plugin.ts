@@ -1,0 +1,132 @@
+/** The Prometheus HTTP API as one fastify plugin. */
+
+import type { FastifyInstance, FastifyPluginAsync, FastifyRequest } from 'fastify';
+import { type Clock, errorText, type Registry } from '../../../lib/base/index.ts';
+import { needs } from '../access.ts';
+import type { PrometheusBackend } from '../backend.ts';
+import { ApiError } from '../errors.ts';
+import { parseForm } from '../form.ts';
+import { countRequests } from '../http_metrics.ts';
+import { plainError, plainErrorHandler, plainRefusal, refuseOtherMethods, statusOf } from '../refusals.ts';
+import { sendError } from '../respond.ts';
+import { type AdminOptions, registerAdminRoutes } from './admin_routes.ts';
+import { refuseServerRoutes } from './agent_mode.ts';
+import { registerClusterReloadRoute } from './cluster_reload_route.ts';
+import { registerClusterRoutes } from './cluster_routes.ts';
+import { type DashboardBackend, registerDashboardRoutes } from './dashboard_routes.ts';
+import { registerFederateRoute } from './federate_route.ts';
+import { type InspectionBackend, registerInspectionRoutes } from './inspection_routes.ts';
+import { type ManagementOptions, registerManagementRoutes } from './management_routes.ts';
+import { countMetricUse, type MetricUseBackend, registerMetricUseRoute } from './metric_use_routes.ts';
+import { registerNotificationRoutes } from './notification_routes.ts';
+import { type OtlpOptions, registerOtlpRoute } from './otlp_route.ts';
+import { registerQueryRoutes } from './query_routes.ts';
+import { registerRemoteReadRoute } from './remote_read_route.ts';
+import { type RemoteWriteOptions, registerRemoteWriteRoute } from './remote_write_route.ts';
+import { registerStatusRoutes } from './status_routes.ts';
+import { registerTransferRoute, type TransferOptions } from './transfer_route.ts';
+
+/** Bytes of a form body. */
+const formBytesMax = 10 * 1024 * 1024;
+
+export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
+  readonly backend: PrometheusBackend;
+  readonly inspection?: InspectionBackend;
+  readonly metricUse?: MetricUseBackend;
+  readonly dashboards?: DashboardBackend;
+  /** Adds `/` and the other pages of the web UI. */
+  readonly registerPages?: (app: FastifyInstance) => void;
+  readonly clock: Clock;
+  readonly isAgent?: boolean;
+  readonly remoteWrite: RemoteWriteOptions;
+  readonly otlp: OtlpOptions;
+  /** --web.cors.origin, anchored at both ends. */
+  readonly corsOrigin: { test(origin: string): boolean };
+  /** Where prometheus_http_* are counted. */
+  readonly registry: Registry;
+}
+
+/** Forms become Form, everything else stays bytes. */
+function registerBodyParsers(app: FastifyInstance): void {
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser(
+    'application/x-www-form-urlencoded',
+    { parseAs: 'buffer', bodyLimit: formBytesMax },
+    async (_request: FastifyRequest, body: Buffer) => parseForm(body.toString()),
+  );
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
+}
+
+const corsHeaders: Readonly<Record<string, string>> = {
+  'access-control-allow-headers': 'Accept, Authorization, Content-Type, Origin',
+  'access-control-allow-methods': 'GET, POST, OPTIONS',
+  'access-control-expose-headers': 'Date',
+};
+
+function registerCors(app: FastifyInstance, origin: PrometheusApiOptions['corsOrigin']): void {
+  app.addHook('onRequest', async (request, reply) => {
+    reply.header('vary', 'Origin');
+    const from = request.headers.origin;
+    if (from === undefined) return;
+    reply.headers(corsHeaders);
+    if (origin.test(from)) reply.header('access-control-allow-origin', from);
+  });
+  app.options('/*', needs.nothing, (_request, reply) => reply.code(204).send());
+}
+
+/**
+ * Mounts `/api/v1`, `/-/...`, `/metrics` and `/`, and answers 404 for the rest of its prefix. The server is one with
+ * httpServerOptions.
+ */
+export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (app, options) => {
+  const { backend, clock, remoteWrite, otlp, corsOrigin, registry } = options;
+  registerBodyParsers(app);
+  countRequests(app, registry);
+  if (options.metricUse !== undefined) countMetricUse(app, options.metricUse);
+  if (options.isAgent === true) refuseServerRoutes(app);
+  const refuseTheRest = refuseOtherMethods(app, plainRefusal);
+  app.setNotFoundHandler((_request, reply) => plainError(reply, 404, '404 page not found'));
+  app.setErrorHandler(plainErrorHandler);
+  registerManagementRoutes(app, backend, options);
+  options.registerPages?.(app);
+  registerFederateRoute(app, backend.remote);
+  await app.register(
+    async (api) => {
+      api.setErrorHandler((error, _request, reply) => sendError(reply, asApiError(error)));
+      await registerRemoteWriteRoute(api, backend.remote, remoteWrite);
+      await registerRemoteReadRoute(api, backend.remote);
+      await registerTransferRoute(api, options);
+      await api.register(async (readable) => {
+        registerCors(readable, corsOrigin);
+        registerQueryRoutes(readable, backend, clock);
+        registerStatusRoutes(readable, backend);
+        if (options.inspection !== undefined) registerInspectionRoutes(readable, options.inspection);
+        if (options.metricUse !== undefined) registerMetricUseRoute(readable, options.metricUse);
+        if (options.dashboards !== undefined) registerDashboardRoutes(readable, options.dashboards);
+        registerAdminRoutes(readable, backend, options);
+        registerClusterRoutes(readable, backend);
+        registerClusterReloadRoute(readable, backend, options.isLifecycleEnabled);
+        registerNotificationRoutes(readable, backend);
+      });
+    },
+    { prefix: '/api/v1' },
+  );
+  await registerOtlpRoute(app, backend.remote, otlp);
+  // Clients of Mimir and Cortex read under this prefix.
+  await app.register(
+    async (api) => {
+      api.setErrorHandler((error, _request, reply) => sendError(reply, asApiError(error)));
+      await registerRemoteReadRoute(api, backend.remote);
+      registerCors(api, corsOrigin);
+      registerQueryRoutes(api, backend, clock);
+      registerStatusRoutes(api, backend);
+    },
+    { prefix: '/prometheus/api/v1' },
+  );
+  refuseTheRest();
+};
+
+/** What fastify itself refuses (a body too large, a malformed header) is the client's mistake. */
+function asApiError(error: unknown): unknown {
+  return statusOf(error) === 500 ? error : new ApiError('bad_data', errorText(error), { cause: error });
+}

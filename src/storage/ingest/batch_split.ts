@@ -1,0 +1,309 @@
+/**
+ * Splits a batch among the shards of its series. Repeating senders pass the same `series` array, so the split is
+ * cached by it: an unsplit batch costs one lookup, and the parts of a split one reuse their arrays, with the store's
+ * references in them. Metadata has no series, so it goes to the shard of its metric name.
+ */
+
+import { placementShard, type ShardTable } from '../../cluster/index.ts';
+import { atOnce, endsStep, type Steps } from '../../lib/base/index.ts';
+import {
+  type BatchMetadata,
+  type FloatHistogram,
+  hashMod,
+  type LabelSets,
+  type Labels,
+  metricNameLabel,
+  NumberedLabelSets,
+  type WriteBatch,
+  xxHash64Words,
+} from '../../lib/model/index.ts';
+
+export interface BatchPart {
+  readonly shard: number;
+  readonly batch: WriteBatch;
+}
+
+/** Which series of a batch one shard has. */
+interface PartPlan {
+  readonly shard: number;
+  readonly series: LabelSets;
+  readonly storeRefs: Int32Array;
+  /** The indexes of the part's series in the batch. */
+  readonly places: Uint32Array;
+}
+
+interface SplitPlan {
+  /** The shard count that the plan was made for. */
+  readonly shards: number;
+  /** The table version of the placement rules that the plan was made for. */
+  readonly placedSince: number;
+  /** The shard that has all series; the columns are empty then. */
+  readonly only: number | undefined;
+  readonly parts: readonly PartPlan[];
+  /** Per series of the batch: its part, and its place there. */
+  readonly partOf: Uint32Array;
+  readonly placeIn: Uint32Array;
+  /** 1 for each series that a placement rule moves out of its target's shard. Undefined if there is none. */
+  readonly away: Uint8Array | undefined;
+}
+
+/** The verdict of a sample whose shard gave none. */
+export const noVerdict = 0xff;
+
+export class BatchSplitter {
+  readonly #plans = new WeakMap<LabelSets, SplitPlan>();
+
+  /**
+   * One part per shard; the batch itself where all of it belongs to one, which is the rule for a scrape. Of the parts with
+   * samples, that of the last series comes last.
+   */
+  split(batch: WriteBatch, table: ShardTable): readonly BatchPart[] {
+    return partsBy(batch, this.#knownPlan(batch, table) ?? atOnce(this.#plan(batch, table)));
+  }
+
+  /** The same for a batch of any length. */
+  *splitInSteps(batch: WriteBatch, table: ShardTable): Steps<readonly BatchPart[]> {
+    return partsBy(batch, this.#knownPlan(batch, table) ?? (yield* this.#plan(batch, table)));
+  }
+
+  /**
+   * Copies the references that the stores wrote into the parts back to the batch, whose sender may cache them. That
+   * cache outlives a change of placement rules, so it only gets references that are harmless in any shard's store.
+   */
+  noteStoreRefs({ series, storeRefs }: WriteBatch): void {
+    const plan = this.#plans.get(series);
+    if (storeRefs === undefined || plan === undefined) return;
+    for (const part of plan.parts) {
+      for (let i = 0; i < part.places.length; i++) {
+        const storeRef = part.storeRefs[i] as number;
+        const place = part.places[i] as number;
+        if (plan.away?.[place] === 1 ? isSentNumber(storeRef) : storeRef !== -1) storeRefs[place] = storeRef;
+      }
+    }
+  }
+
+  /** The parts' verdicts by the samples' positions in the batch; `of` gives those of a shard, undefined when all are ok. */
+  mergeVerdicts(batch: WriteBatch, of: (shard: number) => Uint8Array | undefined): Uint8Array {
+    const plan = this.#plans.get(batch.series);
+    const merged = new Uint8Array(batch.refs.length);
+    if (plan === undefined) return merged;
+    if (plan.only !== undefined) {
+      const given = of(plan.only);
+      if (given !== undefined) merged.set(given);
+      return merged;
+    }
+    const verdicts = plan.parts.map(({ shard }) => of(shard));
+    const next = new Uint32Array(plan.parts.length);
+    for (let i = 0; i < merged.length; i++) {
+      const part = plan.partOf[batch.refs[i] as number] as number;
+      const given = verdicts[part];
+      const at = next[part] as number;
+      next[part] = at + 1;
+      if (given !== undefined) merged[i] = given[at] as number;
+    }
+    return merged;
+  }
+
+  #knownPlan({ series }: WriteBatch, { shards, placement }: ShardTable): SplitPlan | undefined {
+    const known = this.#plans.get(series);
+    return known?.shards === shards.length && known.placedSince === (placement?.since ?? 0)
+      ? known
+      : undefined;
+  }
+
+  *#plan(batch: WriteBatch, table: ShardTable): Steps<SplitPlan> {
+    const plan = yield* planOf(batch, table);
+    this.#plans.set(batch.series, plan);
+    return plan;
+  }
+}
+
+/** The number under which a series is sent to other workers (SentRecords). Unlike a store's reference, it holds in every shard. */
+function isSentNumber(storeRef: number): boolean {
+  return storeRef < -1;
+}
+
+function partsBy(batch: WriteBatch, plan: SplitPlan): readonly BatchPart[] {
+  const parts = plan.only === undefined ? partsOf(batch, plan) : [{ shard: plan.only, batch }];
+  return batch.metadata === undefined ? parts : withMetadata(parts, batch.metadata, plan.shards);
+}
+
+function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<SplitPlan> {
+  const placer = new Placer(table);
+  const places = new Map<number, number[]>();
+  let away: Uint8Array | undefined;
+  let place = 0;
+  for (const labels of series) {
+    const shard = placer.shardOf(labels);
+    const known = places.get(shard);
+    if (known === undefined) places.set(shard, [place]);
+    else known.push(place);
+    if (known !== undefined && place === series.length - 1) {
+      places.delete(shard);
+      places.set(shard, known);
+    }
+    if (shard !== placer.home) {
+      away ??= new Uint8Array(series.length);
+      away[place] = 1;
+    }
+    if (endsStep(place++)) yield;
+  }
+  const ground = { shards: table.shards.length, placedSince: table.placement?.since ?? 0, away };
+  const [only] = places.keys();
+  if (only !== undefined && places.size === 1 && away === undefined) return { ...ground, only, ...undivided };
+  const partOf = new Uint32Array(series.length);
+  const placeIn = new Uint32Array(series.length);
+  const parts: PartPlan[] = [];
+  for (const [shard, own] of places) {
+    const ownPlaces = new Uint32Array(own);
+    const ownRefs = new Int32Array(own.length);
+    for (let at = 0; at < own.length; at++) {
+      const of = own[at] as number;
+      const storeRef = storeRefs?.[of] ?? -1;
+      partOf[of] = parts.length;
+      placeIn[of] = at;
+      // Another store's reference may mean another series.
+      ownRefs[at] = away?.[of] === 1 && !isSentNumber(storeRef) ? -1 : storeRef;
+      if (endsStep(at)) yield;
+    }
+    const ownSeries = new NumberedLabelSets(ownPlaces, (of) => series.at(of) as Labels);
+    parts.push({ shard, series: ownSeries, storeRefs: ownRefs, places: ownPlaces });
+  }
+  return { ...ground, only: undefined, partOf, placeIn, parts };
+}
+
+const undivided = { parts: [], partOf: new Uint32Array(0), placeIn: new Uint32Array(0) };
+
+class Placer {
+  readonly #shards: number;
+  readonly #rules: ReadonlyMap<string, readonly string[]>;
+  #job = '';
+  #instance = '';
+  #ofRule: readonly string[] | undefined;
+  /** The target's shard for the last placed series, where it would be without rules. */
+  home = 0;
+
+  constructor({ shards, placement }: ShardTable) {
+    this.#shards = shards.length;
+    this.#rules = new Map(placement?.jobs.map(({ job, labels }) => [job, labels]));
+  }
+
+  shardOf(labels: Labels): number {
+    const instance = labels.get('instance');
+    const job = labels.get('job');
+    // Adjacent series usually come from one target.
+    if (instance === '' || instance !== this.#instance || job !== this.#job) {
+      this.#instance = instance;
+      this.#job = job;
+      this.#ofRule = this.#rules.get(job);
+      this.home = placementShard(labels, this.#shards);
+    }
+    return this.#ofRule === undefined ? this.home : placementShard(labels, this.#shards, this.#ofRule);
+  }
+}
+
+/** The parts that have samples or exemplars. Their columns lie side by side in the same memory: many small pieces cost more. */
+function partsOf(batch: WriteBatch, plan: SplitPlan): BatchPart[] {
+  const { begins, places } = arranged(batch.refs, plan);
+  const columns = columnsOf(batch, plan, places);
+  const exemplars = Map.groupBy(batch.exemplars ?? [], ({ ref }) => plan.partOf[ref]);
+  return plan.parts.flatMap(({ shard, series, storeRefs }, part) => {
+    const [from, to] = [begins[part] as number, begins[part + 1] as number];
+    const own = exemplars.get(part);
+    if (from === to && own === undefined) return [];
+    const histograms = columns.histograms?.slice(from, to);
+    const ofPart: WriteBatch = {
+      series,
+      storeRefs,
+      refs: columns.refs.subarray(from, to),
+      timestamps: columns.timestamps.subarray(from, to),
+      values: columns.values.subarray(from, to),
+      ...(histograms?.some((histogram) => histogram !== null) ? { histograms } : {}),
+      ...(columns.startTimes === undefined ? {} : { startTimes: columns.startTimes.subarray(from, to) }),
+      ...(own === undefined
+        ? {}
+        : { exemplars: own.map((one) => ({ ...one, ref: plan.placeIn[one.ref] as number })) }),
+    };
+    return [{ shard, batch: ofPart }];
+  });
+}
+
+/** Part by part: where each begins, with the end behind the last one, and where each sample goes. */
+function arranged(
+  refs: Uint32Array,
+  { parts, partOf }: SplitPlan,
+): { readonly begins: Uint32Array; readonly places: Uint32Array } {
+  const begins = new Uint32Array(parts.length + 1);
+  for (let i = 0; i < refs.length; i++) {
+    const behind = (partOf[refs[i] as number] as number) + 1;
+    begins[behind] = (begins[behind] as number) + 1;
+  }
+  for (let part = 0; part < parts.length; part++)
+    begins[part + 1] = (begins[part + 1] as number) + (begins[part] as number);
+  const next = begins.slice();
+  const places = new Uint32Array(refs.length);
+  for (let i = 0; i < refs.length; i++) {
+    const part = partOf[refs[i] as number] as number;
+    const place = next[part] as number;
+    next[part] = place + 1;
+    places[i] = place;
+  }
+  return { begins, places };
+}
+
+/** The samples of the batch at their new places. */
+function columnsOf(
+  { refs, timestamps, values, histograms, startTimes }: WriteBatch,
+  { placeIn }: SplitPlan,
+  places: Uint32Array,
+): Pick<WriteBatch, 'refs' | 'timestamps' | 'values' | 'histograms' | 'startTimes'> {
+  const count = refs.length;
+  const moved = {
+    refs: new Uint32Array(count),
+    timestamps: new Float64Array(count),
+    values: new Float64Array(count),
+    ...(histograms === undefined ? {} : { histograms: new Array<FloatHistogram | null>(count).fill(null) }),
+    ...(startTimes === undefined ? {} : { startTimes: new Float64Array(count) }),
+  };
+  // Values move as words, so that no bit changes.
+  const from = new Uint32Array(values.buffer, values.byteOffset, count * 2);
+  const to = new Uint32Array(moved.values.buffer);
+  for (let i = 0; i < count; i++) {
+    const place = places[i] as number;
+    moved.refs[place] = placeIn[refs[i] as number] as number;
+    moved.timestamps[place] = timestamps[i] as number;
+    to[place * 2] = from[i * 2] as number;
+    to[place * 2 + 1] = from[i * 2 + 1] as number;
+    if (moved.histograms !== undefined) moved.histograms[place] = histograms?.[i] ?? null;
+    if (moved.startTimes !== undefined) moved.startTimes[place] = startTimes?.[i] ?? 0;
+  }
+  return moved;
+}
+
+function withMetadata(
+  parts: readonly BatchPart[],
+  metadata: readonly BatchMetadata[],
+  shards: number,
+): BatchPart[] {
+  const byShard = new Map<number, BatchMetadata[]>();
+  for (const one of metadata) {
+    const shard = hashMod(xxHash64Words([metricNameLabel, one.metric]), shards);
+    const sameShard = byShard.get(shard);
+    if (sameShard === undefined) byShard.set(shard, [one]);
+    else sameShard.push(one);
+  }
+  const joined = parts.map(({ shard, batch: { metadata: _, ...batch } }): BatchPart => {
+    const own = byShard.get(shard);
+    byShard.delete(shard);
+    return { shard, batch: own === undefined ? batch : { ...batch, metadata: own } };
+  });
+  for (const [shard, own] of byShard) joined.push({ shard, batch: { ...noSamples, metadata: own } });
+  return joined;
+}
+
+const noSamples: WriteBatch = {
+  series: [],
+  refs: new Uint32Array(0),
+  timestamps: new Float64Array(0),
+  values: new Float64Array(0),
+};

@@ -1,0 +1,40 @@
+/** The response to an OTLP request, given what was translated and what the shards have stored. */
+import { deltaStartTime, type Labels, metricNameLabel, type WriteBatch } from '../../lib/model/index.ts';
+import type { DecodedRemoteWrite, TranslatedOtlp } from '../../remote/protocol/index.ts';
+import type { RemoteWriteOutcome } from '../shards/index.ts';
+import { SampleVerdict } from '../tsdb/index.ts';
+import type { IngestOutcome } from './ingest_outcome.ts';
+import { remoteWriteOutcome } from './remote_writes.ts';
+
+/**
+ * Two kinds of refused sample do not fail the request: `target_info`, which the sender did not send, and a delta that a
+ * newer one has overtaken. The latter is reported as a partial success, like the points that were not translated.
+ */
+export function otlpOutcome(
+  translated: Omit<TranslatedOtlp, 'batch'>,
+  admitted: DecodedRemoteWrite,
+  outcome: IngestOutcome,
+): RemoteWriteOutcome {
+  const { batch } = admitted;
+  const places = [...batch.refs.keys()];
+  const generated = places.filter((at) => labelsAt(batch, at).get(metricNameLabel) === 'target_info');
+  const overtaken = places.filter(
+    (at) => batch.startTimes?.[at] === deltaStartTime && outcome.verdicts?.[at] === SampleVerdict.outOfOrder,
+  );
+  const zeroSamplesAt = [...new Set([...generated, ...overtaken])];
+  const response = remoteWriteOutcome({ ...admitted, zeroSamplesAt }, outcome);
+  const [first] = overtaken;
+  const reason =
+    translated.firstError ??
+    (first === undefined ? undefined : `a delta of ${labelsAt(batch, first)} arrived after a newer one`);
+  if (reason === undefined || response.status === 503) return response;
+  const points = translated.refused + overtaken.filter((at) => !isHistogramPart(labelsAt(batch, at))).length;
+  const refused = response.refused + translated.refused + overtaken.length;
+  return { ...response, refused, dropped: { points: Math.max(1, points), reason } };
+}
+
+const labelsAt = ({ series, refs }: WriteBatch, at: number): Labels =>
+  series.at(refs[at] as number) as Labels;
+
+/** A classic histogram's point is counted by its `_count` sample. */
+const isHistogramPart = (labels: Labels): boolean => /_(bucket|sum)$/.test(labels.get(metricNameLabel) ?? '');

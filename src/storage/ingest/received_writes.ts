@@ -1,0 +1,52 @@
+/** Batches for shards of this worker that came from another thread or node. */
+import { type Clock, CodedError } from '../../lib/base/index.ts';
+import type { ShardBatch } from '../../lib/rpc/index.ts';
+import type { ClusterView, HostedShards } from '../shards/index.ts';
+import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
+import type { AppendOutcome } from '../tsdb/index.ts';
+import type { Router } from './router.ts';
+import { ReceivedBatches } from './sent_batches.ts';
+
+export class ReceivedWrites {
+  readonly #view: ClusterView;
+  readonly #hosted: Pick<HostedShards, 'host' | 'isMine'>;
+  readonly #router: Pick<Router, 'appendOwn'>;
+  readonly #received: ReceivedBatches;
+
+  constructor(
+    view: ClusterView,
+    hosted: Pick<HostedShards, 'host' | 'isMine'>,
+    router: Pick<Router, 'appendOwn'>,
+    clock: Clock,
+  ) {
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#router = router;
+    this.#received = new ReceivedBatches(clock);
+  }
+
+  /** To be called in the order in which they came. Rejects with CodedError. */
+  async append(one: ShardBatch): Promise<AppendOutcome> {
+    const view = this.#view;
+    const { shard, epoch, bypassOutOfOrder, placedSince } = one;
+    if (shard >= view.table.shards.length) {
+      throw new CodedError(actorErrorCodes.unknownShard, `there is no shard ${shard} in this cluster`);
+    }
+    if (!view.owns(shard) || !this.#hosted.isMine(shard)) throw notOwnerError(shard, view.self);
+    // Queries with this node's older placement rules would treat a series that now spans two shards as whole.
+    if (placedSince > view.placedSince) {
+      throw new CodedError(
+        actorErrorCodes.unavailable,
+        `${view.self} has not received the placement rules yet`,
+      );
+    }
+    const received = this.#received.read(shard, one.batch);
+    const hosted = await this.#hosted.host(shard);
+    // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
+    if (!view.owns(shard)) throw notOwnerError(shard, view.self);
+    // Ordinary writes count under the ownership that holds now; handed-over data under the one it was written in.
+    const underEpoch = bypassOutOfOrder ? epoch : view.sampleEpoch(shard);
+    const { isPromised } = one;
+    return this.#router.appendOwn(hosted, { ...received, epoch: underEpoch, bypassOutOfOrder, isPromised });
+  }
+}

@@ -1,0 +1,384 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { placementShard, sampleEpoch, singleEntry } from '../../cluster/index.ts';
+import { CodedError, seededRandom } from '../../lib/base/index.ts';
+import { deltaStartTime, Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
+import type { MakeAsk } from '../../lib/runtime/index.ts';
+import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
+import type { HostedShards, ShardMessage } from '../shards/index.ts';
+import { ClusterView } from '../shards/index.ts';
+import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
+import type { AppendOutcome } from '../tsdb/index.ts';
+import { noVerdict } from './batch_split.ts';
+import { emptyOutcome } from './ingest_outcome.ts';
+import { Router } from './router.ts';
+import { ReceivedBatches } from './sent_batches.ts';
+
+const shards = 4;
+const appended = (count: number): AppendOutcome => {
+  const { unavailable: _, ...outcome } = emptyOutcome();
+  return { ...outcome, appended: count };
+};
+type Append = Extract<ShardMessage, { type: 'append' }>;
+type Route = Extract<PeerCall, { type: 'append' }>;
+
+class World {
+  readonly scheduler = new DeterministicScheduler(1);
+  readonly view = new ClusterView('a', shards, this.scheduler.clock);
+  readonly peers = new TestInbox<PeerCall>('/peers');
+  readonly shard = new TestInbox<ShardMessage>('/shard');
+  onHost: () => void = () => undefined;
+  readonly router = new Router(
+    this.view,
+    {
+      isMine: () => true,
+      host: async (shard: number) => {
+        this.onHost();
+        return { actor: { ask: this.#ask }, store: { shard } };
+      },
+    } as unknown as HostedShards,
+    inboxPeers(this.peers),
+    this.scheduler.clock,
+    seededRandom(1),
+    2,
+  );
+  #version = 0;
+
+  readonly #ask = (make: MakeAsk<ShardMessage, unknown>, deadlineMs: number): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      this.shard.ask(make).then(resolve, reject);
+      this.scheduler.clock.after(deadlineMs, () =>
+        reject(new CodedError('ask_deadline', 'no reply in time')),
+      );
+    });
+
+  owners(owner: (shard: number) => string, epoch = 1, count = shards, others: readonly string[] = []): void {
+    const entries = Array.from({ length: count }, (_, shard) => {
+      const entry = singleEntry(owner(shard), epoch);
+      return { ...entry, inSync: [...entry.inSync, ...others] };
+    });
+    this.view.update({ self: 'a', table: { version: ++this.#version, shards: entries }, live: ['a', 'b'] });
+  }
+
+  async routes(): Promise<Route[]> {
+    await this.scheduler.runFor(0);
+    return this.peers.takeAll() as Route[];
+  }
+
+  async appends(): Promise<Append[]> {
+    await this.scheduler.runFor(0);
+    return this.shard.takeAll() as Append[];
+  }
+}
+
+function batchOf(...instances: string[]): WriteBatch {
+  const builder = new WriteBatchBuilder();
+  for (const instance of instances) builder.add(Labels.fromRecord({ __name__: 'm', instance }), 1000, 1);
+  return builder.finish();
+}
+
+/** Whether the owner is told that it may have some of the batch. */
+function isRepeated(route: Route | undefined): boolean | undefined {
+  return (
+    route &&
+    new ReceivedBatches(new DeterministicScheduler(1).clock).read(route.shard, route.batch).isRepeated
+  );
+}
+
+const shardOf = (instance: string): number => placementShard(Labels.fromRecord({ instance }), shards);
+
+test("samples go to their shard's owner: local ones to its actor, others over the peer channel", async () => {
+  const world = new World();
+  const instances = ['i0', 'i1', 'i2', 'i3', 'i4', 'i5'];
+  const mine = shardOf('i0');
+  world.owners((shard) => (shard === mine ? 'a' : 'b'), 3);
+  const done = world.router.ingest(batchOf(...instances));
+  const [append, ...moreAppends] = await world.appends();
+  assert.equal(moreAppends.length, 0);
+  assert.equal(append?.epoch, sampleEpoch(singleEntry('a', 3)));
+  assert.equal(append?.bypassOutOfOrder, false);
+  append?.replyTo.ok(appended(append.batch.refs.length));
+  const routes = await world.routes();
+  assert.deepEqual(
+    routes.map(({ shard }) => shard).sort(),
+    [...new Set(instances.map(shardOf))].filter((shard) => shard !== mine).sort(),
+  );
+  for (const { shard, replyTo } of routes) {
+    replyTo.ok(appended(instances.filter((instance) => shardOf(instance) === shard).length));
+  }
+  const outcome = await done;
+  assert.equal(outcome.appended, instances.length);
+  assert.equal(outcome.unavailable, 0);
+});
+
+test('a shard that moves meanwhile is followed, by the next table at once', async () => {
+  const world = new World();
+  world.owners(() => 'b');
+  const done = world.router.write(0, batchOf('i'));
+  const [first] = await world.routes();
+  first?.replyTo.fail(new CodedError('not_owner', 'not me'));
+  await world.scheduler.runFor(10);
+  world.owners(() => 'a', 2);
+  const [append] = await world.appends();
+  append?.replyTo.ok(appended(1));
+  assert.equal((await done).appended, 1);
+  assert.equal(append?.epoch, sampleEpoch(singleEntry('a', 2)));
+});
+
+test('what a former owner stores after it has lost the shard goes to the next one, too', async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  const done = world.router.write(0, batchOf('i'));
+  const [late] = await world.appends();
+  world.owners(() => 'b', 2);
+  assert.equal(late?.isRepeated, false);
+  late?.replyTo.ok(appended(1));
+  await world.scheduler.runFor(1_000);
+  const [route] = await world.routes();
+  assert.equal(isRepeated(route), true, 'the next one may have it already');
+  route?.replyTo.fail(new CodedError('transport_unavailable', 'gone'));
+  await world.scheduler.runFor(10);
+  world.owners(() => 'a', 3);
+  const [again] = await world.appends();
+  assert.equal(again?.isRepeated, true);
+  again?.replyTo.ok(appended(1));
+  assert.equal((await done).appended, 1);
+});
+
+test('a slow append to a local shard is not repeated, unless the shard moves', async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  const slow = world.router.write(0, batchOf('i'));
+  await world.scheduler.runFor(14_000);
+  const appends = await world.appends();
+  assert.equal(appends.length, 1);
+  appends[0]?.replyTo.ok(appended(1));
+  assert.equal((await slow).appended, 1);
+
+  const hung = world.router.ingest(batchOf('i'));
+  await world.scheduler.runFor(1_000);
+  world.owners(() => 'b', 2);
+  await world.scheduler.runFor(200);
+  (await world.routes())[0]?.replyTo.ok(appended(1));
+  const outcome = await hung;
+  assert.deepEqual([outcome.appended, outcome.isHeld], [1, true]);
+});
+
+test('an owner that does not know the series is told of them at once', async () => {
+  const world = new World();
+  world.owners(() => 'b');
+  const batch = { ...batchOf('i'), storeRefs: new Int32Array(1).fill(-1) };
+  const first = world.router.write(0, batch);
+  const [named] = await world.routes();
+  named?.replyTo.ok(appended(1));
+  await first;
+  const second = world.router.write(0, batch);
+  const [numbered] = await world.routes();
+  assert.ok((numbered?.batch.length ?? 0) < (named?.batch.length ?? 0));
+  numbered?.replyTo.fail(new CodedError('unknown_stream', 'who?'));
+  const [again] = await world.routes();
+  assert.equal(again?.batch.length, named?.batch.length);
+  again?.replyTo.ok(appended(1));
+  assert.equal((await second).appended, 1);
+});
+
+test('an acknowledged write needs enough in-sync replicas before and after the append', async () => {
+  const world = new World();
+  const promise = (): Promise<number> =>
+    world.router.ingest(batchOf('i'), { isPromised: true }).then(({ unavailable }) => unavailable);
+  const owned = (others: readonly string[]): void => world.owners(() => 'a', 1, shards, others);
+  owned([]);
+  assert.equal(await promise(), 1);
+  assert.deepEqual(await world.appends(), []);
+  owned(['b']);
+  for (const leaves of [false, true]) {
+    const refused = promise();
+    const [append] = await world.appends();
+    if (leaves) owned([]);
+    append?.replyTo.ok(appended(1));
+    assert.equal(await refused, leaves ? 1 : 0);
+  }
+  const scraped = world.router.ingest(batchOf('i'));
+  const [append] = await world.appends();
+  append?.replyTo.ok(appended(1));
+  assert.equal((await scraped).unavailable, 0);
+});
+
+test('a shard that is lost while it is being opened takes nothing in any more', async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  world.onHost = () => world.owners(() => 'b', 2);
+  const done = world.router.write(0, batchOf('i'));
+  await world.scheduler.runFor(200);
+  assert.deepEqual(await world.appends(), []);
+  const [route] = await world.routes();
+  route?.replyTo.ok(appended(1));
+  assert.equal((await done).appended, 1);
+});
+
+test('without a reachable owner the samples count as unavailable when the time is up', async () => {
+  const world = new World();
+  world.owners(() => 'b');
+  let outcome: Awaited<ReturnType<Router['ingest']>> | undefined;
+  void world.router.ingest(batchOf('i', 'j')).then((done) => {
+    outcome = done;
+  });
+  for (let i = 0; i < 100 && outcome === undefined; i++) {
+    for (const { replyTo } of await world.routes())
+      replyTo.fail(new CodedError('transport_unavailable', 'refused'));
+    await world.scheduler.runFor(200);
+  }
+  assert.equal(outcome?.unavailable, 2);
+  assert.match(outcome?.unavailableReason ?? '', /refused/);
+  assert.ok(world.scheduler.clock.monotonicMs() <= 16_000);
+  assert.equal(world.scheduler.clock.pending, 0);
+});
+
+test('a batch that is malformed is refused for good and not tried again', async () => {
+  const world = new World();
+  world.owners(() => 'b');
+  const done = world.router.ingest(batchOf('i'));
+  const [route] = await world.routes();
+  route?.replyTo.fail(new CodedError('bad_batch', 'the write batch is inconsistent'));
+  const outcome = await done;
+  assert.equal(outcome.unavailable, 0);
+  assert.match(outcome.firstError ?? '', /inconsistent/);
+});
+
+test('a failed store or a bug ends the attempts at once, and the sender must retry', async () => {
+  for (const error of [new CodedError('store_failed', 'disk'), new TypeError('bug')]) {
+    const world = new World();
+    world.owners(() => 'a');
+    const done = world.router.ingest(batchOf('i'));
+    const [append] = await world.appends();
+    append?.replyTo.fail(error);
+    assert.equal((await done).unavailable, 1);
+  }
+});
+
+test('handed-over data keeps its epoch and is merged at any age', async () => {
+  const world = new World();
+  world.owners(() => 'b', 9);
+  const done = world.router.write(0, batchOf('i'), { handOverEpoch: 4 });
+  const [route] = await world.routes();
+  assert.equal(route?.epoch, 4);
+  assert.equal(route?.bypassOutOfOrder, true);
+  route?.replyTo.ok(appended(1));
+  await done;
+});
+
+test("the limits on new series apply to a late scrape and to redundant senders' samples, and not to a handoff", async () => {
+  for (const [options, isLate] of [
+    [{ handOverEpoch: 4, isLate: true }, true],
+    [{ hasSenders: true }, true],
+    [{ handOverEpoch: 4 }, false],
+  ] as const) {
+    const world = new World();
+    world.owners(() => 'a');
+    const done = world.router.write(0, batchOf('i'), options);
+    const [append] = await world.appends();
+    assert.equal(append?.isLate, isLate);
+    append?.replyTo.ok(appended(1));
+    await done;
+  }
+});
+
+test('after the stop an attempt under way is the last', async () => {
+  const world = new World();
+  world.owners(() => 'b');
+  const done = world.router.ingest(batchOf('i'));
+  world.router.stop();
+  const [route] = await world.routes();
+  route?.replyTo.fail(new CodedError('not_owner', 'not me'));
+  assert.equal((await done).unavailable, 1);
+});
+
+test('labels are placed anew when the table turns out to have another number of shards', () => {
+  const world = new World();
+  const labels = Labels.fromRecord({ instance: 'i7' });
+  assert.equal(world.router.shardOf(labels), placementShard(labels, shards));
+  world.owners(() => 'a', 1, 128);
+  assert.equal(world.router.shardOf(labels), placementShard(labels, 128));
+});
+
+test('the verdicts of all parts come back by the positions of the samples', async () => {
+  const world = new World();
+  const instances = ['i0', 'i1', 'i2', 'i3', 'i4', 'i5'];
+  world.owners(() => 'a');
+  const done = world.router.ingest(batchOf(...instances));
+  const appends = await world.appends();
+  const [failing, ...others] = appends;
+  for (const { batch, replyTo } of others) {
+    const verdicts = Uint8Array.from(batch.series, (labels) => instances.indexOf(labels.get('instance')));
+    replyTo.ok({ ...appended(batch.refs.length), verdicts } as AppendOutcome);
+  }
+  failing?.replyTo.fail(new CodedError('store_failed', 'disk'));
+  const lost = Array.from(failing?.batch.series ?? [], (labels) => labels.get('instance'));
+  const expected = instances.map((instance, i) => (lost?.includes(instance) ? noVerdict : i));
+  assert.deepEqual([...((await done).verdicts ?? [])], expected);
+});
+
+test('a batch still in a mailbox after its deadline is held, and one that reached its shard is not', async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  const done = world.router.ingest(batchOf('i'));
+  const [late] = await world.appends();
+  late?.replyTo.fail(new CodedError('ask_deadline', 'no answer in time'));
+  await world.scheduler.runFor(200);
+  const [again] = await world.appends();
+  again?.replyTo.ok(appended(1));
+  assert.equal((await done).isHeld, true);
+  const next = world.router.ingest(batchOf('i'));
+  (await world.appends())[0]?.replyTo.ok(appended(1));
+  assert.equal((await next).isHeld, undefined);
+});
+
+test('the rest of a long scrape follows a placement rule that arrives meanwhile', async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  const builder = new WriteBatchBuilder();
+  for (let i = 0; i < 6000; i++)
+    builder.add(Labels.fromRecord({ __name__: 'm', job: 'big', instance: 'i', path: `${i}` }), 1000, 1);
+  const done = world.router.ingest(builder.finish());
+  const sizesOfNext = async (): Promise<number[]> => {
+    const appends = await world.appends();
+    for (const { replyTo, batch } of appends) replyTo.ok(appended(batch.refs.length));
+    return appends.map(({ batch }) => batch.refs.length);
+  };
+  await world.scheduler.runFor(0);
+  const placement = { since: 2, jobs: [{ job: 'big', labels: ['path'], mixedUntilMs: 0 }] };
+  world.view.update({ self: 'a', table: { ...world.view.table, version: 2, placement }, live: ['a', 'b'] });
+  assert.deepEqual(await sizesOfNext(), [4096]);
+  assert.equal((await sizesOfNext()).length, shards);
+  assert.equal((await done).appended, 6000);
+});
+
+for (const [until, live, waitMs] of [
+  ['it is done', ['a', 'b'], 3_000],
+  ['ten seconds have passed', ['a', 'b'], 10_000],
+  ['its node is down', ['a'], 3_000],
+] as const) {
+  test(`deltas wait for the handoff of their totals until ${until}, and other samples do not`, async () => {
+    const world = new World();
+    const update = (version: number, holders: string[], nodes: readonly string[]): void => {
+      const entries = Array.from({ length: shards }, () => ({ ...singleEntry('a', 2), holders }));
+      world.view.update({ self: 'a', table: { version, shards: entries }, live: nodes });
+    };
+    update(1, ['b'], ['a', 'b']);
+    const plain = batchOf('i');
+    const deltas = { ...plain, startTimes: Float64Array.of(deltaStartTime) };
+    const done = Promise.all([deltas, plain].map((batch) => world.router.write(0, batch)));
+    const stored = async () =>
+      (await world.appends()).map(({ batch, replyTo }) => {
+        replyTo.ok(appended(1));
+        return batch;
+      });
+    assert.deepEqual(await stored(), [plain]);
+    await world.scheduler.runFor(waitMs - 1);
+    assert.deepEqual(await stored(), []);
+    await world.scheduler.runFor(1);
+    update(2, until === 'it is done' ? [] : ['b'], live);
+    assert.deepEqual(await stored(), [deltas]);
+    await done;
+  });
+}

@@ -1,0 +1,365 @@
+/**
+ * Routes samples to the owners of their series: directly to a shard of this worker, otherwise over the peer channel.
+ * It follows a moving shard until the deadline, so the outcome is final: stored, refused permanently, or unavailable.
+ * Retries are safe because samples form a set. A retry is flagged, or the owner would count the samples it already
+ * has as out of order.
+ */
+
+import { placementShard } from '../../cluster/index.ts';
+import { type Clock, CodedError, errorText, inSlices, Pace, type Random } from '../../lib/base/index.ts';
+import type { Labels, WriteBatch } from '../../lib/model/index.ts';
+import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
+import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
+import { type AppendOutcome, hasDeltas } from '../tsdb/index.ts';
+import { type BatchPart, BatchSplitter, noVerdict } from './batch_split.ts';
+import type { IngestOutcome } from './ingest_outcome.ts';
+import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
+import { BatchCutter, ingestParts, shortSamplesMax } from './long_batch.ts';
+import { OwnerWatch } from './owner_watch.ts';
+import { Senders } from './senders/senders.ts';
+import { SentBatches } from './sent_batches.ts';
+
+/** How long a batch may look for its owner: longer than a failover takes. */
+const routeDeadlineMs = 15_000;
+/** As long as another node waits for an append. */
+const attemptDeadlineMs = 5_000;
+/** Pause before the next attempt unless a new table comes first. */
+const retryPauseMs = 200;
+
+/**
+ * How long deltas wait for the handoff of their totals; below the route deadline. Then the totals start again, which
+ * `rate()` takes as a counter reset, whereas a sender that is refused for long drops its deltas.
+ */
+const totalsWaitMs = 10_000;
+
+/** The result of the attempts to write one part. */
+interface Attempts {
+  /** No attempt starts after this, on the monotonic clock. */
+  readonly untilMs: number;
+  /** A shard of this worker may still read the batch. */
+  isHeld: boolean;
+  /** A failed attempt may still have stored some samples. */
+  mayBeStored: boolean;
+}
+
+type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
+
+export interface RouteOptions {
+  /** Handed-over data: merged at any age under its own epoch. */
+  readonly handOverEpoch?: number;
+  /** With `handOverEpoch`. See AppendOptions. */
+  readonly isLate?: boolean;
+  /** The client gets an acknowledgement, so the required number of replicas must have the samples. */
+  readonly isPromised?: boolean;
+  /** No client waits for the result, so the write may be delayed to save work. */
+  readonly mayWait?: boolean;
+  /** Series may have the sender label, so the owner chooses between redundant senders. */
+  readonly hasSenders?: boolean;
+  /** See AppendOptions. */
+  readonly isRuleResult?: boolean;
+}
+
+/** An append to a shard that this worker owns. */
+export interface OwnAppend
+  extends Pick<RouteOptions, 'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult' | 'isLate'> {
+  readonly batch: WriteBatch;
+  readonly epoch: number;
+  readonly bypassOutOfOrder: boolean;
+  readonly isRepeated: boolean;
+}
+
+export class Router {
+  readonly senders: Senders;
+  readonly #view: ClusterView;
+  readonly #hosted: HostedShards;
+  readonly #peers: PeerChannel;
+  readonly #clock: Clock;
+  readonly #minInSync: number;
+  readonly #splitter = new BatchSplitter();
+  readonly #cutter = new BatchCutter();
+  readonly #sent: SentBatches;
+  readonly #owners: OwnerWatch;
+  /** Shard of a target's labels, as long as the set lives. */
+  #shardOf = new WeakMap<Labels, number>();
+  /** The shard count that the cache is valid for. */
+  #shards = 0;
+
+  #isStopped = false;
+
+  /** An acknowledged write must reach `minInSync` replicas. */
+  constructor(
+    view: ClusterView,
+    hosted: HostedShards,
+    peers: PeerChannel,
+    clock: Clock,
+    random: Random,
+    minInSync = 1,
+  ) {
+    this.#minInSync = minInSync;
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#peers = peers;
+    this.#clock = clock;
+    this.senders = new Senders(view, clock);
+    this.#owners = new OwnerWatch(view);
+    this.#sent = new SentBatches(random.below(2 ** 32), clock);
+  }
+
+  /** No further attempts: what is under way ends with this one. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Where the target with these labels is scraped: its job and instance decide, whatever rules its series are placed by. */
+  shardOf(labels: Labels): number {
+    const shards = this.#view.table.shards.length;
+    if (shards !== this.#shards) {
+      // The first table may have another shard count than this node was started with.
+      this.#shards = shards;
+      this.#shardOf = new WeakMap();
+    }
+    let shard = this.#shardOf.get(labels);
+    if (shard === undefined) {
+      shard = placementShard(labels, shards);
+      this.#shardOf.set(labels, shard);
+    }
+    return shard;
+  }
+
+  /** Never rejects: what could not be stored is counted in the outcome. Long batches go piece by piece (long_batch.ts). */
+  ingest(batch: WriteBatch, options: RouteOptions = {}): Promise<IngestOutcome> {
+    return batch.refs.length <= shortSamplesMax
+      ? this.#ingest(batch, options)
+      : this.#ingestLong(batch, options);
+  }
+
+  async #ingest(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
+    const parts = this.#splitter.split(batch, this.#view.table);
+    const [first] = parts;
+    if (parts.length === 1 && first !== undefined) {
+      const outcome = await this.#ingestPart(first, options);
+      this.#splitter.noteStoreRefs(batch);
+      return outcome;
+    }
+    const outcomes = await Promise.all(parts.map((part) => this.#ingestPart(part, options)));
+    return this.#joined(batch, parts, outcomes);
+  }
+
+  async #ingestLong(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
+    const pace = new Pace(this.#clock, new AbortController().signal, true);
+    const { table, placedSince } = this.#view;
+    const parts = await inSlices(this.#splitter.splitInSteps(batch, table), pace);
+    // Each piece waits for the one before.
+    const inTurn = { ...options, mayWait: false };
+    // A target may be spread during its first scrape. The rest of its series then need not be created twice.
+    const ingest = (piece: BatchPart): Promise<IngestOutcome> =>
+      parts[0]?.batch === batch && this.#view.placedSince !== placedSince
+        ? this.#ingest(piece.batch, inTurn)
+        : this.#ingestPart(piece, inTurn);
+    const outcomes = await ingestParts(parts, this.#cutter, ingest, pace);
+    return this.#joined(batch, parts, outcomes);
+  }
+
+  async #ingestPart({ shard, batch }: BatchPart, options: RouteOptions): Promise<IngestOutcome> {
+    const outcome = emptyOutcome();
+    const attempts = this.#newAttempts();
+    try {
+      const appended = await this.#write(shard, batch, options, attempts);
+      addOutcome(outcome, appended);
+      if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
+    } catch (error) {
+      outcome.verdicts = new Uint8Array(batch.refs.length).fill(noVerdict);
+      if (isRefusal(error)) {
+        outcome.firstError = errorText(error);
+        outcome.exemplarsRefused = batch.exemplars?.length ?? 0;
+      } else {
+        outcome.unavailable = batch.refs.length;
+        outcome.unavailableReason = errorText(error);
+      }
+    }
+    if (attempts.isHeld) outcome.isHeld = true;
+    return outcome;
+  }
+
+  /** `outcomes` are those of the parts. */
+  #joined(batch: WriteBatch, parts: readonly BatchPart[], outcomes: readonly IngestOutcome[]): IngestOutcome {
+    this.#splitter.noteStoreRefs(batch);
+    const sum = emptyOutcome();
+    for (const outcome of outcomes) addOutcome(sum, outcome);
+    if (outcomes.every(({ verdicts }) => verdicts === undefined)) return sum;
+    const byShard = new Map(parts.map(({ shard }, at) => [shard, outcomes[at]?.verdicts]));
+    sum.verdicts = this.#splitter.mergeVerdicts(batch, (shard) => byShard.get(shard));
+    return sum;
+  }
+
+  /** Rejects with `shard_unavailable` after the deadline, or with the store's error. */
+  write(shard: number, batch: WriteBatch, options: RouteOptions = {}): Promise<AppendOutcome> {
+    return this.#write(shard, batch, options, this.#newAttempts());
+  }
+
+  #newAttempts(): Attempts {
+    return { untilMs: this.#clock.monotonicMs() + routeDeadlineMs, isHeld: false, mayBeStored: false };
+  }
+
+  async #write(
+    shard: number,
+    batch: WriteBatch,
+    options: RouteOptions,
+    attempts: Attempts,
+  ): Promise<PartOutcome> {
+    let wasUnknown = false;
+    for (;;) {
+      let reason: string;
+      try {
+        if (this.#view.owns(shard) && this.#hosted.isMine(shard)) {
+          return await this.#writeHere(shard, batch, options, attempts);
+        }
+        return await this.#writeRemote(shard, batch, options, attempts);
+      } catch (error) {
+        if (!isPassing(error)) throw error;
+        // The next attempt includes the series' labels.
+        if (!wasUnknown && isUnknownStream(error)) {
+          wasUnknown = true;
+          continue;
+        }
+        if (!isReturned(error)) attempts.mayBeStored = true;
+        reason = errorText(error);
+      }
+      if (this.#isStopped || this.#clock.monotonicMs() >= attempts.untilMs) {
+        throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no reachable owner: ${reason}`);
+      }
+      await this.#view.changed(retryPauseMs);
+    }
+  }
+
+  async #writeHere(
+    shard: number,
+    batch: WriteBatch,
+    options: RouteOptions,
+    attempts: Attempts,
+  ): Promise<PartOutcome> {
+    const hosted = await this.#hosted.host(shard);
+    // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
+    if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
+    const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
+    const bypassOutOfOrder = options.handOverEpoch !== undefined;
+    const isRepeated = attempts.mayBeStored;
+    // A mailbox loses nothing, so repeating a slow append would only add to the load that delays it.
+    const deadlineMs = Math.max(attemptDeadlineMs, Math.round(attempts.untilMs - this.#clock.monotonicMs()));
+    const own = { ...options, batch, epoch, bypassOutOfOrder, isRepeated };
+    try {
+      return await this.#owners.whileOwner(shard, this.#view.self, this.appendOwn(hosted, own, deadlineMs));
+    } catch (error) {
+      if (!isReturned(error)) attempts.isHeld = true;
+      throw error;
+    }
+  }
+
+  appendOwn(
+    { actor, store }: Awaited<ReturnType<HostedShards['host']>>,
+    own: OwnAppend,
+    deadlineMs: number = attemptDeadlineMs,
+  ): Promise<AppendOutcome> {
+    const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
+    if (this.#view.awaitsHandoff(store.shard, totalsWaitMs) && hasDeltas(own.batch)) {
+      const reason = `the totals of shard ${store.shard} are being handed off`;
+      return Promise.reject(new CodedError(actorErrorCodes.unavailable, reason));
+    }
+    // A sample that fills a gap of another sender is merged too.
+    const isLate = own.isLate === true || own.hasSenders === true;
+    const append = (
+      batch: WriteBatch,
+      bypassOutOfOrder: boolean,
+      isRepeated: boolean,
+    ): Promise<AppendOutcome> =>
+      this.withReplicas(store.shard, isPromised, () =>
+        actor.ask<AppendOutcome>(
+          (replyTo) => ({
+            type: 'append',
+            batch,
+            epoch,
+            bypassOutOfOrder,
+            isLate,
+            mayWait,
+            isRepeated,
+            isRuleResult,
+            replyTo,
+          }),
+          deadlineMs,
+        ),
+      );
+    if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
+    return this.senders.append(store, own.batch, (chosen, kind) =>
+      append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated),
+    );
+  }
+
+  /**
+   * Appends to a shard and checks that this node still owns it afterwards: an append may wait for the store, and a
+   * former owner replicates to no one. For an acknowledged write, rejects with `too_few_copies` unless enough
+   * replicas are in sync both before and after, since a replica that timed out meanwhile lacks the samples.
+   */
+  async withReplicas<T>(shard: number, isPromised: boolean, append: () => Promise<T>): Promise<T> {
+    if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);
+    const epoch = this.#view.table.shards[shard]?.epoch;
+    const outcome = await append();
+    if (!this.#view.owns(shard) || this.#view.table.shards[shard]?.epoch !== epoch)
+      throw notOwnerError(shard, this.#view.self);
+    if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);
+    return outcome;
+  }
+
+  async #writeRemote(
+    shard: number,
+    batch: WriteBatch,
+    options: RouteOptions,
+    { mayBeStored }: Attempts,
+  ): Promise<AppendOutcome> {
+    const { owner = '' } = this.#view.table.shards[shard] ?? {};
+    const { handOverEpoch, isPromised = false } = options;
+    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options);
+    const write = {
+      shard,
+      batch: bytes,
+      epoch: handOverEpoch ?? 0,
+      bypassOutOfOrder: handOverEpoch !== undefined,
+      placedSince: this.#view.placedSince,
+      isPromised,
+    };
+    try {
+      return await this.#owners.whileOwner(shard, owner, this.#peers.append(owner, write));
+    } catch (error) {
+      this.#sent.end(shard, stream);
+      throw error;
+    }
+  }
+}
+
+/** Codes of errors that another attempt won't change. */
+const finalCodes: readonly string[] = [
+  'bad_batch',
+  'store_failed',
+  'store_closed',
+  actorErrorCodes.unknownShard,
+  actorErrorCodes.tooFewReplicas,
+];
+
+/** Ownership and reachability errors are transient; store errors and bugs are not. */
+function isPassing(error: unknown): boolean {
+  return error instanceof CodedError && !finalCodes.includes(error.code);
+}
+
+function isUnknownStream(error: unknown): boolean {
+  return error instanceof CodedError && error.code === actorErrorCodes.unknownStream;
+}
+
+/** Whether the shard's actor certainly did not take the batch. After any other error it still may. */
+function isReturned(error: unknown): boolean {
+  const codes: readonly string[] = ['mailbox_full', actorErrorCodes.tooFewReplicas];
+  return error instanceof CodedError && codes.includes(error.code);
+}
+
+/** The samples themselves are at fault: sent again, they would be refused again. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof CodedError && error.code === 'bad_batch';
+}

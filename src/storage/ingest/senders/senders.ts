@@ -1,0 +1,53 @@
+/** A worker's choices between redundant senders, for the shards that it owns. */
+import type { Clock } from '../../../lib/base/index.ts';
+import type { WriteBatch } from '../../../lib/model/index.ts';
+import type { ClusterView } from '../../shards/index.ts';
+import type { AppendOutcome, ShardReader } from '../../tsdb/index.ts';
+import { mergeUses, type SenderUse } from './sender_uses.ts';
+import { type Append, ShardSenders } from './shard_senders.ts';
+
+const sweepMs = 60_000;
+
+export class Senders {
+  readonly #view: ClusterView;
+  readonly #clock: Clock;
+  readonly #shards = new Map<number, { epoch: number; store: ShardReader; senders: ShardSenders }>();
+  #isSweepDue = false;
+
+  constructor(view: ClusterView, clock: Clock) {
+    this.#view = view;
+    this.#clock = clock;
+  }
+
+  /** Stores one series of those that differ only in their sender label. */
+  append(store: ShardReader, batch: WriteBatch, append: Append): Promise<AppendOutcome> {
+    const epoch = this.#view.sampleEpoch(store.shard);
+    let known = this.#shards.get(store.shard);
+    // Another owner may have stored samples between two ownerships.
+    if (known?.epoch !== epoch || known.store !== store) {
+      known = { epoch, store, senders: new ShardSenders(store, this.#view.policy.tenants?.label) };
+      this.#shards.set(store.shard, known);
+    }
+    this.#scheduleSweep();
+    return known.senders.append(batch, this.#clock.nowMs(), append);
+  }
+
+  uses(): SenderUse[] {
+    return mergeUses(
+      [...this.#shards].flatMap(([shard, { senders }]) => (this.#view.owns(shard) ? senders.uses() : [])),
+    );
+  }
+
+  #scheduleSweep(): void {
+    if (this.#isSweepDue || this.#shards.size === 0) return;
+    this.#isSweepDue = true;
+    this.#clock.after(sweepMs, () => {
+      this.#isSweepDue = false;
+      for (const [shard, { senders }] of this.#shards) {
+        senders.sweep(this.#clock.nowMs());
+        if (senders.size === 0 || !this.#view.owns(shard)) this.#shards.delete(shard);
+      }
+      this.#scheduleSweep();
+    });
+  }
+}

@@ -1,0 +1,169 @@
+/**
+ * Encodes batches for a shard's owner in another worker or node. Both ends remember the series of a stream, so labels
+ * are sent once and a number afterwards:
+ *
+ *     3 · sender (u32) · stream (varint) · flags · WAL record
+ *
+ * No encoded write batch starts with that first byte. Any outcome other than success ends the stream, and the next one
+ * sends the labels again.
+ */
+import { ByteFormatError, ByteReader, ByteWriter, type Clock, CodedError } from '../../lib/base/index.ts';
+import { decodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
+import { actorErrorCodes } from '../shards/index.ts';
+import { ReplicaBatches, SentRecords } from '../tsdb/index.ts';
+
+const referringVersion = 3;
+/** The first batch of a stream. */
+const beginsFlag = 1;
+/** Some of the batch may be stored already. */
+const repeatedFlag = 2;
+/** Set only under a policy, which needs cluster version 0.3. */
+const sendersFlag = 4;
+/** Release 0.2.0 ignores these two. */
+const ruleResultFlag = 8;
+const lateFlag = 16;
+/** After this long a stream begins anew, without the series that have ended. */
+const streamMs = 2 * 3_600_000;
+/** A sender that is silent this long has moved or is gone. */
+const quietMs = 10 * 60_000;
+const sweepMs = 60_000;
+
+/** See RouteOptions. */
+interface Origin {
+  readonly hasSenders?: boolean;
+  readonly isRuleResult?: boolean;
+  readonly isLate?: boolean;
+}
+
+interface OutgoingStream {
+  readonly number: number;
+  readonly sinceMs: number;
+}
+
+/** The sender's side, for all shards. */
+export class SentBatches {
+  readonly #sender: number;
+  readonly #clock: Clock;
+  readonly #records = new SentRecords();
+  readonly #writer = new ByteWriter(1 << 16);
+  readonly #streams = new Map<number, OutgoingStream>();
+  #lastStream = 0;
+
+  /** `sender`: a unique 32-bit ID. */
+  constructor(sender: number, clock: Clock) {
+    this.#sender = sender;
+    this.#clock = clock;
+  }
+
+  /**
+   * The bytes are valid until the next call. Throws StoreError (`bad_batch`) for a batch that no store would accept.
+   */
+  encode(
+    shard: number,
+    batch: WriteBatch,
+    isRepeated = false,
+    { hasSenders = false, isRuleResult = false, isLate = false }: Origin = {},
+  ): { readonly bytes: Uint8Array<ArrayBuffer>; readonly stream: number } {
+    const nowMs = this.#clock.monotonicMs();
+    let stream = this.#streams.get(shard);
+    const begins = stream === undefined || nowMs - stream.sinceMs > streamMs;
+    if (stream === undefined || begins) {
+      stream = { number: ++this.#lastStream, sinceMs: nowMs };
+      this.#streams.set(shard, stream);
+    }
+    const writer = this.#writer;
+    writer.reset();
+    writer.u8(referringVersion);
+    writer.u32(this.#sender);
+    writer.varint(stream.number);
+    const origin =
+      (hasSenders ? sendersFlag : 0) | (isRuleResult ? ruleResultFlag : 0) | (isLate ? lateFlag : 0);
+    writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0) | origin);
+    try {
+      this.#records.write(writer, batch, stream.number);
+    } catch (error) {
+      this.end(shard, stream.number);
+      throw error;
+    }
+    return { bytes: writer.bytes.subarray(0, writer.length), stream: stream.number };
+  }
+
+  /** Call this when the owner changed or may have missed a batch of the stream. */
+  end(shard: number, stream: number): void {
+    if (this.#streams.get(shard)?.number === stream) this.#streams.delete(shard);
+  }
+}
+
+export interface ReceivedBatch extends Origin {
+  readonly batch: WriteBatch;
+  /** See AppendOptions. */
+  readonly isRepeated: boolean;
+}
+
+interface IncomingStream {
+  readonly number: number;
+  readonly batches: ReplicaBatches;
+  usedMs: number;
+}
+
+/** The owner's side, for the shards of one worker. */
+export class ReceivedBatches {
+  readonly #clock: Clock;
+  /** By sender and shard. */
+  readonly #streams = new Map<string, IncomingStream>();
+  #sweptMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Reads what `SentBatches` or `encodeWriteBatch` wrote. To be called in the order in which batches came. Throws CodedError:
+   * `unknown_stream` when it refers to what is not known here.
+   */
+  read(shard: number, bytes: Uint8Array): ReceivedBatch {
+    if (bytes[0] !== referringVersion) return { batch: decodeWriteBatch(bytes), isRepeated: false };
+    const reader = new ByteReader(bytes);
+    reader.u8();
+    const key = `${reader.u32()} ${shard}`;
+    const number = reader.varint();
+    const flags = reader.u8();
+    const begins = (flags & beginsFlag) !== 0;
+    const nowMs = this.#clock.monotonicMs();
+    let stream = this.#streams.get(key);
+    if (begins && (stream === undefined || stream.number < number)) {
+      stream = { number, batches: new ReplicaBatches(), usedMs: nowMs };
+      this.#streams.set(key, stream);
+      this.#sweep(nowMs);
+    }
+    if (stream?.number !== number) throw unknownStream(shard);
+    stream.usedMs = nowMs;
+    try {
+      const { batch } = stream.batches.batchOf(reader.raw(reader.remaining));
+      return {
+        batch,
+        isRepeated: (flags & repeatedFlag) !== 0,
+        ...((flags & sendersFlag) !== 0 && { hasSenders: true }),
+        ...((flags & ruleResultFlag) !== 0 && { isRuleResult: true }),
+        ...((flags & lateFlag) !== 0 && { isLate: true }),
+      };
+    } catch (cause) {
+      if (!(cause instanceof CodedError) && !(cause instanceof ByteFormatError)) throw cause;
+      throw unknownStream(shard, cause);
+    }
+  }
+
+  #sweep(nowMs: number): void {
+    if (nowMs - this.#sweptMs < sweepMs) return;
+    this.#sweptMs = nowMs;
+    for (const [key, { usedMs }] of this.#streams) if (nowMs - usedMs > quietMs) this.#streams.delete(key);
+  }
+}
+
+function unknownStream(shard: number, cause?: unknown): CodedError {
+  return new CodedError(
+    actorErrorCodes.unknownStream,
+    `a batch for shard ${shard} refers to series that are not known here`,
+    { cause },
+  );
+}

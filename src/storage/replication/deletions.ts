@@ -1,0 +1,136 @@
+/**
+ * Applies each series deletion once on this node. The Raft group remembers deletions that some node missed. That node
+ * applies them before it reports its data, or the deleted series would come back.
+ */
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ClusterNode } from '../../cluster/index.ts';
+import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
+import type { StoreAction } from '../shards/index.ts';
+
+export type Deletion = Omit<Extract<StoreAction, { type: 'delete' }>, 'type'>;
+
+const fileName = 'deletions.json';
+const formatVersion = 1;
+const retryMs = 2_000;
+/** Recent local deletions that the Raft group may still be told about. */
+const untoldMax = 100;
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+interface Parts {
+  readonly cluster: Pick<ClusterNode, 'keyed' | 'propose' | 'subscribe'>;
+  /** Deletes locally. Rejects if that failed in part. */
+  readonly perform: (deletion: Deletion) => Promise<void>;
+  /** Called when no missed deletion is left. */
+  readonly onCaughtUp: () => void;
+  readonly dataPath: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export class Deletions {
+  readonly #parts: Parts;
+  readonly #file: string;
+  /** Keys of the deletions applied here, the latest last. */
+  readonly #made: Set<string>;
+  readonly #making = new Map<string, Promise<void>>();
+  #isBehind = true;
+  #retry: Timer | undefined;
+  #unsubscribe: (() => void) | undefined;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#file = join(parts.dataPath, fileName);
+    this.#made = new Set(readKeys(this.#file));
+  }
+
+  /** Whether the node may still have series that were deleted while it was down. It must not share data until then. */
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  /** Subscribes to the Raft group; must be the first subscriber. */
+  start(): void {
+    this.#unsubscribe = this.#parts.cluster.subscribe({
+      onTable: () => this.#check(),
+      onEntries: (space) => {
+        if (space === 'deletion') this.#check();
+      },
+    });
+  }
+
+  stop(): void {
+    this.#unsubscribe?.();
+    this.#retry?.cancel();
+  }
+
+  /** Deletes locally, unless that was already done under this key. Rejects as `perform` does. */
+  make(key: string, deletion: Deletion): Promise<void> {
+    if (this.#made.has(key)) return Promise.resolve();
+    const making = this.#making.get(key) ?? this.#make(key, deletion);
+    this.#making.set(key, making);
+    return making;
+  }
+
+  async #make(key: string, deletion: Deletion): Promise<void> {
+    try {
+      await this.#parts.perform(deletion);
+      this.#made.add(key);
+      this.#write();
+    } finally {
+      this.#making.delete(key);
+    }
+  }
+
+  /** Records the deletion in the Raft group until it expires, for nodes that missed it. Rejects with ProposalError. */
+  async record(key: string, deletion: Deletion, expiresAtMs: number): Promise<void> {
+    const payload = encoder.encode(JSON.stringify({ version: formatVersion, deletion }));
+    await this.#parts.cluster.propose({ kind: 'recordDeletion', entry: { key, payload, expiresAtMs } });
+  }
+
+  #check(): void {
+    this.#retry?.cancel();
+    const missing = [...this.#parts.cluster.keyed('deletion').entries()].filter(
+      ({ key }) => !this.#made.has(key),
+    );
+    const made = missing.map(({ key, payload }) => {
+      const { deletion } = JSON.parse(decoder.decode(payload)) as { readonly deletion: Deletion };
+      return this.make(key, deletion);
+    });
+    if (made.length === 0) this.#setCaughtUp();
+    else
+      Promise.all(made).then(
+        () => this.#setCaughtUp(),
+        (error: unknown) => {
+          this.#parts.log.warn({ err: errorText(error) }, 'Failed to apply missed deletions; retrying');
+          this.#retry = this.#parts.clock.after(retryMs, () => this.#check());
+        },
+      );
+  }
+
+  #setCaughtUp(): void {
+    if (!this.#isBehind) return;
+    this.#isBehind = false;
+    this.#parts.onCaughtUp();
+  }
+
+  /** Drops the keys that the Raft group has forgotten. */
+  #write(): void {
+    const group = this.#parts.cluster.keyed('deletion');
+    const untold = [...this.#made].filter((key) => group.get(key) === undefined);
+    for (const key of untold.slice(0, -untoldMax)) this.#made.delete(key);
+    const text = JSON.stringify({ formatVersion, made: [...this.#made] });
+    writeFileSync(`${this.#file}.new`, text, { flush: true });
+    renameSync(`${this.#file}.new`, this.#file);
+  }
+}
+
+/** Empty if the file is missing or damaged: repeating a deletion does less harm than forgetting it. */
+function readKeys(file: string): readonly string[] {
+  try {
+    return (JSON.parse(readFileSync(file, 'utf8')) as { readonly made: readonly string[] }).made;
+  } catch {
+    return [];
+  }
+}

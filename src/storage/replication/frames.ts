@@ -1,0 +1,141 @@
+/**
+ * The frames that a shard's owner sends to its replicas, and their responses. Many shards share a message, so a busy
+ * node makes one call for a hundred records.
+ */
+import { ByteReader, ByteWriter, CodedError } from '../../lib/base/index.ts';
+
+/** The index is the wire value. */
+const frameKinds = [
+  'begin',
+  'definitions',
+  'record',
+  'batch',
+  'window',
+  'piece',
+  'windowEnd',
+  'handOver',
+] as const;
+
+type FrameKind = (typeof frameKinds)[number];
+
+/** Frames that a block comes in. */
+export const blockKinds: ReadonlySet<FrameKind> = new Set(['window', 'piece', 'windowEnd']);
+
+export interface ReplicaFrame {
+  readonly shard: number;
+  /** The ownership epoch in the sender's table. */
+  readonly epoch: number;
+  /** The owner picks a new one whenever the receiver has to forget its series IDs. */
+  readonly stream: number;
+  /**
+   * `begin`: starts a stream, no payload. `definitions`: the labels of series IDs. `record`: a record of the owner's
+   * WAL. `batch`: older data, an encoded write batch under `dataEpoch`, merged at any age. `window`: the header of a
+   * block that follows in pieces; the end frame repeats it. All frames of a block share a stream that no other block
+   * uses. `handOver`: the following frames are a handoff to the shard's owner, from a node that has known the series
+   * placement since table version `dataEpoch`.
+   */
+  readonly kind: FrameKind;
+  readonly dataEpoch: number;
+  readonly bytes: Uint8Array;
+}
+
+/** The index is the wire value. */
+const frameStatuses = ['ok', 'unknownStream', 'stale', 'failed', 'hasBlock', 'noBlock'] as const;
+
+/**
+ * `ok`: all frames of the shard are stored. `unknownStream`: restart the stream; stored data stays. `stale`: the
+ * sender no longer owns the shard, or the receiver is not a replica. `failed`: retry later. `hasBlock`: all is
+ * stored, and the block was already there. `noBlock`: all else is stored; the block has to be sent from the start.
+ */
+export type FrameStatus = (typeof frameStatuses)[number];
+
+const formatVersion = 1;
+
+/** Reused for most messages; larger ones get a buffer of their own. */
+const shared = new ByteWriter(1 << 14);
+const sharedBytesMax = 1 << 18;
+
+const noBytes = new Uint8Array();
+
+type Target = Pick<ReplicaFrame, 'shard' | 'epoch' | 'stream'>;
+
+export function frameOf(target: Target, kind: FrameKind, bytes: Uint8Array = noBytes): ReplicaFrame {
+  return { shard: target.shard, epoch: target.epoch, stream: target.stream, kind, dataEpoch: 0, bytes };
+}
+
+/** The result is valid until the next call. */
+export function encodeFrames(frames: readonly ReplicaFrame[]): Uint8Array<ArrayBuffer> {
+  const size = frames.reduce((sum, { bytes }) => sum + bytes.length + 32, 8);
+  const writer = size > sharedBytesMax ? new ByteWriter(size) : shared;
+  writer.reset();
+  writer.u8(formatVersion);
+  writer.varint(frames.length);
+  for (const { shard, epoch, stream, kind, dataEpoch, bytes } of frames) {
+    writer.varint(shard);
+    writer.varint(epoch);
+    writer.varint(stream);
+    writer.u8(frameKinds.indexOf(kind));
+    writer.varint(dataEpoch);
+    writer.block(bytes);
+  }
+  return writer.bytes.subarray(0, writer.length);
+}
+
+/** The frames' bytes share the message's memory. Throws CodedError for what encodeFrames did not write. */
+export function decodeFrames(bytes: Uint8Array): ReplicaFrame[] {
+  return decoded(bytes, (reader) => {
+    const frames: ReplicaFrame[] = [];
+    for (let left = reader.varint(); left > 0; left--) {
+      const [shard, epoch, stream] = [reader.varint(), reader.varint(), reader.varint()];
+      const kind = named(frameKinds, reader.u8());
+      frames.push({ shard, epoch, stream, kind, dataEpoch: reader.varint(), bytes: reader.block() });
+    }
+    return frames;
+  });
+}
+
+export function encodeStatuses(statuses: ReadonlyMap<number, FrameStatus>): Uint8Array<ArrayBuffer> {
+  const writer = shared;
+  writer.reset();
+  writer.u8(formatVersion);
+  writer.varint(statuses.size);
+  for (const [shard, status] of statuses) {
+    writer.varint(shard);
+    writer.u8(frameStatuses.indexOf(status));
+  }
+  return writer.finish();
+}
+
+/** By shard. Throws CodedError for what encodeStatuses did not write. */
+export function decodeStatuses(bytes: Uint8Array): Map<number, FrameStatus> {
+  return decoded(bytes, (reader) => {
+    const statuses = new Map<number, FrameStatus>();
+    for (let left = reader.varint(); left > 0; left--) {
+      statuses.set(reader.varint(), named(frameStatuses, reader.u8()));
+    }
+    return statuses;
+  });
+}
+
+/** Whether a response from encodeStatuses reports stored data for any shard. */
+export function hasStored(statuses: Uint8Array): boolean {
+  const stored: readonly FrameStatus[] = ['ok', 'hasBlock', 'noBlock'];
+  return [...decodeStatuses(statuses).values()].some((status) => stored.includes(status));
+}
+
+function named<T>(names: readonly T[], number: number): T {
+  const name = names[number];
+  if (name === undefined) throw new Error(`${number} is not known`);
+  return name;
+}
+
+function decoded<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): T {
+  try {
+    const reader = new ByteReader(bytes);
+    const version = reader.u8();
+    if (version !== formatVersion) throw new Error(`version ${version} is not known`);
+    return read(reader);
+  } catch (cause) {
+    throw new CodedError('bad_batch', 'a message between replicas can not be read', { cause });
+  }
+}

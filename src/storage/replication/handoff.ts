@@ -1,0 +1,348 @@
+/**
+ * Hands off the data of shards that another node owns now: blocks unchanged, and the rest as writes under their
+ * original epoch. Both merge at any age. Once the owner has acknowledged a whole shard, the Raft group is told to
+ * stop reading it here. The local data is deleted later, after every query that may still read it.
+ */
+
+import { dataNodes, type ShardEntry } from '../../cluster/index.ts';
+import {
+  CodedError,
+  Counter,
+  errorText,
+  type Logger,
+  type Registry,
+  type Timer,
+} from '../../lib/base/index.ts';
+import { type BatchMetadata, WriteBatchBuilder } from '../../lib/model/index.ts';
+import type { ActorRef, ReplyTo } from '../../lib/runtime/index.ts';
+import type { Router } from '../ingest/index.ts';
+import type { ClusterView, ControlMessage, HostedShards } from '../shards/index.ts';
+import { actorErrorCodes, isListed } from '../shards/index.ts';
+import type { BlockCopy, ExportedBatch, ShardReader } from '../tsdb/index.ts';
+import { assertDeletable } from './invariants.ts';
+import type { Moves } from './moves.ts';
+import { type BlockDeps, sendBlock } from './sent_blocks.ts';
+
+const samplesPerBatch = 20_000;
+/** Most shards are small, and each takes several round trips. */
+const shardsAtOnce = 4;
+/** How long a query may outlive its timeout. */
+const queryMarginMs = 30_000;
+/** Pause after a failed attempt. */
+const retryAfterMs = 2_000;
+/** Each shard is one Raft proposal. */
+const reportDeadlineMs = 60_000;
+
+type Shards = Pick<HostedShards, 'hosted' | 'isMine' | 'store' | 'change'>;
+
+interface Deps extends BlockDeps {
+  readonly log: Logger;
+  readonly registry: Registry;
+  readonly control: ActorRef<ControlMessage>;
+  readonly moves: Pick<Moves, 'begin' | 'leave'>;
+  /** How long a query may run, and so still read handed-off data. */
+  readonly queryTimeoutMs: number;
+  /** The shard's unsent remote write positions, for the owner to continue from. */
+  readonly notesOf?: (store: ShardReader) => readonly BatchMetadata[];
+}
+
+export class Handoff {
+  readonly #view: ClusterView;
+  readonly #hosted: Shards;
+  readonly #router: Pick<Router, 'write'>;
+  readonly #deps: Deps;
+  readonly #samples: Counter;
+  #isRunning = false;
+  /** The state changed during a round, so another is needed. */
+  #isStale = false;
+  #isStopped = false;
+  /** At most one timer, however many shards failed. */
+  #retry: Timer | undefined;
+  /** Shards whose owner has acknowledged all of it, with the epoch of that ownership. */
+  readonly #given = new Map<number, number>();
+  /** Shards that are being handed off, unless this node has owned them since. */
+  readonly #giving = new Set<number>();
+  #isReporting = false;
+  #timesShared = 0;
+  /** Shards for which the table lists a pending handoff from this node. */
+  readonly #held = new Set<number>();
+  /** Deletions that are due later, by shard. */
+  readonly #deletions = new Map<number, Timer>();
+
+  constructor(view: ClusterView, hosted: Shards, router: Pick<Router, 'write'>, deps: Deps) {
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#router = router;
+    this.#deps = deps;
+    this.#samples = new Counter({
+      name: 'torchring_handover_samples_total',
+      help: 'Samples handed off to shard owners.',
+      registers: [deps.registry],
+    });
+  }
+
+  /** To be called with every table. Starts a round, or schedules another after the current one. */
+  check(): void {
+    // Data stored under a provisional table has not been handed off, and the next committed table may name another
+    // owner.
+    if (this.#view.isProvisional) this.#giveAgain();
+    // New writes have not been handed off. A round may outlast this node's ownership.
+    for (const shard of this.#hosted.hosted) {
+      const isHolder = this.#isHolder(shard);
+      // A new handoff request means that this node has other data than was assumed.
+      const isAskedAgain = isHolder && !this.#held.has(shard);
+      if (isHolder) this.#held.add(shard);
+      else this.#held.delete(shard);
+      if (!isAskedAgain && !this.#view.owns(shard)) continue;
+      this.#given.delete(shard);
+      this.#giving.delete(shard);
+    }
+    for (const [shard, timer] of this.#deletions) {
+      if (this.#isDisposable(shard)) continue;
+      // Queries that start reading here now get the full delay too.
+      timer.cancel();
+      this.#deletions.delete(shard);
+    }
+    this.#isStale = true;
+    if (this.#isRunning || this.#isStopped) return;
+    this.#isRunning = true;
+    void this.#rounds();
+  }
+
+  /**
+   * Resolves when a committed table of at least that version lists all local data. Rejects with CodedError while this
+   * worker uses another table, when the Raft group is unreachable, or when a shard has no owner yet. `timesShared`
+   * counts how often owners without a quorum began to store data here, possibly after the rest was handed off.
+   */
+  async declareAll(version: number, timesShared: number): Promise<void> {
+    if (timesShared !== this.#timesShared) {
+      this.#timesShared = timesShared;
+      this.#giveAgain();
+      this.check();
+    }
+    if (this.#isReporting) throw unavailable('an earlier handoff is still being committed');
+    // Under a provisional table all data looks correctly placed.
+    if (this.#view.isProvisional || this.#view.table.version < version)
+      throw unavailable(`shard table version ${version} has not arrived yet`);
+    // Writes accepted under an earlier table may not be stored yet.
+    await Promise.all(this.#hosted.hosted.map((shard) => this.#hosted.change(shard, { type: 'barrier' })));
+    if (!(await this.#declare())) throw unavailable('the shard table does not list all local data yet');
+  }
+
+  #giveAgain(): void {
+    this.#given.clear();
+    this.#giving.clear();
+  }
+
+  /** Starts nothing more. Data that was not handed off or deleted stays, and is handled after the next start. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#retry?.cancel();
+    for (const timer of this.#deletions.values()) timer.cancel();
+    this.#deletions.clear();
+  }
+
+  async #rounds(): Promise<void> {
+    try {
+      while (this.#isStale && !this.#isStopped) {
+        this.#isStale = false;
+        await this.#round();
+      }
+    } catch (error) {
+      this.#deps.log.error({ err: errorText(error) }, 'Handoff failed; retrying with the next shard table');
+    }
+    this.#isRunning = false;
+  }
+
+  async #round(): Promise<void> {
+    // There is no Raft leader to report to.
+    if (this.#view.isProvisional) return;
+    await this.#declare();
+    const isDue = (shard: number): boolean =>
+      this.#isHolder(shard) && this.#hasLiveOwner(shard) && !this.#isGiven(shard);
+    const shards = [...this.#view.table.shards.keys()].filter((shard) => this.#hosted.isMine(shard));
+    const waiting = shards.filter(isDue).values();
+    const giveSome = async (): Promise<void> => {
+      for (const shard of waiting) if (!this.#isStopped) await this.#give(shard);
+    };
+    await Promise.all(Array.from({ length: shardsAtOnce }, giveSome));
+    if (this.#isStopped) return;
+    await this.#report();
+    this.#planDeletions();
+  }
+
+  #hasLiveOwner(shard: number): boolean {
+    return this.#view.isLive(this.#view.table.shards[shard]?.owner ?? '');
+  }
+
+  /**
+   * Declares data that the table does not list, written without a quorum or left by a crash before its deletion.
+   * Queries have to be sent here first; then it is handed off as usual. Resolves with whether the table lists
+   * everything now.
+   */
+  async #declare(): Promise<boolean> {
+    const { table } = this.#view;
+    const unlisted = this.#hosted.hosted.filter((shard) => {
+      const entry = table.shards[shard];
+      if (entry === undefined || this.#isAccountedFor(entry)) return false;
+      return !this.#isGiven(shard) && (this.#hosted.store(shard)?.stats().samples ?? 0) > 0;
+    });
+    const shards = unlisted.filter((shard) => this.#hasLiveOwner(shard));
+    if (shards.length === 0) return unlisted.length === 0;
+    const isTold = await this.#tell('Found local data that the shard table does not list', (replyTo) => ({
+      type: 'foundData',
+      shards,
+      replyTo,
+    }));
+    return isTold && shards.length === unlisted.length;
+  }
+
+  #epochOf(shard: number): number {
+    return this.#view.table.shards[shard]?.epoch ?? 0;
+  }
+
+  /** Handed off in the current epoch, or on the other replicas anyway. */
+  #isGiven(shard: number): boolean {
+    return this.#given.get(shard) === this.#epochOf(shard) || this.#view.isReleased(shard);
+  }
+
+  /** Other replicas may lack data stored here without a quorum, even if this one is listed as in sync. */
+  #isAccountedFor(entry: ShardEntry): boolean {
+    const { self, isUnlisted } = this.#view;
+    return isUnlisted ? dataNodes(entry).includes(self) : isListed(entry, self);
+  }
+
+  #isHolder(shard: number): boolean {
+    return this.#view.table.shards[shard]?.holders.includes(this.#view.self) === true;
+  }
+
+  /** Whether the table sends queries for the shard here. */
+  #isRead(shard: number): boolean {
+    const entry = this.#view.table.shards[shard];
+    return entry === undefined || isListed(entry, this.#view.self);
+  }
+
+  async #give(shard: number): Promise<void> {
+    const epoch = this.#epochOf(shard);
+    // The table may have changed since the shards were listed.
+    if (this.#view.owns(shard)) return;
+    this.#giving.add(shard);
+    const owner = this.#view.table.shards[shard]?.owner ?? '';
+    this.#deps.moves.begin(shard, owner);
+    try {
+      await this.#hosted.change(shard, { type: 'barrier' });
+      const store = this.#hosted.store(shard);
+      const notes = store === undefined ? [] : (this.#deps.notesOf?.(store) ?? []);
+      for await (const part of store?.copy(samplesPerBatch) ?? []) {
+        if ('head' in part) await this.handOffBlock(shard, part);
+        else await this.#giveBatch(shard, owner, part);
+        // A new owner needs all of it; the table change has started another round.
+        if (this.#epochOf(shard) !== epoch) return;
+      }
+      // Notes follow the samples that they refer to.
+      if (notes.length > 0)
+        await this.#giveBatch(shard, owner, {
+          ...new WriteBatchBuilder().finish(),
+          metadata: notes,
+          epoch: 0,
+        });
+    } catch (error) {
+      if (this.#isStopped || this.#epochOf(shard) !== epoch) return;
+      this.#deps.log.warn({ shard, err: errorText(error) }, 'Handoff failed; retrying');
+      this.#lookAgainLater();
+      return;
+    }
+    if (this.#giving.delete(shard)) this.#given.set(shard, epoch);
+  }
+
+  async #giveBatch(shard: number, owner: string, batch: ExportedBatch): Promise<void> {
+    const samples = batch.refs.length;
+    await this.#deps.moves.leave(shard, owner, samples);
+    const { limited } = await this.#router.write(shard, batch, { handOverEpoch: batch.epoch });
+    if (limited > 0) throw unavailable(`${owner} has no room for ${limited} samples now`);
+    this.#samples.inc(samples);
+  }
+
+  /** Resolves when the owner and its in-sync replicas have the block. Usually they have an identical one already. */
+  async handOffBlock(shard: number, copy: BlockCopy): Promise<void> {
+    const { owner = '', epoch = 0 } = this.#view.table.shards[shard] ?? {};
+    const isOver = (): boolean => this.#isStopped || this.#epochOf(shard) !== epoch;
+    const budget = (bytes: number): Promise<void> => this.#deps.moves.leave(shard, owner, 0, bytes);
+    const route = { node: owner, shard, epoch, placedSince: this.#view.placedSince, isOver, budget };
+    const delivery = await sendBlock(copy, route, this.#deps);
+    if (delivery === 'ok') this.#samples.inc(copy.samples);
+    else if (delivery !== 'hasBlock') throw unavailable(`${owner} did not accept a block: ${delivery}`);
+  }
+
+  /** Tells the Raft group, until the table shows it, that queries need not come here any more. */
+  async #report(): Promise<void> {
+    const shards = [...this.#given.keys()].filter((shard) => this.#isGiven(shard) && this.#isHolder(shard));
+    if (shards.length === 0) return;
+    const epochs = shards.map((shard) => this.#epochOf(shard));
+    this.#isReporting = true;
+    const isTold = await this.#tell('the hand-over', (replyTo) => ({
+      type: 'handedOver',
+      shards,
+      epochs,
+      replyTo,
+    }));
+    this.#isReporting = false;
+    if (isTold) this.#deps.log.info({ shards: shards.length }, 'Handoff completed');
+  }
+
+  /** Whether the Raft group accepted the message; if not, it is retried later. */
+  async #tell(what: string, make: (replyTo: ReplyTo<void>) => ControlMessage): Promise<boolean> {
+    try {
+      await this.#deps.control.ask<void>(make, reportDeadlineMs);
+      return true;
+    } catch (error) {
+      if (this.#isStopped) return false;
+      const fields = { what, err: errorText(error) };
+      this.#deps.log.warn(fields, 'Failed to commit a handoff report; retrying');
+      this.#lookAgainLater();
+      return false;
+    }
+  }
+
+  #lookAgainLater(): void {
+    if (this.#isStopped) return;
+    this.#retry ??= this.#deps.clock.after(retryAfterMs, () => {
+      this.#retry = undefined;
+      this.check();
+    });
+  }
+
+  #planDeletions(): void {
+    const delayMs = this.#deps.queryTimeoutMs + queryMarginMs;
+    const released = this.#hosted.hosted.filter(
+      (shard) => this.#view.isReleased(shard) && (this.#hosted.store(shard)?.stats().samples ?? 0) > 0,
+    );
+    for (const shard of new Set([...this.#given.keys(), ...released])) {
+      if (this.#isStopped || this.#deletions.has(shard) || !this.#isDisposable(shard)) continue;
+      this.#deletions.set(
+        shard,
+        this.#deps.clock.after(delayMs, () => this.#delete(shard)),
+      );
+    }
+  }
+
+  #isDisposable(shard: number): boolean {
+    // A shard whose replicas have all lost their disks has no owner for a moment.
+    return this.#isGiven(shard) && !this.#isRead(shard) && this.#view.table.shards[shard]?.owner !== '';
+  }
+
+  #delete(shard: number): void {
+    this.#deletions.delete(shard);
+    // The shard was owned again, or got yet another owner, meanwhile: the next round decides.
+    if (!this.#isDisposable(shard)) return;
+    assertDeletable(shard, this.#view.table.shards[shard], this.#view.self);
+    this.#given.delete(shard);
+    this.#hosted
+      .change(shard, { type: 'deleteAll' })
+      .catch((error: unknown) =>
+        this.#deps.log.warn({ shard, err: errorText(error) }, 'Failed to delete a shard after its handoff'),
+      );
+  }
+}
+
+const unavailable = (reason: string): CodedError => new CodedError(actorErrorCodes.unavailable, reason);

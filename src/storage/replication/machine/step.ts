@@ -1,0 +1,174 @@
+/**
+ * Replication of one shard as a state machine without I/O, clock or randomness; the ShardActor carries out its effects.
+ * An owner sends each WAL record to its followers and acknowledges it when the in-sync set has it. A follower that does
+ * not respond is first removed from the committed table. One that lags is caught up and added again.
+ */
+import type { ShardEntry } from '../../../cluster/index.ts';
+import { tableValidMs } from '../../shards/index.ts';
+import { check } from '../invariants.ts';
+import type { Effect, Event, Fence, Follower, Now, PeerStatus, ReplicaState } from './state.ts';
+import { diskOf, endWait, isAwaited, isInSync, isUnlisted, noEntry } from './state.ts';
+import {
+  close,
+  markIncomplete,
+  onCatchUpResult,
+  onDelivered,
+  openStream,
+  release,
+  resend,
+  sendRecord,
+  startCatchUp,
+} from './stream.ts';
+import { samplePosition, updatePositions } from './wal_positions.ts';
+
+/** A join that does not show in the table by then is proposed again. */
+const joinRetryMs = 5_000;
+const fenceRetryMs = 20;
+
+type EventOf<T> = Extract<Event, { type: T }>;
+
+/** Changes `state` in place. Throws AssertionError when an invariant is violated; the state is unusable then. */
+export function step(state: ReplicaState, event: Event, now: Now): Effect[] {
+  state.now = now;
+  state.effects = [];
+  if (!('follower' in event)) applyToReplica(state, event);
+  else if (!event.follower.isClosed) applyToFollower(state, event);
+  return state.effects;
+}
+
+function applyToReplica(state: ReplicaState, event: Exclude<Event, { follower: Follower }>): void {
+  if (event.type === 'write') onWrite(state, event);
+  else if (event.type === 'cluster') onCluster(state, event);
+  else if (event.type === 'samplePosition') samplePosition(state);
+  else if (event.type === 'stop')
+    for (const follower of state.followers?.values() ?? []) close(state, follower);
+  else if (event.fence !== state.fence) return;
+  else if (event.type === 'fenceExpired') endFence(state, event.fence);
+  else onFenceProbe(state, event);
+}
+
+function applyToFollower(state: ReplicaState, event: Extract<Event, { follower: Follower }>): void {
+  const { follower } = event;
+  if (event.type === 'delivered') onDelivered(state, event, event.delivery);
+  else if (event.type === 'resend') resend(state, event);
+  else if (event.type === 'tick') onTick(state, follower, event);
+  else if (event.type === 'catchUp') startCatchUp(state, follower);
+  else if (event.type === 'catchUpResult') onCatchUpResult(state, follower, event.result);
+  else if (event.type === 'blockMissed') markIncomplete(follower);
+  else if (!event.joins && follower.leavingUntilMs === Infinity)
+    follower.leavingUntilMs = state.now.monotonicMs + tableValidMs;
+}
+
+function onWrite(state: ReplicaState, { id, bytes, mayWait = false }: EventOf<'write'>): void {
+  const { followers, fence, now } = state;
+  const write = { id, sinceMs: now.monotonicMs, waitsFor: fence === undefined ? 1 : 2 };
+  fence?.writes.push(write);
+  if (bytes !== undefined && followers !== undefined) {
+    const record = { bytes, sequence: now.sequence };
+    for (const follower of followers.values()) {
+      // A follower can join only while nothing is in flight, so its records are not held for batching.
+      const mayBatch = mayWait && isInSync(state, follower);
+      sendRecord(state, follower, record, isAwaited(state, follower) ? write : undefined, mayBatch);
+    }
+  }
+  endWait(state, write);
+}
+
+function onCluster(state: ReplicaState, { cluster, inheritedEpoch }: EventOf<'cluster'>): void {
+  const [before, wasCommitted] = [state.entry, state.cluster.isProvisional !== true];
+  const entry = cluster.table.shards[state.shard] ?? noEntry;
+  state.cluster = cluster;
+  state.entry = entry;
+  updatePositions(state);
+  const isOwner = entry.owner === cluster.self;
+  if (isOwner && wasCommitted && cluster.isProvisional !== true) beginFence(state, before);
+  if (!isOwner || entry.epoch !== before.epoch) {
+    for (const follower of state.followers?.values() ?? []) close(state, follower);
+    state.followers = undefined;
+  }
+  if (isOwner) updateFollowers(state, !state.hasOwned && inheritedEpoch === entry.epoch);
+  for (const node of isOwner ? entry.inSync : [])
+    check(
+      state,
+      node === cluster.self || state.followers?.has(node) === true,
+      'every in-sync replica is followed',
+    );
+}
+
+/** `isInherited`: joins may have been proposed that this state does not know of. */
+function updateFollowers(state: ReplicaState, isInherited: boolean): void {
+  const { entry, cluster } = state;
+  const nodes = new Set([...entry.replicas, ...entry.inSync].filter((node) => node !== cluster.self));
+  const followers = state.followers ?? new Map<string, Follower>();
+  for (const [node, follower] of followers) {
+    if (nodes.has(node)) continue;
+    // Without a quorum it may have a new owner, so the writes that wait for it have to be repeated.
+    if (cluster.isProvisional !== true) release(state, follower);
+    close(state, follower);
+    followers.delete(node);
+  }
+  for (const node of nodes) {
+    let follower = followers.get(node);
+    if (follower === undefined) {
+      follower = openStream(state, node, entry.inSync.includes(node) && !isUnlisted(state));
+      if (isInherited) follower.joining = { version: cluster.table.version, atMs: 0, isUnsure: true };
+      followers.set(node, follower);
+    }
+    if (isInSync(state, follower) || (entry.lastLeave ?? 0) > (follower.joining?.version ?? 0))
+      follower.joining = undefined;
+    if (!isInSync(state, follower) && follower.disk !== diskOf(state, node)) markIncomplete(follower);
+    follower.disk = diskOf(state, node);
+    if (!isAwaited(state, follower)) release(state, follower);
+  }
+  state.followers = followers.size > 0 || state.fence !== undefined ? followers : undefined;
+  state.hasOwned ||= state.followers !== undefined;
+}
+
+function onTick(state: ReplicaState, follower: Follower, { isLate, mayJoin }: PeerStatus): void {
+  const nowMs = state.now.monotonicMs;
+  const { joining, isComplete, node } = follower;
+  if (follower.leavingUntilMs === Infinity) return;
+  if (follower.leavingUntilMs !== undefined && follower.leavingUntilMs <= nowMs) {
+    follower.leavingUntilMs = undefined;
+    if (!isAwaited(state, follower)) release(state, follower);
+  }
+  const isMember = isInSync(state, follower);
+  const { version } = state.cluster.table;
+  if ((isMember || joining !== undefined) && (isLate || !isComplete || joining?.isUnsure === true)) {
+    if (isMember) follower.leavingUntilMs = Infinity;
+    state.effects.push({ type: 'propose', follower, joins: false, version });
+    return;
+  }
+  const isCaughtUp = isComplete && follower.inFlight === 0;
+  const isDue = joining === undefined || nowMs - joining.atMs > joinRetryMs;
+  if (!mayJoin || !isCaughtUp || !isDue || isMember || state.entry.holders.includes(node)) return;
+  // From now on writes wait for it, since the join may be committed at any time.
+  follower.joining = { version, atMs: nowMs, isUnsure: false };
+  state.effects.push({ type: 'propose', follower, joins: true, version });
+}
+
+/** Fences the live nodes that were in sync by the previous table and are no longer replicas. */
+function beginFence(state: ReplicaState, before: ShardEntry): void {
+  const { entry, cluster, effects } = state;
+  const isGone = (node: string): boolean => !entry.replicas.includes(node) && !entry.inSync.includes(node);
+  const nodes = new Set(before.inSync.filter((node) => isGone(node) && cluster.live.includes(node)));
+  if (nodes.size === 0) return;
+  const fence = { epoch: entry.epoch, nodes, writes: state.fence?.writes ?? [] };
+  state.fence = fence;
+  effects.push({ type: 'after', delayMs: tableValidMs, event: { type: 'fenceExpired', fence } });
+  for (const node of nodes) effects.push({ type: 'fenceProbe', fence, node });
+}
+
+/** A node that refuses the owner's frames as stale has the table in which it is not a replica. */
+function onFenceProbe(state: ReplicaState, { fence, node, delivery }: EventOf<'fenceProbe'>): void {
+  const probe = { type: 'fenceProbe', fence, node } as const;
+  if (delivery === undefined) state.effects.push(probe);
+  else if (delivery !== 'stale') state.effects.push({ type: 'after', delayMs: fenceRetryMs, event: probe });
+  else if (fence.nodes.delete(node) && fence.nodes.size === 0) endFence(state, fence);
+}
+
+function endFence(state: ReplicaState, { writes }: Fence): void {
+  state.fence = undefined;
+  if (state.followers?.size === 0) state.followers = undefined;
+  for (const write of writes) endWait(state, write);
+}

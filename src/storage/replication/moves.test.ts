@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
+import type { ControlMessage } from '../shards/index.ts';
+import { ClusterView } from '../shards/index.ts';
+import type { ShardStore } from '../tsdb/index.ts';
+import { Moves } from './moves.ts';
+
+type Asked = Extract<ControlMessage, { type: 'mayMove' }>;
+
+test('a transfer waits for its budget and reports its progress', async () => {
+  const scheduler = new DeterministicScheduler(1);
+  const control = new TestInbox<ControlMessage>('/control');
+  const view = new ClusterView('a', 2, scheduler.clock);
+  const shard = { owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a'], holders: [] };
+  view.update({ self: 'a', live: ['a', 'b'], table: { version: 1, shards: [shard, shard] } });
+  const store = { stats: () => ({ samples: 1000 }) } as unknown as ShardStore;
+  const moves = new Moves(view, { isMine: () => true, store: () => store }, control, scheduler.clock);
+  const left = (): unknown[] =>
+    moves.report().map((move) => [move.shard, move.bytesDone, move.bytesTotal, move.secondsLeft]);
+  assert.deepEqual(left(), [
+    [0, 0, 20_000, null],
+    [1, 0, 20_000, null],
+  ]);
+  moves.begin(0, 'b');
+  let isSent = false;
+  void moves.leave(0, 'b', 500, 5_000).then(() => {
+    isSent = true;
+  });
+  await scheduler.runFor(2_000);
+  assert.equal(isSent, false);
+  const [asked] = control.takeAll() as Asked[];
+  assert.deepEqual([asked?.bytes, asked?.copies], [5_000, 1]);
+  asked?.replyTo.ok(undefined);
+  await scheduler.runFor(2_000);
+  assert.equal(isSent, true);
+  assert.deepEqual(left(), [
+    [0, 5_000, 10_000, 6],
+    [1, 0, 10_000, 6],
+  ]);
+  await scheduler.runFor(10_000);
+  assert.deepEqual(left()[1], [1, 0, 10_000, null], 'nothing is sent any more');
+});

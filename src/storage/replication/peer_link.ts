@@ -1,0 +1,166 @@
+/**
+ * The link from one worker to another node's replicas. Frames go in order, one call at a time, each with everything
+ * queued meanwhile. Undelivered frames are retried, up to a limit, so a restarting node misses nothing.
+ */
+import { type Clock, errorText } from '../../lib/base/index.ts';
+import { decodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
+
+/** Of one message, but for its last frame. */
+const messageBytesMax = 4 << 20;
+/** Undelivered, for each link. */
+const queueBytesMax = 32 << 20;
+const frameOverheadBytes = 128;
+const retryMs = 200;
+/**
+ * How long a frame that no client waits for is held for batching: scrapes that start together end about this far
+ * apart. Much shorter than the owner's own WAL delay, or a killed owner would return with samples that no replica
+ * has.
+ */
+const waitMaxMs = 50;
+
+export interface LinkDeps {
+  readonly clock: Clock;
+  /**
+   * Sends frames to the node's workers and resolves with their encoded response. Rejects if some may not have
+   * arrived.
+   */
+  readonly call: (frames: readonly ReplicaFrame[]) => Promise<readonly Uint8Array[]>;
+  /** A call failed for this reason and will be retried. */
+  readonly onFailure: (reason: string) => void;
+}
+
+/** `lost`: the queue overflowed or the link was closed; the frame will not be sent. */
+export type Delivery = FrameStatus | 'lost';
+
+interface Waiting {
+  readonly frame: ReplicaFrame;
+  readonly done: (delivery: Delivery) => void;
+}
+
+export class PeerLink {
+  readonly #deps: LinkDeps;
+  #queue: Waiting[] = [];
+  #queueBytes = 0;
+  #isRunning = false;
+  #isClosed = false;
+  #isReachable = true;
+  /** Ends the current pause, which is for batching or before a retry. */
+  #pause: { readonly isForBatch: boolean; readonly end: () => void } | undefined;
+  /** Whether a client waits for any queued frame. */
+  #isUrgent = false;
+
+  constructor(deps: LinkDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether the last call arrived, as far as there was one. */
+  get isReachable(): boolean {
+    return this.#isReachable;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Of frames that are not delivered yet. */
+  get waitingBytes(): number {
+    return this.#queueBytes;
+  }
+
+  /** With `mayWait` the frame is held for batching. */
+  send(frame: ReplicaFrame, mayWait = false): Promise<Delivery> {
+    const { promise, resolve: done } = Promise.withResolvers<Delivery>();
+    this.#isUrgent ||= !mayWait;
+    if (!mayWait && this.#pause?.isForBatch === true) this.#pause.end();
+    this.#queue.push({ frame, done });
+    this.#queueBytes += frame.bytes.length + frameOverheadBytes;
+    if (this.#queueBytes > queueBytesMax || this.#isClosed) this.#loseAll();
+    if (this.#isRunning || this.#queue.length === 0) return promise;
+    this.#isRunning = true;
+    // Other frames of this event loop turn go in the same message.
+    queueMicrotask(() => void this.#run());
+    return promise;
+  }
+
+  /** Resolves with `ok`, or with the outcome of the first frame that was not stored. */
+  async sendAll(frames: readonly ReplicaFrame[]): Promise<Delivery> {
+    const deliveries = await Promise.all(frames.map((frame) => this.send(frame)));
+    return deliveries.find((delivery) => delivery !== 'ok') ?? 'ok';
+  }
+
+  /** The node seems to be back: retries at once. */
+  retryNow(): void {
+    if (this.#pause?.isForBatch === false) this.#pause.end();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#loseAll();
+    this.#pause?.end();
+  }
+
+  #loseAll(): void {
+    const lost = this.#queue;
+    this.#queue = [];
+    this.#queueBytes = 0;
+    for (const { done } of lost) done('lost');
+  }
+
+  async #run(): Promise<void> {
+    while (this.#queue.length > 0 && !this.#isClosed) {
+      if (!this.#isUrgent) await this.#wait(waitMaxMs, true);
+      const batch = this.#nextBatch();
+      if (batch.length === 0) break;
+      this.#isUrgent &&= batch.length < this.#queue.length;
+      if (await this.#deliver(batch)) continue;
+      this.#isUrgent = true;
+      await this.#wait(retryMs, false);
+    }
+    this.#isRunning = false;
+  }
+
+  #nextBatch(): readonly Waiting[] {
+    let bytes = 0;
+    let end = 0;
+    for (; end < this.#queue.length && bytes < messageBytesMax; end++) {
+      bytes += this.#queue[end]?.frame.bytes.length ?? 0;
+    }
+    return this.#queue.slice(0, end);
+  }
+
+  /** Whether it arrived; if not, it stays in the queue. */
+  async #deliver(batch: readonly Waiting[]): Promise<boolean> {
+    const frames = batch.map(({ frame }) => frame);
+    const statuses = new Map<number, FrameStatus>();
+    try {
+      for (const response of await this.#deps.call(frames)) {
+        for (const [shard, status] of decodeStatuses(response)) statuses.set(shard, status);
+      }
+      this.#isReachable = true;
+    } catch (error) {
+      this.#isReachable = false;
+      this.#deps.onFailure(errorText(error));
+      return false;
+    }
+    // The queue may have been dropped meanwhile, and its frames reported as lost.
+    if (this.#queue[0] !== batch[0]) return true;
+    this.#queue = this.#queue.slice(batch.length);
+    for (const { frame, done } of batch) {
+      this.#queueBytes -= frame.bytes.length + frameOverheadBytes;
+      done(statuses.get(frame.shard) ?? 'failed');
+    }
+    return true;
+  }
+
+  #wait(ms: number, isForBatch: boolean): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const end = (): void => {
+      this.#pause = undefined;
+      timer.cancel();
+      resolve();
+    };
+    const timer = this.#deps.clock.after(ms, end);
+    this.#pause = { isForBatch, end };
+    return promise;
+  }
+}

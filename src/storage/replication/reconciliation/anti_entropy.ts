@@ -1,0 +1,214 @@
+/**
+ * Starts this worker's reconciliations and responds to those of other nodes. A replica reconciles the minutes before its
+ * start or a change of owner, since records in flight are on some replicas only and nobody repeats a scrape. An owner
+ * reconciles each quarter of an hour. The scrub reconciles the whole retention.
+ */
+import {
+  CodedError,
+  Counter,
+  errorText,
+  type Logger,
+  type Random,
+  type Registry,
+} from '../../../lib/base/index.ts';
+import { type HostedShards, isListed, type PeerChannel } from '../../shards/index.ts';
+import { digestSliceMs, formatRange, sliceAt, type TimeRange } from '../../tsdb/index.ts';
+import { isRequestOf02, Replica02, respondTo02 } from '../compat/replica_0_2.ts';
+import { compareKind, decodeRequest, RemoteReplica, Responder } from './protocol.ts';
+import { Reconciliation, type ReconciliationDeps } from './reconciliation.ts';
+import { LocalReplica } from './replica.ts';
+
+/** How much older than a shard's newest sample one in flight may be: a slow scrape that waited for a replica. */
+const inFlightMs = 120_000;
+/** A quarter of an hour is compared this long after its end. */
+const settleMs = 5 * 60_000;
+/** A new owner starts this far back. */
+const lookBackMs = 2 * 3_600_000;
+/** Spreads the quarter-hourly work of many shards. */
+const periodicPerTickMax = 2;
+const retryMs = { crash: 0, periodic: 30_000 } as const;
+/** What still differs after this many attempts is left to the next trigger. */
+const attemptsMax = 20;
+const jobsPerShardMax = 8;
+/** A replica may have to decode a day of samples, or to send its block. */
+const requestDeadlineMs = 120_000;
+
+interface Job {
+  readonly trigger: keyof typeof retryMs;
+  readonly reconciliation: Reconciliation;
+  attempts: number;
+  dueMs: number;
+}
+
+export interface AntiEntropyDeps
+  extends Pick<ReconciliationDeps, 'view' | 'router' | 'shareBlock' | 'clock'> {
+  readonly hosted: ReconciliationDeps['hosted'] & Pick<HostedShards, 'hosted' | 'isMine'>;
+  readonly peers: Pick<PeerChannel, 'execute'>;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+export class AntiEntropy {
+  readonly #deps: AntiEntropyDeps;
+  readonly #responder: Responder;
+  readonly #metrics: Record<'compared' | 'differences' | 'merged', Counter>;
+  readonly #stopped = new AbortController();
+  readonly #jobs = new Set<Job>();
+  /** Each shard's newest timestamp at the start, before a catch-up could add any. */
+  readonly #replayedMs: Map<number, number>;
+  /** By shard, of the last committed table. */
+  #epochs: readonly number[] | undefined;
+  /** By owned shard, where the next quarter-hourly range begins. */
+  readonly #nextFromMs = new Map<number, number>();
+
+  /** To be created after the WAL replay and before the first table. */
+  constructor(deps: AntiEntropyDeps) {
+    this.#deps = deps;
+    this.#responder = new Responder(deps.clock);
+    this.#replayedMs = new Map(deps.hosted.hosted.map((shard) => [shard, this.#newestMs(shard)]));
+    const counter = (name: string, help: string): Counter =>
+      new Counter({ name, help, registers: [deps.registry] });
+    this.#metrics = {
+      compared: counter(
+        'torchring_replication_compared_spans_total',
+        'Time ranges compared with another replica by anti-entropy.',
+      ),
+      differences: counter(
+        'torchring_replication_differences_total',
+        'Time ranges in which anti-entropy found a replica to differ.',
+      ),
+      merged: counter(
+        'torchring_replication_merged_samples_total',
+        'Samples that only some replicas had, and that were sent to the others.',
+      ),
+    };
+  }
+
+  stop(): void {
+    this.#stopped.abort(new CodedError('canceled', 'the worker is stopping'));
+    this.#responder.stop();
+  }
+
+  /** Responds to another node's request. Rejects unless this node is in sync in the requester's epoch. */
+  async answer(payload: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
+    const { self, table } = this.#deps.view;
+    const replicaOf = ({ shard, epoch }: { shard: number; epoch: number }): LocalReplica => {
+      if (table.shards[shard]?.epoch === epoch && table.shards[shard].inSync.includes(self))
+        return new LocalReplica(shard, this.#deps);
+      throw new CodedError(
+        'unavailable',
+        `${self} is not an in-sync replica of shard ${shard} in epoch ${epoch}`,
+      );
+    };
+    if (isRequestOf02(payload)) return respondTo02(payload, replicaOf);
+    const request = decodeRequest(payload);
+    return this.#responder.respond(request, replicaOf(request));
+  }
+
+  /** The caller makes the attempts. Differences are expected after a crash; otherwise they are logged and counted. */
+  reconciliation(shard: number, range: TimeRange, isAfterCrash = false): Reconciliation {
+    const { compared, differences, merged } = this.#metrics;
+    return new Reconciliation(shard, range, {
+      ...this.#deps,
+      replicaOn: (node) => this.#replicaOn(node, shard),
+      onCompared: () => compared.inc(),
+      onMerged: (samples) => merged.inc(samples),
+      onConfirmed: (node, differing) => {
+        if (isAfterCrash) return;
+        differences.inc();
+        const fields = { shard, node, span: formatRange([differing]) };
+        this.#deps.log.error(fields, 'Anti-entropy found a replica that differs from its owner');
+      },
+    });
+  }
+
+  /** To be called every second, one call at a time. */
+  async tick(): Promise<void> {
+    const { view, clock } = this.#deps;
+    if (view.table.version === 0 || !view.hasQuorum) return;
+    // A new job waits one tick, for the records in flight.
+    const due = Map.groupBy(
+      [...this.#jobs].filter(({ dueMs }) => dueMs <= clock.monotonicMs()),
+      ({ trigger }) => trigger,
+    );
+    this.#addAfterCrash();
+    this.#addPeriodic();
+    for (const job of [
+      ...(due.get('crash') ?? []),
+      ...(due.get('periodic')?.slice(0, periodicPerTickMax) ?? []),
+    ])
+      if (!this.#stopped.signal.aborted) await this.#attempt(job);
+  }
+
+  async #attempt(job: Job): Promise<void> {
+    const { view, clock, log } = this.#deps;
+    const { shard } = job.reconciliation;
+    const entry = view.table.shards[shard];
+    const isWanted =
+      job.trigger === 'crash' ? entry !== undefined && isListed(entry, view.self) : view.owns(shard);
+    const failed = (error: unknown): void =>
+      log.debug({ shard, err: errorText(error) }, 'Failed to reconcile the replicas of a shard; retrying');
+    const result = isWanted ? await job.reconciliation.attempt().catch(failed) : 'equal';
+    if (result !== 'blocked') job.attempts++;
+    job.dueMs = clock.monotonicMs() + retryMs[job.trigger];
+    if (result === 'equal' || result === 'partial' || job.attempts >= attemptsMax) this.#jobs.delete(job);
+  }
+
+  #add(trigger: Job['trigger'], shard: number, range: TimeRange): void {
+    const same = [...this.#jobs].filter(
+      (job) => job.reconciliation.shard === shard && job.trigger === trigger,
+    );
+    if (same.length >= jobsPerShardMax) this.#jobs.delete(same[0] as Job);
+    const reconciliation = this.reconciliation(shard, range, trigger === 'crash');
+    this.#jobs.add({ trigger, reconciliation, attempts: 0, dueMs: 0 });
+  }
+
+  #addAfterCrash(): void {
+    const { view, hosted, clock } = this.#deps;
+    const nowMs = clock.nowMs();
+    const add = (shard: number, newestMs: number, untilMs: number): void => {
+      if (newestMs < 0) return;
+      const fromMs = Math.max(0, Math.floor(Math.min(newestMs, nowMs) - inFlightMs));
+      this.#add('crash', shard, { fromMs, toMs: Math.ceil(Math.max(newestMs, untilMs)) });
+    };
+    // An owner may also lack what it sent to its replicas just before it crashed.
+    for (const [shard, newestMs] of this.#replayedMs)
+      add(shard, newestMs, view.owns(shard) ? nowMs : newestMs);
+    this.#replayedMs.clear();
+    const epochs = view.table.shards.map(({ epoch }) => epoch);
+    for (const shard of this.#epochs === undefined ? [] : hosted.hosted)
+      if (epochs[shard] !== this.#epochs?.[shard]) add(shard, this.#newestMs(shard), nowMs);
+    this.#epochs = epochs;
+  }
+
+  #addPeriodic(): void {
+    const { view, hosted, clock } = this.#deps;
+    const endMs = sliceAt(clock.nowMs() - settleMs) * digestSliceMs;
+    for (const [shard, { owner, inSync }] of view.table.shards.entries()) {
+      if (owner !== view.self) this.#nextFromMs.delete(shard);
+      if (owner !== view.self || inSync.length < 2 || !hosted.isMine(shard)) continue;
+      const fromMs = this.#nextFromMs.get(shard) ?? Math.max(0, endMs - lookBackMs);
+      if (fromMs < endMs) this.#add('periodic', shard, { fromMs, toMs: endMs - 1 });
+      this.#nextFromMs.set(shard, endMs);
+    }
+  }
+
+  #newestMs(shard: number): number {
+    return this.#deps.hosted.store(shard)?.stats().maxTimeMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  #replicaOn(nodeId: string, shard: number): ReturnType<ReconciliationDeps['replicaOn']> {
+    const { view, peers, random } = this.#deps;
+    const send = async (payload: Uint8Array, kind: string = compareKind): Promise<Uint8Array> => {
+      const execution = { nodeId, kind, shards: [shard], payload, deadlineMs: requestDeadlineMs };
+      const [response] = await peers.execute(execution, { signal: this.#stopped.signal });
+      if (response === undefined)
+        throw new CodedError('unavailable', `${nodeId} has no worker for shard ${shard}`);
+      return response;
+    };
+    const target = { shard, epoch: view.table.shards[shard]?.epoch ?? 0 };
+    if (!view.peerHasVersion(nodeId, '0.3')) return new Replica02(target, view.table.version, send);
+    return new RemoteReplica({ ...target, read: random.below(2 ** 47) }, send);
+  }
+}

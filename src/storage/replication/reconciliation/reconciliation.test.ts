@@ -1,0 +1,438 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
+import {
+  type HistoryRules,
+  Labels,
+  Matcher,
+  MatchType,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../../lib/model/index.ts';
+import { execute, okResponse } from '../../../query/distributed/index.ts';
+import { ClusterView } from '../../shards/index.ts';
+import {
+  type BlockCopy,
+  openStoreDirectory,
+  ReplicaBatches,
+  type ShardStore,
+  type StoreDirectory,
+  type TimeRange,
+} from '../../tsdb/index.ts';
+import { batchOf, ManualClock, printColumns, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
+import { dayMs, importSeries, matching, sampledSeries } from '../../tsdb/testing/history_store.ts';
+import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
+import { AntiEntropy } from './anti_entropy.ts';
+import { compareKind } from './protocol.ts';
+
+const [minuteMs, hourMs] = [60_000, 3_600_000];
+const beginMs = 19_000 * 24 * hourMs;
+const nowMs = beginMs + 28 * hourMs;
+
+class Node {
+  readonly disk = new MemoryDisk();
+  readonly registry = new Registry();
+  readonly view: ClusterView;
+  readonly damage = { deletedAtMs: Number.NEGATIVE_INFINITY };
+  retainedFromMs = Number.NEGATIVE_INFINITY;
+  pagesRead = 0;
+  directory!: StoreDirectory;
+  store!: ShardStore;
+  antiEntropy!: AntiEntropy;
+
+  constructor(id: string, clock: ManualClock) {
+    this.view = new ClusterView(id, 1, clock);
+    const value = this.disk.value.bind(this.disk);
+    this.disk.value = (key) => {
+      if (key.slice(4, 6) === '50') this.pagesRead++;
+      return value(key);
+    };
+  }
+
+  append(batch: WriteBatch, epoch = 1): Promise<unknown> {
+    return this.store.append(batch, { epoch, nowMs, bypassOutOfOrder: true });
+  }
+
+  async counted(name: string): Promise<number | undefined> {
+    return (await this.registry.getSingleMetric(`torchring_replication_${name}_total`)?.get())?.values[0]
+      ?.value;
+  }
+}
+
+/** Node a owns shard 0, and b is its in-sync replica. */
+class Pair {
+  readonly clock = new ManualClock(nowMs);
+  readonly a = new Node('a', this.clock);
+  readonly b = new Node('b', this.clock);
+  requests = 0;
+  responseBytes = 0;
+  blocksShared = 0;
+  #tableVersion = 0;
+  #is02 = false;
+
+  /** Both have `series` series with a sample every `stepMs`: a day's block, a two-hour block and a head. */
+  static async open({
+    series = 5,
+    stepMs = 10 * minuteMs,
+    is02 = false,
+    skips = (_node: string, _timeMs: number, _i: number): boolean => false,
+  } = {}): Promise<Pair> {
+    const pair = new Pair();
+    pair.#is02 = is02;
+    const labels = Array.from({ length: series }, (_, i) =>
+      Labels.fromRecord({ __name__: `m${i % 3}`, i: `${i}` }),
+    );
+    for (const node of [pair.a, pair.b]) {
+      const { openEngine } = node.disk;
+      const directory = await openStoreDirectory(
+        'store',
+        storeOptions({ openEngine, retentionMs: 0, clock: pair.clock }),
+      );
+      node.directory = directory;
+      node.store = await directory.openShard(0);
+      for (let fromMs = beginMs; fromMs < nowMs; fromMs += 2 * hourMs) {
+        const builder = new WriteBatchBuilder();
+        for (const [i, one] of labels.entries())
+          for (let timeMs = fromMs; timeMs < fromMs + 2 * hourMs; timeMs += stepMs)
+            if (!skips(node.view.self, timeMs, i)) builder.add(one, timeMs, Math.sin(timeMs + i));
+        await node.append(builder.finish());
+        if (fromMs < nowMs - 2 * hourMs) await node.store.flushHead();
+      }
+      await node.store.maintain(nowMs);
+      pair.#start(node);
+    }
+    pair.table();
+    pair.a.pagesRead = pair.b.pagesRead = 0;
+    return pair;
+  }
+
+  table(inSync = ['a', 'b'], epoch = 1): void {
+    const table = {
+      version: ++this.#tableVersion,
+      shards: [{ owner: 'a', epoch, replicas: ['a', 'b'], inSync, holders: [] }],
+    };
+    const versions = this.#is02 && { memberVersions: new Map<string, number>() };
+    for (const { view } of [this.a, this.b])
+      view.update({ self: view.self, table, live: ['a', 'b'], ...versions });
+  }
+
+  #start(node: Node): void {
+    const other = node === this.a ? this.b : this.a;
+    const { view, registry, damage } = node;
+    node.antiEntropy = new AntiEntropy({
+      ...{ view, registry, clock: this.clock, random: seededRandom(1), log: silentLogger },
+      hosted: {
+        hosted: [0],
+        isMine: () => true,
+        stageOf: () => node.directory.stage,
+        store: () => node.store,
+        retainedFromMs: async () => node.retainedFromMs,
+        damage,
+      },
+      router: { write: (_, batch, options) => this.#write(batch, options?.handOverEpoch ?? 0) },
+      peers: { execute: async ({ kind, payload }) => [await this.#respond(other, kind, payload)] },
+      shareBlock: (_, copy) => this.#receive(other, copy),
+    });
+  }
+
+  async #respond({ antiEntropy, store }: Node, kind: string, payload: Uint8Array): Promise<Uint8Array> {
+    this.requests++;
+    if (kind === compareKind) {
+      const response = await antiEntropy.answer(payload);
+      this.responseBytes += response.length;
+      return response;
+    }
+    assert.ok(this.#is02);
+    const context = {
+      engine: { memoryFor: () => undefined, paceFor: () => undefined },
+      shards: { select: ({ fromMs, toMs }: TimeRange) => store.select([], fromMs, toMs) },
+      startDeadline: () => undefined,
+      checkTable: () => undefined,
+    };
+    return okResponse(await execute(payload, context as never, new AbortController().signal));
+  }
+
+  /** Appends at the owner, which replicates its WAL records. */
+  async #write(batch: WriteBatch, epoch: number): ReturnType<ShardStore['append']> {
+    const records = this.a.store.definitions();
+    this.a.store.setReplicator((record) => void records.push(record));
+    const outcome = await this.a.store.append(batch, { epoch, nowMs, bypassOutOfOrder: true });
+    this.a.store.setReplicator(undefined);
+    const stream = new ReplicaBatches();
+    for (const one of records.map((record) => stream.batchOf(record)))
+      await this.b.store.append(one.batch, { epoch: one.epoch, nowMs, isReplica: true });
+    return outcome;
+  }
+
+  async #receive({ store }: Node, { head, pieces }: BlockCopy): Promise<void> {
+    this.blocksShared++;
+    const intake = await store.receiveBlock(head);
+    for await (const piece of pieces()) await intake?.put(piece);
+    await intake?.end();
+  }
+
+  /** Reconciles all time as the scrub does, and returns the result of each attempt. */
+  async reconcile(): Promise<string[]> {
+    const reconciliation = this.a.antiEntropy.reconciliation(0, { fromMs: 0, toMs: nowMs });
+    const results = [await reconciliation.attempt()];
+    while (results.at(-1) === 'different' && results.length < 8) results.push(await reconciliation.attempt());
+    return results;
+  }
+
+  async tick(seconds: number, node = this.a): Promise<void> {
+    for (let i = 0; i < seconds; i++) {
+      this.clock.advance(1000);
+      await node.antiEntropy.tick();
+    }
+  }
+
+  async areEqual(): Promise<boolean> {
+    const [a, b] = await Promise.all([this.a, this.b].map(({ store }) => store.select([], 0, Infinity)));
+    return printColumns(a ?? []).join() === printColumns(b ?? []).join();
+  }
+}
+
+const extra = (timeMs: number, value = 1): Row => [{ __name__: 'm0', i: '0' }, timeMs, value];
+const pagesOn = ({ disk }: Node): number => disk.keys.filter((key) => key.slice(4, 6) === '50').length;
+
+test('equal replicas are compared without reading a page; a difference costs a fixed number of passes', async () => {
+  const work: { requests: number; passes: number; pages: number }[] = [];
+  for (const series of [60, 400]) {
+    const lostMs = beginMs + 7 * hourMs;
+    const equal = await Pair.open({ series, stepMs: 5 * minuteMs });
+    assert.deepEqual(await equal.reconcile(), ['equal']);
+    assert.deepEqual([equal.a.pagesRead, equal.b.pagesRead, equal.requests], [0, 0, 2]);
+
+    const pair = await Pair.open({
+      series,
+      stepMs: 5 * minuteMs,
+      skips: (node, timeMs, i) => node === 'b' && timeMs === lostMs && i === 7,
+    });
+    assert.deepEqual(await pair.reconcile(), ['different', 'different', 'equal']);
+    work.push({
+      requests: pair.requests,
+      passes: pair.b.pagesRead / pagesOn(pair.b),
+      pages: pagesOn(pair.b),
+    });
+    assert.equal(await pair.a.counted('merged_samples'), 1);
+    assert.ok(
+      pair.responseBytes < 4000 + series * 12,
+      `${pair.responseBytes} bytes: a digest per series at most`,
+    );
+    assert.ok(await pair.areEqual());
+  }
+  const [small, large] = work;
+  assert.ok(small !== undefined && large !== undefined && large.pages > 2 * small.pages);
+  assert.equal(large.requests, small.requests);
+  for (const { passes } of work) assert.ok(passes > 1 && passes <= 3, `${passes} passes over the pages`);
+});
+
+for (const is02 of [false, true]) {
+  const peer = is02 ? 'a 0.2.0 replica' : 'a replica';
+
+  test(`samples that the owner or ${peer} lacks are exchanged, in blocks and in the head`, async () => {
+    const pair = await Pair.open({ is02 });
+    for (const hours of [3, 25, 27]) {
+      await pair.a.append(
+        batchOf(extra(beginMs + hours * hourMs + 1), [{ only: 'a' }, beginMs + hours * hourMs, 1]),
+      );
+      await pair.b.append(
+        batchOf(extra(beginMs + hours * hourMs + 2), [{ only: 'b' }, beginMs + hours * hourMs, 1]),
+      );
+    }
+    await pair.b.append(batchOf(extra(beginMs - 400 * 24 * hourMs)));
+    assert.deepEqual(await pair.reconcile(), ['different', 'different', 'equal']);
+    assert.ok(await pair.areEqual());
+    assert.deepEqual([await pair.a.counted('merged_samples'), await pair.a.counted('differences')], [13, 1]);
+  });
+
+  test(`samples that the owner or ${peer} has expired are no difference; newer ones are`, async () => {
+    for (const side of ['a', 'b'] as const) {
+      const retainedFromMs = beginMs + 5 * hourMs + 1;
+      const skips = (node: string, timeMs: number): boolean =>
+        node === side && (timeMs < retainedFromMs || timeMs === beginMs + 6 * hourMs);
+      const pair = await Pair.open({ is02, skips });
+      pair[side].retainedFromMs = retainedFromMs;
+      assert.equal((await pair.reconcile()).at(-1), 'equal');
+      assert.equal(await pair.a.counted('merged_samples'), 5);
+    }
+  });
+}
+
+test("of two values for one timestamp the higher epoch's wins on both, or else the owner's", async () => {
+  for (const timeMs of [beginMs + hourMs + 1, nowMs - hourMs + 1]) {
+    for (const [epochOnB, winner] of [
+      [4, 1],
+      [5, 1],
+      [6, 2],
+    ] as const) {
+      const pair = await Pair.open();
+      await pair.a.append(batchOf(extra(timeMs, 1)), 5);
+      await pair.b.append(batchOf(extra(timeMs, 2)), epochOnB);
+      assert.equal((await pair.reconcile()).at(-1), 'equal');
+      for (const { store } of [pair.a, pair.b])
+        assert.deepEqual([...((await store.select([], timeMs, timeMs))[0]?.values ?? [])], [winner]);
+    }
+  }
+});
+
+test('blocks that one side lacks are sent unchanged, and only the head as samples', async () => {
+  for (const side of ['a', 'b']) {
+    const pair = await Pair.open({ skips: (node) => node === side });
+    assert.equal((await pair.reconcile()).at(-1), 'equal');
+    assert.ok(await pair.areEqual());
+    assert.deepEqual([pair.blocksShared, await pair.a.counted('merged_samples')], [2, 5 * 12]);
+  }
+});
+
+test('a large difference is read in pages of one pass', async () => {
+  const skips = (node: string, timeMs: number, i: number): boolean =>
+    timeMs >= beginMs + 24 * hourMs || (node === 'a' && i % 20 !== 0);
+  const pair = await Pair.open({ series: 800, stepMs: 5 * minuteMs, skips });
+  const reconciliation = pair.a.antiEntropy.reconciliation(0, {
+    fromMs: beginMs,
+    toMs: beginMs + 24 * hourMs - 1,
+  });
+  for (const _ of [1, 2]) await reconciliation.attempt();
+  assert.equal(pair.requests, 1 + 2 + 1 + 1 + 3, 'days, slices twice, groups, summaries, and three pages');
+  assert.equal(pair.b.pagesRead, 2 * pagesOn(pair.b));
+  assert.equal(await reconciliation.attempt(), 'equal');
+  assert.equal(await pair.a.counted('merged_samples'), 760 * 288);
+});
+
+test('a difference that passes or changes is not repaired', async () => {
+  const pair = await Pair.open();
+  const reconciliation = pair.a.antiEntropy.reconciliation(0, { fromMs: 0, toMs: nowMs });
+  const rows = [extra(nowMs - 3), extra(nowMs - 2)];
+  for (const row of rows) {
+    await pair.a.append(batchOf(row));
+    assert.equal(await reconciliation.attempt(), 'different');
+  }
+  await pair.b.append(batchOf(...rows));
+  assert.equal(await reconciliation.attempt(), 'equal');
+  assert.deepEqual([await pair.a.counted('merged_samples'), await pair.a.counted('differences')], [0, 0]);
+});
+
+test('a deletion that only one replica has applied so far is not undone', async () => {
+  for (const side of ['a', 'b'] as const) {
+    const pair = await Pair.open();
+    const remove = async (node: Node): Promise<void> => {
+      node.damage.deletedAtMs = pair.clock.monotonicMs();
+      await node.store.delete([Matcher.create(MatchType.Equal, 'i', '1')], beginMs + hourMs, nowMs);
+    };
+    await remove(pair[side]);
+    assert.deepEqual(await pair.reconcile(), ['blocked']);
+    await remove(pair[side === 'a' ? 'b' : 'a']);
+    await pair.a.store.maintain(nowMs);
+    assert.deepEqual(await pair.reconcile(), ['equal']);
+  }
+});
+
+test('a replica that is out of sync or in another epoch refuses, as does any replica a malformed request', async () => {
+  const pair = await Pair.open();
+  const { table } = pair.b.view;
+  for (const change of [{ inSync: ['a'] }, { epoch: 2 }]) {
+    const shards = table.shards.map((entry) => ({ ...entry, ...change }));
+    pair.b.view.update({ self: 'b', table: { ...table, shards }, live: ['a', 'b'] });
+    await assert.rejects(pair.reconcile(), /b is not an in-sync replica of shard 0 in epoch 1/);
+  }
+  for (const bytes of [[], [2], [2, 9, 0, 1, 0, 0, 0], [3, 0, 0, 1, 0, 0, 0]])
+    await assert.rejects(pair.b.antiEntropy.answer(Uint8Array.from(bytes)), { code: 'bad_batch' });
+});
+
+test('the owner reconciles each quarter of an hour once, five minutes after its end', async () => {
+  const pair = await Pair.open();
+  await pair.tick(60);
+  const { requests } = pair;
+  await pair.b.append(batchOf(extra(nowMs - 10 * minuteMs + 1)));
+  await pair.tick(230);
+  assert.deepEqual([pair.requests, await pair.areEqual()], [requests, false]);
+  await pair.tick(90);
+  assert.deepEqual([await pair.areEqual(), await pair.a.counted('differences')], [true, 1]);
+  pair.requests = 0;
+  await pair.tick(3600);
+  assert.equal(pair.requests, 4);
+});
+
+test('a replica reconciles the last two minutes after its start and after a change of epoch', async () => {
+  const pair = await Pair.open({ stepMs: minuteMs });
+  for (const epoch of [1, 2]) {
+    await pair.a.append(batchOf(extra(nowMs - minuteMs - epoch)));
+    pair.table(['a', 'b'], epoch);
+    await pair.tick(4, pair.b);
+    assert.ok(await pair.areEqual());
+  }
+  assert.deepEqual([await pair.b.counted('merged_samples'), await pair.b.counted('differences')], [2, 0]);
+});
+
+const historyFromMs = beginMs - 60 * dayMs;
+const ofHistory = (name: string, isKept: (timeMs: number) => boolean = () => true) =>
+  sampledSeries({ __name__: name }, historyFromMs, historyFromMs + 40 * dayMs, 5 * minuteMs, (timeMs) =>
+    isKept(timeMs) ? (timeMs / minuteMs) % 977 : undefined,
+  );
+
+async function applyRules(
+  pair: Pair,
+  node: Node,
+  rules: HistoryRules,
+  compacts = true,
+  allowsLongBlocks = true,
+): Promise<void> {
+  const inForce = { ...rules, graceEndMs: 0, formerLongestMs: 0 };
+  node.directory.follow({ rules: inForce, hasQuorum: true, allowsLongBlocks });
+  pair.clock.advance(minuteMs);
+  if (compacts) await node.directory.maintain();
+}
+
+test('long blocks are compared by day with day blocks, and a missing day is sent alone', async () => {
+  const pair = await Pair.open();
+  const lostMs = historyFromMs + 20 * dayMs;
+  await importSeries(pair.a.store, [ofHistory('h')]);
+  await importSeries(pair.b.store, [ofHistory('h', (timeMs) => timeMs < lostMs || timeMs >= lostMs + dayMs)]);
+  await applyRules(pair, pair.a, {});
+  assert.ok(pair.a.store.stats().blocks < 10);
+  const before = pair.b.store.stats().samples;
+  assert.deepEqual(await pair.reconcile(), ['different', 'different', 'equal']);
+  assert.deepEqual([pair.blocksShared, pair.b.store.stats().samples - before], [1, 288]);
+  await applyRules(pair, pair.b, {});
+  await pair.reconcile();
+  pair.a.pagesRead = pair.b.pagesRead = 0;
+  assert.deepEqual([await pair.reconcile(), pair.a.pagesRead, pair.b.pagesRead], [['equal'], 0, 0]);
+});
+
+const historyRules: HistoryRules = {
+  retention: [{ match: matching('short'), timeMs: 35 * dayMs }],
+  downsampling: [{ match: matching('coarse'), afterMs: 30 * dayMs, resolutionMs: hourMs }],
+};
+
+test('a replica that has yet to apply the policy, or to learn of it, does not differ', async () => {
+  const pair = await Pair.open();
+  for (const { store } of [pair.a, pair.b])
+    await importSeries(store, [ofHistory('coarse'), ofHistory('short')]);
+  await applyRules(pair, pair.a, historyRules);
+  assert.ok(pair.a.store.stats().samples < pair.b.store.stats().samples / 2);
+  assert.deepEqual(await pair.reconcile(), ['partial']);
+  await applyRules(pair, pair.b, historyRules, false);
+  assert.equal(pair.a.directory.stage.id, pair.b.directory.stage.id);
+  assert.deepEqual(await pair.reconcile(), ['equal']);
+  await pair.b.directory.maintain();
+  assert.equal(pair.a.store.stats().samples, pair.b.store.stats().samples);
+  assert.deepEqual([await pair.reconcile(), await pair.a.counted('differences')], [['equal'], 0]);
+});
+
+for (const allowsLongBlocks of [true, false])
+  test(`replicas that downsampled different samples end with the fuller summaries, in ${allowsLongBlocks ? 'long' : 'day'} blocks`, async () => {
+    const pair = await Pair.open();
+    const lacks = (atMs: number) => (timeMs: number) => timeMs !== historyFromMs + atMs;
+    await importSeries(pair.a.store, [ofHistory('coarse', lacks(2 * dayMs + 20 * minuteMs))]);
+    await importSeries(pair.b.store, [ofHistory('coarse', lacks(5 * dayMs + 3 * hourMs))]);
+    for (const node of [pair.a, pair.b]) await applyRules(pair, node, historyRules, true, allowsLongBlocks);
+    assert.equal((await pair.reconcile()).at(-1), 'equal');
+    const [a, b] = await Promise.all([pair.a, pair.b].map(({ store }) => store.select([], 0, beginMs - 1)));
+    assert.deepEqual(a, b);
+    const { timestamps = [], summaries } = a?.[0] ?? {};
+    const samples = Array.from(timestamps, (_, i) => summaries?.[i * 7] || 1).reduce(
+      (sum, count) => sum + count,
+    );
+    assert.equal(samples, 40 * 288);
+  });

@@ -1,0 +1,186 @@
+/**
+ * Follows the samples that this worker's stores lost, from detection to repair. Until the Raft group has taken the node
+ * out of the in-sync sets, the worker gets no committed table, so it serves no query and takes no write.
+ */
+
+import { emptyTable, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
+import {
+  type Clock,
+  delay,
+  errorText,
+  Gauge,
+  type Logger,
+  type Problem,
+  Problems,
+  type Registry,
+} from '../../../lib/base/index.ts';
+import type { ActorRef } from '../../../lib/runtime/index.ts';
+import { type ClusterState, type HostedShards, isListed, repeatDeletions } from '../../shards/index.ts';
+import { formatRange, type Incident, type Loss, type StoreIntegrity } from '../../tsdb/index.ts';
+import type { DiskMessage } from './messages.ts';
+
+const reportDeadlineMs = 10_000;
+const retryMs = 500;
+const tablePollMs = 10;
+/** How long a query that this worker coordinates waits for the report. */
+const queryWaitMs = 5_000;
+
+interface Deps {
+  readonly disk: ActorRef<DiskMessage>;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+  readonly signal: AbortSignal;
+}
+
+/** The state of a loss under a committed table that is no older than the report. */
+function nextLossState(state: Loss['state'], entry: ShardEntry, self: string): Loss['state'] {
+  if (state === 'lost' || state === 'repaired') return state;
+  if (!isListed(entry, self)) return 'repaired';
+  const isInSync = entry.inSync.includes(self);
+  // With one replica, the new owner has only what this node hands off.
+  if (state === 'detected') return isInSync || entry.replicas.length === 1 ? 'lost' : 'repairing';
+  return isInSync && entry.holders.length === 0 ? 'repaired' : state;
+}
+
+export class LossTracker {
+  readonly #hosted: HostedShards;
+  readonly #deps: Deps;
+  #isReported: boolean;
+  #reporting: Promise<void> | undefined;
+  #latest: ClusterState | undefined;
+
+  constructor(hosted: HostedShards, deps: Deps) {
+    this.#hosted = hosted;
+    this.#deps = deps;
+    this.#isReported = !hosted.damage.losses.some(({ state }) => state === 'detected');
+    Problems.of(deps.registry).watch(() => this.problems());
+    const gauge: Gauge<'state'> = new Gauge({
+      name: 'torchring_tsdb_damaged_shards',
+      help: 'Shards that lost samples to disk damage: being repaired from a replica, or lost for lack of one.',
+      labelNames: ['state'],
+      registers: [deps.registry],
+      collect: () => {
+        for (const state of ['repairing', 'lost'] as const)
+          gauge.set({ state }, shardsOf(hosted.damage.losses.filter((loss) => loss.state === state)).size);
+      },
+    });
+  }
+
+  /** Passes each cluster state on to `follow`; a committed table is withheld until the losses are reported. */
+  onCluster(state: ClusterState, follow: (state: ClusterState) => void): void {
+    this.#latest = state;
+    // Without a quorum the worker goes on, and results name the lost range.
+    if (!isCommitted(state)) follow(state);
+    else if (this.#isReported) {
+      follow(state);
+      this.#advance(state);
+    } else {
+      follow({ ...state, table: emptyTable(state.table.shards.length) });
+      this.#reporting ??= this.#report().then(
+        () => this.onCluster(this.#latest ?? state, follow),
+        () => undefined,
+      );
+    }
+  }
+
+  /** Delays `run` while a table is being withheld, so that the first queries after a start do not fail. */
+  whenServing<T>(run: () => Promise<T>): Promise<T> {
+    if (this.#isReported || this.#reporting === undefined || this.#latest?.isProvisional === true)
+      return run();
+    return Promise.race([this.#reporting, delay(this.#deps.clock, queryWaitMs)]).then(run);
+  }
+
+  /** Rejects only when the worker stops. */
+  async #report(): Promise<void> {
+    const { disk, clock, log, signal } = this.#deps;
+    let version: number | undefined;
+    while (!this.#isReported) {
+      try {
+        version ??= await disk.ask<number>((replyTo) => ({ type: 'dataLost', replyTo }), reportDeadlineMs);
+        const state = this.#latest;
+        if (state !== undefined && isCommitted(state) && state.table.version >= version) {
+          await repeatDeletions(this.#hosted, this.#repairable(state.table, state.self));
+          this.#advance(state);
+          this.#isReported = true;
+        } else await delay(clock, tablePollMs, signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        log.warn({ err: errorText(error) }, 'Failed to report damaged data to the Raft group; retrying');
+        await delay(clock, retryMs, signal);
+      }
+    }
+  }
+
+  #repairable(table: ShardTable, self: string): Set<number> {
+    const isRepairable = ({ shard, state }: Loss): boolean => {
+      const entry = table.shards[shard];
+      return entry !== undefined && state === 'detected' && nextLossState(state, entry, self) === 'repairing';
+    };
+    return shardsOf(this.#hosted.damage.losses.filter(isRepairable));
+  }
+
+  #advance({ table, self }: ClusterState): void {
+    for (const { integrity, incident } of this.#incidents()) {
+      const before = problemOf(incident, integrity).code;
+      let wasDetected = false;
+      let hasChanged = false;
+      for (const loss of incident.losses ?? []) {
+        const entry = table.shards[loss.shard];
+        const next = entry === undefined ? 'repaired' : nextLossState(loss.state, entry, self);
+        wasDetected ||= loss.state === 'detected';
+        hasChanged ||= next !== loss.state;
+        loss.state = next;
+      }
+      if (hasChanged) this.#publish(incident, integrity, wasDetected ? undefined : before);
+    }
+  }
+
+  #publish(incident: Incident, integrity: StoreIntegrity, loggedCode: string | undefined): void {
+    const { log } = this.#deps;
+    this.#hosted.damage.refresh();
+    integrity
+      .save(incident)
+      .catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to save the state of a repair'));
+    const { code, message } = problemOf(incident, integrity);
+    if (code !== loggedCode) log[logLevels[code]]({ problem: code }, message);
+  }
+
+  problems(): Problem[] {
+    return this.#incidents().map(({ incident, integrity }) => problemOf(incident, integrity));
+  }
+
+  #incidents(): { integrity: StoreIntegrity; incident: Incident }[] {
+    return this.#hosted.damage.stores.flatMap(({ integrity }) =>
+      integrity.incidents
+        .filter(({ losses }) => losses !== undefined)
+        .map((incident) => ({ integrity, incident })),
+    );
+  }
+}
+
+const isCommitted = ({ table, isProvisional }: ClusterState): boolean =>
+  table.version > 0 && isProvisional !== true;
+
+const shardsOf = (losses: readonly Loss[]): Set<number> => new Set(losses.map(({ shard }) => shard));
+
+const logLevels = { data_lost: 'error', replica_damaged: 'warn', data_quarantined: 'info' } as const;
+
+function problemOf(
+  { id, losses = [] }: Incident,
+  { files }: StoreIntegrity,
+): Problem & { code: keyof typeof logLevels } {
+  const path = files.quarantinePath(id);
+  const lost = losses.filter(({ state }) => state === 'lost');
+  if (lost.length > 0) {
+    const message = `${files.name} was damaged and no other replica was in sync: samples from ${formatRange(lost)} may be missing in ${shardsOf(lost).size} of its shards. Restore a backup, or remove ${path} to accept the loss`;
+    return { code: 'data_lost', severity: 'error', message };
+  }
+  const { size } = shardsOf(losses.filter(({ state }) => state !== 'repaired'));
+  if (size > 0) {
+    const message = `${files.name} was damaged: ${size} of its shards are out of sync until they are repaired from other replicas`;
+    return { code: 'replica_damaged', severity: 'warning', message };
+  }
+  const message = `${files.name} was damaged and has been repaired. Check the disk, then remove ${path}`;
+  return { code: 'data_quarantined', severity: 'warning', message };
+}

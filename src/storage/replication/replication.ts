@@ -1,0 +1,151 @@
+/** Starts a worker's ShardActors, tells them of the cluster and the time, and connects them to the other nodes. */
+
+import type { ShardTable } from '../../cluster/index.ts';
+import { Counter, Gauge, type Registry, type Timer } from '../../lib/base/index.ts';
+import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
+import type { ClusterView, HostedShards } from '../shards/index.ts';
+import { assertTableFollows } from './invariants.ts';
+import { isInSync } from './machine/state.ts';
+import { type Followed, type PeerDeps, ReplicaPeer } from './replica_peer.ts';
+import { type ReplicaMessage, type RunningReplica, shardProps } from './shard_actor.ts';
+
+const tickMs = 250;
+const samplePositionsMs = 10_000;
+
+type Shards = Pick<HostedShards, 'startActors' | 'store' | 'isMine' | 'host'>;
+
+interface Deps extends Omit<PeerDeps, 'view' | 'catchUps'> {
+  readonly system: Pick<ActorSystem, 'spawn'>;
+  readonly registry: Registry;
+}
+
+export class Replication {
+  /** By open shard. */
+  readonly actors: Map<number, ActorRef<ReplicaMessage>> = new Map();
+  readonly #view: ClusterView;
+  readonly #hosted: Shards;
+  readonly #deps: Deps;
+  readonly #running = new Set<RunningReplica>();
+  readonly #inheritedEpochs = new Map<number, number>();
+  readonly #peers = new Map<string, ReplicaPeer>();
+  readonly #catchUps: Counter;
+  /** The last table, if it was a committed one. */
+  #table: ShardTable | undefined;
+  #hasSeenTable = false;
+  #tickTimer: Timer | undefined;
+  #sampleTimer: Timer | undefined;
+  #isStopped = false;
+
+  constructor(view: ClusterView, hosted: Shards, deps: Deps) {
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#deps = deps;
+    const registers = [deps.registry];
+    const sentRecords = new Counter({
+      name: 'torchring_replication_records_total',
+      help: 'WAL records sent to other replicas, counted once per replica.',
+      registers,
+    });
+    this.#catchUps = new Counter({
+      name: 'torchring_replication_copied_shards_total',
+      help: 'Shard catch-ups sent to other replicas.',
+      registers,
+    });
+    const gauge = (name: string, help: string, value: () => number): void => {
+      const metric: Gauge = new Gauge({ name, help, registers, collect: () => metric.set(value()) });
+    };
+    gauge('torchring_replication_waiting_bytes', 'Bytes queued for replication.', () =>
+      [...this.#peers.values()].reduce((sum, { link }) => sum + link.waitingBytes, 0),
+    );
+    const isOut = ({ state, follower }: Followed): boolean => !isInSync(state, follower);
+    const countOut = (): number => this.#followed().filter(isOut).length;
+    gauge('torchring_replication_late_replicas', 'Replicas of owned shards that are not in sync.', countOut);
+    const actorDeps = {
+      ...{ view, log: deps.log, running: this.#running, inheritedEpochs: this.#inheritedEpochs },
+      peer: (node: string) => this.#peer(node),
+      sentRecords,
+    };
+    hosted.startActors((store) => {
+      const actor = deps.system.spawn(shardProps(store, actorDeps), `shard-${store.shard}`);
+      this.actors.set(store.shard, actor);
+      return actor;
+    });
+    this.#samplePositions();
+  }
+
+  /** To be called after every update of the cluster view. */
+  reconcile(): void {
+    const { self, table, isProvisional } = this.#view;
+    if (!isProvisional) assertTableFollows(this.#table, table);
+    this.#table = isProvisional ? undefined : table;
+    for (const [shard, { owner, epoch, replicas, inSync }] of table.shards.entries()) {
+      if (owner !== self || !this.#hosted.isMine(shard)) continue;
+      if (!this.#hasSeenTable) this.#inheritedEpochs.set(shard, epoch);
+      // An empty shard needs an actor too, for its replicas to join. HostedShards reports one that cannot be opened.
+      if (this.#hosted.store(shard) === undefined && replicas.some((node) => !inSync.includes(node)))
+        this.#hosted.host(shard).catch(() => undefined);
+    }
+    this.#hasSeenTable ||= table.version > 0;
+    // An actor with a full mailbox sees the view at its next message.
+    for (const actor of this.actors.values()) actor.tell({ type: 'event' });
+    for (const [node, { link }] of this.#peers) if (this.#view.isLive(node)) link.retryNow();
+    this.#tickLater();
+  }
+
+  /** Whether every actor has seen the current table, and no follower that it lists as in sync lacks anything. */
+  get isInSyncSetAccurate(): boolean {
+    const current = [...this.#running].filter(({ state }) => state.cluster === this.#view.state);
+    const isAccurate = ({ state, follower }: Followed): boolean =>
+      follower.isComplete || !isInSync(state, follower);
+    return current.length === this.actors.size && this.#followed().every(isAccurate);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#tickTimer?.cancel();
+    this.#sampleTimer?.cancel();
+    for (const { link } of this.#peers.values()) link.close();
+  }
+
+  #peer(node: string): ReplicaPeer {
+    let peer = this.#peers.get(node);
+    if (peer === undefined) {
+      peer = new ReplicaPeer(node, { ...this.#deps, view: this.#view, catchUps: this.#catchUps });
+      if (this.#isStopped) peer.link.close();
+      this.#peers.set(node, peer);
+      this.#tickLater();
+    }
+    return peer;
+  }
+
+  #followed(): Followed[] {
+    const followed: Followed[] = [];
+    for (const { state, actor } of this.#running)
+      for (const follower of state.followers?.values() ?? []) followed.push({ state, actor, follower });
+    return followed;
+  }
+
+  /** Ticks go on while there is a peer. A follower whose stream is paused has none until the first tick. */
+  #tickLater(): void {
+    if (this.#isStopped) return;
+    this.#tickTimer ??= this.#deps.clock.after(tickMs, () => {
+      this.#tickTimer = undefined;
+      const byNode = Map.groupBy(this.#followed(), ({ follower }) => follower.node);
+      for (const [node, followed] of byNode) this.#peer(node).tick(followed);
+      for (const [node, { link }] of this.#peers) {
+        if (byNode.has(node) || [...this.#running].some(({ state }) => state.fence?.nodes.has(node)))
+          continue;
+        link.close();
+        this.#peers.delete(node);
+      }
+      if (this.#peers.size > 0) this.#tickLater();
+    });
+  }
+
+  #samplePositions(): void {
+    this.#sampleTimer = this.#deps.clock.after(samplePositionsMs, () => {
+      for (const { actor } of this.#running) actor.tell({ type: 'event', event: { type: 'samplePosition' } });
+      this.#samplePositions();
+    });
+  }
+}

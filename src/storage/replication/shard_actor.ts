@@ -1,0 +1,272 @@
+/**
+ * One hosted replica: the only writer of its shard. It applies appends, replicated frames, blocks and deletions to the
+ * store, and carries out the effects of the replication state machine. The mailbox holds 1024 messages; then senders get
+ * `mailbox_full` and retry. An operation starts in order, and several wait for the WAL at once.
+ *
+ * A violated invariant restarts the actor with a fresh state, as after a restart of its worker. A store whose head and
+ * WAL disagree is escalated, and so is an actor that keeps failing: the worker restarts and replays the WAL.
+ */
+import { CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
+import { WriteBatchBuilder } from '../../lib/model/index.ts';
+import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
+import type { ClusterView, ShardMessage } from '../shards/index.ts';
+import { actorErrorCodes, notOwnerError, tableValidMs } from '../shards/index.ts';
+import { type BlockCopy, FatalStoreError, type ShardStore } from '../tsdb/index.ts';
+import { runCatchUp } from './catch_up.ts';
+import { FrameReceiver } from './frame_receiver.ts';
+import { type FrameStatus, frameOf, type ReplicaFrame } from './frames.ts';
+import type { Effect, Event, Follower, ReplicaState, Sent } from './machine/state.ts';
+import { createState, isAwaited } from './machine/state.ts';
+import { step } from './machine/step.ts';
+import type { Delivery } from './peer_link.ts';
+import type { ReplicaPeer } from './replica_peer.ts';
+
+export type ReplicaMessage =
+  | ShardMessage
+  /** From the shard's owner, or a handoff to it. */
+  | { readonly type: 'frames'; readonly frames: ReplicaFrame[]; readonly replyTo: ReplyTo<FrameStatus> }
+  /** Without an event, it only makes the actor look at the cluster view. */
+  | { readonly type: 'event'; readonly event?: Event }
+  | { readonly type: 'failed'; readonly error: unknown };
+
+/** A running actor. Only the actor changes its state. */
+export interface RunningReplica {
+  readonly state: ReplicaState;
+  readonly actor: ActorRef<ReplicaMessage>;
+}
+
+export interface ShardActorDeps {
+  readonly view: ClusterView;
+  readonly log: Logger;
+  /** Each actor is listed while it runs. */
+  readonly running: Set<RunningReplica>;
+  /** By shard, an epoch in which an earlier life of the worker or the actor may have proposed joins. */
+  readonly inheritedEpochs: Map<number, number>;
+  readonly peer: (node: string) => ReplicaPeer;
+  readonly sentRecords: Counter;
+}
+
+class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
+  state!: ReplicaState;
+  readonly #store: ShardStore;
+  readonly #deps: ShardActorDeps;
+  #context!: ActorContext<ReplicaMessage>;
+  #receiver!: FrameReceiver;
+  readonly #writes = new Map<number, PromiseWithResolvers<void>>();
+  #lastWrite = 0;
+
+  constructor(store: ShardStore, deps: ShardActorDeps) {
+    this.#store = store;
+    this.#deps = deps;
+  }
+
+  get actor(): ActorRef<ReplicaMessage> {
+    return this.#context.self;
+  }
+
+  started(context: ActorContext<ReplicaMessage>): void {
+    const { view, log, running } = this.#deps;
+    this.#context = context;
+    this.state = createState(this.#store.shard, view.self, context.random.below(2 ** 47));
+    const passOn = this.#passOn.bind(this);
+    this.#receiver = new FrameReceiver(this.#store, { view, log, clock: context.clock, passOn });
+    running.add(this);
+    this.#followCluster();
+  }
+
+  stopped(): void {
+    const { shard, entry } = this.state;
+    this.#deps.running.delete(this);
+    this.#deps.inheritedEpochs.set(shard, entry.epoch);
+    this.#dispatch({ type: 'stop' });
+    this.#store.setReplicator(undefined);
+    for (const id of this.#writes.keys()) this.#perform({ type: 'reject', id });
+  }
+
+  receive(message: ReplicaMessage): void {
+    this.#followCluster();
+    if (message.type === 'failed') throw message.error;
+    if (message.type === 'event') {
+      if (message.event !== undefined) this.#dispatch(message.event);
+      return;
+    }
+    const replyTo: ReplyTo<unknown> = message.replyTo;
+    this.#apply(message).then(
+      (result) => replyTo.ok(result),
+      (error: Error) => {
+        replyTo.fail(error);
+        if (error instanceof FatalStoreError) this.#later(Promise.reject(error));
+      },
+    );
+  }
+
+  #apply(change: Extract<ReplicaMessage, { replyTo: unknown }>): Promise<unknown> {
+    const nowMs = this.#context.clock.nowMs();
+    switch (change.type) {
+      case 'append': {
+        const { batch, epoch, bypassOutOfOrder, mayWait = false, isRepeated = false } = change;
+        const isRuleResult = change.isRuleResult === true;
+        return this.#store.append(batch, {
+          epoch,
+          bypassOutOfOrder,
+          isLate: change.isLate === true,
+          mayWait,
+          isRepeated,
+          isRuleResult,
+          nowMs,
+        });
+      }
+      case 'frames':
+        return this.#receiver.take(change.frames);
+      case 'addBlock':
+        return this.#addBlock(change.copy);
+      case 'shareBlock':
+        return this.#passOn(change.copy, false);
+      case 'saveNotes':
+        return this.#store.append(new WriteBatchBuilder().finish(), {
+          epoch: change.epoch,
+          nowMs,
+          mayWait: true,
+        });
+      case 'delete':
+        return this.#store.delete(change.matchers, change.fromMs, change.toMs);
+      case 'expire':
+        return this.#store.expireBefore(change.beforeMs);
+      case 'compact':
+        return this.#store.maintain(nowMs, true);
+      case 'deleteAll':
+        return this.#store.deleteAll();
+      case 'barrier':
+        return Promise.resolve();
+    }
+  }
+
+  /** Comes before every message and record, so that none is handled under an older table than the worker's. */
+  #followCluster(): void {
+    const cluster = this.#deps.view.state;
+    if (cluster === this.state.cluster) return;
+    const inheritedEpoch = this.#deps.inheritedEpochs.get(this.state.shard);
+    this.#dispatch({ type: 'cluster', cluster, inheritedEpoch });
+    // Without followers the store need not copy its records.
+    this.#store.setReplicator(this.state.followers && this.#write);
+  }
+
+  /** Resolves when a write may be acknowledged. The store calls it for each WAL record, so it must not throw. */
+  readonly #write = (bytes?: Uint8Array, mayWait = false): Promise<void> => {
+    if (!this.#deps.running.has(this))
+      return Promise.reject(notOwnerError(this.state.shard, this.#deps.view.self));
+    const [id, write] = [++this.#lastWrite, Promise.withResolvers<void>()];
+    this.#writes.set(id, write);
+    try {
+      this.#followCluster();
+      this.#dispatch({ type: 'write', id, bytes, mayWait });
+    } catch (error) {
+      this.#later(Promise.reject(error));
+    }
+    return write.promise;
+  };
+
+  #dispatch(event: Event): void {
+    const now = { monotonicMs: this.#context.clock.monotonicMs(), sequence: this.#store.lastSequence };
+    for (const effect of step(this.state, event, now)) this.#perform(effect);
+  }
+
+  /** The event comes back as a message, unless this incarnation has ended. A rejection fails the actor. */
+  #later(event: Promise<Event>): void {
+    this.#context.pipe(event, asMessage, asFailure);
+  }
+
+  #perform(effect: Effect): void {
+    if (effect.type === 'acknowledge' || effect.type === 'reject') {
+      const write = this.#writes.get(effect.id);
+      this.#writes.delete(effect.id);
+      if (effect.type === 'acknowledge') write?.resolve();
+      else write?.reject(notOwnerError(this.state.shard, this.#deps.view.self));
+    } else if (effect.type === 'catchUpEnded')
+      this.#deps.peer(effect.follower.node).endCatchUp(effect.follower, effect.by);
+    else this.#later(this.#outcomeOf(effect));
+  }
+
+  async #outcomeOf(effect: Exclude<Effect, { id: number } | { type: 'catchUpEnded' }>): Promise<Event> {
+    const { peer, log } = this.#deps;
+    const { shard } = this.state;
+    switch (effect.type) {
+      case 'send':
+        return { ...effect, type: 'delivered', delivery: await this.#send(effect) };
+      case 'propose':
+        await peer(effect.follower.node).propose(effect);
+        return { ...effect, type: 'proposed' };
+      case 'catchUp': {
+        const { follower, catchUp } = effect;
+        const failed = (error: unknown): 'failed' => {
+          const fields = { node: follower.node, shard, err: errorText(error) };
+          if (!follower.isClosed) log.warn(fields, 'Failed to copy shards to a replica; retrying');
+          return 'failed';
+        };
+        const result = await runCatchUp(this.#store, follower, catchUp, peer(follower.node)).catch(failed);
+        return { type: 'catchUpResult', follower, result };
+      }
+      case 'fenceProbe': {
+        const probe = frameOf({ shard, epoch: effect.fence.epoch, stream: 0 }, 'begin');
+        return { ...effect, delivery: await peer(effect.node).link.send(probe) };
+      }
+      case 'after':
+        await delay(this.#context.clock, effect.delayMs);
+        return effect.event;
+    }
+  }
+
+  #send({ follower: { node, shard, epoch }, stream, record }: Sent): Promise<Delivery> {
+    const { link } = this.#deps.peer(node);
+    const target = { shard, epoch, stream };
+    if (record === undefined) {
+      const definitions = this.#store.definitions().map((bytes) => frameOf(target, 'definitions', bytes));
+      return link.sendAll([frameOf(target, 'begin'), ...definitions]);
+    }
+    this.#deps.sentRecords.inc();
+    return link.send(frameOf(target, 'record', record.bytes), record.mayWait);
+  }
+
+  async #addBlock(copy: BlockCopy): Promise<void> {
+    await this.#passOn(copy, false);
+    const intake = await this.#store.receiveBlock(copy.head);
+    if (intake !== undefined) {
+      for await (const piece of copy.pieces()) await intake.put(piece);
+      await intake.end();
+    }
+    await this.#passOn(copy, true);
+  }
+
+  /**
+   * Sends a block to the awaited followers: before it is stored here, when it rejects unless they take it, and again
+   * once it `isStored`, for those that have become awaited meanwhile. The others get it with their catch-up.
+   */
+  async #passOn(copy: BlockCopy, isStored: boolean): Promise<void> {
+    await this.#write();
+    const pass = async (follower: Follower): Promise<void> => {
+      const isOver = (): boolean => follower.isClosed || !isAwaited(this.state, follower);
+      const delivery = await this.#deps.peer(follower.node).sendBlock(follower, copy, isOver);
+      if (delivery === 'ok' || delivery === 'hasBlock') return;
+      const reason = `${follower.node} did not accept a block: ${delivery}`;
+      if (isStored) this.#dispatch({ type: 'blockMissed', follower });
+      else if (isAwaited(this.state, follower)) throw new CodedError(actorErrorCodes.unavailable, reason);
+    };
+    await Promise.all(Array.from(this.state.followers?.values() ?? [], pass));
+  }
+}
+
+const asMessage = (event: Event): ReplicaMessage => ({ type: 'event', event });
+const asFailure = (error: unknown): ReplicaMessage => ({ type: 'failed', error });
+
+export function shardProps(store: ShardStore, deps: ShardActorDeps): ActorProps<ReplicaMessage> {
+  return {
+    kind: 'shard',
+    create: () => new ShardActor(store, deps),
+    supervision: {
+      onFailure: (error) => (error instanceof FatalStoreError ? 'escalate' : 'restart'),
+      // By then no former replica serves queries under a table that the lost state was waiting out.
+      backoffMinMs: tableValidMs,
+      restartsMax: 3,
+    },
+  };
+}

@@ -1,0 +1,68 @@
+/** One worker's replication of shard 0 on virtual time, with the store and the peers that a test gives it. */
+
+import type { ShardEntry } from '../../../cluster/index.ts';
+import { Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
+import type { WriteBatch } from '../../../lib/model/index.ts';
+import { type ActorRef, ActorSystem } from '../../../lib/runtime/index.ts';
+import { type DeterministicScheduler, TestInbox } from '../../../lib/runtime/testing/index.ts';
+import { ClusterView, type ControlMessage, type ShardMessage } from '../../shards/index.ts';
+import type { AppendOutcome, ShardStore } from '../../tsdb/index.ts';
+import { FollowedShards } from '../followed_shards.ts';
+import { decodeFrames, type ReplicaFrame } from '../frames.ts';
+import { Replication } from '../replication.ts';
+
+/** Resolves with the encoded statuses. */
+export type Peer = (frames: readonly ReplicaFrame[], payload: Uint8Array) => Promise<Uint8Array>;
+
+export class ReplicaNode {
+  readonly view: ClusterView;
+  readonly control: TestInbox<ControlMessage> = new TestInbox('/control');
+  readonly registry: Registry = new Registry();
+  readonly replication: Replication;
+  readonly followed: FollowedShards;
+  /** The errors with which the actor has given up. */
+  readonly escalated: unknown[] = [];
+  actor!: ActorRef<ShardMessage>;
+  #version = 0;
+
+  constructor(self: string, scheduler: DeterministicScheduler, store: ShardStore, peer: Peer) {
+    const shared = { clock: scheduler.clock, random: seededRandom(1), log: silentLogger };
+    const onEscalated = (_: string, error: unknown): void => void this.escalated.push(error);
+    const system = new ActorSystem({ ...shared, scheduler, name: self, onEscalated });
+    this.view = new ClusterView(self, 1, scheduler.clock);
+    const hosted: ConstructorParameters<typeof Replication>[1] = {
+      isMine: () => true,
+      store: () => store,
+      host: async () => ({ store, actor: this.actor }),
+      startActors: (start) => {
+        this.actor = start(store);
+      },
+    };
+    this.replication = new Replication(this.view, hosted, {
+      ...{ ...shared, system, control: this.control, registry: this.registry },
+      moves: { begin: () => undefined, leave: () => Promise.resolve() },
+      peers: {
+        replicate: async (_, frames, encode) => {
+          const payload = encode(frames).slice();
+          return [await peer(decodeFrames(payload), payload)];
+        },
+      },
+    });
+    this.followed = new FollowedShards(this.view, hosted, { ...shared, replication: this.replication });
+  }
+
+  /** By default node a owns the shard in epoch 1, and b is in sync. */
+  table(entry: Partial<ShardEntry>, live: readonly string[] = ['a', 'b'], isProvisional = false): void {
+    const shard = { owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [], ...entry };
+    const table = { version: ++this.#version, shards: [shard] };
+    this.view.update({ self: this.view.self, table, live, isProvisional });
+    this.replication.reconcile();
+  }
+
+  append(batch: WriteBatch): Promise<AppendOutcome> {
+    return this.actor.ask(
+      (replyTo) => ({ type: 'append', batch, epoch: 1, bypassOutOfOrder: false, replyTo }),
+      600_000,
+    );
+  }
+}

@@ -1,0 +1,323 @@
+/**
+ * A worker's view of the shard table and the members. The router, the executor and the scrapers read it, and wait on
+ * it when it is stale.
+ */
+
+import {
+  type ClusterVersion,
+  clusterVersions,
+  emptyTable,
+  type ShardTable,
+  sampleEpoch,
+} from '../../cluster/index.ts';
+import { type Clock, CodedError, type Timer } from '../../lib/base/index.ts';
+import { type Assignment, type NodeSet, StaleTableError } from '../../query/distributed/index.ts';
+import { emptyPolicy, type Policy } from '../policy/index.ts';
+import { actorErrorCodes } from './errors.ts';
+import type { ClusterState, StreamListeners } from './messages.ts';
+import { NodePaces } from './node_paces.ts';
+import { assignmentOf, isListed, isSameOwnership, shardsMoved } from './table_view.ts';
+
+/** How many past tables are kept to tell whether the shards of a request have moved since. */
+const pastTablesMax = 64;
+/** A node that does not answer is either found dead within this, or asked again. */
+const avoidMs = 10_000;
+
+export class ClusterView {
+  readonly #clock: Clock;
+  readonly #past = new Map<number, ShardTable>();
+  readonly #waiting = new Set<() => void>();
+  /** Nodes that just failed to respond, or are repeatedly slow. */
+  readonly #avoided = new Map<string, Timer>();
+  readonly #paces = new NodePaces();
+  #state: ClusterState;
+  #assignment: Assignment;
+  /** The assignment for small queries, computed on first use. */
+  #near: Assignment | undefined;
+  /** When the present ownership of each shard was first heard of, on the monotonic clock. */
+  #ownedSinceMs: number[] = [];
+  /** Shards for which this node was an in-sync replica and no longer is one. Other nodes have all their data. */
+  readonly #released = new Set<number>();
+  /** Until it is told, nothing is settled. */
+  #settleMs = Number.POSITIVE_INFINITY;
+
+  constructor(self: string, shards: number, clock: Clock) {
+    this.#clock = clock;
+    this.#state = { self, table: emptyTable(shards), live: [] };
+    this.#assignment = assignmentOf(this.#state.table, { live: new Set(), isSettled: () => false });
+  }
+
+  /** How long a new owner needs until every target has been scraped and every rule evaluated once. */
+  setSettleTime(settleMs: number): void {
+    this.#settleMs = settleMs;
+    this.#assign();
+  }
+
+  /** Another object after every update. */
+  get state(): ClusterState {
+    return this.#state;
+  }
+
+  get self(): string {
+    return this.#state.self;
+  }
+
+  get clusterId(): string {
+    return this.#state.clusterId ?? '';
+  }
+
+  get table(): ShardTable {
+    return this.#state.table;
+  }
+
+  /** The version of the table that brought the placement rules in force; 0: there are none. */
+  get placedSince(): number {
+    return this.#state.table.placement?.since ?? 0;
+  }
+
+  get assignment(): Assignment {
+    // Time alone settles shards, so an assignment with unsettled ones is not kept.
+    if (this.#assignment.missing.some(({ isSettled }) => !isSettled)) this.#assign();
+    return this.#assignment;
+  }
+
+  /** For a small query: read here as far as this node has what there is, and on few others. */
+  get nearAssignment(): Assignment {
+    if (this.#near?.missing.some(({ isSettled }) => !isSettled) === true) this.#near = undefined;
+    this.#near ??= this.assignmentWithout(this.#avoided, true);
+    return this.#near;
+  }
+
+  /** Whether a live node other than `nodeId`, and not `silent`, is a complete replica of any of these shards. */
+  hasReplicas(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
+    const { live, table } = this.#state;
+    const canRespond = (node: string): boolean => node !== nodeId && live.includes(node) && !silent.has(node);
+    return shards.some((shard) => table.shards[shard]?.inSync.some(canRespond) === true);
+  }
+
+  /**
+   * For a while, reads this node's shards from other in-sync replicas. Returns whether one that is not `silent` has
+   * any of them.
+   */
+  avoid(nodeId: string, shards: readonly number[], silent: NodeSet): boolean {
+    if (!this.hasReplicas(nodeId, shards, silent)) return false;
+    this.#leaveAlone(nodeId, avoidMs);
+    return true;
+  }
+
+  /** Records a node's latency for a trivial request. A slow node is read only if no other replica will do. */
+  notePace(nodeId: string, tookMs: number): void {
+    const pauseMs = this.#paces.note(nodeId, tookMs, this.#clock.monotonicMs());
+    if (pauseMs > 0) this.#leaveAlone(nodeId, pauseMs);
+  }
+
+  #leaveAlone(nodeId: string, forMs: number): void {
+    this.#avoided.get(nodeId)?.cancel();
+    this.#avoided.set(
+      nodeId,
+      this.#clock.after(forMs, () => {
+        this.#avoided.delete(nodeId);
+        this.#assign();
+      }),
+    );
+    this.#assign();
+  }
+
+  #assign(): void {
+    this.#assignment = this.assignmentWithout(this.#avoided);
+    this.#near = undefined;
+  }
+
+  /** `avoided` nodes are not asked where others will do; `isNear` as in `nearAssignment`. */
+  assignmentWithout(avoided: NodeSet, isNear = false): Assignment {
+    const nowMs = this.#clock.monotonicMs();
+    const { table, live, unlisted } = this.#state;
+    const living = new Set(live);
+    const isSettled = (shard: number): boolean =>
+      living.has(table.shards[shard]?.owner ?? '') &&
+      nowMs - (this.#ownedSinceMs[shard] ?? nowMs) >= this.#settleMs;
+    const near = isNear ? { near: this.self } : {};
+    const assignment = assignmentOf(table, { live: living, avoided, isSettled, unlisted, ...near });
+    return { ...assignment, isFrozen: !this.hasQuorum, isNear };
+  }
+
+  isLive(nodeId: string): boolean {
+    return this.#state.live.includes(nodeId);
+  }
+
+  /** Whether the node is up and its disk is not full. */
+  acceptsSamples(nodeId: string): boolean {
+    return this.isLive(nodeId) && this.#state.full?.includes(nodeId) !== true;
+  }
+
+  get live(): readonly string[] {
+    return this.#state.live;
+  }
+
+  get policy(): Policy {
+    return this.#state.policy ?? emptyPolicy;
+  }
+
+  /** Whether every member, including those that are down, understands the formats of this release. */
+  hasVersion(version: ClusterVersion): boolean {
+    return (this.#state.version ?? Number.POSITIVE_INFINITY) >= clusterVersions[version];
+  }
+
+  /** Whether this node understands the formats of this release. False if it is unknown. */
+  peerHasVersion(nodeId: string, version: ClusterVersion): boolean {
+    const { memberVersions } = this.#state;
+    return memberVersions === undefined || (memberVersions.get(nodeId) ?? 0) >= clusterVersions[version];
+  }
+
+  /** Whether the cluster has no other member, up or down. */
+  get isOnlyMember(): boolean {
+    return this.#state.disks?.size === 1;
+  }
+
+  /** Whether any other node is there. */
+  get hasOthers(): boolean {
+    return this.#state.live.some((nodeId) => nodeId !== this.self);
+  }
+
+  /** The ports on which a node's workers listen. */
+  listenersOf(nodeId: string): StreamListeners | undefined {
+    return this.#state.listeners?.get(nodeId);
+  }
+
+  /** Whether this node has a quorum and uses the committed table. */
+  get hasQuorum(): boolean {
+    return this.#state.isFrozen !== true && !this.isProvisional;
+  }
+
+  /** Whether this node may have data that the table does not know of, and others may lack. */
+  get isUnlisted(): boolean {
+    return this.#state.unlisted?.includes(this.self) === true;
+  }
+
+  /** Whether the table was made locally, without a quorum. */
+  get isProvisional(): boolean {
+    return this.#state.isProvisional === true;
+  }
+
+  /** Whether other nodes have all of this node's data of the shard, and no query reads it here. */
+  isReleased(shard: number): boolean {
+    return this.#released.has(shard) && !this.isUnlisted;
+  }
+
+  /** A provisional `before` table says nothing about what other nodes have. */
+  #noteReleased(before: ClusterState, after: ShardTable): void {
+    const { self, table, isProvisional } = before;
+    for (const [shard, entry] of after.shards.entries()) {
+      if (isListed(entry, self)) this.#released.delete(shard);
+      else if (isProvisional !== true && table.shards[shard]?.inSync.includes(self) === true)
+        this.#released.add(shard);
+    }
+  }
+
+  /** Throws CodedError `too_few_copies` if the shard has fewer in-sync replicas than `copies`. */
+  requireReplicas(shard: number, copies: number): void {
+    const { inSync = [] } = this.table.shards[shard] ?? {};
+    if (inSync.length >= copies) return;
+    const text = `shard ${shard} has ${inSync.length} in-sync replicas, but --cluster.min-insync requires ${copies}`;
+    throw new CodedError(actorErrorCodes.tooFewReplicas, text);
+  }
+
+  /** Whether a live former owner has yet to hand off a shard whose owner changed within `recentMs`. */
+  awaitsHandoff(shard: number, recentMs: number): boolean {
+    const { holders = [] } = this.table.shards[shard] ?? {};
+    if (!holders.some((nodeId) => this.isLive(nodeId))) return false;
+    return this.#clock.monotonicMs() - (this.#ownedSinceMs[shard] ?? 0) < recentMs;
+  }
+
+  owns(shard: number): boolean {
+    return this.table.shards[shard]?.owner === this.self;
+  }
+
+  /** The epoch under which the owner stores samples now; 0 for an unknown shard. */
+  sampleEpoch(shard: number): number {
+    const entry = this.table.shards[shard];
+    return entry === undefined ? 0 : sampleEpoch(entry);
+  }
+
+  /** Applies an update, ignoring a table older than the known one. */
+  update(news: ClusterState): void {
+    const isOld = news.table.version < this.#state.table.version;
+    const { table, disks, isProvisional = false } = isOld ? this.#state : news;
+    const state = { ...news, table, isProvisional, ...(disks === undefined ? {} : { disks }) };
+    const nowMs = this.#clock.monotonicMs();
+    const before = this.#state.table;
+    this.#ownedSinceMs = state.table.shards.map((entry, shard) =>
+      isSameOwnership(before.shards[shard], entry) ? (this.#ownedSinceMs[shard] ?? nowMs) : nowMs,
+    );
+    if (!isOld) this.#noteReleased(this.#state, table);
+    this.#state = state;
+    this.#assign();
+    this.#past.set(state.table.version, state.table);
+    const oldest = this.#past.keys().next().value;
+    if (this.#past.size > pastTablesMax && oldest !== undefined) this.#past.delete(oldest);
+    for (const wake of [...this.#waiting]) wake();
+  }
+
+  /**
+   * Throws StaleTableError if, since `version`, any of `shards` changed owner, this node stopped being an in-sync
+   * replica, or the placement rules changed. A caller with a newer table is trusted.
+   */
+  checkFresh(version: number, shards: readonly number[]): void {
+    if (version >= this.table.version) return;
+    if (version < this.placedSince) throw new StaleTableError(version, this.table.version);
+    const asked = this.#newestUpTo(version);
+    if (
+      asked === undefined ||
+      shardsMoved(asked, this.table, shards) ||
+      shards.some(
+        (shard) => asked.shards[shard]?.inSync.includes(this.self) === true && !this.#hasPart(shard),
+      )
+    ) {
+      throw new StaleTableError(version, this.table.version);
+    }
+  }
+
+  /** Whether this node's data counts as part of the shard. */
+  #hasPart(shard: number): boolean {
+    const { inSync = [], holders = [] } = this.table.shards[shard] ?? {};
+    return this.isUnlisted || inSync.includes(this.self) || holders.includes(this.self);
+  }
+
+  /**
+   * Tables in quick succession are reported as one, so the requested version may be unknown. A shard that has not
+   * moved since an earlier version has not moved since that one.
+   */
+  #newestUpTo(version: number): ShardTable | undefined {
+    let newest: ShardTable | undefined;
+    for (const table of this.#past.values()) if (table.version <= version) newest = table;
+    return newest;
+  }
+
+  /** Calls `listener` after every update. */
+  onUpdate(listener: () => void): void {
+    this.#waiting.add(listener);
+  }
+
+  /** Resolves at the next update, or after `delayMs`. Rejects with the signal's reason. */
+  changed(delayMs: number, signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const end = (): void => {
+        this.#waiting.delete(wake);
+        timer.cancel();
+        signal?.removeEventListener('abort', onAbort);
+      };
+      const wake = (): void => {
+        end();
+        resolve();
+      };
+      const onAbort = (): void => {
+        end();
+        reject(signal?.reason);
+      };
+      const timer = this.#clock.after(delayMs, wake);
+      this.#waiting.add(wake);
+      if (signal?.aborted) onAbort();
+      else signal?.addEventListener('abort', onAbort, { once: true });
+    });
+  }
+}

@@ -1,0 +1,341 @@
+/**
+ * The shards of one worker: their stores, opened at start with the WAL replayed, and one actor each. Reads go
+ * directly to the stores, over any set of shards; changes go through the actors.
+ */
+
+import { join } from 'node:path';
+import { assert, type Clock, errorText, Gauge, type Logger, type Registry } from '../../lib/base/index.ts';
+import { type Matcher, PastChanges } from '../../lib/model/index.ts';
+import type { ActorRef } from '../../lib/runtime/index.ts';
+import type { UnevenRetention } from '../../query/distributed/index.ts';
+import {
+  type ActiveSeriesRequest,
+  type Cardinality,
+  type ClusterHistory,
+  copyStore,
+  type FsyncPolicy,
+  type OpenEngine,
+  openStoreDirectory,
+  type SeriesQuotas,
+  type SeriesReserve,
+  type ShardReader,
+  type ShardStore,
+  type StoreDirectory,
+  type StoreFiles,
+  StoreIntegrity,
+  type StoreSettings,
+  type TimeRange,
+} from '../tsdb/index.ts';
+import { registerHeadMetrics } from './head_metrics.ts';
+import { ShardGroups } from './shard_groups.ts';
+import type { ShardChange, ShardMessage } from './shard_messages.ts';
+import { ShardsView } from './shards_view.ts';
+import { StoreDamage } from './store_damage.ts';
+import { type StoreLayout, storeOfShard, storesOfWorker, workerOfShard } from './store_layout.ts';
+
+export interface HostedShardsOptions {
+  readonly dataPath: string;
+  readonly layout: StoreLayout;
+  readonly workerIndex: number;
+  readonly storage: StoreSettings;
+  readonly fsync: FsyncPolicy;
+  readonly openEngine: OpenEngine;
+  /** Without it, damaged data is neither quarantined nor repaired. */
+  readonly storeFiles?: (path: string) => StoreFiles;
+  /** The node's cache of block pages and indexes. */
+  readonly blockCacheBytes?: number | undefined;
+  /** Decides on new series near the memory limit. */
+  readonly reserve?: SeriesReserve | undefined;
+  readonly quotas?: SeriesQuotas | undefined;
+}
+
+interface Deps {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly registry: Registry;
+}
+
+interface HostedShard {
+  readonly store: ShardReader;
+  readonly actor: ActorRef<ShardMessage>;
+}
+
+type StartActor = (store: ShardStore) => ActorRef<ShardMessage>;
+
+/** Of pages and indexes that were read lately. */
+const cacheBytesOfNode = 256 << 20;
+/** Shards that are opened at the same time. */
+const opensAtOnce = 4;
+/** A deletion waits for a compaction or a full copy, and a block for the transfer rate limit. */
+const changeDeadlineMs = 3_600_000;
+const barrierDeadlineMs = 10_000;
+
+export class HostedShards {
+  readonly damage: StoreDamage;
+  readonly #options: HostedShardsOptions;
+  readonly #deps: Deps;
+  readonly #directories = new Map<number, StoreDirectory>();
+  readonly #stores = new Map<number, ShardStore>();
+  readonly #shards = new Map<number, HostedShard>();
+  #startActor: StartActor | undefined;
+  /** Shards with data here that can't be read, and why. */
+  readonly #unopened = new Map<number, string>();
+  readonly #unopenedCount: Gauge;
+  /** Queries ask with the same lists as long as no table comes. */
+  readonly #ownOf = new WeakMap<readonly number[], readonly number[]>();
+  readonly #pastChanges = new PastChanges();
+  readonly #groups: ShardGroups;
+  /** Of the whole cluster, as the control thread last reported it. */
+  unevenRetention: readonly UnevenRetention[] = [];
+  /** Called when a shard was opened, before it takes anything. */
+  onOpened: (shard: number) => void = () => undefined;
+
+  private constructor(options: HostedShardsOptions, deps: Deps) {
+    this.#options = options;
+    this.#deps = deps;
+    this.damage = new StoreDamage(deps.clock);
+    this.#groups = new ShardGroups(deps.clock);
+    this.#unopenedCount = new Gauge({
+      name: 'torchring_shards_unopened',
+      help: 'Shards with data on this node that could not be opened.',
+      registers: [deps.registry],
+    });
+    registerHeadMetrics(deps.registry, () => this.#directories.values());
+  }
+
+  /**
+   * Opens this worker's stores and replays every shard that has data. One that can't be read is left out until it can
+   * be. Rejects with StoreError when a store can't be opened.
+   */
+  static async open(options: HostedShardsOptions, deps: Deps): Promise<HostedShards> {
+    const hosted = new HostedShards(options, deps);
+    const stores = storesOfWorker(options.workerIndex, options.layout);
+    const shards = await Promise.all(stores.map((store) => hosted.#openStore(store)));
+    await hosted.#openAll(shards.flat());
+    await hosted.damage.assess((shard) => hosted.store(shard));
+    for (const directory of hosted.directories) await directory.confirmTime();
+    return hosted;
+  }
+
+  /** Resolves with the shards that have data in it. */
+  #openStore(store: number): Promise<number[]> {
+    const files = this.#options.storeFiles?.(join(this.#options.dataPath, storeFolder(store)));
+    if (files === undefined) return this.#openDirectory(store, undefined);
+    const integrity = new StoreIntegrity(files, this.#deps);
+    return integrity.retryAfterRepair(() => this.#openDirectory(store, integrity));
+  }
+
+  async #openDirectory(store: number, integrity: StoreIntegrity | undefined): Promise<number[]> {
+    const { dataPath, storage, layout, fsync, openEngine } = this.#options;
+    const { clock, log, registry } = this.#deps;
+    const directory = await openStoreDirectory(join(dataPath, storeFolder(store)), {
+      ...shareOf(storage, layout),
+      distrustsClock: true,
+      reserve: this.#options.reserve,
+      quotas: this.#options.quotas,
+      pastChanges: this.#pastChanges,
+      ...(integrity && { integrity }),
+      cacheBytes: Math.ceil((this.#options.blockCacheBytes ?? cacheBytesOfNode) / layout.stores),
+      ...{ fsync, openEngine, log, registry, clock },
+    });
+    const withData = await directory.listShards().catch(async (error: unknown) => {
+      await directory.close();
+      throw error;
+    });
+    this.#directories.set(store, directory);
+    const shards = [...Array(layout.shards).keys()].filter((shard) => storeOfShard(shard, layout) === store);
+    if (integrity !== undefined) this.damage.stores.push({ directory, integrity, shards });
+    return withData;
+  }
+
+  /** A few at a time, so that reading and replaying overlap. */
+  async #openAll(shards: readonly number[]): Promise<void> {
+    const waiting = [...shards];
+    const open = async (): Promise<void> => {
+      for (let shard = waiting.shift(); shard !== undefined; shard = waiting.shift()) {
+        await this.#open(shard).catch((error: unknown) => this.#noteUnopened(shard as number, error));
+      }
+    };
+    await Promise.all(Array.from({ length: opensAtOnce }, open));
+  }
+
+  #noteUnopened(shard: number, error: unknown): void {
+    this.#unopened.set(shard, errorText(error));
+    this.#unopenedCount.set(this.#unopened.size);
+    this.#deps.log.error(
+      { shard, err: errorText(error) },
+      'Failed to open a shard; continuing without it and retrying',
+    );
+  }
+
+  get directories(): StoreDirectory[] {
+    return [...this.#directories.values()];
+  }
+
+  /** The node's present retention limits keep no older sample of the shard. */
+  async retainedFromMs(shard: number): Promise<number> {
+    const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
+    return (await directory?.retentionStatus())?.retainedFromMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** How far the policy has removed and downsampled the shard's samples. */
+  stageOf(shard: number): StoreDirectory['stage'] {
+    return this.#directories.get(storeOfShard(shard, this.#options.layout))?.stage ?? { id: 0, beforeMs: 0 };
+  }
+
+  isMine(shard: number): boolean {
+    return workerOfShard(shard, this.#options.layout) === this.#options.workerIndex;
+  }
+
+  /** Shards with a store open here. */
+  get hosted(): number[] {
+    return [...this.#stores.keys()];
+  }
+
+  /** Gives each shard an actor, from now on when it is opened. Only that actor gets the store for writing. */
+  startActors(startActor: StartActor): void {
+    this.#startActor = startActor;
+    for (const [shard, store] of this.#stores) this.#shards.set(shard, { store, actor: startActor(store) });
+  }
+
+  /** The shard's actor, opening the shard at its first use. */
+  async host(shard: number): Promise<HostedShard> {
+    if (!this.#shards.has(shard)) await this.#open(shard);
+    const hosted = this.#shards.get(shard);
+    assert(hosted !== undefined, 'the actors are started before a shard is used');
+    return hosted;
+  }
+
+  async #open(shard: number): Promise<void> {
+    const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
+    if (directory === undefined) throw new RangeError(`shard ${shard} belongs to another worker`);
+    const store = await directory.openShard(shard);
+    if (this.#stores.has(shard)) return;
+    this.#stores.set(shard, store);
+    if (this.#startActor !== undefined) this.#shards.set(shard, { store, actor: this.#startActor(store) });
+    this.#unopened.delete(shard);
+    this.#unopenedCount.set(this.#unopened.size);
+    this.onOpened(shard);
+  }
+
+  store(shard: number): ShardReader | undefined {
+    return this.#stores.get(shard);
+  }
+
+  /** Resolves when the shard's actor has made the change; at once if the shard is not open. */
+  async change(shard: number, change: ShardChange): Promise<void> {
+    const deadlineMs = change.type === 'barrier' ? barrierDeadlineMs : changeDeadlineMs;
+    await this.#shards.get(shard)?.actor.ask<void>((replyTo) => ({ ...change, replyTo }), deadlineMs);
+  }
+
+  configure(settings: StoreSettings): void {
+    const share = shareOf(settings, this.#options.layout);
+    for (const directory of this.#directories.values()) directory.configure(share);
+  }
+
+  follow(cluster: ClusterHistory): void {
+    for (const directory of this.#directories.values()) directory.follow(cluster);
+  }
+
+  /** Divides the node's retention size among its stores in proportion to what they hold. */
+  async shareSizeLimit(nodeBytes: number): Promise<void> {
+    for (const directory of this.directories) {
+      const { bytes } = await directory.retentionStatus();
+      directory.sizeWeight = this.#options.layout.stores * (bytes > 0 ? Math.min(1, bytes / nodeBytes) : 1);
+    }
+  }
+
+  /** Flushes the head, compacts and applies retention as due, one shard at a time. */
+  async maintain(appliesAllDeletions = false): Promise<void> {
+    for (const directory of this.#directories.values()) await directory.maintain(appliesAllDeletions);
+  }
+
+  /** Of what the wanted shards have in memory, one for each store. */
+  cardinality(isWanted: (shard: number) => boolean, topMax: number): Promise<Cardinality[]> {
+    const counted = [...this.#directories].map(([store, directory]) => {
+      const hosted = this.hosted.filter((shard) => storeOfShard(shard, this.#options.layout) === store);
+      const wanted = hosted.filter(isWanted);
+      return directory.cardinality(wanted.length === hosted.length ? undefined : wanted, topMax);
+    });
+    return Promise.all(counted);
+  }
+
+  async eachActiveSeries(request: ActiveSeriesRequest): Promise<void> {
+    await this.#directories.get(storeOfShard(request.shard, this.#options.layout))?.eachActiveSeries(request);
+  }
+
+  /** Copies every store to a folder below `path` that has the name it has here. Rejects with StoreError. */
+  async copyTo(path: string): Promise<void> {
+    for (const store of this.#directories.keys()) {
+      const shards = this.hosted.filter((shard) => storeOfShard(shard, this.#options.layout) === store);
+      const stores = shards.flatMap((shard) => this.#stores.get(shard) ?? []);
+      await copyStore(join(path, storeFolder(store)), stores, this.#options.openEngine);
+    }
+  }
+
+  /** The shards in groups that are worth reading one after the other. */
+  groups(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    spanMs?: number,
+  ): readonly (readonly number[])[] {
+    return this.#grouped(shards, matchers, spanMs).groups;
+  }
+
+  /** How many series in memory pass the matchers; may be a minute old. */
+  seriesCount(shards: readonly number[], matchers: readonly Matcher[]): number {
+    return this.#grouped(shards, matchers).series;
+  }
+
+  #grouped(
+    shards: readonly number[],
+    matchers: readonly Matcher[],
+    spanMs?: number,
+  ): ReturnType<ShardGroups['of']> {
+    return this.#groups.of(shards, matchers, (shard) => this.store(shard)?.matchCount(matchers) ?? 0, spanMs);
+  }
+
+  /** Of the given shards those whose stores this worker has. */
+  ownOf(shards: readonly number[]): readonly number[] {
+    let own = this.#ownOf.get(shards);
+    if (own === undefined) {
+      own = shards.filter((shard) => this.isMine(shard));
+      this.#ownOf.set(shards, own);
+    }
+    return own;
+  }
+
+  /** The given shards, as far as they are here, as one thing to read. */
+  view(shards: readonly number[]): ShardsView {
+    const stores: ShardReader[] = [];
+    const unopened = new Map<number, string>();
+    // This runs over all shards for each small query, so it is kept minimal.
+    for (const shard of shards) {
+      const store = this.#stores.get(shard);
+      if (store !== undefined) stores.push(store);
+      else if (this.#unopened.has(shard)) unopened.set(shard, this.#unopened.get(shard) as string);
+    }
+    const onRead = (range: TimeRange): void => this.damage.explainLosses(shards, range, unopened);
+    return new ShardsView(stores, unopened, this.#pastChanges, this.#groups, onRead);
+  }
+
+  /** Tries again what could not be opened. */
+  async reopen(): Promise<void> {
+    await this.#openAll([...this.#unopened.keys()]);
+  }
+
+  async close(): Promise<void> {
+    for (const directory of this.#directories.values()) await directory.close();
+  }
+}
+
+const storeFolder = (store: number): string => `store-${store}`;
+
+/** Limits of the node as those of one store. */
+function shareOf(settings: StoreSettings, { stores }: StoreLayout): StoreSettings {
+  return {
+    ...settings,
+    retentionBytes: Math.ceil(settings.retentionBytes / stores),
+    exemplarsMax: Math.ceil(settings.exemplarsMax / stores),
+  };
+}

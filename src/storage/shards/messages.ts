@@ -1,0 +1,109 @@
+/** What a worker is told about the cluster, and what it requests from the control thread. */
+import type { MessagePort } from 'node:worker_threads';
+
+import type { ShardTable } from '../../cluster/index.ts';
+import type { HistoryInForce } from '../../lib/model/index.ts';
+import type { ReplyTo } from '../../lib/runtime/index.ts';
+import type { Policy } from '../policy/index.ts';
+
+/** The listeners of a node's workers: for each store, the port of the worker that has it. */
+export interface StreamListeners {
+  readonly host: string;
+  readonly ports: readonly number[];
+}
+
+/** The shard table and the members, as the control thread knows them. */
+export interface ClusterState {
+  readonly self: string;
+  /** Empty until the node has joined a cluster. */
+  readonly clusterId?: string;
+  readonly table: ShardTable;
+  readonly live: readonly string[];
+  /** Members whose disk is full. */
+  readonly full?: readonly string[];
+  /** Members, dead ones included, that may have data of any shard without the table saying so. */
+  readonly unlisted?: readonly string[];
+  /** By member: a number that changes when it loses its disk, no later than the table does. */
+  readonly disks?: ReadonlyMap<string, number>;
+  /** Of other nodes, as far as they have any. */
+  readonly listeners?: ReadonlyMap<string, StreamListeners>;
+  /** The committed cluster version. Absent: that of this release. */
+  readonly version?: number;
+  /** By member: the highest version that it understands. Absent: all run this release. */
+  readonly memberVersions?: ReadonlyMap<string, number>;
+  /** The policy in force, if any. */
+  readonly policy?: Policy | undefined;
+  /** Its retention and downsampling. */
+  readonly history?: HistoryInForce | undefined;
+  /** There is no quorum. */
+  readonly isFrozen?: boolean;
+  /** The table was made locally, without a quorum. */
+  readonly isProvisional?: boolean;
+}
+
+/** An operator's action on all data of a worker. */
+export type StoreAction =
+  | {
+      readonly type: 'delete';
+      readonly selectors: readonly string[];
+      readonly fromMs: number;
+      readonly toMs: number;
+    }
+  | { readonly type: 'cleanTombstones' }
+  /** `path` is a new directory's: each store is copied to a folder in it. */
+  | { readonly type: 'snapshot'; readonly path: string };
+
+export type ControlMessage =
+  /** Connects the port to the worker of that node, which may be this one, that has the shard. */
+  | {
+      readonly type: 'connect';
+      readonly nodeId: string;
+      readonly shard: number;
+      readonly port: MessagePort;
+      readonly replyTo: ReplyTo<void>;
+    }
+  /** Resolves if that node's control thread responds. */
+  | { readonly type: 'ping'; readonly nodeId: string; readonly replyTo: ReplyTo<unknown> }
+  /** Resolves once the node has persisted that it stores data for an owner without a quorum. */
+  | { readonly type: 'noteUnlisted'; readonly replyTo: ReplyTo<void> }
+  /** There is data of these shards here that the table doesn't know of. */
+  | {
+      readonly type: 'foundData';
+      readonly shards: readonly number[];
+      readonly replyTo: ReplyTo<void>;
+    }
+  /** A replica of these shards has caught up with their owner in these epochs, or has timed out. */
+  | {
+      readonly type: 'changeInSync';
+      readonly nodeId: string;
+      readonly isInSync: boolean;
+      readonly shards: readonly number[];
+      readonly epochs: readonly number[];
+      /** Of the table that this follows from. */
+      readonly version: number;
+      readonly replyTo: ReplyTo<void>;
+    }
+  /**
+   * Resolves when the rate limit allows sending this many bytes of a shard, which has `copies` replicas, to a new
+   * replica.
+   */
+  | {
+      readonly type: 'mayMove';
+      readonly bytes: number;
+      readonly copies: number;
+      readonly replyTo: ReplyTo<void>;
+    }
+  /** The worker with these stores listens on this port. */
+  | {
+      readonly type: 'listenerOpened';
+      readonly stores: readonly number[];
+      readonly port: number;
+      readonly replyTo: ReplyTo<void>;
+    }
+  /** The owners in these epochs, one per shard, have all data of these shards. */
+  | {
+      readonly type: 'handedOver';
+      readonly shards: readonly number[];
+      readonly epochs: readonly number[];
+      readonly replyTo: ReplyTo<void>;
+    };

@@ -1,0 +1,40 @@
+/**
+ * Chooses the replica for each shard of a small query. A request to another node costs more than reading a few
+ * series, so the coordinator reads its own in-sync replicas, and the rest from as few nodes as possible.
+ */
+import type { ShardEntry } from '../../cluster/index.ts';
+
+/** The node for each shard; undefined if no usable node is in sync. */
+export function nearReaders(
+  shards: readonly ShardEntry[],
+  self: string,
+  canBeQueried: (node: string) => boolean,
+): readonly (string | undefined)[] {
+  const readers = new Array<string | undefined>(shards.length).fill(undefined);
+  /** The remaining shards that each node could read. */
+  const open = new Map<string, Set<number>>();
+  for (const [shard, { inSync }] of shards.entries()) {
+    if (inSync.includes(self)) readers[shard] = self;
+    else
+      for (const node of inSync.filter(canBeQueried))
+        open.set(node, (open.get(node) ?? new Set()).add(shard));
+  }
+  while (open.size > 0) {
+    const [reader, own] = [...open].reduce((best, one) => (isBetter(one, best, self) ? one : best));
+    open.delete(reader);
+    for (const shard of own) readers[shard] = reader;
+    for (const [node, left] of open) {
+      for (const shard of own) left.delete(shard);
+      if (left.size === 0) open.delete(node);
+    }
+  }
+  return readers;
+}
+
+type Reader = readonly [node: string, shards: ReadonlySet<number>];
+
+/** Ties go to the next name after the coordinator's, which spreads the load. */
+function isBetter([a, ofA]: Reader, [b, ofB]: Reader, self: string): boolean {
+  if (ofA.size !== ofB.size) return ofA.size > ofB.size;
+  return a > self === b > self ? a < b : a > self;
+}

@@ -1,0 +1,99 @@
+/** How a worker reaches shards that it does not host, for writes, replication and queries. */
+import { CodedError } from '../../lib/base/index.ts';
+import {
+  type ChannelRequest,
+  decodeOutcome,
+  encodeShardBatch,
+  requestKinds,
+  type ShardBatch,
+} from '../../lib/rpc/index.ts';
+import { type Tracer, traced } from '../../lib/tracing/index.ts';
+import type { AppendOutcome } from '../tsdb/index.ts';
+import type { ClusterView } from './cluster_view.ts';
+import { actorErrorCodes } from './errors.ts';
+import type { WorkerConnections } from './worker_connections.ts';
+
+const storeDeadlineMs = 5_000;
+
+type Responses = readonly Uint8Array[];
+
+export class PeerChannel {
+  readonly #view: ClusterView;
+  readonly #connections: WorkerConnections;
+  readonly #tracer: Tracer;
+
+  constructor(view: ClusterView, connections: WorkerConnections, tracer: Tracer) {
+    this.#view = view;
+    this.#connections = connections;
+    this.#tracer = tracer;
+  }
+
+  /** Appends at the shard's owner. The batch is copied before this returns. After a rejection it may still be stored. */
+  async append(owner: string, write: ShardBatch): Promise<AppendOutcome> {
+    const { shard } = write;
+    if (owner === '') throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no owner yet`);
+    const request = this.#storeRequest(requestKinds.append, [shard], encodeShardBatch(write), true);
+    const [outcome = new Uint8Array()] = await this.#connections.to(owner, shard).request(request);
+    return decodeOutcome(outcome);
+  }
+
+  /**
+   * Sends replication frames to the workers that host their shards, and resolves with the encoded responses. `encode` may
+   * reuse its buffer. Blocks are sent as `isBulk`, so that they do not delay writes. Rejects when some frames may not have arrived.
+   */
+  async replicate<Frame extends { readonly shard: number }>(
+    nodeId: string,
+    frames: readonly Frame[],
+    encode: (frames: readonly Frame[]) => Uint8Array,
+    { isBulk = false }: { readonly isBulk?: boolean } = {},
+  ): Promise<Responses> {
+    const byWorker = Map.groupBy(frames, ({ shard }) => this.#connections.to(nodeId, shard));
+    const responses = Array.from(byWorker, ([client, group]) => {
+      const shards = [...new Set(group.map(({ shard }) => shard))];
+      return client.request(this.#storeRequest(requestKinds.replicate, shards, encode(group), !isBulk));
+    });
+    return (await Promise.all(responses)).flat();
+  }
+
+  /**
+   * Runs a query fragment, a lookup or an anti-entropy request. Another node gets one request, which the receiving
+   * worker divides among its siblings. Resolves with one response per worker, or fewer where they were merged.
+   */
+  execute(
+    { nodeId, ...request }: ChannelRequest & { readonly nodeId: string },
+    { signal }: { readonly signal?: AbortSignal } = {},
+  ): Promise<Responses> {
+    const { kind, shards, traceparent } = request;
+    const attributes = {
+      'torchring.node': nodeId,
+      'torchring.part': kind,
+      'torchring.shards': shards.length,
+    };
+    const span = this.#tracer.beginPart(`ask ${nodeId}`, 'client', traceparent, attributes);
+    return traced(span, () => {
+      if (nodeId === this.#view.self) return this.toOwnWorkers(request, signal);
+      const client = this.#connections.toAny(nodeId, shards);
+      return client.request({ ...request, traceparent: span?.traceparent }, signal);
+    });
+  }
+
+  /** Sends the payload to each worker of this node that has any of the shards. */
+  async toOwnWorkers(request: ChannelRequest, signal?: AbortSignal): Promise<Responses> {
+    const byWorker = Map.groupBy(request.shards, (shard) => this.#connections.to(this.#view.self, shard));
+    const responses = Array.from(byWorker, ([client, shards]) =>
+      client.request({ ...request, shards, traceparent: undefined }, signal),
+    );
+    return (await Promise.all(responses)).flat();
+  }
+
+  /** Carries what the receiver's quorum fence needs to know. */
+  #storeRequest(
+    kind: string,
+    shards: readonly number[],
+    payload: Uint8Array,
+    isUrgent: boolean,
+  ): ChannelRequest {
+    const { hasQuorum, isProvisional } = this.#view;
+    return { kind, shards, payload, deadlineMs: storeDeadlineMs, isUrgent, hasQuorum, isProvisional };
+  }
+}

@@ -1,0 +1,37 @@
+/** The changes of a shard. Its ShardActor (src/storage/replication/shard_actor.ts) starts them in the order in which they arrive. */
+import type { Matcher, WriteBatch } from '../../lib/model/index.ts';
+import type { ReplyTo } from '../../lib/runtime/index.ts';
+import type { AppendOutcome, BlockCopy } from '../tsdb/index.ts';
+
+export type ShardChange =
+  /** Stores a block on the owner and its in-sync replicas. */
+  | { readonly type: 'addBlock'; readonly copy: BlockCopy }
+  /** Sends a block that the owner has to its in-sync replicas. */
+  | { readonly type: 'shareBlock'; readonly copy: BlockCopy }
+  | {
+      readonly type: 'delete';
+      readonly matchers: readonly Matcher[];
+      readonly fromMs: number;
+      readonly toMs: number;
+    }
+  /** Stores the notes of the shard's observer, which are remote write's positions, without a sample. */
+  | { readonly type: 'saveNotes'; readonly epoch: number }
+  /** Deletes older samples ahead of the retention time. */
+  | { readonly type: 'expire'; readonly beforeMs: number }
+  /** `barrier` changes nothing: it is answered once every earlier append has reached the store. */
+  | { readonly type: 'compact' | 'deleteAll' | 'barrier' };
+
+export type ShardMessage =
+  /** Answered when the in-sync replicas have the batch. See AppendOptions. */
+  | {
+      readonly type: 'append';
+      readonly batch: WriteBatch;
+      readonly epoch: number;
+      readonly bypassOutOfOrder: boolean;
+      readonly isLate?: boolean;
+      readonly mayWait?: boolean;
+      readonly isRepeated?: boolean;
+      readonly isRuleResult?: boolean;
+      readonly replyTo: ReplyTo<AppendOutcome>;
+    }
+  | (ShardChange & { readonly replyTo: ReplyTo<void> });

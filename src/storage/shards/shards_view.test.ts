@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Pace } from '../../lib/base/index.ts';
+import { Labels, PartMemory, PastChanges, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { openStoreDirectory } from '../tsdb/index.ts';
+import { ManualClock, storeOptions } from '../tsdb/testing/fixtures.ts';
+import { MemoryDisk } from '../tsdb/testing/memory_engine.ts';
+import { ShardGroups } from './shard_groups.ts';
+import { ShardsView } from './shards_view.ts';
+
+test('a large selection pauses between shards, and reports a replica that is removed meanwhile', async (context) => {
+  const clock = new ManualClock(1000);
+  const directory = await openStoreDirectory(
+    '',
+    storeOptions({ openEngine: new MemoryDisk().openEngine, clock }),
+  );
+  context.after(() => directory.close());
+  const stores = await Promise.all([0, 1, 2].map((shard) => directory.openShard(shard)));
+  for (const store of stores) {
+    const builder = new WriteBatchBuilder();
+    for (let i = 0; i < 17_000; i++)
+      builder.add(Labels.fromRecord({ __name__: `m${store.shard}`, i: `${i}` }), 1000, 1);
+    await store.append(builder.finish(), { epoch: 1, nowMs: 1000 });
+  }
+  const select = async (pause: () => Promise<void> | undefined) => {
+    const view = new ShardsView(stores, new Map(), new PastChanges(), new ShardGroups(clock));
+    const pace = { due: true, pause } as Pace;
+    const { length } = await view.select({
+      matchers: [],
+      fromMs: 0,
+      toMs: 1000,
+      stepMs: 0,
+      memory: new PartMemory(),
+      pace,
+    });
+    return [length, view.unreadable?.shards];
+  };
+  assert.deepEqual(await select(() => undefined), [51_000, undefined]);
+  assert.deepEqual(await select(() => stores[2]?.deleteAll()), [34_000, [2]]);
+});

@@ -1,0 +1,111 @@
+/** What the stores of one worker have lost to damage, by shard. */
+import type { Clock } from '../../lib/base/index.ts';
+import { lostSamplesReason } from '../../query/distributed/index.ts';
+import {
+  formatRange,
+  type Loss,
+  type ShardReader,
+  type StoreDirectory,
+  type StoreIntegrity,
+  type TimeRange,
+} from '../tsdb/index.ts';
+
+/** The head holds up to three hours. */
+const headSpanMs = 3 * 3_600_000;
+
+/** The latest deletions that are remembered beside each store. */
+const deletionsMax = 100;
+
+export interface GuardedStore {
+  readonly directory: StoreDirectory;
+  readonly integrity: StoreIntegrity;
+  /** All shards that can live in the store. */
+  readonly shards: readonly number[];
+}
+
+export class StoreDamage {
+  readonly stores: GuardedStore[] = [];
+  #deletions = 0;
+  #deletedAtMs = Number.NEGATIVE_INFINITY;
+  /** Losses that no other replica is known to cover. */
+  #uncovered = new Map<number, Loss[]>();
+
+  readonly #clock: Clock;
+  #remembering: Promise<void> = Promise.resolve();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** When series were last being deleted, on the monotonic clock. A deletion can wait long behind a compaction. */
+  get deletedAtMs(): number {
+    return this.#deletions > 0 ? this.#clock.monotonicMs() : this.#deletedAtMs;
+  }
+
+  async whileDeleting(run: () => Promise<void>): Promise<void> {
+    this.#deletions++;
+    try {
+      await run();
+    } finally {
+      this.#deletions--;
+      this.#deletedAtMs = this.#clock.monotonicMs();
+    }
+  }
+
+  /** Keeps a deletion outside the stores, so that it can be repeated if damage undoes it. */
+  rememberDeletion({
+    selectors,
+    fromMs,
+    toMs,
+  }: TimeRange & { readonly selectors: readonly string[] }): Promise<void> {
+    const deletion = {
+      selectors,
+      fromMs: Math.max(fromMs, 0),
+      toMs: Math.min(toMs, Math.ceil(this.#clock.nowMs())),
+    };
+    const write = async (): Promise<void> => {
+      for (const { files } of this.stores.map(({ integrity }) => integrity)) {
+        const earlier = (await files.readNote('deletions')) ?? [];
+        await files.writeNote('deletions', [...earlier, deletion].slice(-deletionsMax));
+      }
+    };
+    if (deletion.fromMs > deletion.toMs) return Promise.resolve();
+    this.#remembering = this.#remembering.then(write, write);
+    return this.#remembering;
+  }
+
+  /** To be called once the shards are open. */
+  async assess(storeOf: (shard: number) => ShardReader | undefined): Promise<void> {
+    const nowMs = this.#clock.nowMs();
+    for (const { directory, integrity, shards } of this.stores) {
+      if (integrity.unassessed === undefined && integrity.request === undefined) continue;
+      const oldest = shards.map((shard) => storeOf(shard)?.stats().minTimeMs ?? Number.POSITIVE_INFINITY);
+      const oldestMs = oldest.some(Number.isFinite) ? Math.min(...oldest) : 0;
+      const { minMs } = directory.headTimes();
+      const oldestInHeadMs = Number.isFinite(minMs) ? minMs : nowMs - headSpanMs;
+      await integrity.assess(shards, { oldestMs, oldestInHeadMs, nowMs });
+    }
+    this.refresh();
+  }
+
+  get losses(): Loss[] {
+    return this.stores.flatMap(({ integrity }) => integrity.incidents.flatMap(({ losses = [] }) => losses));
+  }
+
+  /** To be called after the state of a loss has changed. */
+  refresh(): void {
+    const uncovered = this.losses.filter(({ state }) => state === 'detected' || state === 'lost');
+    this.#uncovered = Map.groupBy(uncovered, ({ shard }) => shard);
+  }
+
+  /** Adds to `reasons` the shards for which a read of this range has to carry a warning. */
+  explainLosses(shards: readonly number[], { fromMs, toMs }: TimeRange, reasons: Map<number, string>): void {
+    if (this.#uncovered.size === 0) return;
+    const losses = shards
+      .flatMap((shard) => this.#uncovered.get(shard) ?? [])
+      .filter((loss) => loss.fromMs <= toMs && loss.toMs >= fromMs);
+    if (losses.length === 0) return;
+    const reason = `${lostSamplesReason} (${formatRange(losses)})`;
+    for (const { shard } of losses) if (!reasons.has(shard)) reasons.set(shard, reason);
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Derives from the shard table and the members where each shard is written and read, and what is missing.
+ * Pure; recomputed when either changes.
+ */
+import { readersOf, type ShardEntry, type ShardTable } from '../../cluster/index.ts';
+import type { Assignment, ShardsAt, UnreachableShards } from '../../query/distributed/index.ts';
+import { nearReaders } from './near_readers.ts';
+
+/** A query may use a table that was confirmed current this long ago. */
+export const tableValidMs = 1_000;
+
+/** Groups shards by node, in the order of the first shard. */
+class ShardsByNode {
+  readonly #shards = new Map<string, number[]>();
+
+  add(nodeId: string, shard: number): void {
+    const known = this.#shards.get(nodeId);
+    if (known === undefined) this.#shards.set(nodeId, [shard]);
+    else known.push(shard);
+  }
+
+  list(): ShardsAt[] {
+    return [...this.#shards].map(([nodeId, shards]) => ({ nodeId, shards }));
+  }
+}
+
+export interface ReadableMembers {
+  readonly live: ReadonlySet<string>;
+  /** Live nodes that are not read if another replica will do. */
+  readonly avoided?: { has(node: string): boolean };
+  /** Whether the shard's owner has had the time to scrape every target and evaluate every rule. */
+  readonly isSettled: (shard: number) => boolean;
+  /** Nodes that may have data of every shard. */
+  readonly unlisted?: readonly string[] | undefined;
+  /** For a small query of this node; absent: the owners read, so that all share the work. */
+  readonly near?: string;
+}
+
+/**
+ * Assigns reads. A shard on one node is evaluated there; a shard on several is read from all live ones, and those
+ * that are down are missing. The owner or its substitute comes first, since its value wins for equal timestamps.
+ */
+export function assignmentOf(table: ShardTable, members: ReadableMembers): Assignment {
+  const { live, avoided, isSettled, unlisted = [], near } = members;
+  const canBeQueried = (node: string): boolean => live.has(node) && avoided?.has(node) !== true;
+  const preferred = near === undefined ? [] : nearReaders(table.shards, near, canBeQueried);
+  const whole = new ShardsByNode();
+  const scattered = { first: new ShardsByNode(), others: new ShardsByNode() };
+  const past = new ShardsByNode();
+  const present = new ShardsByNode();
+  table.shards.forEach((entry, shard) => {
+    const isAsked = (node: string): boolean =>
+      live.has(node) && (avoided?.has(node) !== true || entry.holders.includes(node));
+    const isLive = entry.inSync.some(isAsked) ? isAsked : (node: string): boolean => live.has(node);
+    const { readers, missing: gone } = readersOf(entry, isLive, preferred[shard]);
+    const others = unlisted.filter((node) => !readers.includes(node) && !gone.includes(node));
+    const living = [...readers, ...others.filter((node) => live.has(node))];
+    const away = isSettled(shard) ? past : present;
+    for (const node of [...gone, ...others]) if (!live.has(node)) away.add(node, shard);
+    const [first, ...more] = living;
+    if (first === undefined) return;
+    (more.length === 0 ? whole : scattered.first).add(first, shard);
+    for (const holder of more) scattered.others.add(holder, shard);
+  });
+  const missing: UnreachableShards[] = [
+    ...past.list().map((at) => ({ ...at, isSettled: true })),
+    ...present.list().map((at) => ({ ...at, isSettled: false })),
+  ];
+  const byId = (a: ShardsAt, b: ShardsAt): number => (a.nodeId < b.nodeId ? -1 : 1);
+  const inTurn = [...scattered.first.list(), ...scattered.others.list().sort(byId)];
+  return { tableVersion: table.version, whole: whole.list(), scattered: inTurn, missing };
+}
+
+/** Whether the table has the node keep what it has of the shard. */
+export function isListed({ owner, replicas, inSync, holders }: ShardEntry, node: string): boolean {
+  return owner === node || [replicas, inSync, holders].some((nodes) => nodes.includes(node));
+}
+
+/** Without a quorum, a shard may have another owner in the same epoch. */
+export function isSameOwnership(a: ShardEntry | undefined, b: ShardEntry | undefined): boolean {
+  return a?.epoch === b?.epoch && a?.owner === b?.owner;
+}
+
+/** Whether any of `shards` changed hands between two tables. */
+export function shardsMoved(before: ShardTable, after: ShardTable, shards: readonly number[]): boolean {
+  return shards.some((shard) => !isSameOwnership(before.shards[shard], after.shards[shard]));
+}

@@ -1,0 +1,576 @@
+/**
+ * The blocks of one shard: flushing, reading, deletion, compaction, retention. Changes are serialized. Readers use
+ * the blocks that existed when they began, whose keys stay until they finish. A block appears and disappears with a
+ * synced write of its header, so a crash leaves the state before or after a change.
+ */
+
+import { assert, type Counter, errorText } from '../../../lib/base/index.ts';
+import type { Labels, Matcher, SeriesColumns } from '../../../lib/model/index.ts';
+import type { Cardinality } from '../cardinality.ts';
+import type { KeyOperation } from '../engine.ts';
+import type { FoundLabels, LabelQuery } from '../label_query.ts';
+import { Stage } from '../retention/stage.ts';
+import { Block } from './block.ts';
+import { type Catalog, type Generations, openCatalog } from './block_catalog.ts';
+import { BlockCopies } from './block_copies.ts';
+import { BlockIntake, copyOfBlock, readHead } from './block_copy.ts';
+import { BlockDigests } from './block_digests.ts';
+import { type BlockHeader, headerRemoval, nameOfBlock } from './block_header.ts';
+import type { BlockSetDeps } from './block_set_deps.ts';
+import { type BlockStats, statsOf } from './block_stats.ts';
+import type { FlushRequest, ReceiveHooks, SpanPlan } from './block_types.ts';
+import { BlockWriter, type FlushPlan, type SeriesSource } from './block_writer.ts';
+import { countCardinality } from './cardinality.ts';
+import { epochOf, mergedStream } from './compaction.ts';
+import { Compactor } from './compactor.ts';
+import { BlockError, blockErrorCodes, isDamage } from './errors.ts';
+import { isSameBlock, KeyKind, kindRange, tombstoneKey } from './keys.ts';
+import { addKnownLabels, type Listing, listLabels, listSeries } from './label_lists.ts';
+import { blockRangeMs, longestBlockMs, tombstonesMax } from './limits.ts';
+import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
+import { neighbourReachMs, withNeighbours } from './neighbours.ts';
+import { Pace } from './pace.ts';
+import { mayMatch, type Overlay, selectBlocks } from './select_blocks.ts';
+import { type ReadOptions, selectTotals } from './select_totals.ts';
+import { SharedFindings } from './shared_findings.ts';
+import { covers, createTombstone, type Tombstone, tombstonePut } from './tombstone.ts';
+
+export class BlockSet {
+  readonly shard: number;
+  readonly digests: BlockDigests;
+  readonly copies: BlockCopies;
+  readonly compactor: Compactor;
+  readonly #deps: BlockSetDeps;
+  #blocks: readonly Block[] = [];
+  #tombstones: readonly Tombstone[] = [];
+  /** Of the blocks that were read last. */
+  #lastRead = SharedFindings.none;
+  #generations: Generations;
+  /** The sequence of the last requested block: a deletion must also cover a block that still waits for its turn. */
+  #sequence = 0;
+  /** Blocks up to this sequence are dropped, or about to be. */
+  #hiddenThrough = 0;
+  /** Deletions that hold and may not be on the disk yet. */
+  #unwritten: readonly Tombstone[] = [];
+  #tombstoneNumber = 0;
+  #damaged = 0;
+  /** Set until the pages that a crash may have left are deleted. */
+  #sweepPages: Catalog['sweepPages'] | undefined;
+  #changing: Promise<unknown> = Promise.resolve();
+  #changes = 0;
+  /** A write failed, so that what is on the disk is not known; it is read again before the next change. */
+  #isUncertain = false;
+  /** The block being received from another replica. */
+  #arriving: BlockIntake | undefined;
+  /** The blocks of each streaming read. Their tombstones stay, even if compaction has replaced them. */
+  readonly #streamed = new Set<readonly Block[]>();
+  readonly #retiring = new Set<Promise<void>>();
+  readonly #metrics: BlockMetrics | undefined;
+  readonly #gauges: SetGauges;
+
+  private constructor(shard: number, deps: BlockSetDeps, generations: Generations) {
+    this.shard = shard;
+    this.#deps = deps;
+    this.#generations = generations;
+    this.#metrics = deps.metrics;
+    this.#gauges = new SetGauges(deps.metrics);
+    this.copies = new BlockCopies(this, deps.engine);
+    this.compactor = new Compactor(deps.history);
+    this.digests = new BlockDigests(deps.engine, (block, put) =>
+      this.#exclusively(async () => {
+        if (this.#shown.includes(block)) await this.#writing(() => deps.engine.write([put], false));
+      }),
+    );
+  }
+
+  /** Throws BlockError (`window_damaged`) when a deletion can't be read; blocks that can't be are left out. */
+  static async open(shard: number, deps: BlockSetDeps): Promise<BlockSet> {
+    const catalog = await openCatalog(shard, deps.engine, deps.log);
+    const set = new BlockSet(shard, deps, catalog.generations);
+    set.#adopt(catalog);
+    set.#tell();
+    return set;
+  }
+
+  /** Flushes one block; undefined when there was no sample. Rejects with what the engine or `series` threw. */
+  flush(request: FlushRequest): Promise<BlockHeader | undefined> {
+    const { startMs, epoch, series, alongside = [] } = request;
+    assert(startMs % blockRangeMs === 0, `a block starts at a multiple of two hours, not at ${startMs} ms`);
+    const span = { startMs, lengthMs: blockRangeMs, epoch, alongside, sequence: ++this.#sequence };
+    return this.#exclusively(() =>
+      timed(this.#deps, 'flushSeconds', () => this.#write(span, [], () => series)),
+    );
+  }
+
+  /** Whether a series that passes the matchers may have a sample in the range, both ends included. Reads nothing. */
+  mayMatch(matchers: readonly Matcher[], fromMs: number, toMs: number): boolean {
+    const reachMs = neighbourReachMs(this.#blocks, fromMs, toMs);
+    return mayMatch(this.#within(fromMs - reachMs, toMs + reachMs), matchers);
+  }
+
+  /**
+   * Series sorted by labels with samples in [fromMs, toMs]. `overlays` have passed matchers and range already; they
+   * are merged as blocks written after all others, to which no deletion applies, and share their buffers with the
+   * result. Which blocks are read is decided before this returns its promise. Throws BlockError (`window_damaged`).
+   */
+  select(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    overlays: readonly Overlay[] = [],
+    { memory, charge, sampled, takesTotals = false, takesNeighbours = false }: ReadOptions = {},
+  ): Promise<SeriesColumns[]> {
+    const reachMs = takesNeighbours ? neighbourReachMs(this.#blocks, fromMs, toMs) : 0;
+    const select = takesTotals && reachMs === 0 ? selectTotals : selectBlocks;
+    const wanted = { fromMs: fromMs - reachMs, toMs: toMs + reachMs, sampled };
+    const found = this.reading(wanted.fromMs, wanted.toMs, (all, _, pace) =>
+      select(all, this.hiding(wanted.fromMs), { ...wanted, matchers, overlays, memory, charge }, pace),
+    );
+    return reachMs === 0 ? found : found.then((series) => withNeighbours(series, fromMs, toMs));
+  }
+
+  /** The deletions that compaction has not applied yet. */
+  get deletions(): readonly Tombstone[] {
+    return this.#tombstones;
+  }
+
+  /** What results from this time on leave out: the deletions, and what has expired by selector. */
+  hiding(fromMs: number): readonly Tombstone[] {
+    const expiries = this.#deps.history?.expiries(fromMs) ?? [];
+    return expiries.length === 0 ? this.#tombstones : [...this.#tombstones, ...expiries];
+  }
+
+  /** As `reading`, for a read that yields its results. */
+  async *streaming<T>(
+    fromMs: number,
+    toMs: number,
+    read: (blocks: readonly Block[], tombstones: readonly Tombstone[], pace: Pace) => AsyncIterable<T>,
+  ): AsyncGenerator<T> {
+    const blocks = this.#shown.filter((block) => block.overlaps(fromMs, toMs));
+    for (const { source } of blocks) source.enter();
+    this.#streamed.add(blocks);
+    try {
+      yield* this.countingDamage(read(blocks, this.#tombstones, this.#pace()));
+    } finally {
+      this.#streamed.delete(blocks);
+      for (const { source } of blocks) source.leave();
+    }
+  }
+
+  async *countingDamage<T>(items: AsyncIterable<T>): AsyncGenerator<T> {
+    try {
+      yield* items;
+    } catch (error) {
+      this.#countDamage(error);
+      throw error;
+    }
+  }
+
+  /**
+   * Takes a block in that another store's `copies` gave; undefined when the same is here. Throws BlockError
+   * (`window_damaged`).
+   */
+  async receive(head: Uint8Array, { before, after }: ReceiveHooks = {}): Promise<BlockIntake | undefined> {
+    if (await this.copies.has(head)) return undefined;
+    const foreign = readHead(head);
+    if (this.#sweepPages !== undefined) await this.#exclusively(async () => undefined);
+    const generation = this.#generations.take(foreign.startMs);
+    const header = { ...foreign, generation, sequence: ++this.#sequence };
+    const block = new Block(this.shard, header, this.#deps);
+    const end = async (put: KeyOperation): Promise<void> => {
+      await before?.(header, await copyOfBlock(block, this.#deps.engine));
+      await this.#exclusively(async () => {
+        // Everything was deleted meanwhile, or what had come of it swept away, or another one has come.
+        if (this.#arriving !== intake)
+          throw new BlockError(blockErrorCodes.unreadable, 'a copied block must be sent again');
+        this.#arriving = undefined;
+        await this.#writing(() => this.#deps.engine.write([put], true));
+        this.#blocks = [...this.#blocks, block];
+        after?.(header);
+      });
+    };
+    void this.#abandonArriving();
+    const intake = new BlockIntake(this.shard, header, this.#deps.engine, end);
+    this.#arriving = intake;
+    return intake;
+  }
+
+  hasDeletions(header: BlockHeader): boolean {
+    return this.#tombstones.some((one) => covers(one, header));
+  }
+
+  /** What can't be deleted now is swept before the next change. */
+  async #abandonArriving(): Promise<void> {
+    const intake = this.#arriving;
+    this.#arriving = undefined;
+    await intake?.abandon().catch(() => {
+      this.#isUncertain = true;
+    });
+  }
+
+  /** Whether there is a block, or one that is being received or streamed, that the deletion applies to. */
+  #isOfUse(tombstone: Tombstone): boolean {
+    const headers = [this.#blocks, ...this.#streamed].flat().map(({ header }) => header);
+    if (this.#arriving !== undefined) headers.push(this.#arriving.header);
+    return headers.some((header) => covers(tombstone, header));
+  }
+
+  /**
+   * Sorted label sets of series that have samples before and behind, or in, the range within one block. No page is
+   * read, so a series with a gap around the whole range is listed too.
+   */
+  series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
+    return this.#listing(matchers, fromMs, toMs, listSeries);
+  }
+
+  /** Adds the label names or values of `series(...)` to `found`. */
+  labels({ name, matchers, fromMs, toMs }: LabelQuery, found: FoundLabels): Promise<void> {
+    return this.#listing(matchers, fromMs, toMs, (listing, all) => listLabels(name, listing, found, all));
+  }
+
+  /** As `labels`, if that needs no read. Returns whether it did. */
+  addKnownLabels(query: LabelQuery, found: FoundLabels): boolean {
+    const all = this.#within(query.fromMs, query.toMs);
+    const isHidden = (one: Tombstone): boolean => all.blocks.some(({ header }) => covers(one, header));
+    if (all.blocks.length === 0) return true;
+    return !this.hiding(query.fromMs).some(isHidden) && addKnownLabels(all, query, found);
+  }
+
+  /** The most frequent metrics, labels and pairs of the newest block; undefined when there is no block. */
+  async cardinality(topMax: number): Promise<Cardinality | undefined> {
+    const newest = [...this.#shown].sort((a, b) => b.header.maxTimeMs - a.header.maxTimeMs)[0];
+    if (newest === undefined) return undefined;
+    return this.#holding([newest], (pace) => countCardinality(newest, topMax, pace));
+  }
+
+  /**
+   * Deletes the matching series' flushed samples in the closed time range. Takes effect in memory at once, and on disk
+   * when the promise resolves. `write` is called at once; if it fails, the deletion stays in memory and is written
+   * later. Throws BlockError (`window_bad_deletion`, `window_tombstones_full`) before calling it.
+   */
+  async delete(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    write: (operations: readonly KeyOperation[]) => Promise<void> = (operations) =>
+      this.#deps.engine.write(operations, true),
+  ): Promise<void> {
+    // A block that is being written counts: it holds what was there before the deletion.
+    const throughSequence = this.#sequence;
+    const number = ++this.#tombstoneNumber;
+    const tombstone = createTombstone({ number, matchers, fromMs, toMs, throughSequence });
+    if (this.#changes === 0 && !this.#isOfUse(tombstone)) return write([]);
+    if (this.#tombstones.length >= tombstonesMax) {
+      const reason = `${tombstonesMax} deletions wait for compaction`;
+      throw new BlockError(blockErrorCodes.tombstonesFull, reason);
+    }
+    this.#tombstones = [...this.#tombstones, tombstone];
+    this.#unwritten = [...this.#unwritten, tombstone];
+    this.#tell();
+    await write([tombstonePut(this.shard, tombstone)]);
+    this.#unwritten = this.#unwritten.filter((one) => one !== tombstone);
+  }
+
+  /** Compacts one group that is due; false if none is. An unreadable group throws, then waits an hour. */
+  compact(nowMs: number): Promise<boolean> {
+    const sequence = ++this.#sequence;
+    return this.#exclusively(async () => {
+      const group = await this.compactor.next(this.#shown, this.#tombstones, nowMs, this.#pace());
+      await this.#forgetTombstones();
+      if (group.length === 0) return false;
+      const isCleanup = group.some(({ header }) => this.hasDeletions(header));
+      try {
+        await timed(this.#deps, 'compactionSeconds', () => this.#join(group, sequence), isCleanup);
+      } catch (error) {
+        this.#countDamage(error);
+        if (isDamage(error)) this.compactor.noteUnreadable(group, nowMs);
+        throw error;
+      }
+      await this.#forgetTombstones();
+      return true;
+    });
+  }
+
+  /** Drops blocks that hold nothing at or behind `floorMs`; gives their bytes. */
+  dropBefore(floorMs: number): Promise<number> {
+    if (this.#changes === 0 && !this.#isUncertain && this.oldestEndMs > floorMs) return Promise.resolve(0);
+    const choose = (): Block[] => this.#blocks.filter(({ endMs }) => endMs <= floorMs);
+    return this.#drop(choose, this.#metrics?.timeRetentions);
+  }
+
+  /** Drops the blocks that end by `throughMs`, or else first; gives their bytes, 0 when there were none. */
+  dropOldest(throughMs?: number): Promise<number> {
+    const choose = (): Block[] =>
+      this.#blocks.filter(({ endMs }) => endMs <= (throughMs ?? this.oldestEndMs));
+    return this.#drop(choose, this.#metrics?.sizeRetentions);
+  }
+
+  /**
+   * Drops everything, a block that is being written or waits to be too. Nobody reads it any more when this returns
+   * its promise; on the disk it goes by one call of `write`, which is to be synced and may write more. When that
+   * fails all of it is still on the disk, and the same is to be asked for again.
+   */
+  dropAll(
+    write: (removals: readonly KeyOperation[]) => Promise<void> = (removals) =>
+      this.#deps.engine.write(removals, true),
+  ): Promise<void> {
+    const throughSequence = this.#sequence;
+    this.#hiddenThrough = throughSequence;
+    const abandoned = this.#abandonArriving();
+    return this.#exclusively(async () => {
+      await abandoned;
+      const gone = this.#blocks.filter(({ header }) => header.sequence <= throughSequence);
+      await this.#remove(gone, write);
+      // A write that a failing disk completed late may have left keys that are not tracked.
+      await this.#deps.engine.clear(kindRange(this.shard, KeyKind.Tombstone));
+    });
+  }
+
+  /** Where the oldest block ends; Infinity when there is none. */
+  get oldestEndMs(): number {
+    return Math.min(Number.POSITIVE_INFINITY, ...this.#blocks.map(({ endMs }) => endMs));
+  }
+
+  get #shown(): readonly Block[] {
+    const through = this.#hiddenThrough;
+    return through === 0 ? this.#blocks : this.#blocks.filter(({ header }) => header.sequence > through);
+  }
+
+  get bytes(): number {
+    return this.#shown.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** The blocks, in no particular order. */
+  blocks(): readonly BlockHeader[] {
+    return this.#shown.map(({ header }) => header);
+  }
+
+  stats(): BlockStats {
+    const { length: tombstones } = this.#tombstones;
+    return statsOf(this.blocks(), { bytes: this.bytes, tombstones, damaged: this.#damaged });
+  }
+
+  /** Takes the set's part out of the metrics; it is not used any more. */
+  forget(): void {
+    this.#gauges.withdraw();
+  }
+
+  /** Resolves when no change and no clean-up is under way any more; readers must have left. */
+  async settle(): Promise<void> {
+    await this.#changing;
+    await Promise.all(this.#retiring);
+  }
+
+  #adopt({ headers, tombstones, damaged, sweepPages }: Catalog): void {
+    this.#sweepPages = sweepPages;
+    const known = new Map(this.#blocks.map((block) => [nameOfBlock(block.header), block]));
+    // Tombstones that are not written yet.
+    const outOfOrder = this.#unwritten.filter(
+      (one) => !tombstones.some(({ number }) => number === one.number),
+    );
+    // A header that was read once is still right where it can't be read now.
+    const kept = this.#blocks.filter(({ header }) => damaged.some((id) => isSameBlock(id, header)));
+    const found = headers.map(
+      (header) => known.get(nameOfBlock(header)) ?? new Block(this.shard, header, this.#deps),
+    );
+    this.#blocks = [...found, ...kept];
+    this.#tombstones = [...tombstones, ...outOfOrder];
+    this.#damaged = damaged.length - kept.length;
+    for (const { sequence } of headers) this.#sequence = Math.max(this.#sequence, sequence);
+    for (const { number, throughSequence } of tombstones) {
+      this.#sequence = Math.max(this.#sequence, throughSequence);
+      this.#tombstoneNumber = Math.max(this.#tombstoneNumber, number);
+    }
+  }
+
+  /** One change after the other. */
+  #exclusively<T>(change: () => Promise<T>): Promise<T> {
+    this.#changes++;
+    const run = async (): Promise<T> => {
+      try {
+        await this.#ascertain();
+        await this.#sweep();
+        return await change();
+      } finally {
+        this.#changes--;
+        this.#tell();
+      }
+    };
+    const result = this.#changing.then(run, run);
+    // The caller hears of a failure; the next change begins either way.
+    this.#changing = result.catch(() => undefined);
+    return result;
+  }
+
+  /** Not at the start, where it would cost a read for each block. */
+  async #sweep(): Promise<void> {
+    await this.#sweepPages?.();
+    this.#sweepPages = undefined;
+  }
+
+  async #ascertain(): Promise<void> {
+    if (!this.#isUncertain) return;
+    await Promise.all(this.#retiring);
+    const { engine, log } = this.#deps;
+    // A write may have landed although it failed. Data that is served must survive a power loss: a synced delete of
+    // an unused key flushes everything before it.
+    await engine.write([{ type: 'del', key: tombstoneKey(this.shard, 0) }], true);
+    const catalog = await openCatalog(this.shard, engine, log);
+    this.#generations = catalog.generations;
+    this.#arriving = undefined;
+    this.#adopt(catalog);
+    this.#isUncertain = false;
+  }
+
+  async #join(group: readonly Block[], sequence: number): Promise<void> {
+    const startMs = Math.min(...group.map(({ header }) => header.startMs));
+    const lengthMs = Math.max(...group.map(({ endMs }) => endMs)) - startMs;
+    assert(lengthMs <= longestBlockMs, `a block of ${lengthMs} ms is too long`);
+    const { history, closing } = this.#deps;
+    const stage = history?.stage ?? Stage.none;
+    const tombstones = this.#tombstones;
+    const span = { startMs, lengthMs, epoch: epochOf(group), sequence, alongside: [] };
+    // Changes are serialized, so nothing retires the group while it is read.
+    await this.#write({ ...span, downsampledAs: stage.markOf(span) }, group, async function* (pace) {
+      for await (const series of stage.applied(mergedStream(group, tombstones, pace))) {
+        closing?.throwIfAborted();
+        yield series;
+      }
+    });
+    if (startMs < stage.beforeMs) history?.noteRewritten(startMs);
+  }
+
+  async #write(
+    { alongside, ...span }: SpanPlan,
+    replaced: readonly Block[],
+    series: (pace: Pace) => SeriesSource,
+  ): Promise<BlockHeader | undefined> {
+    const { engine } = this.#deps;
+    const generation = this.#generations.take(span.startMs);
+    const plan: FlushPlan = { ...span, shard: this.shard, generation };
+    const pace = this.#pace();
+    const others = [...replaced.map(({ header }) => headerRemoval(this.shard, header)), ...alongside];
+    const header = await this.#writing(() => new BlockWriter(plan, engine, pace).write(series(pace), others));
+    if (header !== undefined) this.#metrics?.compactions.inc();
+    const added = header === undefined ? [] : [new Block(this.shard, header, this.#deps)];
+    this.#blocks = [...this.#blocks.filter((block) => !replaced.includes(block)), ...added];
+    this.#retire(replaced);
+    return header;
+  }
+
+  #drop(choose: () => readonly Block[], counter?: Counter): Promise<number> {
+    return this.#exclusively(async () => {
+      await this.#forgetTombstones();
+      const gone = choose();
+      if (gone.length === 0) return 0;
+      const beganMs = this.#deps.clock.monotonicMs();
+      await this.#remove(gone, (removals) => this.#deps.engine.write(removals, true));
+      this.#metrics?.retentionSeconds.observe((this.#deps.clock.monotonicMs() - beganMs) / 1000);
+      counter?.inc();
+      return gone.reduce((sum, { bytes }) => sum + bytes, 0);
+    });
+  }
+
+  async #remove(
+    gone: readonly Block[],
+    write: (removals: readonly KeyOperation[]) => Promise<void>,
+  ): Promise<void> {
+    await this.#writing(() => write(gone.map(({ header }) => headerRemoval(this.shard, header))));
+    this.#blocks = this.#blocks.filter((block) => !gone.includes(block));
+    this.#retire(gone);
+    await this.#forgetTombstones();
+  }
+
+  async #writing<T>(write: () => Promise<T>): Promise<T> {
+    try {
+      return await write();
+    } catch (error) {
+      this.#isUncertain = true;
+      throw error;
+    }
+  }
+
+  /** Their keys go when their readers have left; what can't be deleted now is swept before the next change. */
+  #retire(blocks: readonly Block[]): void {
+    for (const { source, header } of blocks) {
+      const retiring = source
+        .retire()
+        .then(() => this.#deps.onRetired?.(this.shard, header))
+        .catch((error: unknown) => {
+          this.#isUncertain = true;
+          const fields = { shard: this.shard, startMs: header.startMs, reason: errorText(error) };
+          this.#deps.log.warn(fields, 'Failed to delete an obsolete block; retrying');
+        })
+        .finally(() => this.#retiring.delete(retiring));
+      this.#retiring.add(retiring);
+    }
+  }
+
+  /** Those that cover no block any more. */
+  async #forgetTombstones(): Promise<void> {
+    const done = this.#tombstones.filter((tombstone) => !this.#isOfUse(tombstone));
+    if (done.length === 0) return;
+    const operations = done.map(
+      ({ number }): KeyOperation => ({ type: 'del', key: tombstoneKey(this.shard, number) }),
+    );
+    await this.#deps.engine.write(operations, false);
+    this.#tombstones = this.#tombstones.filter((tombstone) => !done.includes(tombstone));
+    this.#unwritten = this.#unwritten.filter((tombstone) => !done.includes(tombstone));
+  }
+
+  #countDamage(error: unknown): void {
+    if (!isDamage(error)) return;
+    this.#metrics?.damagedReads.inc();
+    this.#deps.onDamage?.(this.shard);
+  }
+
+  #tell(): void {
+    this.#gauges.tell(this.stats());
+  }
+
+  #pace(): Pace {
+    return new Pace(this.#deps.clock, this.#deps.breathe);
+  }
+
+  #within(fromMs: number, toMs: number): SharedFindings {
+    const all = this.#lastRead.within(this.#shown, fromMs, toMs);
+    // Queries of the head alone would displace it all the time.
+    if (all.blocks.length > 0) this.#lastRead = all;
+    return all;
+  }
+
+  /** Passes the blocks that overlap the range to `read`, and keeps their keys until it is done. */
+  reading<T>(
+    fromMs: number,
+    toMs: number,
+    read: (all: SharedFindings, tombstones: readonly Tombstone[], pace: Pace) => Promise<T>,
+  ): Promise<T> {
+    const all = this.#within(fromMs, toMs);
+    const tombstones = this.#tombstones;
+    return this.#holding(all.blocks, (pace) => read(all, tombstones, pace));
+  }
+
+  #listing<T>(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    list: (listing: Listing, all: SharedFindings) => Promise<T>,
+  ): Promise<T> {
+    return this.reading(fromMs, toMs, (all, _, pace) =>
+      list({ blocks: all.blocks, tombstones: this.hiding(fromMs), matchers, fromMs, toMs, pace }, all),
+    );
+  }
+
+  async #holding<T>(blocks: readonly Block[], read: (pace: Pace) => Promise<T>): Promise<T> {
+    for (const { source } of blocks) source.enter();
+    try {
+      return await read(this.#pace());
+    } catch (error) {
+      this.#countDamage(error);
+      throw error;
+    } finally {
+      for (const { source } of blocks) source.leave();
+      if (this.#metrics !== undefined) this.#deps.cache.report(this.#metrics);
+    }
+  }
+}

@@ -1,0 +1,25 @@
+import type { Clock, Logger } from '../../../lib/base/index.ts';
+import type { StoreEngine } from '../engine.ts';
+import type { History } from '../retention/history.ts';
+import type { BlockHeader } from './block_header.ts';
+import type { ByteCache } from './byte_cache.ts';
+import type { BlockMetrics } from './metrics.ts';
+
+/** What the sets of one store share. */
+export interface BlockSetDeps {
+  readonly engine: StoreEngine;
+  readonly cache: ByteCache;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Lets other business of the thread run; called between slices of long work. */
+  readonly breathe: () => Promise<void>;
+  readonly metrics?: BlockMetrics;
+  /** Without it, nothing expires by selector or is downsampled, and no block is longer than a day. */
+  readonly history?: History;
+  /** Ends a compaction that is under way. */
+  readonly closing?: AbortSignal;
+  /** The keys of a replaced or expired block were deleted. */
+  readonly onRetired?: (shard: number, header: BlockHeader) => void;
+  /** A read of one of the shard's blocks failed. */
+  readonly onDamage?: (shard: number) => void;
+}

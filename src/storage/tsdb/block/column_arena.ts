@@ -1,0 +1,148 @@
+/**
+ * Columns cut from larger ones. A short typed array with memory of its own costs the allocator and the garbage collector
+ * more than filling it; those of one answer live and die together.
+ */
+import type { PartColumn, PartMemory } from '../../../lib/model/index.ts';
+
+const blockLength = 8192;
+/** A loop copies as few elements sooner than a view of them is made. */
+const loopedMax = 48;
+/** The size of the first slab: a result of a few samples must not cost 64 KiB in each shard. */
+const blockLengthMin = 256;
+/** Joined columns that are remembered; beyond, all are forgotten. */
+const joinedBytesMax: number = 16 * 2 ** 20;
+
+interface Joined {
+  readonly parts: readonly Float64Array[];
+  readonly whole: Float64Array;
+}
+
+const noBlock = new Float64Array(0);
+const noWords = new Uint32Array(0);
+
+/** A small query makes one for each shard, most of which serve few series: what they may not need is made when they do. */
+export class ColumnArena {
+  readonly #memory: PartMemory | undefined;
+  #block = noBlock;
+  #words = noWords;
+  #used = 0;
+  #nextLength = blockLengthMin;
+  #joined: Map<Float64Array, Joined> | undefined;
+  #joinedBytes = 0;
+  /** The column of times handed out last, and those before it by their first time. */
+  #lastTimes: Float64Array | undefined;
+  #byFirst: Map<number, Float64Array> | undefined;
+
+  /** With `memory` the columns are cut from that, and good until it is used again. */
+  constructor(memory?: PartMemory) {
+    this.#memory = memory;
+  }
+
+  /** A column that holds anything; the caller fills it. */
+  take(count: number): Float64Array<ArrayBuffer> {
+    if (this.#memory !== undefined) return this.#memory.column(count).values;
+    if (count * 4 > blockLength) return new Float64Array(count);
+    if (this.#used + count > this.#block.length) {
+      const length = Math.max(count, this.#nextLength);
+      this.#nextLength = Math.min(blockLength, length * 4);
+      this.#block = new Float64Array(length);
+      this.#words = new Uint32Array(this.#block.buffer);
+      this.#used = 0;
+    }
+    const column = this.#block.subarray(this.#used, this.#used + count);
+    this.#used += count;
+    return column;
+  }
+
+  /** A column with the elements `[from, to)` of another, whose words are given, bit for bit. */
+  copied(words: Uint32Array, from: number, to: number): Float64Array<ArrayBuffer> {
+    const { values, words: target, at } = this.#takeWords(to - from);
+    if (to - from > loopedMax) target.set(words.subarray(from * 2, to * 2), at);
+    else for (let k = from * 2, into = at; k < to * 2; k++) target[into++] = words[k] as number;
+    return values;
+  }
+
+  /** A column with the elements at the given places of another, whose words are given, bit for bit. */
+  picked(words: Uint32Array, places: Uint32Array): Float64Array<ArrayBuffer> {
+    const { values, words: target, at: begin } = this.#takeWords(places.length);
+    let at = begin;
+    for (let k = 0; k < places.length; k++) {
+      const from = (places[k] as number) * 2;
+      target[at++] = words[from] as number;
+      target[at++] = words[from + 1] as number;
+    }
+    return values;
+  }
+
+  /** A column, and where its words are among others. */
+  #takeWords(count: number): PartColumn {
+    if (this.#memory !== undefined) return this.#memory.column(count);
+    const values = this.take(count);
+    if (values.buffer !== this.#block.buffer) return { values, words: new Uint32Array(values.buffer), at: 0 };
+    return { values, words: this.#words, at: (this.#used - count) * 2 };
+  }
+
+  /** Of `times` those in `[from, to)`, in a column that may be one that was handed out before; not to be changed. */
+  shared(times: Float64Array, from: number, to: number): Float64Array {
+    const last = this.#lastTimes;
+    if (last !== undefined && isPart(last, times, from, to)) return last;
+    const known = this.#byFirst?.get(times[from] as number);
+    if (known !== undefined && isPart(known, times, from, to)) {
+      this.#lastTimes = known;
+      return known;
+    }
+    const column = this.take(to - from);
+    for (let k = from; k < to; k++) column[k - from] = times[k] as number;
+    if (last !== undefined) {
+      this.#byFirst ??= new Map([[last[0] as number, last]]);
+      this.#byFirst.set(column[0] as number, column);
+    }
+    this.#lastTimes = column;
+    return column;
+  }
+
+  /**
+   * Columns of times one behind the other. Those of a target's series are alike, so that what was joined for one serves
+   * the others; not to be changed.
+   */
+  joined(columns: readonly { readonly times: Float64Array }[]): Float64Array {
+    const first = columns[0]?.times;
+    if (first === undefined) return this.take(0);
+    this.#joined ??= new Map();
+    const known = this.#joined.get(first);
+    if (known !== undefined && areEqual(known.parts, columns)) return known.whole;
+    const parts = columns.map(({ times }) => times);
+    const whole = this.take(parts.reduce((sum, { length }) => sum + length, 0));
+    let at = 0;
+    for (const part of parts) {
+      whole.set(part, at);
+      at += part.length;
+    }
+    this.#joinedBytes += whole.byteLength;
+    if (this.#joinedBytes > joinedBytesMax) {
+      this.#joined.clear();
+      this.#joinedBytes = whole.byteLength;
+    }
+    this.#joined.set(first, { parts, whole });
+    return whole;
+  }
+}
+
+function areEqual(a: readonly Float64Array[], b: readonly { readonly times: Float64Array }[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) {
+    if (!isEqual(a[i] as Float64Array, (b[i] as { readonly times: Float64Array }).times)) return false;
+  }
+  return true;
+}
+
+function isEqual(a: Float64Array, b: Float64Array): boolean {
+  return a === b || isPart(a, b, 0, b.length);
+}
+
+/** Whether a column is what another one has in `[from, to)`. */
+function isPart(column: Float64Array, of: Float64Array, from: number, to: number): boolean {
+  if (column.length !== to - from) return false;
+  for (let k = 0; k < column.length; k++) if (column[k] !== of[from + k]) return false;
+  return true;
+}

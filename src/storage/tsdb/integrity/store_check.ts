@@ -1,0 +1,69 @@
+/** Looks for damage in an open store. It changes no data: what it finds is repaired when the store is opened next. */
+import { errorText } from '../../../lib/base/index.ts';
+import { isCorruption } from '../../disk/index.ts';
+import type { BlockSet } from '../block/block_set.ts';
+import type { BlockSetDeps } from '../block/block_set_deps.ts';
+import { kindRange, shardRange, storeKey, WalKeyKind } from '../wal/keys.ts';
+import { blockDamage } from './block_repair.ts';
+import type { RepairRequest } from './incident.ts';
+import type { StoreFiles } from './store_files.ts';
+import type { StoreIntegrity } from './store_integrity.ts';
+
+export interface CheckScope {
+  readonly shards: readonly number[];
+  /** Awaited between reads, with the share of the work that is done. It may reject to end the check. */
+  readonly pause: (done: number) => Promise<void>;
+}
+
+/** Verifies all table files, and the blocks and WAL of the given shards. Resolves with undefined when all are intact. */
+export async function checkStore(
+  { files, record }: StoreIntegrity,
+  blocks: ReadonlyMap<number, BlockSet>,
+  deps: BlockSetDeps,
+  { shards, pause }: CheckScope,
+): Promise<RepairRequest | undefined> {
+  await flushDamagedLogs(files, deps);
+  const found = await files.checkTables((done) => pause(done / 2), record);
+  const damaged: number[] = [];
+  let { rebuildReason } = found;
+  for (const [i, shard] of shards.entries()) {
+    try {
+      const rest = (): Promise<void> => pause(0.5 + i / shards.length / 2);
+      if (await isShardDamaged(shard, blocks.get(shard), deps, rest)) damaged.push(shard);
+    } catch (error) {
+      if (!isCorruption(error)) throw error;
+      if (found.tables.length === 0) rebuildReason ??= errorText(error);
+    }
+  }
+  const request = { tables: found.tables, shards: damaged };
+  if (rebuildReason !== undefined) return { ...request, rebuildReason };
+  return found.tables.length + damaged.length > 0 ? request : undefined;
+}
+
+/** The engine has the contents of its WAL files in memory too, and any compaction writes them to a table. */
+async function flushDamagedLogs(files: StoreFiles, { engine, log }: BlockSetDeps): Promise<void> {
+  const damaged = (await files.checkLogs()).find(({ kind }) => kind !== 'torn');
+  if (damaged === undefined) return;
+  log.warn({ store: files.name, file: damaged.name }, 'A WAL file is damaged; rewriting it from memory');
+  await engine.compact({ from: storeKey('V'), to: storeKey('W') });
+}
+
+async function isShardDamaged(
+  shard: number,
+  blocks: BlockSet | undefined,
+  deps: BlockSetDeps,
+  pause: () => Promise<void>,
+): Promise<boolean> {
+  // A shard that failed to open has no list of blocks: all of its keys are read instead.
+  const ranges =
+    blocks === undefined
+      ? [shardRange(shard)]
+      : Object.values(WalKeyKind).map((kind) => kindRange(shard, kind));
+  for (const range of ranges) for await (const _ of deps.engine.blocks(range)) await pause();
+  for (const header of blocks?.blocks() ?? []) {
+    const cause = await blockDamage(shard, header, deps, pause);
+    // Compaction or retention may have removed the block while it was read.
+    if (cause !== undefined && blocks?.blocks().includes(header) === true) return true;
+  }
+  return false;
+}

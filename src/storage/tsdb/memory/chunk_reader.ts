@@ -1,0 +1,314 @@
+/**
+ * Reads the samples of many series that came in order, as a query wants them: in columns of their own, cut to a
+ * range, and where a query looks at a few instants only, thinned to the samples that it will see. The series of a
+ * target are scraped together, so their chunks share their times: what was found out for one series (which chunks,
+ * which times, which samples of them) is kept, and serves the next one if its chunks have the same blocks of times.
+ * Only values are decoded for each.
+ */
+import type { Lookups } from '../../../lib/model/index.ts';
+import { ColumnArena } from '../block/column_arena.ts';
+import { decodeTimestamps } from '../codec/timestamps.ts';
+import { decodeValues } from '../codec/values.ts';
+import { type ChunkSlab, unitOf } from './chunk_slab.ts';
+import { type SeriesPage, tailSamples } from './series_page.ts';
+import { blockHeaderBytes } from './time_columns.ts';
+
+/** Before a chunk's values; see sample_chunks.ts. */
+export const chunkHeaderBytes = 10;
+
+/** The samples wanted from each series: those with `fromMs <= t <= toMs`, or the subset that `newestAt` selects. */
+interface Wanted {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly newestAt?: Lookups | undefined;
+}
+
+/** The largest part of the samples for which thinning pays. */
+const thinnedShareMax = 0.75;
+
+/** Chunks with their blocks of times, oldest first. */
+class Chain {
+  chunks = new Uint32Array(16);
+  blocks = new Uint32Array(16);
+  firstMs = new Float64Array(16);
+  counts = new Uint32Array(16);
+  length = 0;
+
+  push(chunk: number, block: number, firstMs: number, count: number): void {
+    const at = this.length++;
+    if (at === this.chunks.length) this.#grow();
+    this.chunks[at] = chunk;
+    this.blocks[at] = block;
+    this.firstMs[at] = firstMs;
+    this.counts[at] = count;
+  }
+
+  #grow(): void {
+    const { chunks, blocks, firstMs, counts } = this;
+    const length = chunks.length * 2;
+    this.chunks = new Uint32Array(length);
+    this.blocks = new Uint32Array(length);
+    this.firstMs = new Float64Array(length);
+    this.counts = new Uint32Array(length);
+    this.chunks.set(chunks);
+    this.blocks.set(blocks);
+    this.firstMs.set(firstMs);
+    this.counts.set(counts);
+  }
+}
+
+/** Times of the newest raw samples of a series. */
+class TailTimes {
+  baseMs = 0;
+  count = 0;
+  readonly deltas = new Uint32Array(tailSamples);
+
+  set(page: SeriesPage, i: number, count: number): void {
+    this.baseMs = page.tailBaseMs[i] as number;
+    this.count = count;
+    for (let k = 0; k < count; k++) this.deltas[k] = page.tailDeltas[i * tailSamples + k] as number;
+  }
+
+  equals(page: SeriesPage, i: number, count: number): boolean {
+    if (this.count !== count) return false;
+    if (count > 0 && this.baseMs !== page.tailBaseMs[i]) return false;
+    const at = i * tailSamples;
+    for (let k = 0; k < count; k++) if (this.deltas[k] !== page.tailDeltas[at + k]) return false;
+    return true;
+  }
+}
+
+/** Reads the series of one selection after the other. */
+export class ChunkReader {
+  readonly #slab: ChunkSlab;
+  #wanted: Wanted = { fromMs: 0, toMs: 0 };
+  #arena = new ColumnArena();
+  /** Older samples than those that stand there are not looked at. */
+  #oldestMs = 0;
+  /** For the previous series and the current one. */
+  #known = new Chain();
+  #chain = new Chain();
+  readonly #tail = new TailTimes();
+  /** All times of the chain and the tail. */
+  #allTimes = new Float64Array(512);
+  #values = new Float64Array(512);
+  #words = new Uint32Array(this.#values.buffer);
+  /** The wanted samples are `[#from, #to)`, or a subset when they are thinned. */
+  #from = 0;
+  #to = 0;
+  #picks: Uint32Array | undefined;
+  #isNew = true;
+  /** The one instant at which the newest sample is wanted; -Infinity if more is. */
+  #instantMs = Number.NEGATIVE_INFINITY;
+  #instantTimes: Float64Array | undefined;
+
+  /** The series that was read last. */
+  times: Float64Array = new Float64Array(0);
+  values: Float64Array = new Float64Array(0);
+
+  constructor(slab: ChunkSlab) {
+    this.#slab = slab;
+  }
+
+  /** To be called before the series of a selection, whose columns are then the arena's, are read. */
+  begin(wanted: Wanted, arena: ColumnArena): void {
+    this.#wanted = wanted;
+    this.#arena = arena;
+    this.#oldestMs = Math.max(wanted.fromMs, wanted.newestAt?.firstMs ?? Number.NEGATIVE_INFINITY);
+    this.#isNew = true;
+    this.#known.length = 0;
+    const { newestAt, toMs } = wanted;
+    this.#instantMs = newestAt?.steps === 1 ? Math.min(newestAt.firstMs, toMs) : Number.NEGATIVE_INFINITY;
+    this.#instantTimes = undefined;
+  }
+
+  /** Reads series `i`; false when it has no sample that is wanted. */
+  read(page: SeriesPage, i: number): boolean {
+    const tailCount = page.tailCount[i] as number;
+    if (tailCount === 0 || page.newestMs(i) < this.#wanted.fromMs) return false;
+    const tailMs = page.tailBaseMs[i] as number;
+    if (tailMs <= this.#instantMs) return this.#readNewest(page, i, tailCount);
+    this.#walk(page, i, tailMs);
+    const fromTail = tailMs <= this.#wanted.toMs ? tailCount : 0;
+    const isKnown = !this.#isNew && this.#tail.equals(page, i, fromTail) && this.#hasKnownBlocks();
+    if (!isKnown) {
+      this.#tail.set(page, i, fromTail);
+      this.#findTimes();
+      this.#isNew = false;
+    }
+    const read = this.#chain;
+    this.#chain = this.#known;
+    this.#known = read;
+    if (this.#from === this.#to) return false;
+    this.#readValues(read, page, i);
+    return true;
+  }
+
+  /** Most instant queries ask for the present, whose sample is in the tail: no chunk is looked at. */
+  #readNewest(page: SeriesPage, i: number, tailCount: number): boolean {
+    const tailMs = page.tailBaseMs[i] as number;
+    let at = i * tailSamples + tailCount - 1;
+    while (tailMs + (page.tailDeltas[at] as number) > this.#instantMs) at--;
+    const timeMs = tailMs + (page.tailDeltas[at] as number);
+    if (timeMs < this.#wanted.fromMs) return false;
+    if (timeMs !== this.#instantTimes?.[0]) {
+      this.#instantTimes = this.#arena.take(1);
+      this.#instantTimes[0] = timeMs;
+    }
+    this.times = this.#instantTimes as Float64Array;
+    this.values = this.#arena.copied(page.tailWords, at, at + 1);
+    // `times` no longer belongs to the known chain.
+    this.#isNew = true;
+    return true;
+  }
+
+  /** Notes the chunks that may hold what is wanted. */
+  #walk(page: SeriesPage, i: number, tailMs: number): void {
+    const chain = this.#chain;
+    chain.length = 0;
+    const oldestMs = this.#oldestMs;
+    // Everything in a chunk is older than what follows it.
+    if (tailMs <= oldestMs) return;
+    const { toMs } = this.#wanted;
+    let chunk = page.firstChunk[i] as number;
+    const lastFull = page.lastFullChunk[i] as number;
+    const last = page.lastChunk[i] as number;
+    // Most queries read recent samples, so earlier chunks need not be walked.
+    if (last !== 0 && this.#firstMs(this.#block(last)) <= oldestMs) chunk = last;
+    else if (lastFull !== 0 && this.#firstMs(this.#block(lastFull)) <= oldestMs) chunk = lastFull;
+    const known = this.#known;
+    while (chunk !== 0) {
+      const slab = this.#slab.slabOf(chunk);
+      const unit = unitOf(chunk);
+      const block = slab.words[unit * 2 + 1] as number;
+      const at = chain.length;
+      const isKnown = at < known.length && known.blocks[at] === block;
+      const firstMs = isKnown ? (known.firstMs[at] as number) : this.#firstMs(block);
+      if (firstMs > toMs) return;
+      if (firstMs <= oldestMs) chain.length = 0;
+      const count = isKnown ? (known.counts[at] as number) : this.#count(block);
+      chain.push(chunk, block, firstMs, count);
+      chunk = slab.words[unit * 2] as number;
+    }
+  }
+
+  #hasKnownBlocks(): boolean {
+    const { length, blocks } = this.#chain;
+    const known = this.#known;
+    if (known.length !== length) return false;
+    for (let k = 0; k < length; k++) if (blocks[k] !== known.blocks[k]) return false;
+    return true;
+  }
+
+  /** Decodes the times of the chain and the tail, and finds out which are wanted. */
+  #findTimes(): void {
+    const { length, blocks, firstMs, counts } = this.#chain;
+    const tail = this.#tail;
+    let total = tail.count;
+    for (let k = 0; k < length; k++) total += counts[k] as number;
+    if (total > this.#allTimes.length) {
+      this.#allTimes = new Float64Array(total * 2);
+      this.#values = new Float64Array(total * 2);
+      this.#words = new Uint32Array(this.#values.buffer);
+    }
+    const times = this.#allTimes;
+    let at = 0;
+    for (let k = 0; k < length; k++) {
+      const count = counts[k] as number;
+      const block = blocks[k] as number;
+      const { bytes } = this.#slab.slabOf(block);
+      decodeTimestamps(bytes, unitOf(block) * 8 + blockHeaderBytes, count, times, at);
+      const first = firstMs[k] as number;
+      for (const end = at + count; at < end; at++) times[at] = (times[at] as number) + first;
+    }
+    for (let k = 0; k < tail.count; k++) times[at++] = tail.baseMs + (tail.deltas[k] as number);
+    this.#cut(total);
+  }
+
+  #cut(total: number): void {
+    const times = this.#allTimes;
+    const { fromMs, toMs, newestAt } = this.#wanted;
+    let from = 0;
+    while (from < total && (times[from] as number) < fromMs) from++;
+    let to = total;
+    while (to > from && (times[to - 1] as number) > toMs) to--;
+    const picks = newestAt === undefined ? undefined : picksOf(times, from, to, newestAt);
+    this.#picks = picks !== undefined && picks.length <= (to - from) * thinnedShareMax ? picks : undefined;
+    this.#from = from;
+    this.#to = to;
+    if (this.#picks === undefined) {
+      this.times = this.#arena.shared(times, from, to);
+      return;
+    }
+    const kept = this.#arena.take(this.#picks.length);
+    for (let k = 0; k < kept.length; k++) kept[k] = times[this.#picks[k] as number] as number;
+    this.times = this.#arena.shared(kept, 0, kept.length);
+    // Of a thinned series only the chunks with samples that are kept need be decoded.
+    this.#from = this.#picks[0] ?? to;
+    this.#to = this.#picks.length === 0 ? this.#from : (this.#picks.at(-1) as number) + 1;
+  }
+
+  /** Values are moved as words, so that a NaN stays what it is. */
+  #readValues(chain: Chain, page: SeriesPage, i: number): void {
+    const from = this.#from;
+    const to = this.#to;
+    const values = this.#values;
+    const words = this.#words;
+    const { length, chunks, counts } = chain;
+    let at = 0;
+    for (let k = 0; k < length && at < to; k++) {
+      const count = counts[k] as number;
+      if (at + count > from) {
+        const chunk = chunks[k] as number;
+        decodeValues(
+          this.#slab.slabOf(chunk).bytes,
+          unitOf(chunk) * 8 + chunkHeaderBytes,
+          count,
+          values,
+          at,
+          words,
+        );
+      }
+      at += count;
+    }
+    const tailAt = i * tailSamples * 2;
+    for (let word = 0; at < to; at++) {
+      words[at * 2] = page.tailWords[tailAt + word++] as number;
+      words[at * 2 + 1] = page.tailWords[tailAt + word++] as number;
+    }
+    const picks = this.#picks;
+    if (picks === undefined) {
+      this.values = this.#arena.copied(words, from, to);
+      return;
+    }
+    this.values = this.#arena.picked(words, picks);
+  }
+
+  #block(chunk: number): number {
+    return this.#slab.slabOf(chunk).words[unitOf(chunk) * 2 + 1] as number;
+  }
+
+  #firstMs(block: number): number {
+    return this.#slab.slabOf(block).doubles[unitOf(block) + 1] as number;
+  }
+
+  #count(block: number): number {
+    return this.#slab.slabOf(block).halves[unitOf(block) * 4 + 3] as number;
+  }
+}
+
+/** The indexes in `times[from, to)` of the samples that are the newest at any of the instants. */
+function picksOf(times: Float64Array, from: number, to: number, lookups: Lookups): Uint32Array {
+  const { firstMs, stepMs, steps } = lookups;
+  const picks = new Uint32Array(Math.min(steps, to - from));
+  let count = 0;
+  let next = from;
+  for (let step = 0; step < steps; step++) {
+    const atMs = firstMs + step * stepMs;
+    const before = next;
+    while (next < to && (times[next] as number) <= atMs) next++;
+    if (next > before) picks[count++] = next - 1;
+    if (next === to) break;
+  }
+  return picks.subarray(0, count);
+}

@@ -1,0 +1,51 @@
+/** How series come and go in the head, for the decisions that are made near a limit. */
+import type { Labels, Matcher } from '../../../lib/model/index.ts';
+import type { HeadIndex } from './head_index.ts';
+import { slotsMax } from './postings.ts';
+import { pageMask } from './series_page.ts';
+
+export interface RemovalListener {
+  /** While this is false, the labels of a removed series are not built. */
+  readonly isCounting: boolean;
+  release(shard: number, labels: Labels): void;
+}
+
+export class HeadChurn {
+  readonly #index: HeadIndex;
+
+  constructor(index: HeadIndex) {
+    this.#index = index;
+  }
+
+  /** How many more series the head can number. */
+  get freeSlots(): number {
+    return slotsMax - this.#index.series.size;
+  }
+
+  listen(listener: RemovalListener): void {
+    this.#index.onRemove = (shard, slot) => {
+      if (listener.isCounting) listener.release(shard, this.#index.labels(slot));
+    };
+  }
+
+  /** The references of the series that pass the matchers and have an in-order sample from `sinceMs` on. */
+  recentRefs(shard: number, matchers: readonly Matcher[], sinceMs: number): number[] {
+    const { series } = this.#index;
+    return this.#index
+      .match(shard, matchers)
+      .filter((slot) => series.page(slot).newestMs(slot & pageMask) >= sinceMs)
+      .map((slot) => series.refOf(slot));
+  }
+
+  /** Counts the series whose newest in-order sample is older than `beforeMs`. Walks the shard's series. */
+  endedCount(shard: number, beforeMs: number): number {
+    const { series } = this.#index;
+    const { slots, from, to } = this.#index.all(shard);
+    let count = 0;
+    for (let k = from; k < to; k++) {
+      const slot = slots[k] as number;
+      if (series.isLive(slot) && series.page(slot).newestMs(slot & pageMask) < beforeMs) count++;
+    }
+    return count;
+  }
+}

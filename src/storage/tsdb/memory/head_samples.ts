@@ -1,0 +1,496 @@
+/**
+ * The samples of every series: those that came in order in tails and chunks (sample_chunks.ts), and beside them what
+ * few series have: histograms, changes of epoch, start times, out-of-order samples. A bit in the series' page says
+ * which, so that a plain series costs one look.
+ */
+import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { HistogramSamples } from './histogram_samples.ts';
+import { OutOfOrderSamples } from './out_of_order_samples.ts';
+import { SampleChunks } from './sample_chunks.ts';
+import { SampleColumn } from './sample_column.ts';
+import { pageMask, SeriesExtra, type SeriesPage } from './series_page.ts';
+import type { SeriesTable } from './series_table.ts';
+import { Cell, type ShardState, type ShardTable } from './shard_table.ts';
+import { StepChunks } from './step_chunks.ts';
+
+/** Which out-of-order samples a reader wants. */
+export const OutOfOrder = { fresh: 1, frozen: 2, both: 3 } as const;
+export type OutOfOrder = (typeof OutOfOrder)[keyof typeof OutOfOrder];
+
+/** Undefined where nothing changes. */
+export interface SeriesSteps {
+  readonly epochs?: StepChunks | undefined;
+  readonly starts?: StepChunks | undefined;
+}
+
+/**
+ * Out-of-order samples are folded in when they are so many, and such a share of the others: each pays for a bounded
+ * part of the rewriting.
+ */
+const foldedMin = 8;
+const foldedShareMin = 1 / 32;
+
+export class HeadSamples {
+  readonly chunks: SampleChunks = new SampleChunks();
+  readonly #series: SeriesTable;
+  readonly #table: ShardTable;
+  readonly #histograms = new Map<number, HistogramSamples>();
+  readonly #epochs = new Map<number, StepChunks>();
+  readonly #starts = new Map<number, StepChunks>();
+  readonly #work = new SampleColumn();
+  /** Out-of-order samples of all shards. */
+  #outOfOrderCount = 0;
+
+  constructor(series: SeriesTable, table: ShardTable) {
+    this.#series = series;
+    this.#table = table;
+  }
+
+  /** Whether any series has start times. */
+  get hasStartTimes(): boolean {
+    return this.#starts.size > 0;
+  }
+
+  get outOfOrderCount(): number {
+    return this.#outOfOrderCount;
+  }
+
+  /** Replaces what `into` holds by the series' samples in the range, for each time the one that stands. */
+  read(slot: number, fromMs: number, toMs: number, into: SampleColumn): void {
+    into.clear();
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    this.chunks.read(page, i, fromMs, toMs, into);
+    const extras = page.extras[i] as number;
+    if (extras === 0) return;
+    if ((extras & SeriesExtra.histograms) !== 0) this.#histograms.get(slot)?.readInto(into);
+    if ((extras & SeriesExtra.outOfOrder) === 0) return;
+    if (this.#readOutOfOrder(slot, page, i, fromMs, toMs, OutOfOrder.both, into)) into.keepHighest();
+  }
+
+  /**
+   * As `read`, but all samples, ascending by time and epoch, with their epochs; of the out-of-order ones those asked
+   * for.
+   */
+  readAll(slot: number, fromMs: number, toMs: number, outOfOrder: OutOfOrder, into: SampleColumn): void {
+    into.clear();
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    this.chunks.read(page, i, fromMs, toMs, into);
+    const extras = page.extras[i] as number;
+    if ((extras & SeriesExtra.histograms) !== 0) this.#histograms.get(slot)?.readInto(into);
+    const isSorted =
+      (extras & SeriesExtra.outOfOrder) !== 0 &&
+      this.#readOutOfOrder(slot, page, i, fromMs, toMs, outOfOrder, into);
+    if (!isSorted) this.#fillEpochs(slot, page, i, into);
+  }
+
+  /** As `readAll`, but only what was written under an epoch. */
+  readEpoch(
+    slot: number,
+    fromMs: number,
+    toMs: number,
+    outOfOrder: OutOfOrder,
+    epoch: number,
+    into: SampleColumn,
+  ): void {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    const hasOne = ((page.extras[i] as number) & (SeriesExtra.outOfOrder | SeriesExtra.epochs)) === 0;
+    if (hasOne && page.epoch[i] !== epoch) {
+      into.clear();
+      return;
+    }
+    this.readAll(slot, fromMs, toMs, outOfOrder, into);
+    if (!hasOne) into.keepEpoch(epoch);
+  }
+
+  /** The start times of the samples in a column that was read of the series; undefined when none is known. */
+  startTimes(slot: number, column: SampleColumn): Float64Array<ArrayBuffer> | undefined {
+    if ((this.#extras(slot) & SeriesExtra.startTimes) === 0) return undefined;
+    const starts = new Float64Array(column.count);
+    this.#starts.get(slot)?.fill(column.times, column.count, starts);
+    return starts.some((start) => start !== 0) ? starts : undefined;
+  }
+
+  /** Whether there is any sample in the range, both ends included. */
+  hasSampleIn(slot: number, fromMs: number, toMs: number): boolean {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    if (this.chunks.hasSampleIn(page, i, fromMs, toMs)) return true;
+    if (((page.extras[i] as number) & SeriesExtra.outOfOrder) === 0) return false;
+    const state = this.#state(page, i);
+    return (
+      state.outOfOrder.get(slot)?.hasSampleIn(fromMs, toMs) === true ||
+      state.frozen.get(slot)?.hasSampleIn(fromMs, toMs) === true
+    );
+  }
+
+  isEmpty(slot: number): boolean {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    return page.tailCount[i] === 0 && ((page.extras[i] as number) & SeriesExtra.outOfOrder) === 0;
+  }
+
+  /**
+   * Replaces what `into` holds by the sample that stands at a time, with its epoch, or by nothing.
+   */
+  standing(slot: number, timeMs: number, into: SampleColumn): void {
+    this.readAll(slot, timeMs, timeMs, OutOfOrder.both, into);
+    into.keepHighest();
+  }
+
+  /** Notes that the sample to be appended at `timeMs` has another epoch than the newest one. */
+  changeEpoch(slot: number, timeMs: number, epoch: number): void {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    const before = page.epoch[i] as number;
+    page.epoch[i] = epoch;
+    if (page.tailCount[i] === 0) return;
+    let steps = this.#epochs.get(slot);
+    if (steps === undefined) {
+      steps = new StepChunks();
+      this.#epochs.set(slot, steps);
+      steps.set(Number.NEGATIVE_INFINITY, before);
+      this.#mark(slot, SeriesExtra.epochs);
+    }
+    steps.set(timeMs, epoch);
+  }
+
+  /** Keeps the histogram of a sample that was just appended in order. */
+  addHistogram(slot: number, timeMs: number, histogram: FloatHistogram): void {
+    let histograms = this.#histograms.get(slot);
+    if (histograms === undefined) {
+      histograms = new HistogramSamples();
+      this.#histograms.set(slot, histograms);
+      this.#mark(slot, SeriesExtra.histograms);
+    }
+    histograms.append(timeMs, histogram);
+  }
+
+  /** Keeps an out-of-order sample, or one that takes the place of another of a lower epoch. */
+  addOutOfOrder(
+    slot: number,
+    timeMs: number,
+    epoch: number,
+    words: Uint32Array,
+    at: number,
+    histogram: FloatHistogram | null,
+  ): void {
+    const page = this.#series.page(slot);
+    const shard = page.shard[slot & pageMask] as number;
+    const { outOfOrder } = this.#table.open(shard);
+    let samples = outOfOrder.get(slot);
+    if (samples === undefined) {
+      samples = new OutOfOrderSamples();
+      outOfOrder.set(slot, samples);
+      this.#mark(slot, SeriesExtra.outOfOrder);
+    }
+    samples.insert(timeMs, epoch, words, at, histogram);
+    this.#countOutOfOrder(shard, 1);
+    if (timeMs < this.#table.get(shard, Cell.floorMs)) this.#table.add(shard, Cell.outOfOrder, 1);
+    else if (timeMs < this.#table.get(shard, Cell.oldestMs)) this.#table.set(shard, Cell.oldestMs, timeMs);
+  }
+
+  /**
+   * Writes a series anew with its out-of-order samples from the floor on among the others, if these are enough to be
+   * worth it; those that have lost their place go. Aside they take 24 bytes each, and a new replica gets hours of
+   * them: all that is not flushed.
+   */
+  foldOutOfOrder(slot: number): void {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    const shard = page.shard[i] as number;
+    const state = this.#state(page, i);
+    const outOfOrder = state.outOfOrder.get(slot);
+    if (outOfOrder === undefined) return;
+    const floorMs = this.#table.get(shard, Cell.floorMs);
+    const count = outOfOrder.count - outOfOrder.countBefore(floorMs);
+    if (count < foldedMin || count < this.chunks.size(page, i) * foldedShareMin) return;
+    const column = this.#work;
+    this.#readInOrder(slot, page, i, column);
+    const inOrder = column.count;
+    outOfOrder.readInto(column, floorMs, Number.POSITIVE_INFINITY);
+    for (let k = inOrder; k < column.count; k++)
+      this.#table.enters(shard, column.times[k] as number, column.epochs[k] as number);
+    column.sort();
+    column.keepHighest();
+    this.#deleteOutOfOrder(slot, state.outOfOrder, floorMs, Number.POSITIVE_INFINITY);
+    this.#clearInOrder(slot, page, i);
+    this.#appendAll(slot, page, i, column);
+    // Each out-of-order sample has steps of its own there.
+    if ((this.#extras(slot) & SeriesExtra.outOfOrder) === 0)
+      this.#starts.get(slot)?.keepAt(column.times, column.count);
+  }
+
+  /** The start time of the sample at `timeMs`, and of newer ones until another is set if it is the newest. */
+  setStartTime(slot: number, timeMs: number, startMs: number): void {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    if (((page.extras[i] as number) & SeriesExtra.startTimes) === 0) {
+      if (startMs === 0) return;
+      this.#starts.set(slot, new StepChunks());
+      this.#mark(slot, SeriesExtra.startTimes);
+    }
+    const starts = this.#starts.get(slot);
+    const floorMs = this.#table.get(page.shard[i] as number, Cell.floorMs);
+    // After a sample that is not the newest in order there may be others.
+    if (timeMs === page.newestMs(i) && timeMs >= floorMs) starts?.set(timeMs, startMs);
+    else starts?.setPoint(timeMs, startMs);
+  }
+
+  /** What changes now and then over the series' samples. */
+  steps(slot: number): SeriesSteps {
+    const extras = this.#extras(slot);
+    return {
+      epochs: (extras & SeriesExtra.epochs) === 0 ? undefined : this.#epochs.get(slot),
+      starts: (extras & SeriesExtra.startTimes) === 0 ? undefined : this.#starts.get(slot),
+    };
+  }
+
+  /** Gives a series that had none the steps of another. */
+  setSteps(slot: number, { epochs, starts }: SeriesSteps): void {
+    if (epochs !== undefined) {
+      this.#epochs.set(slot, epochs);
+      this.#mark(slot, SeriesExtra.epochs);
+    }
+    if (starts !== undefined) {
+      this.#starts.set(slot, starts);
+      this.#mark(slot, SeriesExtra.startTimes);
+    }
+  }
+
+  /** Forgets in-order samples older than `floorMs`, and out-of-order ones where asked for; returns how many. */
+  dropBefore(slot: number, floorMs: number, outOfOrder: OutOfOrder | 0): number {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    let dropped = this.chunks.dropBefore(page, i, floorMs);
+    this.#table.add(page.shard[i] as number, Cell.samples, -dropped);
+    if (page.extras[i] === 0) return dropped;
+    const state = this.#state(page, i);
+    if ((outOfOrder & OutOfOrder.frozen) !== 0)
+      dropped += this.#deleteOutOfOrder(slot, state.frozen, Number.NEGATIVE_INFINITY, floorMs - 1);
+    if ((outOfOrder & OutOfOrder.fresh) !== 0)
+      dropped += this.#deleteOutOfOrder(slot, state.outOfOrder, Number.NEGATIVE_INFINITY, floorMs - 1);
+    this.#dropExtras(slot, page, i, floorMs);
+    return dropped;
+  }
+
+  /** Forgets the samples in the range, both ends included; returns how many. */
+  delete(slot: number, fromMs: number, toMs: number): number {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    const state = this.#state(page, i);
+    let deleted = 0;
+    if (((page.extras[i] as number) & SeriesExtra.outOfOrder) !== 0) {
+      deleted += this.#deleteOutOfOrder(slot, state.outOfOrder, fromMs, toMs);
+      deleted += this.#deleteOutOfOrder(slot, state.frozen, fromMs, toMs);
+    }
+    const oldestMs = this.chunks.oldestMs(page, i);
+    if (oldestMs > toMs || page.newestMs(i) < fromMs) return deleted;
+    if (oldestMs >= fromMs && page.newestMs(i) <= toMs) deleted += this.#clearInOrder(slot, page, i);
+    else deleted += this.#cutOut(slot, page, i, fromMs, toMs);
+    this.#straighten(slot, page, i, state);
+    return deleted;
+  }
+
+  /** Forgets what is kept beside the page of a series without samples. */
+  forget(slot: number): void {
+    this.#histograms.delete(slot);
+    this.#epochs.delete(slot);
+    this.#starts.delete(slot);
+    this.#series.page(slot).extras[slot & pageMask] = 0;
+  }
+
+  /** Never lowers it. */
+  raiseFloor(shard: number, floorMs: number): void {
+    this.#table.raiseFloor(shard, floorMs);
+    const state = this.#table.find(shard);
+    if (state !== undefined) this.#recountOutOfOrder(shard, state);
+  }
+
+  /** Sets out-of-order samples older than `floorMs` aside for flushing, with those of an earlier cut. */
+  freeze(shard: number, floorMs: number): void {
+    const state = this.#table.find(shard);
+    if (state === undefined) return;
+    for (const [slot, samples] of state.outOfOrder) {
+      const older = samples.split(floorMs);
+      if (older === undefined) continue;
+      if (samples.count === 0) state.outOfOrder.delete(slot);
+      const frozen = state.frozen.get(slot);
+      if (frozen === undefined) state.frozen.set(slot, older);
+      else frozen.join(older);
+    }
+    this.#recountOutOfOrder(shard, state);
+  }
+
+  /** Time of the oldest sample from `floorMs` on; Infinity when there is none. */
+  oldestFrom(slot: number, floorMs: number): number {
+    const page = this.#series.page(slot);
+    const i = slot & pageMask;
+    let oldestMs = this.chunks.oldestMs(page, i);
+    if (oldestMs < floorMs) {
+      this.#work.clear();
+      if (page.newestMs(i) >= floorMs)
+        this.chunks.read(page, i, floorMs, Number.POSITIVE_INFINITY, this.#work);
+      oldestMs = this.#work.count === 0 ? Number.POSITIVE_INFINITY : (this.#work.times[0] as number);
+    }
+    if (((page.extras[i] as number) & SeriesExtra.outOfOrder) === 0) return oldestMs;
+    const outOfOrder = this.#state(page, i).outOfOrder.get(slot);
+    return Math.min(oldestMs, outOfOrder?.firstFrom(floorMs) ?? Number.POSITIVE_INFINITY);
+  }
+
+  #recountOutOfOrder(shard: number, { outOfOrder, frozen }: ShardState): void {
+    const floorMs = this.#table.get(shard, Cell.floorMs);
+    let count = 0;
+    for (const samples of frozen.values()) count += samples.count;
+    for (const samples of outOfOrder.values()) count += samples.countBefore(floorMs);
+    this.#table.set(shard, Cell.outOfOrder, count);
+  }
+
+  #extras(slot: number): number {
+    return this.#series.page(slot).extras[slot & pageMask] as number;
+  }
+
+  #mark(slot: number, extra: number): void {
+    const page = this.#series.page(slot);
+    page.extras[slot & pageMask] = (page.extras[slot & pageMask] as number) | extra;
+  }
+
+  #state(page: SeriesPage, i: number): ShardState {
+    return this.#table.open(page.shard[i] as number);
+  }
+
+  #countOutOfOrder(shard: number, more: number): void {
+    this.#outOfOrderCount += more;
+    this.#table.add(shard, Cell.samples, more);
+  }
+
+  #fillEpochs(slot: number, page: SeriesPage, i: number, into: SampleColumn): void {
+    const steps =
+      ((page.extras[i] as number) & SeriesExtra.epochs) === 0 ? undefined : this.#epochs.get(slot);
+    if (steps === undefined) into.epochs.fill(page.epoch[i] as number, 0, into.count);
+    else steps.fill(into.times, into.count, into.epochs);
+  }
+
+  /** Merges out-of-order samples into a column of those in order and fills its epochs; false when there are none. */
+  #readOutOfOrder(
+    slot: number,
+    page: SeriesPage,
+    i: number,
+    fromMs: number,
+    toMs: number,
+    outOfOrder: OutOfOrder,
+    into: SampleColumn,
+  ): boolean {
+    const state = this.#state(page, i);
+    const inOrder = into.count;
+    if ((outOfOrder & OutOfOrder.frozen) !== 0) state.frozen.get(slot)?.readInto(into, fromMs, toMs);
+    if ((outOfOrder & OutOfOrder.fresh) !== 0) state.outOfOrder.get(slot)?.readInto(into, fromMs, toMs);
+    if (into.count === inOrder) return false;
+    const all = into.count;
+    into.count = inOrder;
+    this.#fillEpochs(slot, page, i, into);
+    into.count = all;
+    into.sort();
+    return true;
+  }
+
+  #deleteOutOfOrder(
+    slot: number,
+    from: Map<number, OutOfOrderSamples>,
+    fromMs: number,
+    toMs: number,
+  ): number {
+    const samples = from.get(slot);
+    if (samples === undefined) return 0;
+    const page = this.#series.page(slot);
+    const shard = page.shard[slot & pageMask] as number;
+    const floorMs = this.#table.get(shard, Cell.floorMs);
+    const below = samples.countBefore(floorMs);
+    const deleted = samples.delete(fromMs, toMs);
+    this.#table.add(shard, Cell.outOfOrder, samples.countBefore(floorMs) - below);
+    this.#countOutOfOrder(shard, -deleted);
+    if (samples.count === 0) from.delete(slot);
+    const state = this.#state(page, slot & pageMask);
+    if (!state.outOfOrder.has(slot) && !state.frozen.has(slot))
+      page.extras[slot & pageMask] = (page.extras[slot & pageMask] as number) & ~SeriesExtra.outOfOrder;
+    return deleted;
+  }
+
+  #dropExtras(slot: number, page: SeriesPage, i: number, floorMs: number): void {
+    const histograms = this.#histograms.get(slot);
+    histograms?.dropBefore(floorMs);
+    if (histograms?.count === 0) {
+      this.#histograms.delete(slot);
+      page.extras[i] = (page.extras[i] as number) & ~SeriesExtra.histograms;
+    }
+    const epochs = this.#epochs.get(slot);
+    epochs?.dropBefore(floorMs);
+    if (epochs?.isConstantFrom(floorMs) === true || page.tailCount[i] === 0) {
+      this.#epochs.delete(slot);
+      page.extras[i] = (page.extras[i] as number) & ~SeriesExtra.epochs;
+    }
+    const state = this.#state(page, i);
+    const lateMs = Math.min(
+      state.outOfOrder.get(slot)?.oldestMs ?? floorMs,
+      state.frozen.get(slot)?.oldestMs ?? floorMs,
+    );
+    this.#starts.get(slot)?.dropBefore(Math.min(floorMs, lateMs));
+  }
+
+  #clearInOrder(slot: number, page: SeriesPage, i: number): number {
+    const count = this.chunks.clear(page, i);
+    this.#table.add(page.shard[i] as number, Cell.samples, -count);
+    this.#histograms.delete(slot);
+    this.#epochs.delete(slot);
+    page.extras[i] = (page.extras[i] as number) & ~(SeriesExtra.histograms | SeriesExtra.epochs);
+    return count;
+  }
+
+  /** Writes the in-order samples anew without those in the range. */
+  #cutOut(slot: number, page: SeriesPage, i: number, fromMs: number, toMs: number): number {
+    const column = new SampleColumn();
+    this.#readInOrder(slot, page, i, column);
+    const before = this.#clearInOrder(slot, page, i);
+    column.leaveOut(fromMs, toMs);
+    this.#appendAll(slot, page, i, column);
+    return before - column.count;
+  }
+
+  /** Out-of-order samples that are newer than what a deletion left in order are in order now. */
+  #straighten(slot: number, page: SeriesPage, i: number, state: ShardState): void {
+    const outOfOrder = state.outOfOrder.get(slot);
+    const floorMs = this.#table.get(page.shard[i] as number, Cell.floorMs);
+    const fromMs = Math.max(floorMs, page.newestMs(i) + 1);
+    if (outOfOrder === undefined || outOfOrder.newestMs < fromMs) return;
+    const column = new SampleColumn();
+    outOfOrder.readInto(column, fromMs, Number.POSITIVE_INFINITY);
+    column.keepHighest();
+    this.#deleteOutOfOrder(slot, state.outOfOrder, fromMs, Number.POSITIVE_INFINITY);
+    for (let k = 0; k < column.count; k++)
+      this.#table.enter(page.shard[i] as number, column.times[k] as number, column.epochs[k] as number);
+    this.#appendAll(slot, page, i, column);
+  }
+
+  #readInOrder(slot: number, page: SeriesPage, i: number, into: SampleColumn): void {
+    into.clear();
+    this.chunks.read(page, i, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, into);
+    this.#histograms.get(slot)?.readInto(into);
+    this.#fillEpochs(slot, page, i, into);
+  }
+
+  /** Takes a column with epochs, which is newer than all in-order samples of the series. */
+  #appendAll(slot: number, page: SeriesPage, i: number, column: SampleColumn): void {
+    const { times, epochs, histograms = [], count } = column;
+    for (let from = 0, to = 0; from < count; from = to) {
+      const epoch = epochs[from] as number;
+      while (to < count && epochs[to] === epoch) to++;
+      if (page.epoch[i] !== epoch) this.changeEpoch(slot, times[from] as number, epoch);
+      this.chunks.pushColumn(page, i, column, from, to);
+    }
+    for (const [k, histogram] of histograms.entries())
+      if (histogram !== null) this.addHistogram(slot, times[k] as number, histogram);
+    this.#table.add(page.shard[i] as number, Cell.samples, count);
+  }
+}

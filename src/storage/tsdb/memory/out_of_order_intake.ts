@@ -1,0 +1,77 @@
+/**
+ * Judges and keeps samples that are not newer than their series' newest. A shard that is copied or handed over brings millions of them,
+ * series by series and ascending: what stands at their times is then read once for all, and they are folded in among the others.
+ */
+import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { type HeadSamples, OutOfOrder } from './head_samples.ts';
+import { SampleColumn } from './sample_column.ts';
+import { Verdict } from './verdict.ts';
+
+/** After so many ascending samples of one series more are expected: of so many times the span that they have had so far. */
+const streakMin = 4;
+const aheadFactor = 64;
+
+export class OutOfOrderIntake {
+  readonly #samples: HeadSamples;
+  readonly #outOfOrderMax: number;
+  /** The series of the last sample; -1: none. */
+  #slot = -1;
+  #streak = 0;
+  #firstMs = 0;
+  #lastMs = 0;
+  /** From `#place` on what stands of that series after `#lastMs`, up to `#aheadMs`. */
+  readonly #ahead = new SampleColumn();
+  #place = 0;
+  #aheadMs = 0;
+  /** Off for what was accepted before. */
+  isBounded = true;
+
+  /** `outOfOrderMax`: samples that may be aside, of all series. */
+  constructor(samples: HeadSamples, outOfOrderMax: number) {
+    this.#samples = samples;
+    this.#outOfOrderMax = outOfOrderMax;
+  }
+
+  /** Says which sample comes next. `closedMs`: up to then the series gets samples by `take` alone. */
+  seek(slot: number, timeMs: number, closedMs: number): void {
+    if (slot !== this.#slot || timeMs <= this.#lastMs) {
+      this.end();
+      this.#slot = slot;
+      this.#streak = 0;
+      this.#firstMs = timeMs;
+      this.#aheadMs = Number.NEGATIVE_INFINITY;
+    }
+    this.#streak++;
+    this.#lastMs = timeMs;
+    const ahead = this.#ahead;
+    if (timeMs > this.#aheadMs) {
+      const spanMs = this.#streak < streakMin ? 0 : (timeMs - this.#firstMs) * aheadFactor;
+      this.#aheadMs = Math.min(timeMs + spanMs, closedMs);
+      this.#samples.readAll(slot, timeMs, this.#aheadMs, OutOfOrder.both, ahead);
+      ahead.keepHighest();
+      this.#place = 0;
+    }
+    while (this.#place < ahead.count && (ahead.times[this.#place] as number) < timeMs) this.#place++;
+  }
+
+  /** Takes that sample: the histogram, or the float in `words[at, at + 2)`. Where there is one at its time the epoch decides. */
+  take(words: Uint32Array, at: number, histogram: FloatHistogram | null, epoch: number): Verdict {
+    const ahead = this.#ahead;
+    const place = this.#place;
+    const isThere = place < ahead.count && ahead.times[place] === this.#lastMs;
+    const same = isThere && ahead.equals(place, words, at, histogram);
+    if (isThere && epoch <= (ahead.epochs[place] as number))
+      return same ? Verdict.duplicate : Verdict.conflict;
+    if (this.isBounded && this.#samples.outOfOrderCount >= this.#outOfOrderMax) return Verdict.limited;
+    // One that says the same under a higher epoch is kept, too: what comes under an epoch in between must lose.
+    this.#samples.addOutOfOrder(this.#slot, this.#lastMs, epoch, words, at, histogram);
+    if (!isThere) return Verdict.ok;
+    return same ? Verdict.raised : Verdict.replaced;
+  }
+
+  /** No more of the last series come for now. */
+  end(): void {
+    if (this.#slot >= 0) this.#samples.foldOutOfOrder(this.#slot);
+    this.#slot = -1;
+  }
+}

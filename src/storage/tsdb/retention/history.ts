@@ -1,0 +1,209 @@
+/**
+ * A store's view of retention and downsampling: what results hide now, what may be removed from the disk, and how long blocks
+ * may be. docs/design/history.md has the rules.
+ */
+import {
+  compileScope,
+  type HistoryInForce,
+  type HistoryRules,
+  keptMs,
+  longestRetentionMs,
+  type PastChanges,
+} from '../../../lib/model/index.ts';
+import { compactedBlockRangeMs, lengthForAge } from '../block/limits.ts';
+import type { SeriesSet, Tombstone } from '../block/tombstone.ts';
+import { type Cut, Stage } from './stage.ts';
+
+/** What the cluster has agreed on, as a worker sees it. */
+export interface ClusterHistory {
+  readonly rules: HistoryInForce | undefined;
+  /** Without a quorum, the rules may have been undone elsewhere. */
+  readonly hasQuorum: boolean;
+  /** Every member reads blocks longer than a day. */
+  readonly allowsLongBlocks: boolean;
+}
+
+export interface NodeRetention {
+  /** 0: no limit. */
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+  readonly outOfOrderWindowMs: number;
+  /** The longest retention in this node's policy file, which the cluster may not have agreed on yet. */
+  readonly policyFileLongestMs?: number | undefined;
+}
+
+interface Deps {
+  readonly clock: { nowMs(): number; monotonicMs(): number };
+  readonly pastChanges: PastChanges;
+}
+
+/** Time for a node that has just found a quorum to catch up with the Raft log. */
+const catchUpMs = 30_000;
+/** Younger samples may be in the head, or still being compared. */
+const removedAgeMsMin = 6 * 3_600_000;
+/** Cached results show expired samples for at most this share of the shortest retention. */
+const cachedExpiryShare = 0.01;
+
+/** The series that have one retention time. */
+export interface Lifetime extends SeriesSet {
+  /** Infinity for the node's retention, if that has no limit. */
+  readonly timeMs: number;
+}
+
+/** One for each entry, and last that of all other series. */
+export function lifetimesOf({ retention = [] }: HistoryRules, nodeRetentionMs: number): Lifetime[] {
+  const selectors = compileScope(retention.map(({ match }) => match));
+  return [...selectors, []].map((matchers, i) => ({
+    matchers,
+    except: selectors.slice(0, i),
+    timeMs: retention[i]?.timeMs ?? (nodeRetentionMs || Number.POSITIVE_INFINITY),
+  }));
+}
+
+const noExpiries: readonly Tombstone[] = [];
+
+export class History {
+  /** How long any series is kept; 0: no limit. Older blocks are dropped whole. */
+  retentionMs = 0;
+  stage: Stage = Stage.none;
+  /** The longest retention of the last rules that were known to be current. It outlives a restart. */
+  confirmedLongestMs = 0;
+  readonly #deps: Deps;
+  #node: NodeRetention;
+  #cluster: ClusterHistory = { rules: undefined, hasQuorum: false, allowsLongBlocks: false };
+  #quorumSinceMs = Number.POSITIVE_INFINITY;
+  /** Empty without retention entries. */
+  #lifetimes: readonly (Lifetime & Pick<Tombstone, 'spared'>)[] = [];
+  #shortestMs = Number.POSITIVE_INFINITY;
+  #lifetimesKey = '';
+  #cachePeriod = 0;
+
+  constructor(node: NodeRetention, deps: Deps) {
+    this.#node = node;
+    this.#deps = deps;
+    this.#update();
+  }
+
+  get outOfOrderWindowMs(): number {
+    return this.#node.outOfOrderWindowMs;
+  }
+
+  get hasRules(): boolean {
+    return this.#lifetimes.length > 0 || this.stage !== Stage.none;
+  }
+
+  /** The age from which results hide the series that no entry matches. Undefined: they show what is stored. */
+  get hiddenAgeMs(): number | undefined {
+    return this.#lifetimes.at(-1)?.timeMs;
+  }
+
+  configure(node: NodeRetention): void {
+    this.#node = node;
+    this.#update();
+  }
+
+  follow(cluster: ClusterHistory): void {
+    this.#cluster = cluster;
+    this.#quorumSinceMs = cluster.hasQuorum
+      ? Math.min(this.#quorumSinceMs, this.#deps.clock.monotonicMs())
+      : Number.POSITIVE_INFINITY;
+    this.#update();
+  }
+
+  /** Decides what may be removed at that time. To be called before each round of maintenance. */
+  advance(confirmedMs: number): void {
+    const { clock, pastChanges } = this.#deps;
+    const { rules } = this.#cluster;
+    const isCurrent = clock.monotonicMs() - this.#quorumSinceMs >= catchUpMs;
+    const isInGrace = rules !== undefined && confirmedMs < rules.graceEndMs;
+    if (isCurrent)
+      this.confirmedLongestMs = Math.max(
+        longestRetentionMs(rules ?? {}),
+        isInGrace ? rules.formerLongestMs : 0,
+      );
+    this.#update();
+    const stage =
+      isCurrent && rules !== undefined && !isInGrace ? this.#stageAt(rules, confirmedMs) : Stage.none;
+    if (stage.id !== this.stage.id) this.stage = stage;
+    const period = Math.floor(clock.nowMs() / (this.#shortestMs * cachedExpiryShare));
+    if (period !== this.#cachePeriod) pastChanges.note(0, clock.nowMs());
+    this.#cachePeriod = period;
+  }
+
+  /** Downsampling changes the results that are cached from this time on. */
+  noteRewritten(fromMs: number): void {
+    this.#deps.pastChanges.note(fromMs, this.#deps.clock.nowMs());
+  }
+
+  /** What hides the expired samples from this time on. */
+  expiries(fromMs: number): readonly Tombstone[] {
+    if (this.#lifetimes.length === 0) return noExpiries;
+    const nowMs = Math.floor(this.#deps.clock.nowMs());
+    if (fromMs >= nowMs - this.#shortestMs) return noExpiries;
+    return this.#lifetimes
+      .filter(({ timeMs }) => fromMs < nowMs - timeMs)
+      .map((one) => ({
+        ...one,
+        number: 0,
+        fromMs: -Infinity,
+        toMs: nowMs - one.timeMs - 1,
+        throughSequence: Infinity,
+      }));
+  }
+
+  /**
+   * The longest that a block may be whose end has this age. A rule that has yet to pass over it does so in one step.
+   * `heldMs` is the age of the shard's oldest block, which stands for the retention under a size limit.
+   */
+  lengthMaxMs(ageMs: number, heldMs: number): number {
+    const { rules, allowsLongBlocks } = this.#cluster;
+    if (!allowsLongBlocks) return compactedBlockRangeMs;
+    const ruleAgesMs = [
+      ...this.#lifetimes.map(({ timeMs }) => timeMs),
+      ...(rules?.downsampling ?? []).map(({ afterMs }) => afterMs),
+    ];
+    const agesMs = [
+      ...ruleAgesMs.filter((ruleMs) => ageMs < ruleMs),
+      this.retentionMs || Number.POSITIVE_INFINITY,
+      this.#node.retentionBytes > 0 ? heldMs : Number.POSITIVE_INFINITY,
+    ];
+    return lengthForAge(Math.min(...agesMs));
+  }
+
+  /** Does what cannot wait for the next round: nothing here removes more than before. */
+  #update(): void {
+    const { rules } = this.#cluster;
+    const { retentionMs, policyFileLongestMs = 0 } = this.#node;
+    const isInGrace = rules !== undefined && this.#deps.clock.nowMs() < rules.graceEndMs;
+    if (isInGrace) this.stage = Stage.none;
+    const longestMs = [longestRetentionMs(rules ?? {}), isInGrace ? rules.formerLongestMs : 0];
+    this.retentionMs = keptMs(retentionMs, ...longestMs, policyFileLongestMs, this.confirmedLongestMs);
+    // While former rules keep blocks on the disk, the node's retention has to hide them.
+    const hides = (rules?.retention ?? []).length > 0 || (isInGrace && this.retentionMs > retentionMs);
+    const key = hides ? JSON.stringify([rules?.retention, retentionMs]) : '';
+    if (key === this.#lifetimesKey) return;
+    this.#lifetimesKey = key;
+    this.stage = Stage.none;
+    const lifetimes = hides ? lifetimesOf(rules ?? {}, retentionMs) : [];
+    this.#lifetimes = lifetimes.map((one) => ({ ...one, spared: new WeakSet() }));
+    this.#shortestMs = Math.min(...lifetimes.map(({ timeMs }) => timeMs));
+    this.#deps.pastChanges.note(0, this.#deps.clock.nowMs());
+  }
+
+  #stageAt({ downsampling = [] }: HistoryRules, nowMs: number): Stage {
+    const cutOf = (set: SeriesSet, ageMs: number): Cut => {
+      const stepMs = lengthForAge(ageMs);
+      return { ...set, beforeMs: Math.floor((nowMs - Math.max(ageMs, removedAgeMsMin)) / stepMs) * stepMs };
+    };
+    const longestMs = this.retentionMs || Number.POSITIVE_INFINITY;
+    const expired = this.#lifetimes
+      .filter(({ timeMs }) => timeMs < longestMs)
+      .map((one) => cutOf(one, one.timeMs));
+    const downsampled = downsampling.map(({ match, afterMs, resolutionMs }) => {
+      // A summary would hide a sample that arrives later within its span.
+      const ageMs = Math.max(afterMs, this.outOfOrderWindowMs + removedAgeMsMin);
+      return { ...cutOf({ matchers: compileScope([match]).flat() }, ageMs), resolutionMs };
+    });
+    return expired.length + downsampled.length === 0 ? Stage.none : new Stage(expired, downsampled);
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The records that replicas receive in addition to WAL records (docs/formats/wal-frame.md); replica_batches.ts reads
+ * them. All are encoded in the caller's writer.
+ */
+import type { ByteWriter } from '../../../lib/base/index.ts';
+import type { BatchMetadata, FloatHistogram, Labels, WriteBatch } from '../../../lib/model/index.ts';
+import { encodeSamples, type NewSeries, noSamples, type SampleParts } from '../wal/record.ts';
+import { SampleVerdict } from './verdicts.ts';
+
+/** Series that one record defines: some hundred KB. */
+const seriesMax = 4096;
+
+/** The bytes written so far. */
+export function copyOf({ bytes, length }: ByteWriter): Uint8Array<ArrayBuffer> {
+  return bytes.slice(0, length);
+}
+
+/**
+ * Encodes the samples that a batch repeated, with the series IDs from `idOf` (0: none). It uses the lowest epoch, so
+ * it only fills gaps. If nothing was repeated the record is empty but keeps its place in the order.
+ */
+export function repeatedRecord(
+  payload: ByteWriter,
+  batch: WriteBatch,
+  verdicts: Uint8Array | undefined,
+  idOf: (labels: Labels) => number,
+): Uint8Array<ArrayBuffer> {
+  const { refs, timestamps, values } = batch;
+  const ids = new Uint32Array(refs.length);
+  const times = new Float64Array(refs.length);
+  // Values move as words, so that no bit changes.
+  const from = new Uint32Array(values.buffer, values.byteOffset, refs.length * 2);
+  const words = new Uint32Array(refs.length * 2);
+  const histograms: (FloatHistogram | null)[] = [];
+  let [count, series, id] = [0, -1, 0];
+  for (let i = 0; i < refs.length; i++) {
+    if (verdicts?.[i] !== SampleVerdict.duplicate) continue;
+    // What is handed off comes series by series.
+    if (refs[i] !== series) {
+      series = refs[i] as number;
+      id = idOf(batch.series.at(series) as Labels);
+    }
+    if (id === 0) continue;
+    ids[count] = id;
+    times[count] = timestamps[i] as number;
+    words[count * 2] = from[i * 2] as number;
+    words[count * 2 + 1] = from[i * 2 + 1] as number;
+    if (batch.histograms !== undefined) histograms.push(batch.histograms[i] ?? null);
+    count++;
+  }
+  return recordOf(payload, {
+    ...noSamples,
+    ...{ count, ids, times, values: new Float64Array(words.buffer) },
+    ...(histograms.some((histogram) => histogram !== null) ? { histograms } : {}),
+  });
+}
+
+/** Series definitions and metadata, without samples. */
+export function definitionRecords(
+  payload: ByteWriter,
+  series: Iterable<NewSeries>,
+  metadata: ReadonlyMap<string, BatchMetadata>,
+): Uint8Array<ArrayBuffer>[] {
+  const records: Uint8Array<ArrayBuffer>[] = [];
+  let newSeries: NewSeries[] = [];
+  for (const one of series) {
+    newSeries.push(one);
+    if (newSeries.length < seriesMax) continue;
+    records.push(recordOf(payload, { ...noSamples, newSeries }));
+    newSeries = [];
+  }
+  records.push(recordOf(payload, { ...noSamples, newSeries, metadata: [...metadata.values()] }));
+  return records;
+}
+
+function recordOf(payload: ByteWriter, parts: SampleParts): Uint8Array<ArrayBuffer> {
+  payload.reset();
+  encodeSamples(payload, parts);
+  return copyOf(payload);
+}

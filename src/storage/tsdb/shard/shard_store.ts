@@ -1,0 +1,193 @@
+/** The storage interface of one shard replica: writes, reads and maintenance. */
+
+import type {
+  BatchExemplar,
+  BatchMetadata,
+  Labels,
+  Matcher,
+  SeriesColumns,
+  WriteBatch,
+} from '../../../lib/model/index.ts';
+import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
+import type { Cardinality } from '../cardinality.ts';
+import type { Entry } from '../engine.ts';
+import type { RecordPage } from '../wal/record_pages.ts';
+import type { ExportedBatch } from './export.ts';
+import type { Extent } from './extents.ts';
+import type { ShardObserver } from './observer.ts';
+import type { LabelSource } from './shard_labels.ts';
+import type { SelectOptions } from './shard_queries.ts';
+import type { ShardScan } from './shard_scan.ts';
+import type { AppendOutcome } from './verdicts.ts';
+
+export interface AppendOptions {
+  /** The owner's epoch under which these samples are, or for handed-off data were, written. */
+  readonly epoch: number;
+  readonly nowMs: number;
+  /**
+   * Handed-off data: merged at any age within retention. In a conflict the higher epoch wins, and within one epoch
+   * the first write.
+   */
+  readonly bypassOutOfOrder?: boolean;
+  /** With `bypassOutOfOrder`: no owner has accepted these samples, so their new series are subject to the limits. */
+  readonly isLate?: boolean;
+  /**
+   * The shard's owner has accepted these samples, so none within retention is refused for its age; out-of-order ones
+   * keep their epoch. Resolves when all earlier appends are in the WAL too, even for an empty batch. Samples over a
+   * limit are counted as `limited` and not stored.
+   */
+  readonly isReplica?: boolean;
+  /**
+   * The sender may be retrying: a sample that is already in the head counts as a duplicate, however many newer ones
+   * its series has.
+   */
+  readonly isRepeated?: boolean;
+  /** Near the memory limit, new series are refused only if their own rule has grown too much. */
+  readonly isRuleResult?: boolean;
+  /** No client waits: the append may take up to 250 ms longer, so that the WAL is written less often. */
+  readonly mayWait?: boolean;
+}
+
+/**
+ * Sends a record to the shard's other replicas. The result resolves when they have it and all earlier ones. It may
+ * reject, and then so does the append, whose samples are kept anyway; it must not throw. `mayWait`: no client waits
+ * for the append.
+ */
+export type Replicate = (record: Uint8Array, mayWait: boolean) => Promise<void> | undefined;
+
+/** Forwards a block to the other replicas. */
+export type PassOn = (copy: BlockCopy) => Promise<void>;
+
+export interface ExemplarSeries {
+  readonly labels: Labels;
+  /** Ascending in time. */
+  readonly exemplars: readonly Omit<BatchExemplar, 'ref'>[];
+}
+
+export interface ShardStats {
+  /** In memory. */
+  readonly series: number;
+  /** In memory and in blocks. */
+  readonly samples: number;
+  /** Infinity when there are no samples. */
+  readonly minTimeMs: number;
+  /** The same of the head alone. */
+  readonly headMinTimeMs: number;
+  /** -Infinity when there are no samples. */
+  readonly maxTimeMs: number;
+  readonly walBytes: number;
+  readonly blocks: number;
+  readonly blocksBytes: number;
+}
+
+/** A shard without the methods that change it, which are its actor's alone. */
+export type ShardReader = Omit<
+  ShardStore,
+  | 'append'
+  | 'setReplicator'
+  | 'receiveBlock'
+  | 'delete'
+  | 'deleteAll'
+  | 'expireBefore'
+  | 'maintain'
+  | 'flushHead'
+>;
+
+export interface ShardStore {
+  /** Counts the times that everything was deleted. */
+  readonly incarnation: number;
+  readonly shard: number;
+  /** Digests and series of a time range, for comparing replicas. */
+  readonly scan: Pick<ShardScan, 'digests' | 'series' | 'copies' | 'usage' | 'hasSeries'>;
+  /** Set on the owner while remote write is configured. */
+  observer: ShardObserver | undefined;
+  /**
+   * Takes the good samples of a batch and counts the others. Resolves when the record is in the WAL as the fsync
+   * policy demands; one record per batch. Throws StoreError: `bad_batch`, `store_overloaded` (nothing was taken),
+   * `store_failed`, `store_closed`.
+   */
+  append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome>;
+  /**
+   * From now on `replicate` gets a copy of each sample record, in WAL order and in the format of
+   * docs/formats/wal-frame.md without its frame, and `append` waits for its result. Samples that a batch repeats are
+   * sent again under epoch 0, since a previous owner may have crashed before sending them. Undefined stops it.
+   */
+  setReplicator(replicate: Replicate | undefined): void;
+  /**
+   * Records without samples that define all series and metadata, for a replica that starts to follow. Taken in one
+   * synchronous step.
+   */
+  definitions(): Uint8Array[];
+  /** Of the WAL's last record, 0 when there was none. */
+  readonly lastSequence: number;
+  /**
+   * The records after that sequence, as `setReplicator` delivered them, in pages of about `bytesMax`, up to the last
+   * record at the time of the call. Undefined if some have left the WAL or samples were deleted since. Rejects with
+   * StoreError.
+   */
+  recordsSince(sequence: number, bytesMax: number): Promise<RecordPage | undefined>;
+  /**
+   * Series sorted by labels, samples with fromMs <= t <= toMs; series without samples in range are left out. Rejects
+   * with BlockError (`window_damaged`) when something that the result needs can't be read. What lies in memory alone is given at once.
+   */
+  select(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    options?: SelectOptions,
+  ): SeriesColumns[] | Promise<SeriesColumns[]>;
+  /** How many series in memory pass the matchers. */
+  matchCount(matchers: readonly Matcher[]): number;
+  /** The label sets of the series with a sample in the range, sorted. */
+  series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]>;
+  /** Older samples of the series have expired by the policy, and are in no result. */
+  keptFromMs(labels: Labels): number;
+  /** For `findLabels`. */
+  readonly labelSource: LabelSource;
+  /** Of the series that pass any of the matcher sets, in the range. */
+  exemplars(anyOf: readonly (readonly Matcher[])[], fromMs: number, toMs: number): ExemplarSeries[];
+  /** The latest metadata, by metric name. */
+  metadata(): ReadonlyMap<string, BatchMetadata>;
+  /** Of what is in memory, as Prometheus' status page counts its head. */
+  cardinality(topMax: number): Promise<Cardinality>;
+  stats(): ShardStats;
+  /** The time ranges of the blocks and of the head; they may overlap. */
+  extents(): Extent[];
+  /**
+   * Deletes the samples of matching series in the range, both ends included. Durable once resolved. If the disk
+   * refuses the write, the deletion stays in effect and is written later; a crash before that keeps all of it or
+   * none.
+   */
+  delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void>;
+  /**
+   * All data for another replica: blocks come first, for `receiveBlock`, each to be read before the
+   * next is asked for; the head in batches of at most `samplesMax` samples, each of one epoch.
+   */
+  copy(samplesMax: number): AsyncIterable<ExportedBatch | BlockCopy>;
+  /** As `copy`, but only the blocks that lie within the range. A part of a long block is encoded again. */
+  copyBlocks(fromMs: number, toMs: number): AsyncIterable<BlockCopy>;
+  /**
+   * Starts receiving a block from another replica's `copy`, given its header; undefined if the same block is here.
+   * `passOn` gets it before it becomes readable, and may reject it. Rejects with BlockError (`window_damaged`) if
+   * the header can't be read.
+   */
+  receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined>;
+  /** Whether the same block is here. */
+  hasBlock(head: Uint8Array): Promise<boolean>;
+  /** The shard's keys and values as they are at the first step; written to an empty store they are the same shard. */
+  snapshot(): AsyncIterable<Entry>;
+  /**
+   * Deletes the shard: in memory at once, on disk when this resolves. If the disk refuses, that is done later, before
+   * the next append. A crash before leaves all of the shard or nothing, so the caller has to repeat it.
+   */
+  deleteAll(): Promise<void>;
+  /**
+   * Flushes what is due, compacts, and deletes what is older than the retention time. A long block is rewritten for a small
+   * deletion only with `appliesAllDeletions`.
+   */
+  maintain(nowMs: number, appliesAllDeletions?: boolean): Promise<void>;
+  /** Deletes older samples ahead of the retention time. */
+  expireBefore(timeMs: number): Promise<void>;
+  /** Flushes everything in memory, due or not; nothing older than the newest sample's block is taken in order then. */
+  flushHead(): Promise<void>;
+}

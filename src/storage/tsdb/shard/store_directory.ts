@@ -1,0 +1,547 @@
+/**
+ * A store directory: one engine database, open in exactly one worker, that holds the shards assigned to it. They share a
+ * head, a group commit and a cache; a shard is a number in memory and a key prefix on the disk, so an empty one
+ * costs nothing and dropping one is deleting a key range.
+ */
+
+import {
+  AssertionError,
+  assert,
+  ByteWriter,
+  type Clock,
+  errorText,
+  Gate,
+  type Logger,
+  nextTurn,
+  type Registry,
+  systemClock,
+  systemRandom,
+} from '../../../lib/base/index.ts';
+import { formatDuration, PastChanges, SymbolTable } from '../../../lib/model/index.ts';
+import type { BlockSet } from '../block/block_set.ts';
+import type { BlockSetDeps } from '../block/block_set_deps.ts';
+import { ByteCache } from '../block/byte_cache.ts';
+import { blockMetrics } from '../block/metrics.ts';
+import { Pace } from '../block/pace.ts';
+import { enforceSize } from '../block/size_retention.ts';
+import type { Cardinality } from '../cardinality.ts';
+import type { OpenEngine, StoreEngine } from '../engine.ts';
+import { isDiskTrouble, StoreError, storeErrorCodes } from '../errors.ts';
+import { type FsyncPolicy, GroupCommit } from '../group_commit.ts';
+import { openBlocks } from '../integrity/block_repair.ts';
+import type { RepairRequest } from '../integrity/incident.ts';
+import { type CheckScope, checkStore } from '../integrity/store_check.ts';
+import type { StoreIntegrity } from '../integrity/store_integrity.ts';
+import { openLevelEngine } from '../level_engine.ts';
+import { exemplarMetrics } from '../memory/exemplar_metrics.ts';
+import { ExemplarRing } from '../memory/exemplar_ring.ts';
+import { HeadStore } from '../memory/head_store.ts';
+import { type TsdbMetrics, tsdbMetrics } from '../metrics.ts';
+import { ReopenableEngine } from '../reopenable_engine.ts';
+import { type ClusterHistory, History, type NodeRetention } from '../retention/history.ts';
+import type { Stage } from '../retention/stage.ts';
+import { StoreTime } from '../retention/store_time.ts';
+import { shardOfKey, shardsFrom, storeKey } from '../wal/keys.ts';
+import { type WalMetrics, walMetrics } from '../wal/metrics.ts';
+import { ShardWal } from '../wal/shard_wal.ts';
+import { type ActiveSeriesRequest, visitActiveSeries } from './active_series.ts';
+import { Admission } from './admission.ts';
+import { FreedSpace } from './freed_space.ts';
+import { Maintenance } from './maintenance.ts';
+import { ReplayLot } from './replay_lot.ts';
+import type { SeriesQuotas } from './series_quotas.ts';
+import type { SeriesReserve } from './series_reserve.ts';
+import type { ShardStore } from './shard_store.ts';
+import { HeadSnapshotter, SnapshotPace } from './snapshotter.ts';
+import { TsdbShard } from './tsdb_shard.ts';
+
+/** The layout of keys in a store; see docs/formats/wal-frame.md. */
+const storeFormatVersion = 2;
+/** Versions that this program reads, and marks as its own. */
+const olderVersions: readonly number[] = [1];
+/** WALs read at once: they keep the disk busy, and each gathers its samples in 3 MB. */
+const replaysMax = 4;
+const exemplarsMaxDefault = 100_000;
+const cacheBytesDefault: number = 64 << 20;
+/** Samples of all shards that wait in memory because they came out of order. */
+const outOfOrderSamplesMax = 4_000_000;
+const symbolLimits = { symbolsMax: 2 ** 26, bytesMax: 2 ** 31 } as const;
+
+/** What may change while the store is open. */
+export interface StoreSettings extends NodeRetention {
+  /** 0: no limit. */
+  readonly retentionMs: number;
+  /** While blocks and WAL together exceed this, the oldest blocks are deleted; 0: no limit. */
+  readonly retentionBytes: number;
+  /** How late a sample may come behind newer ones of its series; 0: never. */
+  readonly outOfOrderWindowMs: number;
+  /** Exemplars in memory, all shards together. */
+  readonly exemplarsMax: number;
+}
+
+export interface StoreOptions extends Partial<StoreSettings> {
+  readonly retentionMs: number;
+  readonly fsync: FsyncPolicy;
+  readonly log: Logger;
+  readonly registry: Registry;
+  readonly clock?: Clock;
+  readonly openEngine?: OpenEngine;
+  /** Without it, damaged data is left in place and only kept out of results. */
+  readonly integrity?: StoreIntegrity;
+  /** Of pages and indexes that were read lately. */
+  readonly cacheBytes?: number;
+  /** A shard with fewer samples than these that are in its WAL alone needs no new head snapshot. */
+  readonly snapshotSamplesMin?: number;
+  /** Whether jumps of the clock need confirmation before data is deleted or flushed. Requires `confirmTime`. */
+  readonly distrustsClock?: boolean;
+  /** Shared by the stores of a worker. Without it, no new series is refused for lack of memory. */
+  readonly reserve?: SeriesReserve | undefined;
+  /** Decides on new series that the policy limits. */
+  readonly quotas?: SeriesQuotas | undefined;
+  /** Told what is written late, or deleted. */
+  readonly pastChanges?: PastChanges;
+}
+
+/** A store works this long on a backlog of compactions, before the other stores of its worker get their turn. */
+const backlogMs = 20_000;
+/** Retention that trims the head does so every minute. */
+const expiryWalStepMs = 3_600_000;
+
+export interface RetentionStatus {
+  /** Blocks and WAL. */
+  readonly bytes: number;
+  readonly confirmedMs: number;
+  /** Retention has deleted no sample at or after this time. */
+  readonly expiredBeforeMs: number;
+  /** The present limits keep no older sample. */
+  readonly retainedFromMs: number;
+  /** See `History.hiddenAgeMs`. */
+  readonly hiddenAgeMs: number | undefined;
+  /** The oldest timestamp of each open shard; Infinity for an empty one. */
+  readonly oldestMs: ReadonlyMap<number, number>;
+}
+
+export interface StoreDirectory {
+  /** Starts the confirmed time and applies the retention time. To be called once the existing shards are open. */
+  confirmTime(): Promise<void>;
+  retentionStatus(): Promise<RetentionStatus>;
+  /** Scales this store's size limit, so that stores of unequal size can share the node's limit. Initially 1. */
+  sizeWeight: number;
+  /** Replays the shard's WAL; the same store every time until it is closed. */
+  openShard(shard: number): Promise<ShardStore>;
+  /** Shards that have something on disk, ascending. */
+  listShards(): Promise<number[]>;
+  configure(settings: StoreSettings): void;
+  follow(cluster: ClusterHistory): void;
+  readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
+  /** Flushes, compacts and deletes what is due in all open shards, one after another. See `ShardStore.maintain`. */
+  maintain(appliesAllDeletions?: boolean): Promise<void>;
+  /** Oldest and newest of the samples in memory; Infinity and -Infinity when there are none. */
+  headTimes(): { readonly minMs: number; readonly maxMs: number };
+  /** Of what these shards have in memory; undefined: of everything, which is cheaper. */
+  cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality>;
+  eachActiveSeries(request: ActiveSeriesRequest): Promise<void>;
+  /** Reads the store from the disk and resolves with the damage, if there is any. Requires `integrity`. */
+  check(scope: CheckScope): Promise<RepairRequest | undefined>;
+  /** Refuses new samples for this reason; undefined accepts them again. */
+  setLowSpace(reason: string | undefined): void;
+  /** Why the store does not accept samples, if it does not. */
+  readonly refusal: string | undefined;
+  /** Writes what is pending and lets go of the folder. */
+  close(): Promise<void>;
+}
+
+/** Opens or creates the folder. Throws StoreError (`store_open`) when it is in use or of an unknown version. */
+export async function openStoreDirectory(path: string, options: StoreOptions): Promise<StoreDirectory> {
+  const { openEngine = openLevelEngine, integrity } = options;
+  const engine = await ReopenableEngine.open(path, integrity?.guard(openEngine) ?? openEngine);
+  try {
+    await checkVersion(engine, path);
+  } catch (error) {
+    await engine.close();
+    throw error;
+  }
+  return new EngineStoreDirectory(path, engine, options);
+}
+
+async function checkVersion(engine: StoreEngine, path: string): Promise<void> {
+  const key = storeKey('V');
+  const value = await engine.get(key);
+  const version = value?.length === 1 ? (value[0] as number) : undefined;
+  if (version === storeFormatVersion) return;
+  if (value !== undefined && (version === undefined || !olderVersions.includes(version))) {
+    const message = `the store in ${path} has format version ${version ?? 'unreadable'}, this program knows ${storeFormatVersion}`;
+    throw new StoreError(storeErrorCodes.open, message);
+  }
+  try {
+    await engine.write([{ type: 'put', key, value: new Uint8Array([storeFormatVersion]) }], true);
+  } catch (cause) {
+    const message = `cannot write to the store in ${path}: ${errorText(cause)}`;
+    throw new StoreError(storeErrorCodes.open, message, { cause });
+  }
+}
+
+class EngineStoreDirectory implements StoreDirectory {
+  readonly #engine: ReopenableEngine;
+  readonly #options: StoreOptions;
+  readonly #clock: Clock;
+  readonly #metrics: TsdbMetrics;
+  readonly #pastChanges: PastChanges;
+  readonly #walMetrics: WalMetrics;
+  readonly #commit: GroupCommit;
+  readonly #head: HeadStore;
+  readonly #exemplars: ExemplarRing;
+  readonly #admission: Admission;
+  readonly #payload = new ByteWriter(16 * 1024);
+  readonly #blockDeps: BlockSetDeps;
+  readonly #rules: History;
+  readonly #time: StoreTime | undefined;
+  #retentionBytes: number;
+  /** The cutoff of the last deletion that was logged, or found at the start. */
+  #loggedExpiryMs = Number.NEGATIVE_INFINITY;
+  sizeWeight = 1;
+  readonly #maintenance: Maintenance;
+  readonly #snapshotPace: SnapshotPace;
+  readonly #shards = new Map<number, Promise<TsdbShard>>();
+  readonly #blocks = new Map<number, BlockSet>();
+  readonly #freed = new FreedSpace();
+  readonly #closing = new AbortController();
+  /** Shards that are being opened, and what those before them have gathered their samples in. */
+  #openings = 0;
+  #lots: ReplayLot[] = [];
+  readonly #replays = new Gate({
+    max: replaysMax,
+    waitingMax: Number.POSITIVE_INFINITY,
+    whenFull: () => new AssertionError('a line without an end is full'),
+  });
+  #closed: Promise<void> | undefined;
+
+  constructor(path: string, engine: ReopenableEngine, options: StoreOptions) {
+    const { fsync, log, registry } = options;
+    this.#engine = engine;
+    this.#options = options;
+    this.#clock = options.clock ?? systemClock;
+    this.#metrics = tsdbMetrics(registry);
+    this.#pastChanges = options.pastChanges ?? new PastChanges();
+    this.#walMetrics = walMetrics(registry, this.#metrics);
+    const clock = this.#clock;
+    this.#commit = new GroupCommit({
+      engine,
+      path,
+      fsync,
+      clock,
+      log,
+      metrics: this.#metrics,
+      probeWrite: () => options.integrity?.files.probeWrite(),
+    });
+    this.#head = new HeadStore({
+      symbols: new SymbolTable(symbolLimits),
+      hashSeed: systemRandom().below(2 ** 32),
+      outOfOrderSamplesMax,
+    });
+    this.#exemplars = new ExemplarRing(
+      options.exemplarsMax ?? exemplarsMaxDefault,
+      exemplarMetrics(registry),
+    );
+    this.#exemplars.outOfOrderWindowMs = options.outOfOrderWindowMs ?? 0;
+    this.#admission = new Admission(this.#head, this.#exemplars, options.reserve, options.quotas);
+    const node = { retentionBytes: 0, outOfOrderWindowMs: 0, ...options };
+    this.#rules = new History(node, { clock, pastChanges: this.#pastChanges });
+    this.#time = options.distrustsClock === true ? new StoreTime(clock, this.#rules) : undefined;
+    this.#retentionBytes = options.retentionBytes ?? 0;
+    this.#blockDeps = {
+      engine,
+      cache: new ByteCache(options.cacheBytes ?? cacheBytesDefault),
+      clock,
+      log,
+      breathe: () => nextTurn(systemClock),
+      metrics: blockMetrics(registry),
+      history: this.#rules,
+      closing: this.#closing.signal,
+      onRetired: (shard, header) => this.#freed.noteBlock(shard, header),
+      onDamage: (shard) => options.integrity?.suspects.add(shard),
+    };
+    this.#snapshotPace = new SnapshotPace(clock);
+    this.#maintenance = new Maintenance(() => clock.nowMs(), log);
+  }
+
+  openShard(shard: number): Promise<ShardStore> {
+    if (this.#closed !== undefined) {
+      return Promise.reject(new StoreError(storeErrorCodes.closed, 'the store is closed'));
+    }
+    const known = this.#shards.get(shard);
+    if (known !== undefined) return known;
+    const opening = this.#openShard(shard);
+    this.#shards.set(shard, opening);
+    // A shard that could not be read may be tried again.
+    opening.catch(() => this.#shards.delete(shard));
+    return opening;
+  }
+
+  async listShards(): Promise<number[]> {
+    const shards: number[] = [];
+    let key = await this.#engine.firstKey(shardsFrom(0));
+    while (key !== undefined) {
+      const shard = shardOfKey(key);
+      shards.push(shard);
+      key = await this.#engine.firstKey(shardsFrom(shard + 1));
+    }
+    return shards;
+  }
+
+  configure(settings: StoreSettings): void {
+    this.#rules.configure(settings);
+    this.#retentionBytes = settings.retentionBytes;
+    this.#exemplars.outOfOrderWindowMs = settings.outOfOrderWindowMs;
+    this.#exemplars.resize(settings.exemplarsMax);
+  }
+
+  follow(cluster: ClusterHistory): void {
+    this.#rules.follow(cluster);
+  }
+
+  get stage(): Stage {
+    this.#advanceHistory();
+    return this.#rules.stage;
+  }
+
+  async confirmTime(): Promise<void> {
+    const shards = await this.#openShards();
+    await this.#time?.load(this.#engine);
+    this.#loggedExpiryMs = this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
+    this.#time?.start(Math.max(...shards.map((shard) => shard.stats().maxTimeMs)));
+    this.#advanceHistory();
+    for (const shard of shards) await this.#enforceRetention(shard);
+    this.#logExpiry();
+    await this.#saveTime();
+  }
+
+  #advanceHistory(): void {
+    const former = this.#rules.stage;
+    this.#rules.advance(this.#time?.confirmedMs ?? this.#clock.nowMs());
+    const { stage } = this.#rules;
+    if (stage === former || stage.beforeMs === 0) return;
+    const before = new Date(stage.beforeMs).toISOString();
+    this.#options.log.info({ before }, 'Compaction applies the policy to old samples');
+  }
+
+  #logExpiry(): void {
+    const beforeMs = this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
+    if (beforeMs <= this.#loggedExpiryMs + expiryWalStepMs) return;
+    this.#loggedExpiryMs = beforeMs;
+    const { retentionMs } = this.#rules;
+    const limits = {
+      ...(retentionMs > 0 && { retentionTime: formatDuration(retentionMs) }),
+      ...(this.#retentionBytes > 0 && { storeBytesMax: this.#retentionBytes }),
+    };
+    this.#options.log.info(
+      { before: new Date(beforeMs).toISOString(), ...limits },
+      'Retention deleted old samples',
+    );
+  }
+
+  /** A record that is lost only delays deletions. */
+  async #saveTime(): Promise<void> {
+    if (this.#time === undefined || this.#commit.isInTrouble) return;
+    try {
+      await this.#commit.write(this.#time.record());
+    } catch (error) {
+      this.#options.log.debug({ err: errorText(error) }, 'Failed to store the confirmed time');
+    }
+  }
+
+  async #openShards(): Promise<TsdbShard[]> {
+    const opened = await Promise.allSettled(this.#shards.values());
+    return opened.flatMap((shard) => (shard.status === 'fulfilled' ? [shard.value] : []));
+  }
+
+  async retentionStatus(): Promise<RetentionStatus> {
+    const stats = (await this.#openShards()).map((store) => ({ shard: store.shard, ...store.stats() }));
+    return {
+      bytes: stats.reduce((sum, { walBytes, blocksBytes }) => sum + walBytes + blocksBytes, 0),
+      confirmedMs: this.#time?.confirmedMs ?? this.#clock.nowMs(),
+      expiredBeforeMs: this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY,
+      retainedFromMs: this.#time?.retainedFromMs(this.#retentionBytes) ?? Number.NEGATIVE_INFINITY,
+      hiddenAgeMs: this.#rules.hiddenAgeMs,
+      oldestMs: new Map(stats.map(({ shard, minTimeMs }) => [shard, minTimeMs])),
+    };
+  }
+
+  async maintain(appliesAllDeletions = false): Promise<void> {
+    this.#advanceHistory();
+    for (const { compactor } of this.#blocks.values()) compactor.appliesAllDeletions ||= appliesAllDeletions;
+    const untilMs = this.#clock.monotonicMs() + backlogMs;
+    let due = await this.#openShards();
+    do {
+      for (const shard of due) await this.#maintenance.request(shard);
+      due = this.#closed === undefined ? due.filter(({ isCompactionDue }) => isCompactionDue) : [];
+    } while (due.length > 0 && (appliesAllDeletions || this.#clock.monotonicMs() < untilMs));
+    if (this.#retentionBytes > 0 && this.#blocks.size > 0)
+      await this.#enforceSize(this.#retentionBytes * this.sizeWeight);
+    this.#logExpiry();
+    await this.#saveTime();
+    await this.#reclaimSpace();
+  }
+
+  async #reclaimSpace(): Promise<void> {
+    try {
+      await this.#freed.reclaim(this.#engine, this.#closing.signal);
+    } catch (error) {
+      if (!isDiskTrouble(error) && this.#closed === undefined)
+        this.#options.log.error({ err: errorText(error) }, 'Failed to reclaim the space of deleted data');
+    }
+  }
+
+  async #enforceSize(bytesMax: number): Promise<void> {
+    try {
+      const shards = await this.#openShards();
+      const walBytes = shards.reduce((sum, shard) => sum + shard.stats().walBytes, 0);
+      await enforceSize([...this.#blocks.values()], Math.max(0, bytesMax - walBytes), async (set, endMs) => {
+        try {
+          await shards.find(({ shard }) => shard === set.shard)?.flushOutOfOrder(endMs);
+        } catch (error) {
+          // On a full disk, dropping blocks is what makes room.
+          const fields = { shard: set.shard, err: errorText(error) };
+          this.#options.log.warn(fields, 'Failed to flush out-of-order samples before deleting blocks');
+        }
+        const freed = await set.dropOldest(endMs);
+        if (freed === 0) return 0;
+        this.#time?.noteExpiredEarly(endMs, this.#retentionBytes);
+        this.#pastChanges.note(0, this.#clock.nowMs());
+        return freed;
+      });
+    } catch (error) {
+      this.#options.log.error({ err: errorText(error) }, 'Enforcing the retention size failed');
+    }
+  }
+
+  headTimes(): { readonly minMs: number; readonly maxMs: number } {
+    let [minMs, maxMs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];
+    for (const shard of this.#shards.keys()) {
+      minMs = Math.min(minMs, this.#head.minTimeMs(shard));
+      maxMs = Math.max(maxMs, this.#head.maxTimeMs(shard));
+    }
+    return { minMs, maxMs };
+  }
+
+  async cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality> {
+    const steps = this.#head.cardinality(shards, topMax);
+    const pace = new Pace(this.#clock, this.#blockDeps.breathe);
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value;
+      await pace.pause();
+    }
+  }
+
+  eachActiveSeries(request: ActiveSeriesRequest): Promise<void> {
+    return visitActiveSeries(this.#head, request, new Pace(this.#clock, this.#blockDeps.breathe));
+  }
+
+  check(scope: CheckScope): Promise<RepairRequest | undefined> {
+    const { integrity } = this.#options;
+    assert(integrity !== undefined, 'a store that is checked has access to its files');
+    return checkStore(integrity, this.#blocks, this.#blockDeps, scope);
+  }
+
+  setLowSpace(reason: string | undefined): void {
+    this.#commit.lowSpaceReason = reason;
+  }
+
+  get refusal(): string | undefined {
+    return this.#commit.failure ?? this.#commit.lowSpaceReason;
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    const stopped = this.#maintenance.stop();
+    this.#closing.abort(new StoreError(storeErrorCodes.closed, 'the store is closing'));
+    const shards = await this.#openShards();
+    // A round of maintenance may wait for them.
+    for (const shard of shards) shard.endReading();
+    await stopped;
+    await this.#saveTime();
+    try {
+      await this.#commit.close();
+    } finally {
+      for (const shard of shards) await shard.close();
+      for (const blocks of this.#blocks.values()) await blocks.settle();
+      await this.#engine.close();
+    }
+  }
+
+  async #openShard(shard: number): Promise<TsdbShard> {
+    this.#openings++;
+    try {
+      return await this.#openAndReplay(shard);
+    } finally {
+      this.#openings--;
+      if (this.#openings === 0) this.#lots = [];
+    }
+  }
+
+  async #openAndReplay(shard: number): Promise<TsdbShard> {
+    const startedMs = this.#clock.monotonicMs();
+    const { integrity } = this.#options;
+    const blocks = await openBlocks(shard, this.#blockDeps, integrity);
+    const store = new TsdbShard(shard, {
+      engine: this.#engine,
+      commit: this.#commit,
+      head: this.#head,
+      exemplars: this.#exemplars,
+      admission: this.#admission,
+      log: new ShardWal(shard, {
+        commit: this.#commit,
+        metrics: this.#walMetrics,
+        log: this.#options.log,
+        onDamage:
+          integrity && ((cause, removed) => integrity.recordWalDamage(shard, cause, this.#engine, removed)),
+      }),
+      payload: this.#payload,
+      blocks,
+      metrics: this.#metrics,
+      pastChanges: this.#pastChanges,
+      rules: this.#rules,
+      time: this.#time,
+      reserve: this.#options.reserve,
+      clock: this.#clock,
+      breathe: this.#blockDeps.breathe,
+      snapshotter: new HeadSnapshotter(this.#snapshotPace, this.#options.snapshotSamplesMin),
+      requestMaintenance: (due) => this.#maintenance.request(due),
+      onTruncated: (one) => this.#freed.noteWal(one),
+    });
+    try {
+      await this.#replay(store);
+      await this.#enforceRetention(store);
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
+    this.#blocks.set(shard, blocks);
+    this.#metrics.replaySeconds.inc((this.#clock.monotonicMs() - startedMs) / 1000);
+    return store;
+  }
+
+  async #replay(store: TsdbShard): Promise<void> {
+    await this.#replays.enter(new AbortController().signal);
+    try {
+      const lot = this.#lots.pop() ?? new ReplayLot();
+      await store.replay(lot);
+      this.#lots.push(lot);
+    } finally {
+      this.#replays.leave();
+    }
+  }
+
+  /** A disk that refuses deletions must not keep the shard from opening; retention runs again later. */
+  async #enforceRetention(store: TsdbShard): Promise<void> {
+    try {
+      await store.enforceRetention(this.#clock.nowMs());
+    } catch (error) {
+      if (!isDiskTrouble(error)) throw error;
+    }
+  }
+}

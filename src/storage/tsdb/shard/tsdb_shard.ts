@@ -1,0 +1,586 @@
+/**
+ * One shard replica: recent samples in the store's shared head, older ones in blocks, and a WAL of what is not
+ * flushed. An append is validated and applied to the head at once, and acknowledged when its record is in the WAL. A
+ * batch of duplicates waits for pending WAL writes too, since the samples that it repeats may not be durable yet.
+ * Reads take the head and the list of blocks in one synchronous step.
+ */
+
+import { assert, type ByteWriter, type Clock } from '../../../lib/base/index.ts';
+import type {
+  BatchMetadata,
+  Labels,
+  Matcher,
+  PastChanges,
+  SeriesColumns,
+  WriteBatch,
+} from '../../../lib/model/index.ts';
+import type { BlockCopy, BlockIntake } from '../block/block_copy.ts';
+import type { BlockHeader } from '../block/block_header.ts';
+import type { BlockSet } from '../block/block_set.ts';
+import {
+  blockRangeMs,
+  blocksOfDayMax,
+  compactedBlockRangeMs,
+  importedEpoch,
+  isLong,
+} from '../block/limits.ts';
+import { Pace } from '../block/pace.ts';
+import { assertDeletion } from '../block/tombstone.ts';
+import type { Cardinality } from '../cardinality.ts';
+import { type Entry, entriesOf, type StoreEngine } from '../engine.ts';
+import type { GroupCommit } from '../group_commit.ts';
+import type { ExemplarRing } from '../memory/exemplar_ring.ts';
+import type { TsdbMetrics } from '../metrics.ts';
+import { DamagedSnapshotError } from '../wal/head_snapshot_store.ts';
+import { shardRange } from '../wal/keys.ts';
+import { encodeDeletion, encodeSamples } from '../wal/record.ts';
+import type { RecordPage } from '../wal/record_pages.ts';
+import type { RecordOptions, ShardWal } from '../wal/shard_wal.ts';
+import type { Flushed } from '../wal/state.ts';
+import { type Admission, assertEpoch, lagMaxMs, oldestOf } from './admission.ts';
+import { dropped, flushCut } from './block_flush.ts';
+import { Changes } from './changes.ts';
+import { hasDeltas, withTotals } from './delta_totals.ts';
+import { type ExportedBatch, exportHead } from './export.ts';
+import { type Extent, extentsOf } from './extents.ts';
+import { type ShardObserver, withNotes } from './observer.ts';
+import { HeadReplay } from './replay.ts';
+import type { ReplayLot } from './replay_lot.ts';
+import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
+import { ShardCounts } from './shard_counts.ts';
+import type { LabelSource } from './shard_labels.ts';
+import {
+  keptFromMs,
+  labelSourceOf,
+  type SelectOptions,
+  selectFromShard,
+  seriesOfShard,
+} from './shard_queries.ts';
+import { ShardScan } from './shard_scan.ts';
+import { statsOfShard } from './shard_stats.ts';
+import type {
+  AppendOptions,
+  ExemplarSeries,
+  PassOn,
+  Replicate,
+  ShardStats,
+  ShardStore,
+} from './shard_store.ts';
+import { ShardTime, type ShardTimeDeps } from './shard_time.ts';
+import type { HeadSnapshotter } from './snapshotter.ts';
+import type { AppendOutcome } from './verdicts.ts';
+
+export interface ShardDeps extends ShardTimeDeps {
+  readonly engine: StoreEngine;
+  readonly commit: GroupCommit;
+  readonly exemplars: ExemplarRing;
+  readonly admission: Admission;
+  readonly log: ShardWal;
+  /** Where records are put together, one after the other: shared by the shards of a store, as it grows to the largest. */
+  readonly payload: ByteWriter;
+  readonly blocks: BlockSet;
+  readonly metrics: TsdbMetrics;
+  readonly pastChanges: PastChanges;
+  readonly clock: Clock;
+  readonly breathe: () => Promise<void>;
+  /** The shard's own. */
+  readonly snapshotter: HeadSnapshotter;
+  /** Asks for `maintain` soon, because something is due; at most one of a store runs at a time. */
+  readonly requestMaintenance: (shard: TsdbShard) => Promise<void>;
+  /** Records of the shard's WAL were deleted. */
+  readonly onTruncated: (shard: number) => void;
+}
+
+/** Compactions of one shard in one round of maintenance. */
+const compactionsMax = 4;
+
+export class TsdbShard implements ShardStore {
+  readonly shard: number;
+  readonly scan: ShardScan;
+  observer: ShardObserver | undefined;
+  /** The last round of maintenance ended before compaction was done. */
+  isCompactionDue = false;
+  readonly #deps: ShardDeps;
+  readonly #metadata = new Map<string, BatchMetadata>();
+  readonly #counts: ShardCounts;
+  #replicate: Replicate | undefined;
+  readonly #time: ShardTime;
+  /** WAL ids of series that are gone and whose definitions may still be on the disk. */
+  #gone: number[] = [];
+  incarnation = 0;
+  /**
+   * The WAL sequence at the last deletion or received block: records up to here do not describe the shard's contents.
+   */
+  #unloggedThrough = 0;
+  #isFlushing = false;
+  /** A flush failed: the floor may not be on the disk, and the samples below it may be in no block. */
+  #isCutOpen = false;
+  /** The shard was deleted in memory, but perhaps not on disk. */
+  #isEraseDue = false;
+  #erasing: Promise<void> | undefined;
+  readonly #changes = new Changes();
+
+  constructor(shard: number, deps: ShardDeps) {
+    this.shard = shard;
+    this.#deps = deps;
+    this.scan = new ShardScan(shard, deps);
+    this.#counts = new ShardCounts(deps.metrics);
+    this.#time = new ShardTime(shard, deps, deps.clock.nowMs());
+  }
+
+  /** Rebuilds the head; to be called once, before anything else. Rejects with what the engine throws. */
+  async replay(lot: ReplayLot): Promise<void> {
+    try {
+      await this.#replay(lot);
+    } catch (error) {
+      if (!(error instanceof DamagedSnapshotError)) throw error;
+      this.#forgetMemory();
+      lot.clear();
+      await this.#replay(lot);
+    }
+    this.#countSeries();
+  }
+
+  async #replay(lot: ReplayLot): Promise<void> {
+    const { head, log, exemplars, engine } = this.#deps;
+    const replay = new HeadReplay(this.shard, head, exemplars, this.#metadata, lot);
+    await log.replay(engine, replay, (flushed) => head.cut(this.shard, flushed.floorMs));
+    replay.finish();
+    this.#gone = replay.unmadeIds();
+    this.#deps.snapshotter.note(replay.replayed);
+  }
+
+  async append(sent: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
+    const { admission, commit, log } = this.#deps;
+    assertEpoch(options.epoch);
+    commit.assertHasRoom();
+    commit.assertReady();
+    if (this.#isEraseDue) {
+      await this.#erase();
+      commit.assertReady();
+    }
+    if (this.#time.isOverfull()) {
+      await this.#deps.requestMaintenance(this);
+      commit.assertReady();
+    }
+    const isReplica = options.isReplica === true;
+    const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard) : sent;
+    if (batch !== sent) this.#time.deltasAtMs = options.nowMs;
+    const admitRules = this.#time.admitRules(batch === sent ? options : { ...options, isRepeated: true });
+    const place = { shard: this.shard, nextId: () => log.nextId(), metadata: this.#metadata };
+    const { outcome, parts: admitted, newestMs } = admission.admit(place, batch, admitRules);
+    const parts =
+      this.observer === undefined
+        ? admitted
+        : withNotes(this.observer, { ...place, head: this.#deps.head, batch, parts: admitted });
+    this.#counts.appended(outcome, batch);
+    this.#deps.snapshotter.note(outcome.appended);
+    if (outcome.appended > 0) {
+      this.#time.noteAppend(options.nowMs);
+      this.#deps.pastChanges.note(oldestOf(batch.timestamps), options.nowMs);
+    }
+    if (parts === undefined) {
+      if (outcome.duplicates > 0 || isReplica) await this.#settled(batch, outcome);
+      return outcome;
+    }
+    const encode = (): void => encodeSamples(this.#deps.payload, parts);
+    const mayWait = options.mayWait === true;
+    const written = this.#write(options.epoch, newestMs, encode, { mayWait });
+    const replicated = this.#replicate?.(copyOf(this.#deps.payload), mayWait);
+    const repeated = outcome.duplicates > 0 ? this.#repeat(batch, outcome) : undefined;
+    if (!this.#isCutOpen && (this.#isSnapshotDue() || this.#isFlushDue(options.nowMs)))
+      void this.#deps.requestMaintenance(this);
+    await (replicated === undefined ? written : Promise.all([written, replicated, repeated]));
+    return outcome;
+  }
+
+  setReplicator(replicate: Replicate | undefined): void {
+    this.#replicate = replicate;
+  }
+
+  definitions(): Uint8Array[] {
+    const { head, payload } = this.#deps;
+    return definitionRecords(payload, head.liveSince(this.shard, 0), this.#metadata);
+  }
+
+  get lastSequence(): number {
+    return this.#deps.log.lastSequence;
+  }
+
+  async recordsSince(sequence: number, bytesMax: number): Promise<RecordPage | undefined> {
+    const page = await this.#deps.log.recordsSince(this.#deps.engine, sequence, bytesMax);
+    return sequence < this.#unloggedThrough ? undefined : page;
+  }
+
+  /** Resolves when all that was appended before is logged, and at the other replicas. */
+  async #settled(batch: WriteBatch, outcome: AppendOutcome): Promise<void> {
+    const written = this.#deps.log.settled();
+    const replicated = this.#repeat(batch, outcome);
+    await (replicated === undefined ? written : Promise.all([written, replicated]));
+  }
+
+  /**
+   * Replicates samples that this replica already had. A crashed worker or former owner may never have sent them, and
+   * the sender relies on them from now on.
+   */
+  #repeat(batch: WriteBatch, { verdicts }: AppendOutcome): Promise<void> | undefined {
+    if (this.#replicate === undefined) return undefined;
+    const { head, payload } = this.#deps;
+    const idOf = (labels: Labels): number => {
+      const ref = head.find(this.shard, labels);
+      return ref < 0 ? 0 : head.idOf(ref);
+    };
+    return this.#replicate(repeatedRecord(payload, batch, verdicts, idOf), false);
+  }
+
+  select(
+    matchers: readonly Matcher[],
+    fromMs: number,
+    toMs: number,
+    options: SelectOptions = {},
+  ): SeriesColumns[] | Promise<SeriesColumns[]> {
+    return selectFromShard(this.shard, this.#deps, matchers, fromMs, toMs, options);
+  }
+
+  matchCount(matchers: readonly Matcher[]): number {
+    return this.#deps.head.matchCount(this.shard, matchers);
+  }
+
+  series(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<Labels[]> {
+    return seriesOfShard(this.shard, this.#deps, matchers, fromMs, toMs);
+  }
+
+  keptFromMs(labels: Labels): number {
+    return keptFromMs(this.#deps.rules.expiries(Number.NEGATIVE_INFINITY), labels);
+  }
+
+  get labelSource(): LabelSource {
+    return labelSourceOf(this.shard, this.#deps, () => this.#pace());
+  }
+
+  exemplars(anyOf: readonly (readonly Matcher[])[], fromMs: number, toMs: number): ExemplarSeries[] {
+    return this.#deps.exemplars.select(this.shard, anyOf, fromMs, toMs);
+  }
+
+  metadata(): ReadonlyMap<string, BatchMetadata> {
+    return this.#metadata;
+  }
+
+  async cardinality(topMax: number): Promise<Cardinality> {
+    const steps = this.#deps.head.cardinality([this.shard], topMax);
+    const pace = this.#pace();
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done === true) return step.value;
+      await pace.pause();
+    }
+  }
+
+  stats(): ShardStats {
+    return statsOfShard(this.shard, this.#deps, this.#deps.log.bytes);
+  }
+
+  extents(): Extent[] {
+    return extentsOf(this.shard, this.#deps.head, this.#deps.blocks);
+  }
+
+  delete(matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<void> {
+    const { commit, head, log, blocks } = this.#deps;
+    // During a flush, the deleted samples might or might not be in the new block.
+    return this.#changes.make(async () => {
+      commit.assertReady();
+      assertDeletion(matchers, fromMs, toMs);
+      // Out-of-order samples may be all there is, and are older than the floor.
+      const newestMs = Math.min(toMs, Math.max(head.maxTimeMs(this.shard), head.floorMs(this.shard)));
+      // One step in memory and one write on disk, so that a sample that lost a conflict never becomes visible. If the
+      // disk refuses, the deletion stays in effect and is written later.
+      await blocks.delete(matchers, fromMs, toMs, (alongside) => {
+        this.#unloggedThrough = log.lastSequence;
+        this.#deps.pastChanges.note(fromMs, this.#deps.clock.nowMs());
+        if (head.delete(this.shard, matchers, fromMs, toMs) === 0)
+          return commit.write(alongside, { sync: true });
+        const encode = (): void => encodeDeletion(this.#deps.payload, { matchers, fromMs, toMs });
+        return this.#write(0, newestMs, encode, { alongside, sync: true });
+      });
+      for (const id of await dropped(head.dropEmpty(this.shard), this.#pace())) this.#gone.push(id);
+      this.#countSeries();
+    });
+  }
+
+  async *copy(samplesMax: number): AsyncGenerator<ExportedBatch | BlockCopy> {
+    assert(samplesMax >= 1, `batches of at most ${samplesMax} samples`);
+    const { head, blocks } = this.#deps;
+    const copied = new Set<BlockHeader>();
+    // Most of it is in blocks that change no more: flushing and deletions need not wait for these.
+    yield* blocks.copies.except(copied);
+    const leave = await this.#changes.read();
+    try {
+      yield* blocks.copies.except(copied);
+      yield* exportHead(this.shard, head, samplesMax);
+    } finally {
+      leave();
+    }
+  }
+
+  async *copyBlocks(fromMs: number, toMs: number): AsyncGenerator<BlockCopy> {
+    const { blocks } = this.#deps;
+    const outside = blocks.blocks().filter((one) => one.minTimeMs < fromMs || one.maxTimeMs > toMs);
+    if (outside.some((one) => isLong(one) && one.minTimeMs <= toMs && one.maxTimeMs >= fromMs))
+      yield* this.scan.copies({ fromMs, toMs });
+    else yield* blocks.copies.except(new Set(outside));
+  }
+
+  async receiveBlock(head: Uint8Array, passOn?: PassOn): Promise<BlockIntake | undefined> {
+    this.#deps.commit.assertHasRoom();
+    const { blocks, pastChanges, clock, log } = this.#deps;
+    return blocks.receive(head, {
+      before: async ({ startMs, lengthMs, maxTimeMs, epoch }, copy) => {
+        await passOn?.(copy);
+        // It loses to every sample in the head anyway, and writers may still be sending samples of its range.
+        if (epoch === importedEpoch) return;
+        // A block from a replica whose clock is ahead must not raise the floor above the present.
+        if (this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs()) return;
+        // Writers may still be sending samples for the rest of a block that was flushed early.
+        const isEarly = this.#deps.time !== undefined && startMs + lengthMs > clock.nowMs() - lagMaxMs;
+        // In-order head samples would win over a block's value for the same timestamp.
+        await this.#changes.make(() => this.#raiseFloor(isEarly ? maxTimeMs + 1 : startMs + lengthMs));
+      },
+      after: ({ minTimeMs, maxTimeMs, epoch }) => {
+        // A replica that has all records still lacks this block.
+        this.#unloggedThrough = log.lastSequence + 1;
+        pastChanges.note(minTimeMs, clock.nowMs());
+        if (epoch !== importedEpoch) this.observer?.blockReceived(minTimeMs, maxTimeMs);
+        const dayMs = minTimeMs - (minTimeMs % compactedBlockRangeMs);
+        const ofDay = blocks
+          .blocks()
+          .filter(({ startMs }) => startMs - (startMs % compactedBlockRangeMs) === dayMs);
+        if (ofDay.length >= blocksOfDayMax) void this.#deps.requestMaintenance(this);
+      },
+    });
+  }
+
+  async #raiseFloor(floorMs: number): Promise<void> {
+    const { head, log } = this.#deps;
+    if (floorMs <= head.floorMs(this.shard) && !this.#isCutOpen) return;
+    await this.#flush(Math.max(floorMs, head.floorMs(this.shard)));
+    if (floorMs <= head.floorMs(this.shard)) return;
+    // There was nothing to flush.
+    this.#isCutOpen = true;
+    head.cut(this.shard, floorMs);
+    await this.#truncate(log.lastSequence, floorMs);
+    this.#isCutOpen = false;
+  }
+
+  hasBlock(head: Uint8Array): Promise<boolean> {
+    return this.#deps.blocks.copies.has(head);
+  }
+
+  async *snapshot(): AsyncIterable<Entry> {
+    if (this.#isEraseDue) await this.#erase();
+    await this.#deps.log.settled();
+    yield* entriesOf(this.#deps.engine, shardRange(this.shard));
+  }
+
+  async deleteAll(): Promise<void> {
+    const { commit, log, blocks } = this.#deps;
+    commit.assertReady();
+    this.incarnation++;
+    this.#deps.pastChanges.note(0, this.#deps.clock.nowMs());
+    this.#forgetMemory();
+    this.#gone = [];
+    this.#isCutOpen = false;
+    this.#deps.snapshotter.forget();
+    log.beginDeleteAll();
+    this.#isEraseDue = true;
+    await this.#erase();
+    await blocks.settle();
+  }
+
+  /**
+   * Deletes the shard on disk in one write, so that a crash leaves all or nothing. Appends wait for it, also after a
+   * failure, since they could lose to samples that come back.
+   */
+  #erase(): Promise<void> {
+    this.#erasing ??= this.#eraseOnce().finally(() => {
+      this.#erasing = undefined;
+    });
+    return this.#erasing;
+  }
+
+  async #eraseOnce(): Promise<void> {
+    const { log, blocks } = this.#deps;
+    await blocks.dropAll((removals) => log.writeDeleted(removals));
+    try {
+      await log.sweep();
+    } finally {
+      // At worst it is delayed: the group commit writes it before anything new.
+      this.#isEraseDue = false;
+    }
+  }
+
+  maintain(nowMs: number, appliesAllDeletions = false): Promise<void> {
+    const { commit, blocks, head } = this.#deps;
+    blocks.compactor.appliesAllDeletions ||= appliesAllDeletions;
+    return this.#changes.make(async () => {
+      this.isCompactionDue = false;
+      if (this.#isEraseDue) await this.#erase();
+      if (this.#isFlushDue(nowMs)) await this.#flush(this.#time.dueMs(nowMs));
+      const earlyMs = this.#time.earlyFloorMs(nowMs);
+      if (earlyMs !== undefined) await this.#flush(earlyMs);
+      // A deletion that the disk has refused must not reach it in part, through a compacted block.
+      // A day is not over while a lagging sender still fills it.
+      const presentMs = Math.min(nowMs, this.#time.horizonMs, head.minTimeMs(this.shard) + blockRangeMs);
+      let rounds = 0;
+      while (!this.isCompactionDue && !commit.isInTrouble && (await blocks.compact(presentMs)))
+        this.isCompactionDue = ++rounds >= compactionsMax;
+      await this.#dropBefore(this.#time.expiryMs(nowMs));
+      if (this.#isSnapshotDue() && !this.#isCutOpen && !commit.isInTrouble) await this.#makeSnapshot();
+    });
+  }
+
+  #isSnapshotDue(): boolean {
+    return this.#deps.snapshotter.isDue(this.#deps.head, this.shard);
+  }
+
+  async #makeSnapshot(): Promise<void> {
+    const { clock, log, metrics } = this.#deps;
+    const incarnation = this.incarnation;
+    const beganMs = clock.monotonicMs();
+    await this.#deps.snapshotter.run({
+      ...this.#deps,
+      shard: this.shard,
+      pace: this.#pace(),
+      isCurrent: () => incarnation === this.incarnation,
+      define: () => this.#letGo(log.flushed),
+    });
+    metrics.snapshotSeconds.observe((clock.monotonicMs() - beganMs) / 1000);
+  }
+
+  /** Deletes what is older than the retention time: in memory to the sample, on the disk by whole blocks. */
+  enforceRetention(nowMs: number): Promise<void> {
+    return this.#changes.make(() => this.#dropBefore(this.#time.expiryMs(nowMs)));
+  }
+
+  expireBefore(timeMs: number): Promise<void> {
+    this.#deps.time?.noteExpiredEarly(timeMs);
+    return this.#changes.make(() => this.#dropBefore(timeMs));
+  }
+
+  flushHead(): Promise<void> {
+    const newestMs = this.#deps.head.maxTimeMs(this.shard);
+    return this.#changes.make(() => this.#flush((Math.floor(newestMs / blockRangeMs) + 1) * blockRangeMs));
+  }
+
+  /**
+   * Comes before blocks that end at `endMs` are dropped. An out-of-order sample that lost a conflict with one of theirs
+   * would otherwise become visible.
+   */
+  async flushOutOfOrder(endMs: number): Promise<void> {
+    const { head } = this.#deps;
+    if (head.timesBelowFloor(this.shard).minTimeMs >= endMs) return;
+    await this.#changes.make(() => this.#flush(head.floorMs(this.shard)));
+  }
+
+  /** Ends exports that are in progress. */
+  endReading(): void {
+    this.#changes.endReading();
+  }
+
+  /** Takes this shard out of memory and of the metrics when its directory closes. Waits for changes that are under way. */
+  async close(): Promise<void> {
+    this.#changes.endReading();
+    await this.#changes.settled();
+    this.#forgetMemory();
+    this.#deps.log.forget();
+    this.#deps.blocks.forget();
+  }
+
+  #forgetMemory(): void {
+    this.#deps.head.dropShard(this.shard);
+    this.#deps.exemplars.dropShard(this.shard);
+    this.#metadata.clear();
+    this.#countSeries();
+  }
+
+  /** The batch is already in the head: if it cannot be logged, the store must fail. */
+  #write(epoch: number, newestMs: number, encode: () => void, more?: RecordOptions): Promise<void> {
+    this.#countSeries();
+    try {
+      this.#deps.payload.reset();
+      encode();
+    } catch (cause) {
+      throw this.#deps.commit.stop(cause);
+    }
+    return this.#deps.log.append(epoch, newestMs, this.#deps.payload, more);
+  }
+
+  /** Flushes what is older than `floorMs`, and what came out of order or was left behind by a round that failed. */
+  async #flush(floorMs: number): Promise<void> {
+    const { commit, head, log } = this.#deps;
+    const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.outOfOrderCount(this.shard) > 0;
+    if (!isAnythingOld && !this.#isCutOpen) return;
+    commit.assertReady();
+    this.#isFlushing = true;
+    this.#isCutOpen = true;
+    try {
+      const cut = head.cut(this.shard, floorMs);
+      const throughSequence = log.lastSequence;
+      const incarnation = this.incarnation;
+      const isCurrent = (): boolean => incarnation === this.incarnation;
+      const parts = { ...this.#deps, shard: this.shard, pace: this.#pace(), isCurrent };
+      const gone = await flushCut(parts, cut, throughSequence);
+      if (!isCurrent()) return;
+      for (const id of gone) this.#gone.push(id);
+      this.#countSeries();
+      await this.#truncate(throughSequence, cut.floorMs);
+      this.#isCutOpen = false;
+      if (log.snapshot.exists && isCurrent()) this.#deps.snapshotter.renew();
+    } finally {
+      this.#isFlushing = false;
+    }
+  }
+
+  async #truncate(throughSequence: number, floorMs: number): Promise<void> {
+    await this.#letGo({ throughSequence, floorMs });
+    this.#deps.onTruncated(this.shard);
+  }
+
+  async #letGo({ throughSequence, floorMs }: Flushed): Promise<void> {
+    const { head, log } = this.#deps;
+    const gone = this.#gone;
+    const live = head.liveSince(this.shard, log.checkpointId);
+    await log.truncate(throughSequence, floorMs, live, gone, this.#metadata);
+    this.#gone = [];
+  }
+
+  /** In memory first, so that expired samples are hidden even if the disk refuses deletions. */
+  async #dropBefore(floorMs: number): Promise<void> {
+    if (floorMs === Number.NEGATIVE_INFINITY) return;
+    const { head, log, blocks } = this.#deps;
+    const isAnythingOld = head.minTimeMs(this.shard) < floorMs || head.outOfOrderCount(this.shard) > 0;
+    const hasOldHead =
+      isAnythingOld &&
+      Math.min(head.minTimeMs(this.shard), head.timesBelowFloor(this.shard).minTimeMs) < floorMs;
+    if (hasOldHead || blocks.oldestEndMs <= floorMs) this.#deps.time?.noteExpired(floorMs);
+    const incarnation = this.incarnation;
+    if (isAnythingOld) {
+      const steps = head.dropBefore(this.shard, floorMs);
+      for (const id of await dropped(steps, this.#pace())) this.#gone.push(id);
+      this.#countSeries();
+    }
+    await blocks.dropBefore(floorMs);
+    if (isAnythingOld && incarnation === this.incarnation) await this.#truncate(log.lastSequence, floorMs);
+  }
+
+  #isFlushDue(nowMs: number): boolean {
+    // While a round is under way there is nothing to decide, and finding the oldest sample takes long.
+    return !this.#isFlushing && (this.#isCutOpen || this.#time.isFlushDue(nowMs));
+  }
+
+  #pace(): Pace {
+    return new Pace(this.#deps.clock, this.#deps.breathe);
+  }
+
+  #countSeries(): void {
+    this.#counts.series(this.#deps.head.stats(this.shard).series);
+  }
+}

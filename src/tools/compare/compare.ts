@@ -1,0 +1,155 @@
+/** A comparison of two servers from start to end. It only reads. */
+import { type Clock, delay } from '../../lib/base/index.ts';
+import type { Matcher } from '../../lib/model/index.ts';
+import type { Inputs } from './files.ts';
+import { choosePeriod } from './period.ts';
+import { type Query, QueryComparer, type QueryReport } from './queries.ts';
+import { loadedRules, ruleQueries } from './rules.ts';
+import { compareSeries, type SeriesReport } from './series.ts';
+import { both, type Client, type Pair, Server } from './server.ts';
+import { type Setting, timeText } from './setting.ts';
+import { compareStates, readState, type StateReport, type StateReports, usualIntervals } from './state.ts';
+import { type FilledDashboard, fillDashboard, type Overrides } from './variables.ts';
+
+export interface CompareOptions {
+  readonly clients: Pair<Client>;
+  readonly inputs: Inputs;
+  readonly startMs: number | undefined;
+  readonly endMs: number | undefined;
+  readonly isExact: boolean;
+  readonly tolerance: number;
+  readonly comparesSeries: boolean;
+  readonly ignored: readonly (readonly Matcher[])[];
+  readonly variables: Overrides;
+  readonly clock: Clock;
+  readonly progress: (text: string) => void;
+}
+
+/** Null: not compared. */
+export interface Comparison {
+  readonly servers: Pair<string>;
+  readonly start: string;
+  readonly end: string;
+  readonly stepMs: number;
+  readonly exact: boolean;
+  readonly tolerance: number;
+  readonly lagMs: number;
+  readonly notes: readonly string[];
+  readonly targets: StateReport | null;
+  readonly rules: StateReport | null;
+  readonly alerts: StateReport | null;
+  readonly series: SeriesReport | null;
+  readonly dashboards: readonly Pick<FilledDashboard, 'title' | 'variables'>[];
+  readonly queries: readonly QueryReport[];
+}
+
+const progressMs = 5_000;
+const recheckMsMax = 120_000;
+
+export const hasDifferences = ({ targets, rules, alerts, series, queries }: Comparison): boolean =>
+  [targets, rules, alerts, series].some((part) => part !== null && part.differences.length > 0) ||
+  queries.some(({ outcome }) => outcome === 'different');
+
+/** Two empty servers, or a range in the future, have no differences either. */
+export const hasEvidence = ({ series, queries }: Comparison): boolean =>
+  series === null
+    ? queries.some(({ outcome }) => outcome === 'equal' || outcome === 'close')
+    : series.counts[0] > 0;
+
+/** Rejects with a message for the operator if the servers cannot be compared. */
+export async function compareServers(options: CompareOptions): Promise<Comparison> {
+  const { clients, inputs, isExact, tolerance, ignored, clock } = options;
+  const servers = [new Server(clients[0], clock), new Server(clients[1], clock)] as const;
+  const states = await both(servers, readState);
+  const statesReadMs = clock.monotonicMs();
+  const { scrapeMs: scrapeIntervalMs, evaluationMs } = usualIntervals(states[0]);
+  const lagMs = scrapeIntervalMs + Math.max(scrapeIntervalMs, evaluationMs);
+  const scrapedJobs = new Set(
+    states.flatMap(({ targets }) => targets.map(({ labels }) => labels['job'] ?? '')),
+  );
+  const period = await choosePeriod(servers, { ...options, scrapeIntervalMs, lagMs, scrapedJobs });
+  const setting = {
+    ...period,
+    servers,
+    isExact,
+    tolerance,
+    scrapeIntervalMs,
+    lagMs,
+    ignored,
+    progress: throttled(options),
+  };
+  const rules = inputs.rules.length > 0 ? inputs.rules : loadedRules(states[0].groups);
+  const recording = [...loadedRules(states[0].groups), ...rules].filter(({ isAlert }) => !isAlert);
+  const recorded = new Map(recording.map(({ name, expr }) => [name, expr]));
+  const { dashboards, queries, notes } = await fillDashboards(options, setting);
+  const series = options.comparesSeries ? await compareSeries(setting) : null;
+  const reports = await new QueryComparer(setting, recorded).compareAll([
+    ...rules.flatMap(ruleQueries),
+    ...queries,
+  ]);
+  const state = isExact
+    ? undefined
+    : await confirmed(compareStates(states, setting), statesReadMs, setting, options);
+  return {
+    servers: [servers[0].name, servers[1].name],
+    start: timeText(period.startMs),
+    end: timeText(period.endMs),
+    stepMs: period.stepMs,
+    exact: isExact,
+    tolerance,
+    lagMs,
+    notes: [...period.notes, ...inputs.notes, ...notes],
+    targets: state?.targets ?? null,
+    rules: state?.rules ?? null,
+    alerts: state?.alerts ?? null,
+    series,
+    dashboards,
+    queries: reports,
+  };
+}
+
+function throttled({ clock, progress }: CompareOptions): Setting['progress'] {
+  let dueMs = clock.monotonicMs() + progressMs;
+  return (what, done, total) => {
+    if (clock.monotonicMs() < dueMs) return;
+    dueMs = clock.monotonicMs() + progressMs;
+    progress(`Compared ${done} of ${total} ${what}`);
+  };
+}
+
+async function fillDashboards(
+  { inputs, variables }: CompareOptions,
+  setting: Setting,
+): Promise<Pick<Comparison, 'dashboards' | 'notes'> & { queries: Query[] }> {
+  const filled: FilledDashboard[] = [];
+  for (const dashboard of inputs.dashboards) filled.push(await fillDashboard(dashboard, variables, setting));
+  const unused = [...variables.keys()].filter(
+    (name) => !filled.some((one) => Object.hasOwn(one.variables, name)),
+  );
+  return {
+    dashboards: filled.map(({ title, variables: values }) => ({ title, variables: values })),
+    queries: filled.flatMap(({ queries }) => queries),
+    notes: [
+      ...unused.map((name) => `--var ${name} has no effect: no query uses $${name}`),
+      ...filled.flatMap(({ title, notes }) => notes.map((note) => `${title}: ${note}`)),
+    ],
+  };
+}
+
+/** Keeps the differences that last for longer than one server may lag. */
+async function confirmed(
+  first: StateReports,
+  readMs: number,
+  setting: Setting,
+  options: CompareOptions,
+): Promise<StateReports> {
+  if (Object.values(first).every(({ differences }) => differences.length === 0)) return first;
+  const waitMs = readMs + Math.min(recheckMsMax, setting.lagMs) - options.clock.monotonicMs();
+  if (waitMs > 0) {
+    options.progress(
+      `Waiting ${Math.ceil(waitMs / 1000)} s to see whether differences in targets, rules or alerts last`,
+    );
+    await delay(options.clock, waitMs);
+  }
+  return compareStates(await both(setting.servers, readState), setting, first);
+}

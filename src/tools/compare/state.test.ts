@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseSelector } from '../../query/promql/language.ts';
+import { compareStates, type State } from './state.ts';
+
+function state(health: string, query: string, alerts: Record<string, string>): State {
+  const active = Object.entries(alerts).map(([job, state]) => ({
+    labels: { job },
+    state,
+    activeAt: '2026-01-01T00:00:00.5Z',
+  }));
+  return {
+    targets: [
+      { labels: { job: 'a' }, health, lastError: health === 'up' ? '' : 'refused', scrapeInterval: '15s' },
+    ],
+    groups: [
+      {
+        name: 'g',
+        interval: 15,
+        rules: [{ name: 'Down', type: 'alerting', query, health: 'ok', alerts: active }],
+      },
+    ],
+  };
+}
+
+test('only differences that last and are not ignored count', () => {
+  const setting = { ignored: [parseSelector('{job="self"}')] };
+  const a = state('up', 'sum(up) by (job) == 0', { a: 'firing', b: 'firing', self: 'firing' });
+  const first = compareStates([a, state('down', 'sum by (job) (up) == 0', { a: 'pending' })], setting);
+  assert.deepEqual([first.rules.differences.length, first.alerts.differences.length], [0, 2]);
+  const later = state('down', 'up', { a: 'firing', c: 'pending' });
+  const { targets, rules, alerts } = compareStates([a, later], setting, first);
+  assert.deepEqual(targets.differences, [
+    { subject: '{job="a"}', details: ['A: up, every 15s', 'B: down, every 15s (refused)'] },
+  ]);
+  assert.deepEqual(rules.differences, []);
+  assert.deepEqual(alerts.differences, [
+    { subject: '{job="b"}', details: ['A: firing (active since 2026-01-01T00:00:00Z)', 'B: absent'] },
+  ]);
+  assert.equal(compareStates([a, later], setting).rules.differences[0]?.subject, 'g: Down');
+});

@@ -1,0 +1,114 @@
+/** Compares the servers' present state: targets, rules and alerts. */
+import { formatDuration, parseDuration } from '../../lib/model/index.ts';
+import { canonical } from './expressions.ts';
+import { type LabelSet, type Pair, type Server, sideNames } from './server.ts';
+import { type Difference, isIgnored, labelsOf, type Setting, timeText } from './setting.ts';
+
+interface Target {
+  readonly labels: LabelSet;
+  readonly health: string;
+  readonly lastError: string;
+  readonly scrapeInterval?: string;
+}
+
+interface Alert {
+  readonly labels: LabelSet;
+  readonly state: string;
+  readonly activeAt: string;
+}
+
+export interface LoadedGroup {
+  readonly name: string;
+  /** In seconds. */
+  readonly interval: number;
+  readonly rules: readonly {
+    readonly name: string;
+    readonly type: string;
+    readonly query: string;
+    readonly labels?: LabelSet;
+    readonly health: string;
+    readonly lastError?: string;
+    readonly alerts?: readonly Alert[];
+  }[];
+}
+
+export interface State {
+  readonly targets: readonly Target[];
+  readonly groups: readonly LoadedGroup[];
+}
+
+export async function readState(server: Server): Promise<State> {
+  const { activeTargets } = await server.get<{ activeTargets: Target[] }>('targets', { state: 'active' });
+  const { groups } = await server.get<{ groups: LoadedGroup[] }>('rules');
+  return { targets: activeTargets ?? [], groups: groups ?? [] };
+}
+
+/** The intervals that nine in ten targets and rule groups do not exceed: a rare slow job should not blur everything. */
+export function usualIntervals({ targets, groups }: State): { scrapeMs: number; evaluationMs: number } {
+  const usual = (all: number[]): number | undefined =>
+    all.sort((a, b) => a - b)[Math.floor(all.length * 0.9)];
+  return {
+    scrapeMs: usual(targets.map(({ scrapeInterval }) => parseDuration(scrapeInterval ?? '1m'))) ?? 60_000,
+    evaluationMs: usual(groups.map(({ interval }) => interval * 1000)) ?? 0,
+  };
+}
+
+/** `state` is compared, and `remark` only shown. */
+type Items = Map<string, { readonly state: string; readonly remark: string }>;
+export type StatePart = 'targets' | 'rules' | 'alerts';
+
+function itemsOf({ targets, groups }: State, setting: Pick<Setting, 'ignored'>): Record<StatePart, Items> {
+  const items: Record<StatePart, Items> = { targets: new Map(), rules: new Map(), alerts: new Map() };
+  for (const { labels, health, lastError, scrapeInterval = '1m' } of targets) {
+    if (isIgnored(setting, labelsOf(labels))) continue;
+    const state = `${health}, every ${formatDuration(parseDuration(scrapeInterval))}`;
+    items.targets.set(labelsOf(labels).toString(), { state, remark: lastError });
+  }
+  for (const group of groups) {
+    for (const { name, labels = {}, query, health, lastError = '', alerts } of group.rules) {
+      const key = `${group.name}: ${name} ${labelsOf(labels)}`.replace(/ \{\}$/, '');
+      let unique = key;
+      for (let number = 2; items.rules.has(unique); number++) unique = `${key} #${number}`;
+      items.rules.set(unique, { state: `${health}: ${canonical(query)}`, remark: lastError });
+      for (const alert of alerts ?? []) {
+        if (isIgnored(setting, labelsOf(alert.labels))) continue;
+        const remark = `active since ${timeText(Math.floor(Date.parse(alert.activeAt) / 1000) * 1000 || 0)}`;
+        items.alerts.set(labelsOf(alert.labels).toString(), { state: alert.state, remark });
+      }
+    }
+  }
+  return items;
+}
+
+export interface StateReport {
+  readonly counts: Pair<number>;
+  readonly differences: readonly Difference[];
+}
+
+function compareItems(sides: Pair<Items>, earlier: StateReport | undefined): StateReport {
+  const lasting = earlier && new Set(earlier.differences.map(({ subject }) => subject));
+  const differences = [...new Set([...sides[0].keys(), ...sides[1].keys()])]
+    .filter((key) => sides[0].get(key)?.state !== sides[1].get(key)?.state && lasting?.has(key) !== false)
+    .sort()
+    .map((subject) => ({
+      subject,
+      details: sides.map((items, side) => {
+        const { state = 'absent', remark = '' } = items.get(subject) ?? {};
+        return `${sideNames[side]}: ${state}${remark === '' ? '' : ` (${remark})`}`;
+      }),
+    }));
+  return { counts: [sides[0].size, sides[1].size], differences };
+}
+
+export type StateReports = Readonly<Record<StatePart, StateReport>>;
+
+/** With `earlier`, only differences that existed then count: one server notices every change before the other. */
+export function compareStates(
+  states: Pair<State>,
+  setting: Pick<Setting, 'ignored'>,
+  earlier?: StateReports,
+): StateReports {
+  const [a, b] = [itemsOf(states[0], setting), itemsOf(states[1], setting)];
+  const part = (name: StatePart): StateReport => compareItems([a[name], b[name]], earlier?.[name]);
+  return { targets: part('targets'), rules: part('rules'), alerts: part('alerts') };
+}
