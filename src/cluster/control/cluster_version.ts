@@ -6,12 +6,12 @@
 import type { ControlMember } from './members.ts';
 
 /** The protocol number of each release that introduced formats. A released number never changes. */
-export const clusterVersions = { '0.2': 1, '0.3': 2 } as const;
+export const clusterVersions = { '0.2': 1, '0.3': 2, '0.4': 3 } as const;
 export type ClusterVersion = keyof typeof clusterVersions;
 
 /** The version of a cluster that has not committed one. */
 export const oldestVersion: number = clusterVersions['0.2'];
-export const newestVersion: number = clusterVersions['0.3'];
+export const newestVersion: number = clusterVersions['0.4'];
 
 /** False for an unknown member. */
 export function memberHasVersion(
