@@ -20,6 +20,7 @@ export { startScraping } from './scrape/start_scraping.ts';
 export type { LargeTarget } from './worker/large_targets.ts';
 export type { ReportFilter, ReportKind, WorkerMessage } from './worker/messages.ts';
 export { controlName, workerName } from './worker/names.ts';
+export { type JoinedReport, type NodeReport, Reports, reportPrefix } from './worker/node_reports.ts';
 export { PeerRequests } from './worker/peer_requests.ts';
 export { RemoteHandler } from './worker/remote_handler.ts';
 export { RemoteStorage } from './worker/remote_storage.ts';

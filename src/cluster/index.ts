@@ -1,3 +1,4 @@
+export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterDeps, ClusterNode } from './cluster_node.ts';
 export { spaceLimits } from './control/bounded_space.ts';
 export { type ClusterVersion, clusterVersions, memberHasVersion } from './control/cluster_version.ts';

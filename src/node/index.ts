@@ -1,4 +1,3 @@
-export { clusterView, type KnownCluster } from './backends/cluster_view.ts';
 export {
   directoryOf,
   findRuleFiles,
@@ -21,7 +20,6 @@ export { FlagError, type GivenFlags, normalizeArguments, resolveNodeFlags } from
 export type { NodeFlags, ParsedNodeFlags } from './flags/flags.ts';
 export { ignoredFlags } from './flags/ignored_flags.ts';
 export { TorchringNode } from './node.ts';
-export { verdictOf } from './status/verdict.ts';
 export { version } from './version.ts';
 export { EarlyWorkers, workerCount } from './worker/early_workers.ts';
 export { startWorker, type WorkerSettings } from './worker/start_worker.ts';

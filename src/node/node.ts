@@ -5,11 +5,15 @@
  */
 
 import { type ClusterNode, startCluster } from '../cluster/index.ts';
+import type { StatefulSetFollower } from '../collect/kubernetes/index.ts';
+import { nodeZone } from '../collect/kubernetes/index.ts';
 import { type Clock, type Logger, Problems, type Random } from '../lib/base/index.ts';
 import type { ThreadGroup } from '../lib/runtime/index.ts';
+import { UseCounts } from '../query/usage/index.ts';
+import { InSyncProbe, StallWatch, UsageHistory } from '../server/status/index.ts';
 import { WebSettings } from '../server/web/index.ts';
+import { TargetSpreader } from '../storage/limits/index.ts';
 import { MoveBudget } from '../storage/replication/index.ts';
-import { InSyncProbe } from './backends/in_sync.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
 import { ConfigAgreement } from './config/config_agreement.ts';
 import { diskFiles } from './config/config_files.ts';
@@ -17,18 +21,12 @@ import { ConfigReloader } from './config/config_reloader.ts';
 import { ConfigSource } from './config/config_source.ts';
 import { reportIneffectiveSettings } from './config/ineffective_settings.ts';
 import type { LoadedConfig } from './config/load_config.ts';
+import type { OperatorResources } from './config/operator_resources.ts';
 import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
-import { nodeZone } from './kubernetes/node_zone.ts';
-import type { OperatorResources } from './kubernetes/operator_resources.ts';
-import type { StatefulSetFollower } from './kubernetes/stateful_set.ts';
-import { UseCounts } from './metric_use/use_counts.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
-import { TargetSpreader } from './policy/target_spreader.ts';
-import { StallWatch } from './status/stall_watch.ts';
 import { hasPrometheusData } from './storage/data_directory.ts';
 import { PowerMark } from './storage/power_mark.ts';
-import { UsageHistory } from './usage_history.ts';
 import { version } from './version.ts';
 import { type NodeAccess, wireAccess } from './wiring/access.ts';
 import { createBackends } from './wiring/backends.ts';
@@ -209,7 +207,7 @@ export class TorchringNode {
   }
 
   async #startOperator(): Promise<void> {
-    const { OperatorResources } = await import('./kubernetes/operator_resources.ts');
+    const { OperatorResources } = await import('./config/operator_resources.ts');
     this.#operator = new OperatorResources(
       this.#context,
       (config) => this.#apply(config),
@@ -219,7 +217,7 @@ export class TorchringNode {
   }
 
   async #followStatefulSet(cluster: ClusterNode): Promise<void> {
-    const { StatefulSetFollower } = await import('./kubernetes/stateful_set.ts');
+    const { StatefulSetFollower } = await import('../collect/kubernetes/index.ts');
     this.#statefulSet = new StatefulSetFollower(this.#context, cluster, () => this.#onQuit());
     await this.#statefulSet.start();
   }

@@ -24,7 +24,7 @@ const slow = [
   'src/lib/config/config.test.ts',
   'src/collect/discovery/group_list.test.ts',
   'src/lib/model/regex/anchored_regex.test.ts',
-  'src/node/policy/allowances.test.ts',
+  'src/storage/limits/allowances.test.ts',
   'src/node/storage/storage_engine.test.ts',
   'src/query/promql/distribute/*',
   'src/query/distributed/cache/range_cache.test.ts',

@@ -17,7 +17,6 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/collect/scrape': ['src/lib/http'],
   'src/collect/discovery': ['src/lib/http'],
   'src/server/dashboards': [],
-  'src/collect/kubernetes': [],
   'src/collect/staleness': ['src/lib/model', 'src/lib/runtime'],
   'src/lib/template': ['src/lib/model'],
   'src/alerts/rules': ['src/lib/config', 'src/lib/template'],
@@ -68,12 +67,25 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/tools/exporters': ['src/collect/discovery', 'src/server/web'],
   'src/tools/drill': ['src/server/api', 'src/lib/http', 'src/remote/protocol'],
   'src/tools/compare': ['src/server/dashboards', 'src/lib/http', 'src/query/promql', 'src/alerts/rules'],
+  'src/collect/kubernetes': [
+    'src/cluster',
+    'src/collect/discovery',
+    'src/collect/scrape',
+    'src/query/promql',
+    'src/server/web',
+  ],
+  'src/storage/limits': ['src/actors'],
+  'src/query/usage': ['src/actors', 'src/server/api'],
+  'src/alerts/external': ['src/actors'],
+  'src/server/status': ['src/actors', 'src/server/api'],
   'src/node': [
-    'src/server/access',
-    'src/actors',
+    'src/alerts/external',
     'src/collect/kubernetes',
     'src/collect/pushgateway',
-    'src/server/web',
+    'src/query/usage',
+    'src/server/access',
+    'src/server/status',
+    'src/storage/limits',
   ],
   'src/cli': [
     'src/bulk/migrate',
@@ -132,6 +144,11 @@ export const injectedTimeFolders: readonly string[] = [
   'src/collect/pushgateway',
   'src/collect/staleness',
   'src/actors',
+  'src/collect/kubernetes',
+  'src/storage/limits',
+  'src/query/usage',
+  'src/alerts/external',
+  'src/server/status',
 ];
 
 /** A file's module, or undefined outside the modules (tests of the whole, benches, scripts). */

@@ -1,7 +1,7 @@
 /** A node of release 0.2.0 sends no verdict, so the command derives it. */
 
-import { verdictOf } from '../../node/index.ts';
 import type { ClusterState, ClusterView } from '../../server/api/index.ts';
+import { verdictOf } from '../../server/status/index.ts';
 
 export const withVerdict = (view: ClusterState & Partial<ClusterView>, nowMs: number): ClusterView => ({
   ...view,

@@ -1,4 +1,11 @@
+export { watchDashboards } from './dashboard_config_maps.ts';
+export { withLimits, withNamespaceLabel } from './enforcement.ts';
 export type { ReferenceKind } from './http_settings.ts';
+export { nodeZone } from './node_zone.ts';
+export { References } from './references.ts';
+export { type SelectedObject, type SelectedObjects, watchSelectedObjects } from './selected_objects.ts';
+export { type ExtraKind, type KubernetesFlags, parseLimit } from './settings.ts';
+export { StatefulSetFollower } from './stateful_set.ts';
 export {
   extraOperatorKinds,
   type OperatorKind,

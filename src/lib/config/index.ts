@@ -8,6 +8,7 @@ export {
   decodeYaml,
   type Scope,
 } from './decoder.ts';
+export { digestOf } from './digest.ts';
 export { findPlace, type MapNode, type ScalarNode, type YamlNode } from './document.ts';
 export { ConfigError, type ConfigProblem, formatProblem } from './errors.ts';
 export { decodeFileText } from './file_text.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { Registry } from 'prom-client';
-import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
+import { LocalWorkers, Reports, type WorkerMessage } from '../../actors/index.ts';
 import { alertmanagerConfig } from '../../alerts/alertmanager/testing/config.ts';
 import { SilenceStore } from '../../alerts/state/index.ts';
 import type { KeyedEntry, Member } from '../../cluster/index.ts';
@@ -10,7 +10,6 @@ import { TestInbox, VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from './alertmanager_backend.ts';
 import { type ClusterParts, NodeBackend } from './prometheus_backend.ts';
 import { NodeRemoteBackend } from './remote_backend.ts';
-import { Reports } from './reports.ts';
 
 const signal = new AbortController().signal;
 

@@ -1,4 +1,6 @@
 /** Serves the troubleshooting endpoints from the loaded configuration and the nodes' reports. */
+
+import type { JoinedReport, NodeReport, Reports } from '../../actors/index.ts';
 import { mergeQueryActivity, type QueryActivityReport } from '../../actors/index.ts';
 import { RouteNode } from '../../alerts/alertmanager/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
@@ -6,7 +8,6 @@ import { formatDuration, type Labels, quoteGo } from '../../lib/model/index.ts';
 import type { InspectionBackend, Reply, RoutingBackend } from '../../server/api/index.ts';
 import { mergeUses, type SenderUse } from '../../storage/ingest/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
-import type { JoinedReport, NodeReport, Reports } from './reports.ts';
 import { relabelSteps, scrapePoolYaml } from './scrape_pool_views.ts';
 
 interface InspectedNode {

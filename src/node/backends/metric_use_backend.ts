@@ -1,13 +1,12 @@
 /** Serves /api/v1/status/metric_names_stats from the reports of all nodes, and from this node's rules and dashboards. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Reports } from '../../actors/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
+import type { UseCounts, UseReport } from '../../query/usage/index.ts';
+import { dashboardMetrics, type MetricKey, namedMetrics, useRecords } from '../../query/usage/index.ts';
 import type { MetricUseBackend } from '../../server/api/index.ts';
 import type { DashboardCatalog } from '../../server/web/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
-import { dashboardMetrics, type MetricKey, namedMetrics } from '../metric_use/named_metrics.ts';
-import type { UseCounts, UseReport } from '../metric_use/use_counts.ts';
-import { useRecords } from '../metric_use/use_records.ts';
-import type { Reports } from './reports.ts';
 import { summed, type WorkerCardinality } from './tsdb_status.ts';
 
 /** Each worker reports this many of its largest metrics. */

@@ -1,7 +1,8 @@
 /** The backend of the Prometheus API, served by the actors of this node and its peers. */
 
 import { cpus, hostname } from 'node:os';
-import type { LocalWorkers, QueryOrigin, QueryService, RuleManager } from '../../actors/index.ts';
+import type { LocalWorkers, QueryOrigin, QueryService, Reports, RuleManager } from '../../actors/index.ts';
+import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import type { RuleGroupView } from '../../alerts/rules/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
@@ -27,17 +28,14 @@ import type {
   TargetMetadataFilter,
   TargetsFilter,
 } from '../../server/api/index.ts';
-import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
+import type { ClusterStatus, KnownCluster } from '../../server/status/index.ts';
 import type { FeatureList } from '../flags/feature_list.ts';
 import type { ConfigStatus } from '../own_metrics.ts';
 import type { ClusterRecovery } from '../peers/cluster_recovery.ts';
 import { unreachableInfos } from '../peers/unreachable_nodes.ts';
-import type { ClusterStatus } from '../status/cluster_status.ts';
 import { buildInfo } from '../version.ts';
 import { type ChangingCluster, changeCluster } from './cluster_changes.ts';
-import type { KnownCluster } from './cluster_view.ts';
 import { globalUrl } from './global_url.ts';
-import type { Reports } from './reports.ts';
 import { distinctGroups, missingGroups, rulesPage } from './rules_page.ts';
 import { groupsIn, withLabelsIn } from './scoped_views.ts';
 import {

@@ -10,10 +10,10 @@ import {
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { keptMs, longestRetentionMs } from '../../lib/model/index.ts';
+import { policyInForce } from '../../storage/limits/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { onMemberDeath } from '../peers/dead_members.ts';
-import { policyInForce } from '../policy/policy_agreement.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import type { Admin } from './admin.ts';
 import { type StateServices, stateKeeper } from './transfer_state.ts';

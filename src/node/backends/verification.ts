@@ -1,10 +1,10 @@
 /** Starts a scrub on every node and sums up the workers' progress, for `/api/v1/cluster/verify`. */
 
+import type { Reports } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { errorText } from '../../lib/base/index.ts';
 import type { NodeVerification } from '../../server/api/index.ts';
 import type { ScrubStatus } from '../../storage/replication/index.ts';
-import type { Reports } from './reports.ts';
 
 /** A node's state is the first of these that one of its workers is in. */
 const states = ['running', 'failed', 'idle', 'done'] as const;

@@ -35,7 +35,6 @@ import type { JobPlace, PrometheusConfig } from './config_types.ts';
 export type { TracingConfig } from '../../lib/tracing/index.ts';
 export type {
   AlertingConfig,
-  AlertmanagerEndpointConfig,
   OtlpConfig,
   PrometheusConfig,
   StorageConfig,

@@ -13,6 +13,7 @@ import {
   type Registry,
   type Timer,
 } from '../../lib/base/index.ts';
+import { digestOf } from '../../lib/config/index.ts';
 import {
   type ActorRef,
   type ActorSystem,
@@ -22,7 +23,7 @@ import {
 } from '../../lib/runtime/index.ts';
 import type { ReloadResult } from '../../server/api/index.ts';
 import { KeyPlacement } from '../../storage/shards/index.ts';
-import { type ConfigSummary, differences, digestOf } from './config_summary.ts';
+import { type ConfigSummary, differences } from './config_summary.ts';
 import type { LoadedConfig } from './load_config.ts';
 
 const kind = 'config';

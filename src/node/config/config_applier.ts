@@ -11,18 +11,18 @@ import type {
   TargetAssigner,
   WorkerMessage,
 } from '../../actors/index.ts';
+import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
 import { type ClusterNode, emptyTable } from '../../cluster/index.ts';
 import { withScrapeFeatures } from '../../collect/scrape/settings.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import { compareBytes } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
+import type { QueryLog } from '../../query/usage/index.ts';
+import type { PolicyAgreement } from '../../storage/limits/index.ts';
 import type { Deletions } from '../../storage/replication/index.ts';
-import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';
-import type { PolicyAgreement } from '../policy/policy_agreement.ts';
-import type { QueryLog } from '../query_log.ts';
 import { longestKeptMs, storageSettings } from '../storage/storage_settings.ts';
 import type { PrometheusConfig } from './config.ts';
 import type { LoadedConfig } from './load_config.ts';

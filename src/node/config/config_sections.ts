@@ -1,5 +1,6 @@
 // Decoders of the sections of prometheus.yml that belong to no single module: alerting, storage, tracing, otlp.
 
+import type { AlertmanagerEndpointConfig } from '../../alerts/external/index.ts';
 import {
   checkStaticTargets,
   type DiscoveryConfig,
@@ -18,12 +19,7 @@ import {
 } from '../../lib/config/index.ts';
 import type { TracingConfig } from '../../lib/tracing/index.ts';
 import { headerProblem } from '../../remote/protocol/settings.ts';
-import type {
-  AlertingConfig,
-  AlertmanagerEndpointConfig,
-  OtlpConfig,
-  StorageConfig,
-} from './config_types.ts';
+import type { AlertingConfig, OtlpConfig, StorageConfig } from './config_types.ts';
 
 const { field, newerField, string, bool, float, int, duration, list } = decode;
 

@@ -1,10 +1,10 @@
 /** Digests of a configuration's parts, equal on nodes that keep the same files at different paths, and their comparison. */
 
-import { hash } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import type { AlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import { groupsById, type RuleGroupConfig } from '../../alerts/rules/index.ts';
+import { digestOf } from '../../lib/config/index.ts';
 import type { Access } from '../../server/access/index.ts';
 import type { PrometheusConfig } from './config.ts';
 
@@ -13,8 +13,6 @@ const aliasesMax = 10_000;
 
 type PartKind = 'rule groups' | 'scrape jobs' | 'sections' | 'files';
 export type ConfigSummary = readonly (readonly [kind: PartKind, name: string, digest: string])[];
-
-export const digestOf = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 16);
 
 /** The file's values, without layout or comments, and with paths below its directory made relative. */
 function valuesOf(yaml: string, file: string): Record<string, unknown> {

@@ -1,23 +1,11 @@
 // The whole of prometheus.yml as a value, with each module's sections. Only this module knows them all.
 
+import type { AlertmanagerEndpointConfig } from '../../alerts/external/index.ts';
 import type { DiscoveryConfig } from '../../collect/discovery/index.ts';
 import type { GlobalConfig, ScrapeConfig } from '../../collect/scrape/index.ts';
-import type { HttpClientConfig, RelabelConfig, SigV4Config } from '../../lib/config/index.ts';
+import type { RelabelConfig } from '../../lib/config/index.ts';
 import type { TracingConfig } from '../../lib/tracing/index.ts';
 import type { RemoteReadConfig, RemoteWriteConfig } from '../../remote/protocol/index.ts';
-
-/** One `alerting.alertmanagers` entry. */
-export interface AlertmanagerEndpointConfig {
-  readonly scheme: string;
-  readonly pathPrefix: string;
-  readonly timeoutMs: number;
-  readonly apiVersion: 'v2';
-  readonly httpClientConfig: HttpClientConfig;
-  readonly sigv4: SigV4Config | undefined;
-  readonly serviceDiscoveryConfigs: readonly DiscoveryConfig[];
-  readonly relabelConfigs: readonly RelabelConfig[];
-  readonly alertRelabelConfigs: readonly RelabelConfig[];
-}
 
 export interface AlertingConfig {
   readonly alertRelabelConfigs: readonly RelabelConfig[];

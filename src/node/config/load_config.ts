@@ -2,6 +2,7 @@
 
 import { type AlertmanagerConfig, loadAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import type { RuleGroupConfig } from '../../alerts/rules/index.ts';
+import { digestOf } from '../../lib/config/index.ts';
 import { secretReferenceWarnings } from '../../lib/http/index.ts';
 import { type Access, loadAccess } from '../../server/access/index.ts';
 import { emptyPolicy, type Policy, parsePolicy } from '../../storage/policy/index.ts';
@@ -15,7 +16,7 @@ import {
   type PrometheusConfig,
 } from './config.ts';
 import { ruleFileChecks } from './config_files.ts';
-import { type ConfigSummary, digestOf, summarize } from './config_summary.ts';
+import { type ConfigSummary, summarize } from './config_summary.ts';
 import { checkAgentConfig } from './remote_storage_settings.ts';
 
 export interface ConfigPaths {

@@ -1,12 +1,12 @@
 // What `torchring node` was told on its command line and by its environment, as one typed value. The table of
 // flags is in flag_table.ts, the command line's grammar in cli.ts.
 
+import type { KubernetesFlags } from '../../collect/kubernetes/index.ts';
 import type { AgentFlags } from './agent_flags.ts';
 import type { AlertingFlags } from './alerting_flags.ts';
 import type { ClusterFlags } from './cluster_flags.ts';
 import type { ConfigurationFlags } from './configuration_flags.ts';
 import type { GeneralFlags } from './general_flags.ts';
-import type { KubernetesFlags } from './kubernetes_flags.ts';
 import type { PushgatewayFlags } from './pushgateway_flags.ts';
 import type { QueryFlags } from './query_flags.ts';
 import type { ScrapeFlags } from './scrape_flags.ts';

@@ -1,35 +1,11 @@
-import { extraOperatorKinds } from '../../collect/kubernetes/index.ts';
+import {
+  type ExtraKind,
+  extraOperatorKinds,
+  type KubernetesFlags,
+  parseLimit,
+} from '../../collect/kubernetes/index.ts';
 import { identity, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
-
-type ExtraKind = (typeof extraOperatorKinds)[number];
-const limitNames = [
-  'sampleLimit',
-  'targetLimit',
-  'labelLimit',
-  'labelNameLengthLimit',
-  'labelValueLengthLimit',
-  'keepDroppedTargets',
-  'bodySizeLimit',
-] as const;
-
-export interface KubernetesFlags {
-  /** Empty for in-cluster access. */
-  readonly kubernetesKubeconfig: string;
-  readonly kubernetesNodeName: string;
-  readonly kubernetesStatefulSet: string;
-  readonly operatorEnable: boolean;
-  readonly operatorSelector: string;
-  readonly operatorNamespaceSelector: string;
-  /** Empty for all namespaces. */
-  readonly operatorNamespaces: readonly string[];
-  readonly operatorExtraKinds: readonly ExtraKind[];
-  readonly operatorServiceAccountNamespaces: readonly string[];
-  readonly operatorEnforcedNamespaceLabel: string;
-  readonly operatorUnenforcedNamespaces: readonly string[];
-  readonly operatorEnforcedLimits: readonly string[];
-  readonly operatorDashboardSelector: string;
-}
 
 function namespaces(text: string): string[] {
   const names = text.split(',');
@@ -48,15 +24,6 @@ function extraKinds(text: string): ExtraKind[] {
 function labelName(text: string): string {
   if (/^([a-zA-Z]\w*)?$/.test(text)) return text;
   throw new Error('not a valid label name');
-}
-
-export function parseLimit(text: string): { name: (typeof limitNames)[number]; value: number } {
-  const [, given, digits] = /^(\w+)=([1-9]\d*)$/.exec(text) ?? [];
-  const name = limitNames.find((each) => each === given);
-  if (name !== undefined) return { name, value: Number(digits) };
-  throw new Error(
-    `expected NAME=NUMBER, with a number above 0 and one of the names ${limitNames.join(', ')}`,
-  );
 }
 
 const limits = (text: string): string[] => text.split(',').filter(parseLimit);

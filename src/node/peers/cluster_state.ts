@@ -1,9 +1,9 @@
 /** The cluster state that is sent to the shard workers. */
 
 import { type ClusterNode, type MemberMeta, memberHasVersion, type ShardTable } from '../../cluster/index.ts';
+import { policyInForce } from '../../storage/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
 import type { ClusterState, StreamListeners } from '../../storage/shards/index.ts';
-import { policyInForce } from '../policy/policy_agreement.ts';
 
 export type KnownCluster = Pick<
   ClusterNode,

@@ -2,13 +2,12 @@
 
 import { AlertService, RuleManager, ruleSupportName, ruleSupportProps } from '../../actors/index.ts';
 import { createAlertmanagerMetrics } from '../../alerts/alertmanager/index.ts';
+import type { AlertmanagerEndpoints } from '../../alerts/external/index.ts';
+import { AlertSender, UnsentAlerts } from '../../alerts/external/index.ts';
 import type { PostedAlert } from '../../alerts/rules/index.ts';
 import { capacityProblems, QuorumWatch, SilenceStore } from '../../alerts/state/index.ts';
 import type { ShardFence } from '../../cluster/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
-import { AlertSender } from '../alertmanagers/alert_sender.ts';
-import type { AlertmanagerEndpoints } from '../alertmanagers/alertmanager_endpoints.ts';
-import { UnsentAlerts } from '../shadow/unsent_alerts.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface AlertingServices {

@@ -1,6 +1,7 @@
 /** Wires the backends of the HTTP APIs. They exist before the services do, and respond "unavailable" until then. */
 
 import { ruleGroupKey } from '../../alerts/rules/index.ts';
+import { agreedSection } from '../../storage/limits/index.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from '../backends/alertmanager_backend.ts';
 import { inspectionBackend } from '../backends/inspection_backend.ts';
 import { metricUseBackend, type UsedNode } from '../backends/metric_use_backend.ts';
@@ -13,7 +14,6 @@ import type { LoadedConfig } from '../config/load_config.ts';
 import { featureList } from '../flags/feature_list.ts';
 import { countsSteps } from '../flags/features.ts';
 import { type ConfigStatus, ownMetrics } from '../own_metrics.ts';
-import { agreedSection } from '../policy/policy_agreement.ts';
 import { retentionText } from '../storage/storage_settings.ts';
 import type { NodeContext } from './context.ts';
 import type { NodeServices } from './services.ts';

@@ -9,10 +9,10 @@ import type { OpenPorts } from '../../lib/rpc/index.ts';
 import { ActorSystem, type NodeLink } from '../../lib/runtime/index.ts';
 import { Tracing } from '../../lib/tracing/index.ts';
 import { QueryMetrics } from '../../query/serving/index.ts';
+import { QueryLog } from '../../query/usage/index.ts';
 import type { WebSettings } from '../../server/web/index.ts';
 import type { MoveBudget } from '../../storage/replication/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
-import { QueryLog } from '../query_log.ts';
 import { version } from '../version.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
 

@@ -1,6 +1,7 @@
 /** Wires this node's part of /api/v1/status/queries. */
+
+import type { Reports } from '../../actors/index.ts';
 import { mergeQueryActivity, type QueryService, type RuleManager } from '../../actors/index.ts';
-import type { Reports } from '../backends/reports.ts';
 import type { ClusterContext } from './context.ts';
 
 export function wireInspection(

@@ -1,8 +1,9 @@
 /** Wires the comparison of this node's clock and retention with those of its peers. */
+
+import type { Reports } from '../../actors/index.ts';
+import { ClockMonitor, type ClockReading } from '../../cluster/index.ts';
+import { RetentionMonitor } from '../../storage/limits/index.ts';
 import type { RetentionReport } from '../../storage/shards/index.ts';
-import type { Reports } from '../backends/reports.ts';
-import { ClockMonitor, type ClockReading } from '../clocks/clock_monitor.ts';
-import { RetentionMonitor } from '../storage/retention_monitor.ts';
 import type { ClusterContext } from './context.ts';
 
 /** Every node measures the same first nodes by name, so all reach the same result. */

@@ -1,9 +1,9 @@
 /** Wires the agreement on the policy file, and its series limits. */
+
+import type { Reports } from '../../actors/index.ts';
 import { Problems } from '../../lib/base/index.ts';
+import { PolicyAgreement, SeriesLimitRounds } from '../../storage/limits/index.ts';
 import type { Policy } from '../../storage/policy/index.ts';
-import type { Reports } from '../backends/reports.ts';
-import { PolicyAgreement } from '../policy/policy_agreement.ts';
-import { SeriesLimitRounds } from '../policy/series_limit_rounds.ts';
 import type { ClusterContext } from './context.ts';
 
 export function wirePolicy(context: ClusterContext, reports: Reports): Pick<PolicyAgreement, 'configure'> {

@@ -4,10 +4,11 @@
  */
 
 import type { QueryService } from '../../actors/index.ts';
+import { Reports } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
+import type { ClusterStatus } from '../../server/status/index.ts';
 import { PresentTable } from '../../storage/shards/index.ts';
-import { Reports } from '../backends/reports.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
 import { ClusterRecovery } from '../peers/cluster_recovery.ts';
 import { watchClusterWarnings } from '../peers/cluster_warnings.ts';
@@ -15,7 +16,6 @@ import { onMemberDeath } from '../peers/dead_members.ts';
 import { ClusterTransport } from '../peers/node_transport.ts';
 import { peerHandlers } from '../peers/peer_handlers.ts';
 import { releaseOwnership } from '../peers/release_ownership.ts';
-import type { ClusterStatus } from '../status/cluster_status.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';

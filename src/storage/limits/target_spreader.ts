@@ -1,11 +1,10 @@
 /** Commits a placement rule for the job of a target that is much larger than the others. A rule stays, so that it cannot flap. */
-import type { LargeTarget } from '../../actors/index.ts';
+import type { LargeTarget, Reports } from '../../actors/index.ts';
 import { neverMs, putJson } from '../../alerts/state/index.ts';
 import { type ClusterNode, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import { compileScope } from '../../lib/model/index.ts';
 import type { Policy } from '../../storage/policy/index.ts';
-import type { Reports } from '../backends/reports.ts';
 import { policyInForce } from './policy_agreement.ts';
 
 const intervalMs = 15_000;

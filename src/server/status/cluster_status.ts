@@ -1,13 +1,13 @@
 /** Gathers what the verdict is derived from, for `/api/v1/cluster` and for the status metrics. */
 
+import type { Reports } from '../../actors/index.ts';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { type Clock, delay, type Problem } from '../../lib/base/index.ts';
 import type { ClusterState, ClusterView, Verdict } from '../../server/api/index.ts';
 import type { MoveReport } from '../../storage/replication/index.ts';
 import { type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
-import { clusterView, type KnownCluster } from '../backends/cluster_view.ts';
-import { withProgress } from '../backends/movements.ts';
-import type { Reports } from '../backends/reports.ts';
+import { clusterView, type KnownCluster } from './cluster_view.ts';
+import { withProgress } from './movements.ts';
 import { verdictOf } from './verdict.ts';
 
 /** How long to wait for the senders' transfer progress. */

@@ -6,7 +6,7 @@ import {
   watchKubernetes,
 } from '../../collect/discovery/index.ts';
 import type { DashboardCatalog } from '../../server/web/index.ts';
-import type { KubernetesFlags } from '../flags/kubernetes_flags.ts';
+import type { KubernetesFlags } from './settings.ts';
 
 type ConfigMap = KubernetesObject & { readonly data?: Readonly<Record<string, string>> };
 

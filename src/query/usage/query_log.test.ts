@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Registry } from 'prom-client';
-import type { QueryRecord } from '../actors/index.ts';
-import { silentLogger, systemClock } from '../lib/base/index.ts';
-import { QueryMetrics } from '../query/serving/index.ts';
+import type { QueryRecord } from '../../actors/index.ts';
+import { silentLogger, systemClock } from '../../lib/base/index.ts';
+import { QueryMetrics } from '../serving/index.ts';
 import { QueryLog } from './query_log.ts';
 
 const timings = {

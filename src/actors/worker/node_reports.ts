@@ -2,9 +2,12 @@
  * Reports that are collected per node rather than per shard: targets, metadata, rules. Each node returns a JSON list;
  * the requesting node merges them, and names the nodes that did not respond.
  */
-import type { LocalWorkers, ReportFilter, ReportKind, RuleManager } from '../../actors/index.ts';
+
 import type { ClusterNode } from '../../cluster/index.ts';
 import { CodedError, errorText, type Problem } from '../../lib/base/index.ts';
+import type { LocalWorkers } from '../control/local_workers.ts';
+import type { RuleManager } from '../rules/rule_manager.ts';
+import type { ReportFilter, ReportKind } from './messages.ts';
 
 export const reportPrefix = 'report.';
 const reportDeadlineMs = 5_000;

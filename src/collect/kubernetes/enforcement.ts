@@ -1,10 +1,10 @@
 /** The operator's enforced namespace label and enforced limits, which keep one namespace's objects from affecting others. */
 
-import type { Translation } from '../../collect/kubernetes/index.ts';
 import { Matcher } from '../../lib/model/index.ts';
 import { type ParserOptions, parseExpr, printExpr, selectorsOf } from '../../query/promql/language.ts';
-import { parseLimit } from '../flags/kubernetes_flags.ts';
-import type { ObjectConfig } from './object_config.ts';
+import type { ScrapeConfig } from '../scrape/settings.ts';
+import { parseLimit } from './settings.ts';
+import type { Translation } from './translate.ts';
 
 type Json = Record<string, unknown>;
 
@@ -45,7 +45,10 @@ export function withNamespaceLabel(
 }
 
 /** An object can lower a limit, but neither raise nor remove it. */
-export function withLimits(config: ObjectConfig, limits: readonly string[]): ObjectConfig {
+export function withLimits<Config extends { readonly scrapeConfigs: readonly ScrapeConfig[] }>(
+  config: Config,
+  limits: readonly string[],
+): Config {
   const scrapeConfigs = config.scrapeConfigs.map((job) => {
     const limited = { ...job };
     for (const { name, value } of limits.map(parseLimit)) {

@@ -5,9 +5,9 @@ import {
   kubernetesAccess,
   watchKubernetes,
 } from '../../collect/discovery/index.ts';
-import { extraOperatorKinds, type OperatorKind, operatorKinds } from '../../collect/kubernetes/index.ts';
 import { compareBytes } from '../../lib/model/index.ts';
-import type { KubernetesFlags } from '../flags/kubernetes_flags.ts';
+import type { KubernetesFlags } from './settings.ts';
+import { extraOperatorKinds, type OperatorKind, operatorKinds } from './translate.ts';
 
 export interface SelectedObject {
   /** `KIND/NAMESPACE/NAME` */

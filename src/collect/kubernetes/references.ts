@@ -1,7 +1,7 @@
 /** Caches the Secrets and ConfigMaps that objects refer to. They are polled by name, so `get` is the only permission needed. */
 
-import type { ReferenceKind } from '../../collect/kubernetes/index.ts';
 import { errorText } from '../../lib/base/index.ts';
+import type { ReferenceKind } from './http_settings.ts';
 
 type Data = ReadonlyMap<string, string>;
 /** Rejects with an error that has the HTTP `status`, if there was a response. */

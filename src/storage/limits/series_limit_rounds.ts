@@ -1,11 +1,10 @@
 /** While the policy has series limits: gives them to this node's workers and, on the leader, divides them among all workers. */
 import { isDeepStrictEqual } from 'node:util';
-import type { LocalWorkers, QuotaReport } from '../../actors/index.ts';
+import type { LocalWorkers, QuotaReport, Reports } from '../../actors/index.ts';
 import { neverMs, putJson, readJson } from '../../alerts/state/index.ts';
 import { type ClusterNode, isLiving } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import type { SeriesLimit } from '../../lib/model/index.ts';
-import type { Reports } from '../backends/reports.ts';
 import { areComplete, fullGroupsOf, grantsFor } from './allowances.ts';
 import { policyInForce } from './policy_agreement.ts';
 

@@ -13,6 +13,7 @@ import {
   type Problem,
   type Timer,
 } from '../../lib/base/index.ts';
+import { digestOf } from '../../lib/config/index.ts';
 import {
   type ChangedPolicy,
   changeTo,
@@ -21,7 +22,6 @@ import {
   isUndone,
   type Policy,
 } from '../../storage/policy/index.ts';
-import { digestOf } from '../config/config_summary.ts';
 
 const inForceKey = 'in-force';
 const votePrefix = 'node/';

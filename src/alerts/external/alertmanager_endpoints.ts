@@ -10,7 +10,7 @@ import { Relabeler } from '../../collect/scrape/settings.ts';
 import { errorText, Gauge, predecessors, type Registry } from '../../lib/base/index.ts';
 import { fromFlat, LabelsBuilder } from '../../lib/model/index.ts';
 import type { ActorSystem } from '../../lib/runtime/index.ts';
-import type { AlertmanagerEndpointConfig } from '../config/config_types.ts';
+import type { AlertmanagerEndpointConfig } from './endpoint_config.ts';
 import { withSigV4 } from './signed_client.ts';
 
 /** Targets and their common labels, each as names and values in turn. */

@@ -7,12 +7,15 @@ import {
   kubernetesAccess,
 } from '../../collect/discovery/index.ts';
 import { errorText } from '../../lib/base/index.ts';
-import type { NodeFlags } from '../flags/flags.ts';
+import type { KubernetesFlags } from './settings.ts';
 
 const deadlineMs = 10_000;
 
 /** Never rejects: monitoring has to start while the API server is down. */
-export async function nodeZone(flags: NodeFlags, deps: DiscoveryDeps): Promise<string> {
+export async function nodeZone(
+  flags: KubernetesFlags & { readonly nodeZone: string },
+  deps: DiscoveryDeps,
+): Promise<string> {
   if (flags.nodeZone !== '' || flags.kubernetesNodeName === '') return flags.nodeZone;
   const client = new KubernetesClient(kubernetesAccess(flags.kubernetesKubeconfig), deps);
   try {

@@ -11,21 +11,24 @@ import {
 import {
   type OperatorKind,
   operatorKinds,
+  References,
+  type SelectedObject,
+  type SelectedObjects,
   type Translation,
   translate,
+  watchDashboards,
+  watchSelectedObjects,
+  withLimits,
+  withNamespaceLabel,
 } from '../../collect/kubernetes/index.ts';
 import { delay, errorText, Gauge, type Problem, Problems, type Timer } from '../../lib/base/index.ts';
+import { digestOf } from '../../lib/config/index.ts';
 import type { DashboardCatalog } from '../../server/web/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
-import { digestOf } from '../config/config_summary.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { NodeContext } from '../wiring/context.ts';
-import { watchDashboards } from './dashboard_config_maps.ts';
-import { withLimits, withNamespaceLabel } from './enforcement.ts';
 import { decodeObject, type ObjectConfig, rejectionReason, withObjects } from './object_config.ts';
-import { References } from './references.ts';
-import { type SelectedObject, type SelectedObjects, watchSelectedObjects } from './selected_objects.ts';
 
 /** Changes that arrive together, as from one `helm install`, are applied together. */
 const batchMs = 500;

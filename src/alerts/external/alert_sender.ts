@@ -17,8 +17,8 @@ import {
 } from '../../lib/base/index.ts';
 import { shownUrl } from '../../lib/http/index.ts';
 import { Labels, LabelsBuilder } from '../../lib/model/index.ts';
-import type { UnsentAlerts } from '../shadow/unsent_alerts.ts';
 import type { AlertmanagerEndpoints, AlertReceiver } from './alertmanager_endpoints.ts';
+import type { UnsentAlerts } from './unsent_alerts.ts';
 
 /** Maximum number of alerts in flight over all Alertmanagers; further ones are dropped. */
 const underWayMax = 10_000;

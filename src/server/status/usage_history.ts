@@ -1,7 +1,7 @@
 /** How busy and how full this node is, with a short history. It is kept in memory, so it needs no scrape job. */
 import { statfs } from 'node:fs/promises';
-import type { LocalWorkers } from '../actors/index.ts';
-import { type Clock, errorText, type Logger, type Registry, type Timer } from '../lib/base/index.ts';
+import type { LocalWorkers } from '../../actors/index.ts';
+import { type Clock, errorText, type Logger, type Registry, type Timer } from '../../lib/base/index.ts';
 
 const intervalMs = 15_000;
 const pointsMax = 120;

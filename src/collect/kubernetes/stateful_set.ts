@@ -2,29 +2,37 @@
 
 import type { ClusterNode } from '../../cluster/index.ts';
 import {
+  type DiscoveryDeps,
   type KubernetesObject,
   kubernetesAccess,
   ownNamespace,
   type WatchedObjects,
   watchKubernetes,
 } from '../../collect/discovery/index.ts';
-import { delay, type Timer } from '../../lib/base/index.ts';
-import type { NodeContext } from '../wiring/context.ts';
+import { type Clock, delay, type Logger, type Timer } from '../../lib/base/index.ts';
 import { Scaling, type StatefulSetSpec } from './scaling.ts';
+import type { KubernetesFlags } from './settings.ts';
 
 const stepMs = 1_000;
 /** A drain cannot progress without a leader. The node's data then stays on its volume. */
 const leaderlessMsMax = 60_000;
 
+interface Context {
+  readonly flags: KubernetesFlags;
+  readonly discoveryDeps: DiscoveryDeps;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
 export class StatefulSetFollower {
-  readonly #context: NodeContext;
+  readonly #context: Context;
   readonly #cluster: ClusterNode;
   readonly #scaling: Scaling;
   readonly #stop = new AbortController();
   #watch: WatchedObjects<KubernetesObject & { readonly spec: StatefulSetSpec }> | undefined;
   #timer: Timer | undefined;
 
-  constructor(context: NodeContext, cluster: ClusterNode, restart: () => void) {
+  constructor(context: Context, cluster: ClusterNode, restart: () => void) {
     this.#context = context;
     this.#cluster = cluster;
     this.#scaling = new Scaling({

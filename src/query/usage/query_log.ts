@@ -5,9 +5,9 @@
  */
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
-import type { QueryRecord } from '../actors/index.ts';
-import { type Clock, CodedError, errorText, type Logger } from '../lib/base/index.ts';
-import type { QueryMetrics } from '../query/serving/index.ts';
+import type { QueryRecord } from '../../actors/index.ts';
+import { type Clock, CodedError, errorText, type Logger } from '../../lib/base/index.ts';
+import type { QueryMetrics } from '../serving/index.ts';
 
 /** Bytes that may wait for the disk; further lines are lost, and counted. */
 const waitingBytesMax = 16 * 1024 * 1024;

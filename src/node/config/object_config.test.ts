@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type OperatorKind, translate } from '../../collect/kubernetes/index.ts';
+import {
+  type OperatorKind,
+  translate,
+  withLimits,
+  withNamespaceLabel,
+} from '../../collect/kubernetes/index.ts';
 import { populateTarget } from '../../collect/scrape/settings.ts';
 import { LabelsBuilder } from '../../lib/model/index.ts';
 import { parsePrometheusConfig } from '../config/config.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
-import { withLimits, withNamespaceLabel } from './enforcement.ts';
 import { decodeObject, rejectionReason } from './object_config.ts';
 
 const files = parsePrometheusConfig('', { file: 'prometheus.yml' });

@@ -1,0 +1,7 @@
+export { ClusterStatus } from './cluster_status.ts';
+export { clusterView, type KnownCluster } from './cluster_view.ts';
+export { InSyncProbe } from './in_sync.ts';
+export { StallWatch } from './stall_watch.ts';
+export { registerStatusMetrics } from './status_metrics.ts';
+export { UsageHistory } from './usage_history.ts';
+export { verdictOf } from './verdict.ts';
