@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { postJson, startWebhook } from '../../test/alerting/webhook.ts';
-import { until } from '../../test/harness/api.ts';
 import { nodeWords } from '../../test/harness/node.ts';
 import { skipWithoutPeers } from '../../test/peers/programs.ts';
 import type { Figure } from '../figure.ts';
@@ -34,10 +34,13 @@ async function postAll(url: string, startsAt: string): Promise<void> {
     endsAt,
   }));
   for (let at = 0; at < alerts; at += alertsPerPost)
-    await until('alerts are accepted', 60_000, () =>
-      postJson(`${url}/api/v2/alerts`, all.slice(at, at + alertsPerPost)).catch(
-        (error: unknown) => void process.stderr.write(`Retrying: ${error}\n`),
-      ),
+    await until(
+      'alerts are accepted',
+      () =>
+        postJson(`${url}/api/v2/alerts`, all.slice(at, at + alertsPerPost)).catch(
+          (error: unknown) => void process.stderr.write(`Retrying: ${error}\n`),
+        ),
+      { intervalMs: 100 },
     );
 }
 
@@ -87,7 +90,10 @@ async function measure(
     await sleep(settleMs);
     const [idle, startsAt] = [program.usage(), new Date().toISOString()];
     await postAll(program.url, startsAt);
-    await until(`${name} notifies every alert`, 180_000, async () => paged.size === alerts || undefined);
+    await until(`${name} notifies every alert`, async () => paged.size === alerts || undefined, {
+      withinMs: 180_000,
+      intervalMs: 100,
+    });
     const notified = program.usage();
     for (let i = 0; i < renewals; i++) await Promise.all([postAll(program.url, startsAt), sleep(renewalMs)]);
     return { idle, notified, end: program.usage() };

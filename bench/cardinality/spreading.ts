@@ -5,7 +5,9 @@
  *
  * TORCHRING_BENCH_SERIES gives another number of series, and `TORCHRING_BENCH_ROWS=change` leaves out the wait.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { Figure } from '../figure.ts';
 import { scrapeIntervalMs } from '../peers/scrape_cost.ts';
 import { hasRow, SideBySide } from '../peers/side_by_side.ts';
@@ -50,10 +52,7 @@ function longestGap({ requestsMs }: LargeTarget, fromMs: number, when: string): 
   return { figure: `longest gap of other targets ${when}`, value: Math.max(...gaps) / 1000, unit: 's' };
 }
 
-async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + deadlineMs; !(await isSo()); await sleep(2000))
-    if (performance.now() > endMs) throw new Error(`not within ${deadlineMs / 1000} s: ${what}`);
-}
+const slowly = { withinMs: deadlineMs, intervalMs: 2000 };
 
 async function* measure(url: string, target: LargeTarget, series: number): AsyncGenerator<Figure> {
   const api = async (path: string) => JSON.parse(await (await fetch(`${url}/api/v1/${path}`)).text());
@@ -70,6 +69,7 @@ async function* measure(url: string, target: LargeTarget, series: number): Async
   await until(
     'the target is spread',
     async () => (await shares()).filter((share) => share > 0.85).length === nodes,
+    slowly,
   );
   yield { figure: 'time until spread', value: Math.round((performance.now() - beganMs) / 1000), unit: 's' };
   await sleep(2 * scrapeIntervalMs);
@@ -85,7 +85,7 @@ async function* measure(url: string, target: LargeTarget, series: number): Async
   yield longestGap(target, queriedMs, 'during it');
   yield { figure: 'largest head', value: Math.max(...(await shares())), unit: 'of a share' };
   if (!hasRow('flush')) return;
-  await until('the heads are even', async () => Math.max(...(await shares())) <= shareMax);
+  await until('the heads are even', async () => Math.max(...(await shares())) <= shareMax, slowly);
   yield { figure: 'time until even', value: Math.round((performance.now() - beganMs) / 1000), unit: 's' };
   await sleep(30_000);
   yield { figure: 'largest head then', value: Math.max(...(await shares())), unit: 'of a share' };

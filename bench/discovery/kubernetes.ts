@@ -4,9 +4,9 @@
  * TORCHRING_BENCH_TARGETS gives another number of pods.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { PodApi } from '../../test/discovery/pod_api.ts';
 import { serveProvider } from '../../test/discovery/provider.ts';
-import { until } from '../../test/harness/api.ts';
 import type { Cleanup } from '../../test/harness/nodes.ts';
 import type { Figure } from '../figure.ts';
 import { prometheus } from '../peers/peer.ts';
@@ -72,8 +72,8 @@ async function measure(context: Cleanup): Promise<Figure[]> {
   const allScraped = (): Promise<unknown> =>
     until(
       'all new pods are scraped',
-      150_000,
       async () => delaysMs.size === servers.length * createdMs.size || undefined,
+      { intervalMs: 100 },
     );
   const apiServer = await serveProvider(context, api.handle);
   const servers = await start(context, apiServer);

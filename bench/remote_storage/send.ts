@@ -10,8 +10,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, peersDirectory } from '../../src/lib/base/testing/peer.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
-import { until } from '../../test/harness/api.ts';
 import { metricSum } from '../../test/remote_storage/receivers.ts';
 import type { Figure } from '../figure.ts';
 import { type PeerProcess, singleNode, startMeasured, startProcess } from '../peers/process.ts';
@@ -80,13 +80,17 @@ async function cost(server: Server, load: readonly Round[], destination?: object
       await Promise.all(bodies.map((body) => push(peer, body)));
       pushed += samples;
       if ((round + 1) % roundsPerWait > 0) continue;
-      await until(`${server} sends`, 120_000, async () => {
-        const sent = await metricSum(peer.url, 'prometheus_remote_storage_samples_total');
-        // The last batch waits for its deadline.
-        if (destination === undefined || sent > pushed - series) return true;
-        await new Promise((resolve) => setTimeout(resolve, 1000));
-        return undefined;
-      });
+      await until(
+        `${server} sends`,
+        async () => {
+          const sent = await metricSum(peer.url, 'prometheus_remote_storage_samples_total');
+          // The last batch waits for its deadline.
+          if (destination === undefined || sent > pushed - series) return true;
+          await new Promise((resolve) => setTimeout(resolve, 1000));
+          return undefined;
+        },
+        { intervalMs: 100 },
+      );
     }
     return ((peer.usage().cpuSeconds - before.cpuSeconds) * 1e6) / (pushed - before.pushed);
   } finally {

@@ -5,12 +5,11 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { AlertDeliveryView } from '../../src/alerts/alertmanager/delivery_view.ts';
 import type { HistoryRecord } from '../../src/alerts/state/history.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { ProcessCluster } from '../scenario/process_cluster.ts';
 import { silence } from './incidents.ts';
 import { postJson, startWebhook } from './webhook.ts';
 
-const withinMs = 120_000;
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
 const paged: string[] = [];
 let webhook: Awaited<ReturnType<typeof startWebhook>>;
@@ -64,9 +63,9 @@ after(async () => {
 });
 
 test('every group fires once, and the API shows it under the local path', async () => {
-  await until('30 pages', withinMs, async () => new Set(paged).size === 30 || undefined);
+  await until('30 pages', async () => new Set(paged).size === 30 || undefined);
   assert.equal(paged.length, 30);
-  const groups = await until('a complete list of rules', withinMs, async () => {
+  const groups = await until('a complete list of rules', async () => {
     const { data, warnings } = await get<{ data: { groups: { file: string }[] }; warnings?: string[] }>(
       1,
       '/api/v1/rules',
@@ -87,7 +86,7 @@ test('each alert says why it has or has not paged', async () => {
     ids.map((id) => ({ labels: { alertname: 'Posted', id } })),
   );
   for (const id of ids) {
-    const delivery = await until(`the state of ${id}`, withinMs, async () => {
+    const delivery = await until(`the state of ${id}`, async () => {
       const [view] = await get<AlertDeliveryView[]>(
         1,
         `/alertmanager/api/v2/alerts/delivery?filter=id="${id}"`,
@@ -115,10 +114,9 @@ test('a reload of one node is reported with the groups that are not running, unt
     /node-1 +reloaded.*\nnode-2 +failed .*partial_data must be "hold" or "evaluate"/,
   );
   assert.equal(partial.code, 1);
-  await until('the metric', withinMs, hasMismatch(1));
+  await until('the metric', hasMismatch(1));
   await until(
     'the status line',
-    withinMs,
     async () =>
       /rule groups \[g\d\d[^\]]*\] are missing on node-2 and are not running/.exec(
         (await cli('status')).text,
@@ -127,20 +125,19 @@ test('a reload of one node is reported with the groups that are not running, unt
   assert.ok(cluster.nodes[1]?.logLines().some((line) => /WARN.*different configurations/.test(line)));
   cluster.writeFiles('node-2', { 'rules.yml': rules(42) });
   assert.equal((await cli('reload')).code, 0);
-  await until('agreement', withinMs, hasMismatch(0));
-  await until('the new groups page', withinMs, async () => new Set(paged).size === 43 || undefined);
+  await until('agreement', hasMismatch(0));
+  await until('the new groups page', async () => new Set(paged).size === 43 || undefined);
 });
 
 test('every node serves the history of delivered and failed notifications', async () => {
   for (const index of [0, 1]) {
     const history = (query: string): Promise<HistoryRecord[]> =>
       get(index, `/alertmanager/api/v2/notifications?${query}`);
-    const failed = await until('a failure', withinMs, async () => (await history('outcome=failed'))[0]);
+    const failed = await until('a failure', async () => (await history('outcome=failed'))[0]);
     assert.deepEqual([failed.receiver, failed.groupLabels], ['broken', { id: 'failing' }]);
     assert.match(failed.error ?? '', /503/);
     await until(
       'a record of every page',
-      withinMs,
       async () => (await history('receiver=pager')).length === paged.length || undefined,
     );
     const newest = await history('receiver=pager&limit=1');

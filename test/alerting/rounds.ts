@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '../../src/lib/base/index.ts';
 import { pick } from '../../src/lib/base/testing/pick.ts';
-import { cluster as clusterView, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster as clusterView } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
 import type { SeparateNetworks } from '../replication/network.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
@@ -54,8 +55,10 @@ class Rounds {
   async run(): Promise<void> {
     const incidents = this.#incidents;
     await this.#healed();
-    await until('the silence', withinMs, () =>
-      postJson(`${this.#healthyUrl}/alertmanager/api/v2/silences`, silence(Date.now())),
+    await until(
+      'the silence',
+      () => postJson(`${this.#healthyUrl}/alertmanager/api/v2/silences`, silence(Date.now())),
+      { withinMs },
     );
     const driving = this.#drive();
     try {
@@ -93,25 +96,33 @@ class Rounds {
   }
 
   #allNotified(): Promise<boolean> {
-    return until('every notification', withinMs, async () => {
-      const { outstanding } = this.#incidents;
-      if (outstanding.length > 0) throw new Error(outstanding.join(', '));
-      return true;
-    });
+    return until(
+      'every notification',
+      async () => {
+        const { outstanding } = this.#incidents;
+        if (outstanding.length > 0) throw new Error(outstanding.join(', '));
+        return true;
+      },
+      { withinMs },
+    );
   }
 
   /** Resolves with the leader once all nodes follow it and every shard has two replicas in sync. */
   #healed(): Promise<ProcessNode> {
-    return until('a healthy cluster', withinMs, async () => {
-      const views = await Promise.all(this.#nodes.map(({ url }) => clusterView(url)));
-      const isHealthy = views.every(
-        ({ leader, shards }) =>
-          leader === views[0]?.leader &&
-          shards.length > 0 &&
-          shards.every(({ inSync, holders }) => inSync.length === 2 && holders.length === 1),
-      );
-      return isHealthy ? this.#nodes.find(({ id }) => id === views[0]?.leader) : undefined;
-    });
+    return until(
+      'a healthy cluster',
+      async () => {
+        const views = await Promise.all(this.#nodes.map(({ url }) => clusterView(url)));
+        const isHealthy = views.every(
+          ({ leader, shards }) =>
+            leader === views[0]?.leader &&
+            shards.length > 0 &&
+            shards.every(({ inSync, holders }) => inSync.length === 2 && holders.length === 1),
+        );
+        return isHealthy ? this.#nodes.find(({ id }) => id === views[0]?.leader) : undefined;
+      },
+      { withinMs },
+    );
   }
 
   async #inflict(fault: Fault, node: ProcessNode): Promise<void> {
@@ -166,8 +177,10 @@ class Rounds {
     const added = this.#cluster.addNode();
     this.#victim = added;
     this.#nodes.push(added);
-    await until(`${added.id} owns shards`, withinMs, async () =>
-      (await clusterView(added.url)).shards.find(({ owner }) => owner === added.id),
+    await until(
+      `${added.id} owns shards`,
+      async () => (await clusterView(added.url)).shards.find(({ owner }) => owner === added.id),
+      { withinMs },
     );
     await this.#healed();
     await this.#drain(added);
@@ -178,16 +191,21 @@ class Rounds {
 
   async #drain(node: ProcessNode): Promise<void> {
     await this.#change('drain', node);
-    await until(`${node.id} is drained`, withinMs, async () =>
-      (await clusterView(this.#healthyUrl)).members.find(
-        ({ id, status }) => id === node.id && status === 'drained',
-      ),
+    await until(
+      `${node.id} is drained`,
+      async () =>
+        (await clusterView(this.#healthyUrl)).members.find(
+          ({ id, status }) => id === node.id && status === 'drained',
+        ),
+      { withinMs },
     );
   }
 
   async #change(action: string, { id }: ProcessNode): Promise<void> {
-    await until(`${action} ${id}`, withinMs, () =>
-      postJson(`${this.#healthyUrl}/api/v1/cluster/${action}?id=${id}`, {}),
+    await until(
+      `${action} ${id}`,
+      () => postJson(`${this.#healthyUrl}/api/v1/cluster/${action}?id=${id}`, {}),
+      { withinMs },
     );
   }
 }

@@ -3,21 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runCluster } from '../../src/cli/cluster_command.ts';
 import { reportFigure } from '../../src/lib/base/testing/measure.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { ClusterAction, ClusterView } from '../../src/server/api/index.ts';
-import { query, until } from '../harness/api.ts';
+import { query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { killLeaders } from './leader_kills.ts';
 import { addSelfScraping, startSettled, viewOf } from './self_scraping.ts';
 
-const startDeadlineMs = 120_000;
-const noticeDeadlineMs = 60_000;
-
 /** Runs a test with a settled cluster of `count` nodes; shows their logs when it fails. */
 async function withCluster(count: number, run: (cluster: TestNodes) => Promise<void>): Promise<void> {
   const cluster = new TestNodes();
   try {
-    await startSettled(await addSelfScraping(cluster, count), startDeadlineMs);
+    await startSettled(await addSelfScraping(cluster, count));
     await run(cluster);
   } catch (error) {
     process.stderr.write(`${cluster.logs()}\n`);
@@ -34,7 +32,7 @@ const join = (cluster: TestNodes, seed: TestNode, flag: string): Promise<TestNod
   });
 
 function seen(node: TestNode, what: string, isSo: (view: ClusterView) => boolean): Promise<ClusterView> {
-  return until(`${node.name} sees ${what}`, noticeDeadlineMs, async () => {
+  return until(`${node.name} sees ${what}`, async () => {
     const view = await viewOf(node);
     return view !== undefined && isSo(view) ? view : undefined;
   });
@@ -60,11 +58,7 @@ test('a node with another secret or cluster name can neither join nor read', () 
     ];
     for (const stranger of strangers) {
       // Both sides say so, each in a line of its own.
-      await until(
-        `${stranger.name} is told`,
-        noticeDeadlineMs,
-        async () => /refused/.test(stranger.logTail()) || undefined,
-      );
+      await until(`${stranger.name} is told`, async () => /refused/.test(stranger.logTail()) || undefined);
       const view = await seen(stranger, 'itself', ({ members }) => members.length > 0);
       assert.deepEqual(
         view.members.map(({ id }) => id),
@@ -95,7 +89,7 @@ test('when one of two nodes dies, the other reports no quorum and scrapes everyt
     const frozen = await seen(first, 'no majority', (view) => view.frozen);
     assert.equal(frozen.leader, null);
     const nowSeconds = Date.now() / 1000;
-    await until('both targets are scraped after that', noticeDeadlineMs, async () => {
+    await until('both targets are scraped after that', async () => {
       return (await scrapedSince(first, nowSeconds)) === 2 || undefined;
     });
     second.start();

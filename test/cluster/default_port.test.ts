@@ -5,7 +5,8 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
-import { query, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { query } from '../harness/api.ts';
 import { Child } from '../harness/child.ts';
 import { currentProgram } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
@@ -92,7 +93,7 @@ test('a taken port names its flag, but a node that notifies nobody starts withou
   const node = new Child('node', words, `${nodes.directory}/node.log`);
   node.start();
   try {
-    await until('ready', 90_000, async () => (await fetch('http://127.0.0.1:9090/-/ready')).ok || undefined);
+    await until('ready', async () => (await fetch('http://127.0.0.1:9090/-/ready')).ok || undefined);
     assert.match(node.logTail(), /The Alertmanager port is taken; starting without it/);
   } finally {
     await node.kill();

@@ -1,12 +1,11 @@
 /** Kills the leader again and again, and measures how long the others are without one and of two minds about the table. */
-import { until } from '../harness/api.ts';
+
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { TestNode } from '../harness/node.ts';
 import { agreedTable, untilSettled } from './self_scraping.ts';
 
 const lookMs = 50;
 const roundDeadlineMs = 60_000;
-/** For the killed node to start, on a machine that is busy with others. */
-const returnDeadlineMs = 180_000;
 
 /** Milliseconds, of one killed leader. */
 export interface KillRound {
@@ -35,7 +34,7 @@ export async function killLeaders(
     results.push(result);
     onRound(result);
     leader.start();
-    await untilSettled(nodes, returnDeadlineMs);
+    await untilSettled(nodes);
   }
   return results;
 }
@@ -50,7 +49,7 @@ function heardOfLeaderMs(node: TestNode, killed: string, sinceMs: number): numbe
 }
 
 function leaderOf(nodes: readonly TestNode[]): Promise<TestNode> {
-  return until('a leader that all know', roundDeadlineMs, async () => {
+  return until('a leader that all know', async () => {
     const seen = await agreedTable(nodes);
     return nodes.find(({ name }) => name === seen?.leader);
   });

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { until } from '../harness/api.ts';
-import { waitMs } from '../harness/child.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { currentProgram } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 
@@ -15,7 +14,7 @@ test('a reload fails while the nodes have different policies', async (context) =
   }));
   await Promise.all(nodes.map((node) => node.restart()));
   const first = nodes[0] ?? assert.fail();
-  await until('a leader', waitMs, async () => (await first.view()).leader ?? undefined);
+  await until('a leader', async () => (await first.view()).leader ?? undefined);
   const reload = () =>
     spawnSync(process.execPath, [currentProgram, 'cluster', 'reload', `--url=${first.url}`], {
       encoding: 'utf8',

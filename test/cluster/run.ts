@@ -4,7 +4,6 @@ import { TestNodes } from '../harness/nodes.ts';
 import { type KillRound, killLeaders } from './leader_kills.ts';
 import { addSelfScraping, startSettled } from './self_scraping.ts';
 
-const startDeadlineMs = 120_000;
 /** Promised: a leader within this, half of the times within the median, and one table so long after it. */
 const leaderMsMax = 5_000;
 const leaderMsMedian = 2_000;
@@ -34,7 +33,7 @@ function summarize(
 async function run(): Promise<boolean> {
   const cluster = new TestNodes();
   try {
-    await startSettled(await addSelfScraping(cluster, nodes), startDeadlineMs);
+    await startSettled(await addSelfScraping(cluster, nodes));
     const done = await killLeaders(cluster.all, rounds, ({ killed, leaderMs, tableMs, takenOverMs }) => {
       print(
         `${killed}: leader ${shown(leaderMs)}, one table ${shown(tableMs)} later, taken over ${shown(takenOverMs)}`,

@@ -1,6 +1,7 @@
 /** A cluster whose nodes scrape each other, for tests of membership and placement. */
+
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { ClusterView } from '../../src/server/api/index.ts';
-import { until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import type { TestNodes } from '../harness/nodes.ts';
 
@@ -35,15 +36,15 @@ export async function agreedTable(nodes: readonly TestNode[]): Promise<ClusterVi
 }
 
 /** Waits until these nodes, and no others, own shards, by one table that all of them know. */
-export async function untilSettled(nodes: readonly TestNode[], withinMs: number): Promise<void> {
+export async function untilSettled(nodes: readonly TestNode[]): Promise<void> {
   const ids = nodes.map(({ name }) => name).sort();
-  await until(`${ids.join(', ')} share the shards`, withinMs, async () => {
+  await until(`${ids.join(', ')} share the shards`, async () => {
     const owners = new Set((await agreedTable(nodes))?.shards.map(({ owner }) => owner));
     return [...owners].sort().join() === ids.join() || undefined;
   });
 }
 
-export function startSettled(nodes: readonly TestNode[], withinMs: number): Promise<void> {
+export function startSettled(nodes: readonly TestNode[]): Promise<void> {
   for (const node of nodes) node.start();
-  return untilSettled(nodes, withinMs);
+  return untilSettled(nodes);
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Child } from '../harness/child.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { readDashboard, replayDashboard, replayDataSource } from './grafana.ts';
@@ -82,7 +82,7 @@ test('every dashboard query returns data', { skip: process.platform !== 'linux' 
 
   const url = nodes[0]?.url ?? '';
   for (const name of ['kubernetes', 'hosts', 'machine', 'torchring']) {
-    assert.ok((await until(name, 90_000, () => replayDashboard(url, readDashboard(name)))) > 10);
+    assert.ok((await until(name, () => replayDashboard(url, readDashboard(name)))) > 10);
   }
   await replayDataSource(url);
 

@@ -1,6 +1,8 @@
 /** Sends the requests that Grafana's Prometheus and Alertmanager data sources make for the provisioned dashboards. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { waitMs } from '../../src/lib/base/testing/until.ts';
 
 export interface Dashboard {
   readonly uid: string;
@@ -35,7 +37,7 @@ async function request<T>(
   parameters: Record<string, string> = {},
 ): Promise<T> {
   const form = new URLSearchParams(parameters);
-  const signal = AbortSignal.timeout(30_000);
+  const signal = AbortSignal.timeout(waitMs);
   const response = await (method === 'GET'
     ? fetch(`${url}?${form}`, { signal })
     : fetch(url, { method, body: form, signal }));

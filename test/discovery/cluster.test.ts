@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { TestNode } from '../harness/node.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from '../peers/compare.ts';
@@ -12,10 +12,8 @@ import { targetsPage } from '../peers/targets.ts';
 import { PodApi } from './pod_api.ts';
 import { serveProvider } from './provider.ts';
 
-const deadlineMs = 90_000;
-
 function hasSeries({ url }: TestNode, query: string, count: number): Promise<unknown> {
-  return until(`${count} series for ${query}`, deadlineMs, async () => {
+  return until(`${count} series for ${query}`, async () => {
     const { result } = (await api(url, 'query', { query })).data as { result: unknown[] };
     return result.length === count || undefined;
   });
@@ -74,11 +72,11 @@ test('jobs share a watch that fails over, and each node scrapes the containers o
   const dropped = async ({ url }: TestNode): Promise<number> => (await targetsPage(url)).dropped.length;
   for (const node of nodes) {
     await hasSeries(node, `value{torchring_host="${hostname()}"}`, 9);
-    await until('all pods', deadlineMs, async () => (await dropped(node)) === 1200 || undefined);
+    await until('all pods', async () => (await dropped(node)) === 1200 || undefined);
   }
-  await until('a single watch', deadlineMs, async () => pods.watches.size === 1 || undefined);
+  await until('a single watch', async () => pods.watches.size === 1 || undefined);
   pods.put('idle-0', port, { changed: 'yes' });
-  const owner = await until('the discovering node', deadlineMs, async () => {
+  const owner = await until('the discovering node', async () => {
     const pages = await Promise.all(nodes.map(async ({ url }) => (await fetch(`${url}/metrics`)).text()));
     return nodes[pages.findIndex((page) => /kubernetes_events_total\{.*"update"/.test(page))];
   });
@@ -89,7 +87,6 @@ test('jobs share a watch that fails over, and each node scrapes the containers o
   assert.ok(survivor);
   await until(
     'the problem',
-    deadlineMs,
     async () => JSON.stringify(await api(survivor.url, 'cluster')).includes('discovery_failed') || undefined,
   );
   assert.equal(await dropped(survivor), 1200);

@@ -2,13 +2,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { query, targets, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { query, targets } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { PodApi } from './pod_api.ts';
 import { serveProvider } from './provider.ts';
 
-const deadlineMs = 60_000;
 const monitor = {
   metadata: { name: 'pods', namespace: 'default' },
   spec: {
@@ -23,8 +23,8 @@ const monitor = {
 };
 
 async function allScrapedSince({ url }: TestNode, sinceMs: number): Promise<void> {
-  await until('42 active targets', deadlineMs, async () => (await targets(url)).length === 42 || undefined);
-  await until('a scrape of each', deadlineMs, async () => {
+  await until('42 active targets', async () => (await targets(url)).length === 42 || undefined);
+  await until('a scrape of each', async () => {
     const { data } = await query(url, `timestamp(value) > ${sinceMs / 1000}`);
     return data.result.length === 42 || undefined;
   });
@@ -77,11 +77,7 @@ test('a node that starts takes http_sd targets and operator resources from its p
   for (const node of nodes) {
     await node.stop();
     last = await node.restart();
-    await until(
-      'the node is in sync',
-      deadlineMs,
-      async () => (await fetch(`${last.url}/-/in-sync`)).ok || undefined,
-    );
+    await until('the node is in sync', async () => (await fetch(`${last.url}/-/in-sync`)).ok || undefined);
   }
   await allScrapedSince(last, Date.now());
 });

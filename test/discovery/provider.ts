@@ -1,4 +1,5 @@
 /** Loopback servers that stand in for providers, and mechanisms that run against them in real time. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -10,7 +11,8 @@ import { type DiscoveryConfig, discoverySections } from '../../src/collect/disco
 import { createDiscoveryMetrics } from '../../src/collect/discovery/metrics.ts';
 import { createDiscovery } from '../../src/collect/discovery/registry.ts';
 import { groupTargets } from '../../src/collect/discovery/testing/running.ts';
-import { delay, Registry, seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
+import { Registry, seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { decode, decodeYaml } from '../../src/lib/config/index.ts';
 
 export interface ProviderRequest {
@@ -71,10 +73,9 @@ export function runProvider(context: TestContext, mechanism: string, settings: o
         .map(({ code, message }) => `${code}: ${message}`)
         .join('\n'),
     async until(condition) {
-      for (let polls = 0; !condition(); polls++) {
-        assert.ok(polls < 3_000, `timed out: ${condition} ${provider.problems()}`);
-        await delay(systemClock, 10);
-      }
+      await until(String(condition), condition).catch((error) =>
+        assert.fail(`${error} ${provider.problems()}`),
+      );
     },
   };
   const stop = new AbortController();

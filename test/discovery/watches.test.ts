@@ -7,8 +7,8 @@ import { test } from 'node:test';
 import { kubernetesSd } from '../../src/collect/discovery/config/kubernetes.ts';
 import { createKubernetesDiscovery } from '../../src/collect/discovery/kubernetes/discovery.ts';
 import { RunningDiscovery } from '../../src/collect/discovery/testing/running.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { firstIdentity } from '../../src/lib/http/testing/identities.ts';
-import { until } from '../harness/api.ts';
 import { testDirectory } from '../harness/nodes.ts';
 import { PodApi } from './pod_api.ts';
 import { runProvider, serveProvider } from './provider.ts';
@@ -181,5 +181,5 @@ test('a request that hangs fails at its deadline', async (context) => {
   await received.promise;
   assert.equal(await failures(), 0);
   running.ring();
-  await until('a failure', 30_000, async () => (await failures()) === 1 || undefined);
+  await until('a failure', async () => (await failures()) === 1 || undefined);
 });

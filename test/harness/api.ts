@@ -1,7 +1,5 @@
 /** The HTTP API as a test uses it: typed as far as the tests read it, every call with a deadline. */
-import { AssertionError } from 'node:assert/strict';
-
-const requestTimeoutMs = 10_000;
+import { until, waitMs } from '../../src/lib/base/testing/until.ts';
 
 export interface VectorSample {
   readonly metric: Readonly<Record<string, string>>;
@@ -65,7 +63,7 @@ export interface Received {
 }
 
 async function getJson<T>(url: string): Promise<T> {
-  const response = await fetch(url, { signal: AbortSignal.timeout(requestTimeoutMs) });
+  const response = await fetch(url, { signal: AbortSignal.timeout(waitMs) });
   return (await response.json()) as T;
 }
 
@@ -92,37 +90,12 @@ export function received(companionUrl: string): Promise<readonly Received[]> {
 }
 
 /**
- * Repeats `look` until it gives something; fails with what it saw last, and at once when
- * an assertion in `look` does. Polls, since the subject is another process.
- */
-export async function until<T>(
-  what: string,
-  withinMs: number,
-  look: () => Promise<T | undefined>,
-  intervalMs = 100,
-): Promise<T> {
-  const deadlineMs = performance.now() + withinMs;
-  for (;;) {
-    let last = 'nothing';
-    try {
-      const seen = await look();
-      if (seen !== undefined) return seen;
-    } catch (error) {
-      if (error instanceof AssertionError) throw error;
-      last = String(error);
-    }
-    if (performance.now() > deadlineMs) throw new Error(`not within ${withinMs} ms: ${what} (last: ${last})`);
-    await new Promise((resolve) => setTimeout(resolve, intervalMs));
-  }
-}
-
-/**
  * Returns the present time in seconds, once queries at that time have their final result. A sample has the time at which
  * its scrape began, and is stored any time later. A target's scrapes follow each other, so a later `up` proves that it is.
  */
-export async function settledTime(base: string, withinMs = 60_000): Promise<number> {
+export async function settledTime(base: string): Promise<number> {
   const atSeconds = Date.now() / 1000;
-  await until('a later scrape of every target', withinMs, async () => {
+  await until('a later scrape of every target', async () => {
     const { data, warnings } = await query(base, `min(timestamp(up)) > ${atSeconds}`);
     return warnings === undefined && data.result.length > 0 ? true : undefined;
   });

@@ -2,11 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
-import { until } from './api.ts';
+import { until, waitMs } from '../../src/lib/base/testing/until.ts';
 
-/** Generous: the machine may be busy. */
-export const waitMs = 90_000;
-const stopDeadlineMs = 20_000;
 const logTailLines = 60;
 
 export interface ChildOptions {
@@ -65,11 +62,11 @@ export class Child {
 
   /** SIGKILL; resolves when the process is gone. */
   async kill(): Promise<void> {
-    await this.#end('SIGKILL', stopDeadlineMs);
+    await this.#end('SIGKILL', waitMs);
   }
 
   /** SIGTERM; resolves with the exit code, and rejects if the process does not end in time. */
-  stop(withinMs: number = stopDeadlineMs): Promise<number | null> {
+  stop(withinMs: number = waitMs): Promise<number | null> {
     return this.#end('SIGTERM', withinMs);
   }
 
@@ -147,7 +144,7 @@ export class Server extends Child {
     intervalMs?: number,
   ): Promise<void> {
     try {
-      await until(`${this.name}: ${what}`, withinMs, async () => (await holds()) || undefined, intervalMs);
+      await until(`${this.name}: ${what}`, holds, { withinMs, intervalMs });
     } catch (cause) {
       throw new Error(`${String(cause)}\n${this.logTail()}`, { cause });
     }

@@ -4,8 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from './api.ts';
-import { waitMs } from './child.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { type NodeSpec, portsPerNode, TestNode } from './node.ts';
 
 /** Registers cleanup: a test context, or a script that runs the callbacks when it is done. */
@@ -113,7 +112,7 @@ export async function startCluster(
   const spec = { ...sharedSpec(configFile, flags), within };
   const nodes = await new TestNodes(context).addCluster(count, () => spec);
   await Promise.all(nodes.map((node) => node.restart()));
-  await until('every node knows the same leader', waitMs, async () => {
+  await until('every node knows the same leader', async () => {
     const views = await Promise.all(nodes.map((node) => node.view()));
     const leader = views[0]?.leader ?? null;
     return (leader !== null && views.every((view) => view.leader === leader)) || undefined;

@@ -10,8 +10,6 @@ import type { TestNode } from '../harness/node.ts';
 import { startNode } from '../harness/nodes.ts';
 import { type Probes, startProbing } from './probe_thread.ts';
 
-const testTimeoutMs = 120_000;
-
 interface Json {
   readonly status: string;
   readonly data: unknown;
@@ -37,9 +35,7 @@ async function json(node: TestNode, path: string, init?: RequestInit): Promise<J
 const labels = (name: string, i: number): Labels =>
   Labels.fromRecord({ __name__: name, job: `job-${i % 7}`, instance: `host-${i}`, path: `/a/${i}` });
 
-test('deletions hold at once, and a node starts from a snapshot', {
-  timeout: testTimeoutMs,
-}, async (context) => {
+test('deletions hold at once, and a node starts from a snapshot', async (context) => {
   const node = await startNode(context, ['--web.enable-admin-api']);
   const nowMs = Date.now();
   await write(node, (batch) => {
@@ -63,7 +59,7 @@ test('deletions hold at once, and a node starts from a snapshot', {
   await write(copy, (batch) => batch.add(labels('kept', 0), nowMs + 1000, 1));
 });
 
-test('counts of what is in memory are those of the data', { timeout: testTimeoutMs }, async (context) => {
+test('counts of what is in memory are those of the data', async (context) => {
   const node = await startNode(context);
   const nowMs = Date.now();
   await write(node, (batch) => {
@@ -112,9 +108,7 @@ function assertProbed({ times, latestTimer }: Probes): void {
   );
 }
 
-test('big answers come whole in every encoding, and no health probe waits for them', {
-  timeout: testTimeoutMs,
-}, async (context) => {
+test('big answers come whole in every encoding, and no health probe waits for them', async (context) => {
   const node = await startNode(context);
   const startMs = Date.now() - 600_000;
   for (let part = 0; part < 10; part++) {
@@ -140,7 +134,7 @@ test('big answers come whole in every encoding, and no health probe waits for th
   assert.ok(size > 20_000_000, `${size} bytes`);
 });
 
-test('no health probe waits for what is heavy to compute', { timeout: testTimeoutMs }, async (context) => {
+test('no health probe waits for what is heavy to compute', async (context) => {
   const node = await startNode(context);
   const startMs = Date.now() - 600_000;
   for (let part = 0; part < 10; part++) {

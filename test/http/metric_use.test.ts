@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 
 const sizes = {
@@ -53,7 +53,7 @@ test('unused metrics are listed by size, and use is counted across nodes and res
       )
       .join(' ');
   };
-  await until('the target is scraped', 60_000, async () =>
+  await until('the target is scraped', async () =>
     (await stats('match_pattern=large')) === 'app_large/3/0' ? true : undefined,
   );
 
@@ -74,7 +74,7 @@ test('unused metrics are listed by size, and use is counted across nodes and res
 
   await b.stop();
   await b.restart();
-  await until('the restarted node reports its counts', 60_000, async () =>
+  await until('the restarted node reports its counts', async () =>
     (await stats('match_pattern=federated|matched|queried')) === used ? true : undefined,
   );
 });

@@ -7,8 +7,6 @@ import { message, text } from '../../src/collect/scrape/testing/proto_writer.ts'
 import { encodeOtlp } from '../../src/remote/protocol/otlp/testing/encode.ts';
 import { startNode } from '../harness/nodes.ts';
 
-const testTimeoutMs = 60_000;
-
 /** Wire type 1, written by hand: OTLP's times and numbers are fixed64. */
 function fixed64(field: number, write: (view: DataView) => void): Uint8Array {
   const view = new DataView(new ArrayBuffer(9));
@@ -49,9 +47,7 @@ function jsonRequest(nanoseconds: bigint): string {
   return JSON.stringify({ resourceMetrics: [{ resource: { attributes }, scopeMetrics: [{ metrics }] }] });
 }
 
-test('OTLP metrics by protobuf and JSON, compressed or not, are series of their service', {
-  timeout: testTimeoutMs,
-}, async (context) => {
+test('OTLP metrics by protobuf and JSON, compressed or not, are series of their service', async (context) => {
   const node = await startNode(context, ['--web.enable-otlp-receiver']);
   const nowMs = Date.now();
   const nanoseconds = BigInt(nowMs) * 1_000_000n;
@@ -94,9 +90,7 @@ test('OTLP metrics by protobuf and JSON, compressed or not, are series of their 
   assert.deepEqual(await find('count({job="till"})'), ['{} 5']);
 });
 
-test('the sender is told of dropped deltas, and an overtaken batch does not fail on target_info', {
-  timeout: testTimeoutMs,
-}, async (context) => {
+test('the sender is told of dropped deltas, and an overtaken batch does not fail on target_info', async (context) => {
   const node = await startNode(context, ['--web.enable-otlp-receiver']);
   const nowMs = Date.now();
   const attributes = ['service.name', 'cloud.region'].map((key) => ({ key, value: { stringValue: 'x' } }));

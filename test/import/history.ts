@@ -14,6 +14,7 @@ import {
 } from '../../src/bulk/migrate/testing/raw_samples.ts';
 import { ByteReader, seededRandom } from '../../src/lib/base/index.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import {
   FloatHistogram,
   Labels,
@@ -23,7 +24,6 @@ import {
 } from '../../src/lib/model/index.ts';
 import { RemoteWriteDecoder, snappyCompress, snappyUncompress } from '../../src/remote/protocol/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
-import { until } from '../harness/api.ts';
 import type { Server } from '../harness/child.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';
 import { startReal } from '../peers/programs.ts';
@@ -103,7 +103,7 @@ export async function writeHistory(context: Cleanup, options: HistoryOptions): P
     }
     await write(batch.finish());
     if (fromMs === startMs + 4 * hourMs) await write(outOfOrder([startMs + hourMs, startMs + 2 * hourMs]));
-    await until('the head is compacted', 60_000, async () => {
+    await until('the head is compacted', async () => {
       const minMs = await ownMetric(prometheus, 'prometheus_tsdb_head_min_time');
       return (
         (await ownMetric(prometheus, 'prometheus_tsdb_head_max_time')) - minMs <= 3 * hourMs || undefined

@@ -14,7 +14,7 @@ import {
   type RawSamples,
   sampleCount,
 } from '../../src/bulk/migrate/testing/raw_samples.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from '../peers/compare.ts';
 import { realTool, skipWithoutPeers } from '../peers/programs.ts';
@@ -70,7 +70,7 @@ test('history moves from Prometheus into a cluster and out again', {
   const imported = async (from: string, jobs = 'app|custom') =>
     filtered(await readRaw(from, jobs), (_, timeMs) => timeMs < beganMs);
   const isScrapedAfter = (timeMs: number) =>
-    until('a scrape', 60_000, async () => {
+    until('a scrape', async () => {
       const { data } = await api(second.url, 'query', {
         query: `timestamp(requests_total == 5) and timestamp(requests_total) > ${timeMs / 1000}`,
       });

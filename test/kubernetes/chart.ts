@@ -7,8 +7,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { isDeepStrictEqual, promisify } from 'node:util';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { ClusterView } from '../../src/server/api/index.ts';
-import { type Received, until } from '../harness/api.ts';
+import type { Received } from '../harness/api.ts';
 
 const waitMs = 240_000;
 const [repository, tag] = (process.argv[2] ?? '').split(':');
@@ -71,13 +72,16 @@ async function api<T>(path: string): Promise<T> {
   return ((await response.json()) as { data: T }).data;
 }
 
-async function eventually(what: string, read: () => Promise<unknown>, expected: unknown): Promise<void> {
-  await until(what, waitMs, async () => {
-    const actual = await read().catch(String);
-    if (isDeepStrictEqual(actual, expected)) return true;
-    await new Promise((resolve) => setTimeout(resolve, 2_000));
-    throw new Error(JSON.stringify(actual));
-  });
+async function expectEqual(what: string, read: () => Promise<unknown>, expected: unknown): Promise<void> {
+  await until(
+    what,
+    async () => {
+      const actual = await read().catch(String);
+      if (isDeepStrictEqual(actual, expected)) return true;
+      throw new Error(JSON.stringify(actual));
+    },
+    { withinMs: waitMs, intervalMs: 2_000 },
+  );
 }
 
 const valuesOf = async (query: string, time = ''): Promise<string[]> =>
@@ -85,10 +89,10 @@ const valuesOf = async (query: string, time = ''): Promise<string[]> =>
     await api<{ result: { value: [number, string] }[] }>(`query?${new URLSearchParams({ query, time })}`)
   ).result.map(({ value }) => value[1]);
 const expectValue = (query: string, value: number) =>
-  eventually(query, () => valuesOf(query), [String(value)]);
+  expectEqual(query, () => valuesOf(query), [String(value)]);
 const members = async () => (await api<ClusterView>('cluster')).members;
 const expectMembers = (count: number) =>
-  eventually(
+  expectEqual(
     `${count} active members`,
     async () =>
       (await members())
@@ -120,7 +124,7 @@ async function install(): Promise<void> {
   await assert.rejects(helm({ replicaCount: 3 }), /replicaCount/);
   await helm({ replicas: 4 });
   for (const name of ['torchring-0', 'torchring-1', 'torchring-2'])
-    await eventually(`${name} runs`, async () => /Node started/.test(await kubectl('logs', name)), true);
+    await expectEqual(`${name} runs`, async () => /Node started/.test(await kubectl('logs', name)), true);
   await helm();
   await expectMembers(3);
   await expectValue('sum(up{job="torchring"})', 3);
@@ -174,7 +178,7 @@ async function pageOnceForEachFault(): Promise<void> {
       .filter(({ namespace }) => namespace === 'shop')
       .map(({ alertname, pod, job_name, deployment }) => `${alertname} ${pod ?? job_name ?? deployment}`)
       .sort();
-  await eventually('the pages', read, [
+  await expectEqual('the pages', read, [
     'ContainerOOMKilled oom',
     'JobFailed failing',
     'PodCrashLooping crash',
@@ -196,15 +200,15 @@ async function scale(): Promise<void> {
   await expectMembers(3);
   const replicas = async () =>
     new Set((await api<ClusterView>('cluster')).shards.flatMap(({ inSync }) => inSync)).size;
-  await eventually('every node has shards again', replicas, 3);
+  await expectEqual('every node has shards again', replicas, 3);
   // A scale-down that is reverted while the pod is still terminating.
   const uid = await field('pod/torchring-2', '.metadata.uid');
   await kubectl('scale', 'statefulset/torchring', '--replicas=2');
-  await eventually('the node drains', async () => (await members())[2]?.status !== 'active', true);
+  await expectEqual('the node drains', async () => (await members())[2]?.status !== 'active', true);
   await kubectl('scale', 'statefulset/torchring', '--replicas=3');
-  await eventually('a new pod', async () => (await field('pod/torchring-2', '.metadata.uid')) !== uid, true);
+  await expectEqual('a new pod', async () => (await field('pod/torchring-2', '.metadata.uid')) !== uid, true);
   await expectMembers(3);
-  await eventually('the node has shards again', replicas, 3);
+  await expectEqual('the node has shards again', replicas, 3);
 }
 
 /** A pod that is added without Helm has the settings of a cluster of one, and must still join. */

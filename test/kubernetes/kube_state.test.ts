@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Child } from '../harness/child.ts';
 import { testDirectory } from '../harness/nodes.ts';
 import { serveFakeApi } from './fake_api.ts';
@@ -18,7 +18,7 @@ test('the kube-state exporter fails until it has all objects, follows changes, a
   exporter.start();
   t.after(() => exporter.kill());
   const expect = (status: number, pattern: RegExp): Promise<string> =>
-    until(`${status} with ${pattern}`, 60_000, async () => {
+    until(`${status} with ${pattern}`, async () => {
       const response = await fetch(`http://127.0.0.1:${port}/metrics`);
       const text = await response.text();
       return response.status === status && pattern.test(text) ? text : undefined;

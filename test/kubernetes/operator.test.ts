@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { parse } from 'yaml';
+import { until, waitMs } from '../../src/lib/base/testing/until.ts';
 import { serveProvider } from '../discovery/provider.ts';
-import { query, until } from '../harness/api.ts';
+import { query } from '../harness/api.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { serveFakeApi } from './fake_api.ts';
 
-const waitMs = 90_000;
 /** kube-prometheus' `manifests/`, or its ServiceMonitors and PrometheusRules alone. */
 const manifests = process.env['TORCHRING_KUBE_PROMETHEUS_DIR'];
 
@@ -78,7 +78,7 @@ test('objects scrape with the service account, page their own receiver, and add 
       '--operator.dashboard-selector=grafana_dashboard',
     ],
   );
-  assert.equal(JSON.parse(await until('a page', waitMs, async () => page)).receiver, 'monitoring/web/r');
+  assert.equal(JSON.parse(await until('a page', async () => page)).receiver, 'monitoring/web/r');
   const { result } = (await query(url, '{__name__=~"orders|ALERTS"}')).data;
   assert.deepEqual(new Set(result.map(({ metric }) => metric['namespace'])), new Set(['monitoring']));
   assert.match(await text('/api/v1/cluster'), /ScrapeConfig\/shop\/web is skipped/);
@@ -86,7 +86,6 @@ test('objects scrape with the service account, page their own receiver, and add 
   api.emit('scrapeconfigs', 'DELETED', object('monitoring', scrape));
   await until(
     'the job is gone',
-    waitMs,
     async () => !/scrapeConfig/.test(await text('/api/v1/scrape_pools')) || undefined,
   );
 });
@@ -107,12 +106,16 @@ test('all monitors and rules of kube-prometheus are accepted, and every rule is 
     [],
   );
   assert.doesNotMatch(await text('/api/v1/cluster'), /operator_object_invalid/);
-  await until('every rule is healthy', 3 * waitMs, async () => {
-    const groups: { rules: { name: string; health: string }[] }[] = JSON.parse(await text('/api/v1/rules'))
-      .data.groups;
-    const unhealthy = groups.flatMap(({ rules }) => rules).filter(({ health }) => health !== 'ok');
-    if (groups.length === groupCount && unhealthy.length === 0) return true;
-    await new Promise((resolve) => setTimeout(resolve, 1_000));
-    throw new Error(`${groups.length} groups; ${JSON.stringify(unhealthy[0])}`);
-  });
+  await until(
+    'every rule is healthy',
+    async () => {
+      const groups: { rules: { name: string; health: string }[] }[] = JSON.parse(await text('/api/v1/rules'))
+        .data.groups;
+      const unhealthy = groups.flatMap(({ rules }) => rules).filter(({ health }) => health !== 'ok');
+      if (groups.length === groupCount && unhealthy.length === 0) return true;
+      await new Promise((resolve) => setTimeout(resolve, 1_000));
+      throw new Error(`${groups.length} groups; ${JSON.stringify(unhealthy[0])}`);
+    },
+    { withinMs: 3 * waitMs },
+  );
 });

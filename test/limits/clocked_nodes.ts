@@ -7,13 +7,13 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Labels, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
-import { query, until } from '../harness/api.ts';
+import { query } from '../harness/api.ts';
 import type { NodeSpec, TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 
-export const deadlineMs = 90_000;
 export const hourMs = 3_600_000;
 export const dayMs: number = 24 * hourMs;
 const targetCount = 12;
@@ -75,7 +75,6 @@ export class ClockedNode {
     const fresh = (name: string): string => `count(timestamp(${name}) > ${sinceSeconds})`;
     await until(
       'all targets and rules store samples',
-      deadlineMs,
       async () =>
         (await this.value(`${fresh('scraped')} + ${fresh('recorded')}`, offsetMs)) ===
           targetCount + groupCount || undefined,

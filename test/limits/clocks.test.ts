@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { query, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { query } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
-import { countMonth, createNodes, dayMs, deadlineMs, hourMs, samples, writeMonth } from './clocked_nodes.ts';
+import { countMonth, createNodes, dayMs, hourMs, samples, writeMonth } from './clocked_nodes.ts';
 
 const retention = '--storage.tsdb.retention.time=35d';
 
@@ -41,7 +42,6 @@ test('in a cluster, a wrong clock and uneven retention are reported and cost no 
   const untilProblems = (pattern: RegExp): Promise<true> =>
     until(
       `the clock problems match ${pattern}`,
-      deadlineMs,
       async () => pattern.test((await good.problems('clock_offset')).join('\n')) || undefined,
     );
 
@@ -61,22 +61,18 @@ test('in a cluster, a wrong clock and uneven retention are reported and cost no 
 
   await outlier.start('--storage.tsdb.retention.time=10d');
   for (const { url } of nodes) {
-    await until(
-      'a query of the expired range has a warning, and a recent one has none',
-      deadlineMs,
-      async () => {
-        const [old, recent] = await Promise.all([
-          query(url, countMonth),
-          query(url, 'count_over_time(daily[5d])'),
-        ]);
-        return (/retention on node n1/.test(`${old.warnings}`) && recent.warnings === undefined) || undefined;
-      },
-    );
+    await until('a query of the expired range has a warning, and a recent one has none', async () => {
+      const [old, recent] = await Promise.all([
+        query(url, countMonth),
+        query(url, 'count_over_time(daily[5d])'),
+      ]);
+      return (/retention on node n1/.test(`${old.warnings}`) && recent.warnings === undefined) || undefined;
+    });
   }
 
   await outlier.start(retention);
   for (const { url } of nodes) {
-    await until('the corrected node has its samples back', deadlineMs, async () => {
+    await until('the corrected node has its samples back', async () => {
       const { data, warnings } = await query(url, countMonth);
       return (data.result[0]?.value[1] === '1200' && warnings === undefined) || undefined;
     });

@@ -6,10 +6,10 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
-import { until } from '../harness/api.ts';
 import { write } from '../replication/client.ts';
-import { type ClockedNode, createNodes, deadlineMs } from './clocked_nodes.ts';
+import { type ClockedNode, createNodes } from './clocked_nodes.ts';
 
 const rules = `groups:
   - name: g
@@ -43,7 +43,7 @@ async function serve(context: TestContext, bodies: Record<string, string>): Prom
 }
 
 async function untilListed({ url }: ClockedNode, path: string, pattern: RegExp): Promise<void> {
-  await until(`${path} matches ${pattern}`, deadlineMs, async () => {
+  await until(`${path} matches ${pattern}`, async () => {
     const text = await (await fetch(`${url}/api/v1/${path}`)).text();
     return pattern.test(text.replaceAll('\\"', "'")) || undefined;
   });
@@ -62,11 +62,7 @@ test('near the memory limit an explosion is refused and shown, and alerts on oth
 
   bodies.shop += 'errors{code="500"} 1\n';
   bodies.api += 'errors{code="500"} 1\n';
-  await until(
-    'both alerts fire',
-    deadlineMs,
-    async () => (await node.value('count(ALERTS)')) === 2 || undefined,
-  );
+  await until('both alerts fire', async () => (await node.value('count(ALERTS)')) === 2 || undefined);
   assert.equal(await node.value('sum(up)'), 2);
   assert.equal(await node.metric('torchring_node_problem{code="series_refused",severity="error"}'), 1);
 

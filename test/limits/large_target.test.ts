@@ -6,11 +6,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 
 const series = 60_000;
-const deadlineMs = 120_000;
 
 test('a large target is spread, results stay exact, and the rule outlasts a restart until the policy ends it', async (context) => {
   const body = Array.from(
@@ -46,9 +45,9 @@ test('a large target is spread, results stay exact, and the rule outlasts a rest
       .map(({ job, labels, settled }: Record<string, unknown>) => `${job} [${labels}] ${settled}`)
       .join();
 
-  await until('the target is scraped', deadlineMs, async () => (await sum()) === 2 * series || undefined);
+  await until('the target is scraped', async () => (await sum()) === 2 * series || undefined);
   const sums = new Set<number>();
-  await until('every node has a part of the series', deadlineMs, async () => {
+  await until('every node has a part of the series', async () => {
     sums.add(await sum());
     const usage: { series: number }[] = await api('status/nodes');
     return (usage.length === 3 && usage.every((node) => node.series > series / 2)) || undefined;
@@ -59,17 +58,13 @@ test('a large target is spread, results stay exact, and the rule outlasts a rest
   const { mixedUntil } = (await api('cluster')).placement[0];
   await Promise.all(nodes.map((node) => node.kill()));
   nodes = await Promise.all(nodes.map((node) => node.restart()));
-  await until('the result is whole again', deadlineMs, async () => (await sum()) === 2 * series || undefined);
+  await until('the result is whole again', async () => (await sum()) === 2 * series || undefined);
   assert.deepEqual((await api('cluster')).placement, [
     { job: 'gateway', labels: ['path'], settled: true, mixedUntil },
   ]);
 
   writeFileSync(policy, 'spread_large_targets: false');
   for (const node of nodes) await fetch(`${node.url}/-/reload`, { method: 'POST' });
-  await until(
-    'the rule is removed',
-    deadlineMs,
-    async () => (await rules()) === 'gateway [] true' || undefined,
-  );
+  await until('the rule is removed', async () => (await rules()) === 'gateway [] true' || undefined);
   assert.equal(await sum(), 2 * series);
 });

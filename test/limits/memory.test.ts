@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { reportFigure } from '../../src/lib/base/testing/measure.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { write } from '../replication/client.ts';
-import { type ClockedNode, createNodes, deadlineMs, samples } from './clocked_nodes.ts';
+import { type ClockedNode, createNodes, samples } from './clocked_nodes.ts';
 
 const options = { skip: process.platform !== 'linux' && 'reads /proc' };
 
@@ -55,13 +55,13 @@ test(
     // A collection can take the node below its thresholds again, so the flood goes on until all three are seen together.
     await until(
       'new series and heavy queries are refused, and the problem is listed',
-      3 * deadlineMs,
       async () => {
         if ((await write(node.url, samples(`flood_${round++}`, [Date.now()], 10_000))) !== 400)
           return undefined;
         const isRefused = /^422 .*close to its memory limit/.test(await rangeQuery(node, 'x', startMs));
         return (isRefused && /260 MiB/.test((await node.problems('memory_pressure')).join())) || undefined;
       },
+      { withinMs: 270_000 },
     );
     assert.equal(await write(node.url, samples('x', [Date.now()], 2000)), 204);
     await node.untilRecording();

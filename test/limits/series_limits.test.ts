@@ -6,12 +6,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
-import { query, until } from '../harness/api.ts';
+import { query } from '../harness/api.ts';
 import { startCluster, startJoiner, testDirectory } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
-
-const deadlineMs = 90_000;
 
 async function startTeams(context: TestContext, workers: number) {
   // Team "wide" has nine targets, and team "deep" one, which needs more than its worker's share.
@@ -47,11 +46,7 @@ async function startTeams(context: TestContext, workers: number) {
   const count = async (selector: string) =>
     Number((await query(url, `count(${selector})`)).data?.result[0]?.value[1] ?? 0);
   const reaches = async (selector: string, least: number, most: number) => {
-    await until(
-      `${selector} has ${least} series`,
-      deadlineMs,
-      async () => (await count(selector)) >= least || undefined,
-    );
+    await until(`${selector} has ${least} series`, async () => (await count(selector)) >= least || undefined);
     const found = await count(selector);
     assert.ok(found <= most, `${selector} has ${found} series`);
   };

@@ -8,6 +8,7 @@ import type { WorkerMessage } from '../../src/actors/index.ts';
 import { controlName, controlProps, LocalWorkers, type Peers, workerName } from '../../src/actors/index.ts';
 import { seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { checkedPipe, type Pipe } from '../../src/lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../src/lib/runtime/index.ts';
@@ -128,15 +129,6 @@ function tell(
       worker.tell({ type: 'cluster', state: { self, table: { version, shards }, live, listeners } });
 }
 
-async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  for (
-    const endMs = performance.now() + 30_000;
-    !(await isSo());
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  )
-    assert.ok(performance.now() < endMs, 'timed out');
-}
-
 /** Each worker of each node owns some shards. */
 const inTurn = (shard: number): string => (shard % 4 < 2 ? 'a' : 'b');
 
@@ -169,7 +161,7 @@ for (const [name, portsOf] of Object.entries(announced))
     const [a, b] = nodes;
     [a.other, b.other] = [b, a];
     tell(nodes, 1, inTurn, { isAlone: true });
-    await until(() => nodes.every(({ ports }) => !ports.includes(0)));
+    await until('every worker listens', () => nodes.every(({ ports }) => !ports.includes(0)));
     tell(nodes, 1, inTurn, { portsOf, isAlone: true });
     assert.equal(await a.streams(), 0, 'streams are opened on first use');
     tell(nodes, 2, inTurn, { portsOf });
@@ -184,7 +176,7 @@ for (const [name, portsOf] of Object.entries(announced))
     };
     assert.ok((await writeAtBoth()) > 0, 'the first requests do not wait for a connection');
     const isDirect = portsOf(a).some((port) => a.ports.includes(port));
-    if (isDirect) await until(async () => (await writeAtBoth()) === 0);
+    if (isDirect) await until('no write is relayed', async () => (await writeAtBoth()) === 0);
     else assert.ok((await writeAtBoth()) > 0);
     // Worker 0 writes to both workers of b, and each worker replicates to its counterpart.
     assert.equal(await a.streams(), isDirect ? 3 : 0);

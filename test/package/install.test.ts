@@ -20,7 +20,7 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePortRange, freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 
 const checkout = fileURLToPath(new URL('../../', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'torchring-package-'));
@@ -28,7 +28,6 @@ const source = join(root, 'source');
 const installed = join(root, 'global/lib/node_modules/torchring');
 const program = join(root, 'global/bin/torchring');
 const cache = join(root, 'cache/torchring');
-const startMs = 120_000;
 const install = ['install', '--prefer-offline', '--no-audit', '--no-fund'];
 /** Without the checkout's own Node on the path, `node` is the machine's, which may be the oldest that is supported. */
 const env = {
@@ -59,9 +58,7 @@ async function whileRunning(
       output += chunk;
     });
   try {
-    await until('the start', startMs, async () =>
-      ready.test(output) || child.exitCode !== null ? true : undefined,
-    );
+    await until('the start', async () => (ready.test(output) || child.exitCode !== null ? true : undefined));
     assert.match(output, ready);
     await check();
   } finally {
@@ -149,7 +146,7 @@ test('a Prometheus command line starts a node', async () => {
     `--cluster.listen-address=${cluster}`,
   ];
   await whileRunning([process.execPath, program, ...flags], /level=INFO/, async () => {
-    await until('readiness', startMs, () =>
+    await until('readiness', () =>
       fetch(`http://${web}/-/ready`).then(
         ({ ok }) => ok || undefined,
         () => undefined,

@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
 import { startReal } from './programs.ts';
@@ -41,7 +41,6 @@ async function listed(url: string): Promise<{ active: string[]; dropped: string[
 
 test('external Alertmanagers are listed as Prometheus lists them, beside the own one', {
   skip: skipWithoutPeers,
-  timeout: 120_000,
 }, async (context) => {
   const directory = testDirectory(context);
   const file = join(directory, 'prometheus.yml');
@@ -52,12 +51,12 @@ test('external Alertmanagers are listed as Prometheus lists them, beside the own
   const real = await startReal(context, 'prometheus', port, flags);
   const [ours] = await startCluster(context, 1, file, []);
   assert.ok(ours);
-  const expected = await until('all are discovered', 30_000, async () => {
+  const expected = await until('all are discovered', async () => {
     const found = await listed(real.url);
     return found.active.length === 7 ? found : undefined;
   });
   const own = /^http:\/\/[^/]+\/api\/v2\/alerts$/;
-  await until('the node has found as many', 30_000, async () => {
+  await until('the node has found as many', async () => {
     const { active, dropped } = await listed(ours.url);
     const external = active.filter((url) => expected.active.includes(url));
     const [builtIn = '', ...more] = active.filter((url) => !expected.active.includes(url));
@@ -103,7 +102,6 @@ async function received(port: number): Promise<string | undefined> {
 
 test('an external Alertmanager gets what it gets from Prometheus', {
   skip: skipWithoutPeers,
-  timeout: 120_000,
 }, async (context) => {
   const [port = 0, ...ports] = await freePorts(3);
   const files: string[] = [];
@@ -128,7 +126,7 @@ test('an external Alertmanager gets what it gets from Prometheus', {
   await startReal(context, 'prometheus', port, [...flags, resend]);
   await startCluster(context, 1, ourFile, [resend]);
   const [fromReal, fromOurs] = await Promise.all(
-    ports.map((one) => until('alerts have come', 30_000, () => received(one))),
+    ports.map((one) => until('alerts have come', () => received(one))),
   );
   assert.match(fromReal ?? '', /Loud/);
   assert.equal(fromOurs, fromReal);

@@ -9,12 +9,11 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
 import { startReal } from './programs.ts';
 
-const testTimeoutMs = 240_000;
 /** Evaluations of two programs, each once a second at its own offset, see a change up to this much apart. */
 const toleranceSeconds = 3;
 
@@ -100,7 +99,6 @@ async function rulesOf(url: string): Promise<unknown> {
 
 test('alerts go through the same states, with the same series, as at a real Prometheus', {
   skip: skipWithoutPeers,
-  timeout: testTimeoutMs,
 }, async (context) => {
   const directory = testDirectory(context);
   const levels = new Map([
@@ -139,7 +137,7 @@ scrape_configs: [{job_name: switches, static_configs: [{targets: ["127.0.0.1:${p
   const untilStates = (what: string, holds: (states: string) => boolean): Promise<true> => {
     // A pending state lasts seconds, so the servers need not show it at the same moment.
     const shown = all.map(() => new Set<string>());
-    return until(what, 60_000, async () => {
+    return until(what, async () => {
       const seen = await Promise.all(all.map(({ url }) => statesOf(url)));
       for (const [index, states] of seen.entries()) shown[index]?.add(states);
       return seen.some((states) => holds(states) && shown.every((one) => one.has(states))) ? true : undefined;
@@ -148,7 +146,7 @@ scrape_configs: [{job_name: switches, static_configs: [{targets: ["127.0.0.1:${p
       assert.fail(`${error}\nreal:\n${seen[0]}\nours:\n${seen.slice(1).join('\n--\n')}`);
     });
   };
-  await until('the recording rule has a value everywhere', 60_000, async () => {
+  await until('the recording rule has a value everywhere', async () => {
     const responses = await Promise.all(all.map(({ url }) => api(url, 'query', { query: 'job:level:sum' })));
     return responses.every(({ data }) => (data as { result: unknown[] }).result.length === 1)
       ? true

@@ -2,10 +2,10 @@
  * Normalizes the responses of two Prometheus APIs for comparison: sorted by labels where the order is undefined, with
  * numbers equal within a tolerance.
  */
+import { waitMs } from '../../src/lib/base/testing/until.ts';
 import { type Engine, type EvaluationRange, QueryError, type Storage } from '../../src/query/promql/index.ts';
 import { resultToJson } from '../../src/query/promql/testing/result_to_json.ts';
 
-const requestTimeoutMs = 20_000;
 /** What is left of numbers that cancel each other out depends on the order of summing. */
 const noiseFloor = 1e-8;
 
@@ -57,7 +57,7 @@ export async function api(
   parameters: Readonly<Record<string, string>> = {},
 ): Promise<ApiResponse> {
   const response = await fetch(`${url}/api/v1/${path}?${new URLSearchParams(parameters)}`, {
-    signal: AbortSignal.timeout(requestTimeoutMs),
+    signal: AbortSignal.timeout(waitMs),
   });
   return (await response.json()) as ApiResponse;
 }

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
 import { skipWithoutPeers, startReal } from './programs.ts';
@@ -149,7 +149,6 @@ const observations: Readonly<Record<string, (url: string) => Promise<unknown>>> 
 
 test('unusual targets and requests give the results that Prometheus gives', {
   skip: skipWithoutPeers,
-  timeout: 200_000,
 }, async (context) => {
   const directory = testDirectory(context);
   writeCertificates(directory);
@@ -168,7 +167,7 @@ test('unusual targets and requests give the results that Prometheus gives', {
   const [ours] = await startCluster(context, 1, join(directory, 'ours.yml'), flags, wrapper);
   assert.ok(ours);
   for (const [name, { url }] of Object.entries({ Prometheus: real, Torchring: ours })) {
-    await until('every target was scraped often enough', 90_000, async () => {
+    await until('every target was scraped often enough', async () => {
       const { data } = await api(url, 'query', {
         query: `min(count_over_time(up[10m])) >= ${scrapesCompared}`,
       });

@@ -8,30 +8,26 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import {
   type Question,
   type Reply,
   startDnsServer,
   typeCodes,
 } from '../../src/lib/http/testing/dns_server.ts';
-import { until } from '../harness/api.ts';
 import type { Server } from '../harness/child.ts';
 import { replaceFile } from '../harness/files.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { startReal } from './programs.ts';
 import { assertSamePages, targetsPage } from './targets.ts';
 
-const testTimeoutMs = 240_000;
-/** Prometheus applies discovered targets every five seconds. */
-const settleMs = 25_000;
-
 /** Waits for `marker`, since two servers which both have not seen a change yet are equal too. */
 async function sameTargets(peer: Server, node: Server, marker: string): Promise<void> {
-  await until(`a target ${marker} at the real one`, settleMs, async () => {
+  await until(`a target ${marker} at the real one`, async () => {
     const { active } = await targetsPage(peer.url);
     return active.some((line) => line.includes(marker)) ? true : undefined;
   });
-  const equal = until('the same at ours', settleMs, async () => {
+  const equal = until('the same at ours', async () => {
     const [own, real] = [await targetsPage(node.url), await targetsPage(peer.url)];
     return JSON.stringify(own) === JSON.stringify(real) ? true : undefined;
   });
@@ -49,7 +45,7 @@ async function discoveredTargets({ url }: Server): Promise<string[]> {
     .sort();
 }
 
-test('targets of files and of HTTP', { skip: skipWithoutPeers, timeout: testTimeoutMs }, async (context) => {
+test('targets of files and of HTTP', { skip: skipWithoutPeers }, async (context) => {
   let result: { status: number; type: string; body: string } = {
     status: 200,
     type: 'application/json',
@@ -141,7 +137,7 @@ function withResolver(context: TestContext): readonly string[] | undefined {
   }
 }
 
-test('targets of DNS', { skip: skipWithoutPeers, timeout: testTimeoutMs }, async (context) => {
+test('targets of DNS', { skip: skipWithoutPeers }, async (context) => {
   const wrapper = withResolver(context);
   if (wrapper === undefined) {
     context.skip('SKIPPED: needs the right to mount');

@@ -9,8 +9,8 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { type RawRequest, type RawResponse, rawHttp } from '../../src/server/api/testing/raw_http.ts';
-import { until } from '../harness/api.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { requests } from './http_api_requests.ts';
 import { startReal } from './programs.ts';
@@ -94,7 +94,6 @@ const excuses: readonly (readonly [request: RegExp, why: string])[] = [
 
 test('status, headers and JSON are those of the real Prometheus', {
   skip: skipWithoutPeers,
-  timeout: 240_000,
 }, async (context) => {
   const directory = testDirectory(context);
   const target = createServer((_request, response) => {
@@ -131,7 +130,7 @@ test('status, headers and JSON are those of the real Prometheus', {
     }
   }
   for (const { url } of [real, node]) {
-    await until(`${url} has scraped and evaluated`, 30_000, async () => {
+    await until(`${url} has scraped and evaluated`, async () => {
       const text = await (await fetch(`${url}/api/v1/query?query=kept%2Bon()fixed_total`)).text();
       const all = await (await fetch(`${url}/api/v1/targets`)).text();
       const rulesText = await (await fetch(`${url}/api/v1/rules`)).text();

@@ -9,11 +9,9 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { realTool, startReal } from './programs.ts';
-
-const testTimeoutMs = 240_000;
 
 interface Payload {
   readonly status: string;
@@ -43,10 +41,7 @@ const rules = `groups:
   - {alert: Low, expr: level > 0, labels: {severity: ticket}}
 `;
 
-test('a cluster pages what a real Alertmanager pages', {
-  skip: skipWithoutPeers,
-  timeout: testTimeoutMs,
-}, async (context) => {
+test('a cluster pages what a real Alertmanager pages', { skip: skipWithoutPeers }, async (context) => {
   const directory = testDirectory(context);
   const received = new Map<string, Payload[]>([
     ['/ours', []],
@@ -114,7 +109,7 @@ scrape_configs: [{job_name: levels, static_configs: [{targets: ["127.0.0.1:${pee
     '--rules.alert.resend-delay=4s',
   ]);
   const untilPages = (count: number): Promise<true> =>
-    until(`${count} pages by each`, 60_000, async () =>
+    until(`${count} pages by each`, async () =>
       [...received.values()].every((pages) => pages.length >= count) ? true : undefined,
     ).catch((error: unknown) => assert.fail(`${error}: ${JSON.stringify([...received])}`));
 
@@ -170,7 +165,7 @@ scrape_configs: [{job_name: levels, static_configs: [{targets: ["127.0.0.1:${pee
     assert.match(silences, /ID/);
     for (const address of alertmanagers.slice(1)) {
       // Each node follows the leader's log on its own.
-      await until(`${address} knows the silence`, 10_000, async () => {
+      await until(`${address} knows the silence`, async () => {
         const json = ['silence', 'query', '--output=json'];
         return (await run(address, ...json)) === (await run(ours, ...json)) ? true : undefined;
       });

@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { seededRandom } from '../../src/lib/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { settledTime, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { settledTime } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { type ApiResponse, api, difference, type LabelRecord, labelText } from './compare.ts';
@@ -35,7 +36,6 @@ const newerThanPeer: readonly RegExp[] = [
 
 test('every node answers dashboards as the real Prometheus that wrote the data does', {
   skip: skipWithoutPeers,
-  timeout: testTimeoutMs,
 }, async (context) => {
   const directory = testDirectory(context);
   const config = join(directory, 'prometheus.yml');
@@ -72,7 +72,7 @@ scrape_configs:
     `--storage.tsdb.path=${directory}/tsdb`,
     featureFlag,
   ]);
-  await until('enough history', 120_000, async () => {
+  await until('enough history', async () => {
     const { data } = await api(real.url, 'query', {
       query: `sum(count_over_time(up[${historySeconds + 20}s]))`,
     });

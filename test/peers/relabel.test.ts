@@ -7,19 +7,17 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { seededRandom } from '../../src/lib/base/index.ts';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { realTool, startReal } from './programs.ts';
 import { randomGroups, randomRules } from './random_relabel.ts';
 import { assertSamePages, targetsPage } from './targets.ts';
 
-const testTimeoutMs = 180_000;
 const jobCount = 400;
 const seed = Number(process.env['TORCHRING_RELABEL_SEED'] ?? '1');
 
 test(`${jobCount} random relabel configurations, seed ${seed}`, {
   skip: skipWithoutPeers,
-  timeout: testTimeoutMs,
 }, async (context) => {
   const random = seededRandom(seed);
   const jobs = Array.from({ length: jobCount }, (_, index) => ({
@@ -38,7 +36,7 @@ test(`${jobCount} random relabel configurations, seed ${seed}`, {
   assert.ok(node);
   // Prometheus applies its targets a little later. It has them all once their number stops changing.
   let before = -1;
-  await until('all targets of the real one', 60_000, async () => {
+  await until('all targets of the real one', async () => {
     const { active, dropped } = await targetsPage(peer.url);
     const count = active.length + dropped.length;
     const isStill = count > jobCount && count === before;
@@ -48,7 +46,7 @@ test(`${jobCount} random relabel configurations, seed ${seed}`, {
   });
   const real = await targetsPage(peer.url);
   // On a busy machine the workers may still be applying the jobs. After the wait, the comparison names what differs.
-  const own = await until('our targets', 60_000, async () => {
+  const own = await until('our targets', async () => {
     const page = await targetsPage(node.url);
     return page.active.length >= real.active.length ? page : undefined;
   }).catch(() => targetsPage(node.url));
@@ -102,10 +100,7 @@ const badRules: readonly object[] = [
   { unknown: 1 },
 ];
 
-test('an invalid rule gets the same error message', {
-  skip: skipWithoutPeers,
-  timeout: testTimeoutMs,
-}, async (context) => {
+test('an invalid rule gets the same error message', { skip: skipWithoutPeers }, async (context) => {
   const directory = testDirectory(context);
   for (const [index, rule] of badRules.entries()) {
     const file = join(directory, `${index}.yml`);

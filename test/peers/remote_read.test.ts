@@ -171,7 +171,6 @@ function firstDifference(ours: readonly string[], real: readonly string[]): stri
 
 test('federation and remote read give what a real Prometheus gives of the same data', {
   skip: skipWithoutPeers,
-  timeout: 120_000,
 }, async (context) => {
   const directory = testDirectory(context);
   const config = join(directory, 'prometheus.yml');

@@ -7,20 +7,19 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { settledTime, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { settledTime } from '../harness/api.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
 import { startReal } from './programs.ts';
 import { ownMetric, passSeconds, untilSameSamples } from './remote_write.ts';
 
-const testTimeoutMs = 240_000;
 /** Samples go on coming in while a node is dead; the first is shorter than detection takes, the second longer. */
 const shortOutageMs = 2_000;
 const longOutageMs = 15_000;
 
 test('what a real Prometheus has sent is at every node, through the death of two of them', {
   skip: skipWithoutPeers,
-  timeout: testTimeoutMs,
 }, async (context) => {
   const directory = testDirectory(context);
   const nothing = join(directory, 'nothing.yml');
@@ -50,7 +49,7 @@ scrape_configs:
     '--enable-feature=native-histograms,exemplar-storage',
   ]);
   const startSeconds = Math.floor(Date.now() / 1000);
-  await until('the first samples', 60_000, async () =>
+  await until('the first samples', async () =>
     (await ownMetric(real, 'prometheus_remote_storage_samples_total')) > 0 ? true : undefined,
   );
   await passSeconds(real, 8);

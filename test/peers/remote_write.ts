@@ -1,14 +1,12 @@
 /** What tests of remote write need: the samples that servers have, and the queue of a real Prometheus that sends. */
 import assert from 'node:assert/strict';
-import { until } from '../harness/api.ts';
+import { until, waitMs } from '../../src/lib/base/testing/until.ts';
 import type { Server } from '../harness/child.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
 
-const sendDeadlineMs = 90_000;
-
 /** The sum over all label sets of one of the program's own metrics. */
 export async function ownMetric(program: Server, name: string): Promise<number> {
-  const response = await fetch(`${program.url}/metrics`, { signal: AbortSignal.timeout(10_000) });
+  const response = await fetch(`${program.url}/metrics`, { signal: AbortSignal.timeout(waitMs) });
   let sum = 0;
   for (const line of (await response.text()).split('\n')) {
     if (line.startsWith(`${name}{`) || line.startsWith(`${name} `)) sum += Number(line.split(' ').at(-1));
@@ -70,14 +68,14 @@ export async function untilSameSamples(
     if (found !== undefined) throw new Error(found);
     return true;
   };
-  await until(`all samples at ${receiver.name}`, sendDeadlineMs, hasAll, 500);
+  await until(`all samples at ${receiver.name}`, hasAll, { intervalMs: 500 });
   return expected.size;
 }
 
 /** Resolves when the program has scraped for so much longer. */
 export async function passSeconds(program: Server, seconds: number): Promise<void> {
   const from = await ownMetric(program, 'prometheus_remote_storage_highest_timestamp_in_seconds');
-  await until(`${seconds} s more of samples`, 60_000, async () => {
+  await until(`${seconds} s more of samples`, async () => {
     const now = await ownMetric(program, 'prometheus_remote_storage_highest_timestamp_in_seconds');
     return now >= from + seconds ? true : undefined;
   });

@@ -8,7 +8,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { settledTime, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { settledTime } from '../harness/api.ts';
 import type { Server } from '../harness/child.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
@@ -39,7 +40,6 @@ async function countOf(program: Server, query: string, endSeconds: number): Prom
 
 test('what a real Prometheus has sent by remote write 2.0 is there, through a restart of either side', {
   skip: skipWithoutPeers,
-  timeout: 180_000,
 }, async (context) => {
   const directory = testDirectory(context);
   const nothing = join(directory, 'nothing.yml');
@@ -70,7 +70,7 @@ scrape_configs:
   ];
   const startSeconds = Math.floor(Date.now() / 1000);
   let real = await startReal(context, 'prometheus', realPort, flags);
-  await until('the first samples', 60_000, async () =>
+  await until('the first samples', async () =>
     (await ownMetric(real, 'prometheus_remote_storage_samples_total')) > 0 ? true : undefined,
   );
   const federatorConfig = join(directory, 'federator.yml');
@@ -113,7 +113,7 @@ scrape_configs:
   await real.stop();
   const restartSeconds = Math.ceil(Date.now() / 1000);
   real = await startReal(context, 'prometheus', realPort, flags);
-  await until('samples after the restart', 60_000, async () =>
+  await until('samples after the restart', async () =>
     (await ownMetric(real, 'prometheus_remote_storage_samples_total')) > 0 ? true : undefined,
   );
   await passSeconds(real, 4);
@@ -121,7 +121,7 @@ scrape_configs:
 
   // What is federated has the times that the node has, so it is the same at any of them.
   const series = 'count({job="node", cluster="c1"})';
-  await until('federated series', 30_000, async () =>
+  await until('federated series', async () =>
     (await countOf(federator, series, Math.floor(Date.now() / 1000))) === '[]' ? undefined : true,
   );
   const at = Math.floor(Date.now() / 1000) - 1;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { RuleGroupView } from '../../src/alerts/rules/index.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
 import { skipWithoutPeers, startReal } from './programs.ts';
@@ -14,7 +14,7 @@ const general = (rule: object): string => JSON.stringify({ groups: [{ name: 'gen
 
 /** The active alerts once there are so many groups, all evaluated after `sinceMs`, and one alert is held. */
 function heldAlerts(url: string, groupCount: number, sinceMs: number): Promise<unknown> {
-  return until(`${groupCount} groups and a held alert at ${url}`, 60_000, async () => {
+  return until(`${groupCount} groups and a held alert at ${url}`, async () => {
     const { groups } = (await api(url, 'rules')).data as { groups: RuleGroupView[] };
     const isEvaluated = groups.every(({ lastEvaluation }) => Date.parse(lastEvaluation) > sinceMs);
     const alerts = groups
@@ -27,7 +27,6 @@ function heldAlerts(url: string, groupCount: number, sinceMs: number): Promise<u
 
 test('a second group of its name does not change a held alert, as at a real Prometheus', {
   skip: skipWithoutPeers,
-  timeout: 240_000,
 }, async (context) => {
   const directory = testDirectory(context);
   const [config, second] = [join(directory, 'prometheus.yml'), join(directory, 'b.rules')];

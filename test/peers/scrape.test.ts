@@ -10,12 +10,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { settledTime, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { settledTime } from '../harness/api.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
 import { startReal } from './programs.ts';
 
-const testTimeoutMs = 240_000;
 /** Metrics that a scrape itself affects. They differ between scrapers, and may be constant at both. */
 const seenByScrapes = /active_appenders|goroutines|open_fds|go_threads|go_sched_/;
 /** Values that were constant for this long are compared. */
@@ -137,7 +137,6 @@ async function stillSeries(url: string, endSeconds: number): Promise<Map<string,
 
 test('the same configuration scrapes the same series, values, targets and metadata as a real Prometheus', {
   skip: skipWithoutPeers,
-  timeout: testTimeoutMs,
 }, async (context) => {
   const directory = testDirectory(context);
   const [real, exporter, alertmanager, down] = (await freePorts(4)) as [number, number, number, number];
@@ -169,7 +168,7 @@ test('the same configuration scrapes the same series, values, targets and metada
   const [first] = nodes;
   assert.ok(first);
   for (const { url } of [peer, first]) {
-    await until(`${url} has a history`, 120_000, async () => {
+    await until(`${url} has a history`, async () => {
       const up = await vectorOf(url, `count_over_time(up[${stillSeconds + 10}s])`, Date.now() / 1000);
       return up.size === 10 && [...up.values()].every((count) => Number(count) >= stillSeconds + 6)
         ? true
@@ -182,7 +181,7 @@ test('the same configuration scrapes the same series, values, targets and metada
     const regular = `count_over_time(up[4s]) >= 3 and count_over_time(up[${stillSeconds}s]) >= ${stillSeconds - 1}`;
     return (await vectorOf(url, `${timely} and ${regular}`, atSeconds)).size === 10;
   };
-  const endSeconds = await until('a time without late scrapes on either side', 120_000, async () => {
+  const endSeconds = await until('a time without late scrapes on either side', async () => {
     const atSeconds = Math.floor(
       Math.min(...(await Promise.all([settledTime(peer.url), settledTime(first.url)]))),
     );
@@ -195,7 +194,7 @@ test('the same configuration scrapes the same series, values, targets and metada
     for (const node of nodes) {
       // Health is that of the latest scrape, which may have timed out on one side.
       let [actual, expected]: unknown[] = [];
-      await until('the same targets', 30_000, async () => {
+      await until('the same targets', async () => {
         [actual, expected] = await Promise.all([targetsOf(node.url), targetsOf(peer.url)]);
         return isDeepStrictEqual(actual, expected) || undefined;
       }).catch((error: unknown) => {

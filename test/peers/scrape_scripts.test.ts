@@ -14,7 +14,6 @@ import { api, type LabelRecord, labelText } from './compare.ts';
 import { startReal } from './programs.ts';
 import { jobFields, scripts, serveScripts } from './scrape_scripts.ts';
 
-const testTimeoutMs = 180_000;
 /** Scrapes of every target that are compared, one a second. */
 const scrapesCompared = 13;
 /** Samples may be some seconds older than their scrape: so many more scrapes are awaited. */
@@ -76,7 +75,6 @@ async function noteErrors(url: string, errors: Map<string, Set<string>>): Promis
 
 test('at every scrape of a misbehaving target the same is there as with a real Prometheus', {
   skip: skipWithoutPeers,
-  timeout: testTimeoutMs,
 }, async (context) => {
   const targets = await serveScripts();
   context.after(() => {

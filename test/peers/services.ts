@@ -4,7 +4,7 @@ import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { endProcess } from '../../src/lib/base/testing/peer.ts';
 import { freePortRange } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';
 import { skipWithoutPeers } from './programs.ts';
 
@@ -34,7 +34,7 @@ export async function startService(context: Cleanup, name: string): Promise<Serv
       stdio: ['ignore', 'ignore', 'inherit'],
     });
     stop = () => endProcess(child, 'SIGTERM');
-    await until(`${name} is ready`, 120_000, async () => {
+    await until(`${name} is ready`, async () => {
       return existsSync(ready) || child.exitCode !== null || undefined;
     });
     if (child.exitCode !== null) throw new Error(`${name} did not start`);

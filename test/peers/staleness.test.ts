@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { serveProvider } from '../discovery/provider.ts';
-import { query, until } from '../harness/api.ts';
+import { query } from '../harness/api.ts';
 import { replaceFile } from '../harness/files.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { skipWithoutPeers, startReal } from './programs.ts';
 
-const deadlineMs = 60_000;
 const valueAt = async (url: string, expr: string): Promise<number> =>
   Number((await query(url, expr)).data.result[0]?.value[1] ?? 0);
 
@@ -61,7 +61,7 @@ test('new addresses, another interval and renamed groups leave no gap', {
   const untilCount = (count: number): Promise<unknown> =>
     Promise.all(
       urls.map((url) =>
-        until(`${count} series`, deadlineMs, async () => (await valueAt(url, all)) === count || undefined),
+        until(`${count} series`, async () => (await valueAt(url, all)) === count || undefined),
       ),
     );
   const staysComplete = async (): Promise<void> => {

@@ -7,7 +7,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
-import { settledTime, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { settledTime } from '../harness/api.ts';
 import type { Server } from '../harness/child.ts';
 import type { TestNode } from '../harness/node.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
@@ -42,7 +43,7 @@ scrape_configs: [{job_name: prometheus, static_configs: [{targets: ["127.0.0.1:$
     `--config.file=${config}`,
     `--storage.tsdb.path=${directory}/tsdb`,
   ]);
-  await until('ten samples', 60_000, async () => {
+  await until('ten samples', async () => {
     const { data } = await api(real.url, 'query', { query: 'count_over_time(up[1m]) >= 10' });
     return (data as { result: unknown[] }).result.length === 1 ? true : undefined;
   });
@@ -51,7 +52,7 @@ scrape_configs: [{job_name: prometheus, static_configs: [{targets: ["127.0.0.1:$
 
 const sortedLines = (text: string): string[] => text.split('\n').sort();
 
-test('tools and Grafana find a Prometheus', { skip, timeout: testTimeoutMs }, async (context) => {
+test('tools and Grafana find a Prometheus', { skip }, async (context) => {
   const { ours, real } = await startPair(context);
   const endSeconds = Math.floor(await settledTime(real.url));
   await untilSameSamples(ours, real, endSeconds, testTimeoutMs / 1000);

@@ -56,7 +56,7 @@ async function stored(url: string, atSeconds: number): Promise<unknown> {
 
 for (const windowMinutes of [0, 30]) {
   const title = `samples are judged as Prometheus judges them, out-of-order window of ${windowMinutes} minutes`;
-  test(title, { skip: skipWithoutPeers, timeout: 120_000 }, async (context) => {
+  test(title, { skip: skipWithoutPeers }, async (context) => {
     const directory = testDirectory(context);
     const config = join(directory, 'prometheus.yml');
     writeFileSync(config, `storage: {tsdb: {out_of_order_time_window: ${windowMinutes}m}}\n`);
@@ -113,7 +113,6 @@ async function writeExemplars(url: string, body: Uint8Array<ArrayBuffer>): Promi
 
 test('exemplars that are refused do not count as written, as with Prometheus', {
   skip: skipWithoutPeers,
-  timeout: 120_000,
 }, async (context) => {
   const directory = testDirectory(context);
   const config = join(directory, 'prometheus.yml');

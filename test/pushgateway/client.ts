@@ -5,7 +5,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { sizeDelimitedEncode } from '@bufbuild/protobuf/wire';
 import { MetricFamilySchema, MetricSchema } from '../../proto/gen/io/prometheus/client/metrics_pb.ts';
-import { query, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 
@@ -51,7 +52,7 @@ export const nativeHistogramBody: Buffer = protobufFamily('native', 4, {
 
 /** Waits until a complete result of the query has exactly these values. */
 export async function untilValues(url: string, expr: string, expected: readonly number[]): Promise<void> {
-  await until(`${expr} is [${expected}]`, 60_000, async () => {
+  await until(`${expr} is [${expected}]`, async () => {
     const { data, warnings = [] } = await query(url, expr);
     const values = data.result.map(({ value }) => Number(value[1]));
     return (warnings.length === 0 && isDeepStrictEqual(values, expected)) || undefined;

@@ -4,7 +4,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { TestNode } from '../harness/node.ts';
 import { startJoiner } from '../harness/nodes.ts';
 import { nativeHistogramBody, protobufType, startGateways, untilValues } from './client.ts';
@@ -57,14 +57,9 @@ async function checkExpiry(url: string): Promise<void> {
   const headers = { 'x-pushgateway-ttl': '100ms' };
   await until(
     'there is room for a group',
-    60_000,
     async () => (await put(url, 'c', '', headers)) === '200' || undefined,
   );
-  await until(
-    'both have expired',
-    60_000,
-    async () => !/job="[bc]"/.test(await exposition(url)) || undefined,
-  );
+  await until('both have expired', async () => !/job="[bc]"/.test(await exposition(url)) || undefined);
 }
 
 test('a Pushgateway on a node that joins a leader without the flags', async (context) => {

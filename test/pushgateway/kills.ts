@@ -1,12 +1,11 @@
 /** Pushes and deletes through all nodes while nodes are killed, then restarts the whole cluster. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cluster, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import type { Cleanup } from '../harness/nodes.ts';
 import { startGateways, untilValues } from './client.ts';
-
-const deadlineMs = 90_000;
 
 class Workload {
   /** The value of each group after its last acknowledged request; undefined if that was a delete. */
@@ -50,17 +49,13 @@ class Workload {
 
   async progress(): Promise<void> {
     const target = this.acknowledged + 20;
-    await until(
-      'requests are acknowledged',
-      deadlineMs,
-      async () => this.acknowledged >= target || undefined,
-    );
+    await until('requests are acknowledged', async () => this.acknowledged >= target || undefined);
   }
 }
 
 async function verify(nodes: readonly TestNode[], { expected }: Workload): Promise<void> {
   for (const { id, url } of nodes) {
-    const text = await until(`${id} serves the groups`, deadlineMs, async () => {
+    const text = await until(`${id} serves the groups`, async () => {
       // Acknowledged only when this node is in contact with a leader.
       if (!(await fetch(`${url}/pushgateway/metrics/job/none`, { method: 'DELETE' })).ok) return undefined;
       const response = await fetch(`${url}/pushgateway/metrics`);
@@ -88,7 +83,6 @@ export async function pushDuringKills(
       await workload.progress();
       const leader = await until(
         'a leader',
-        deadlineMs,
         async () => (await cluster(nodes[0]?.url ?? '')).leader ?? undefined,
       );
       const index = nodes.findIndex(({ id }) => (id === leader) === (kill % 2 === 1));

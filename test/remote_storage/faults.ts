@@ -5,7 +5,8 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { query, targets, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { query, targets } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { type Cleanup, startCluster, startJoiner, testDirectory } from '../harness/nodes.ts';
 import {
@@ -20,7 +21,6 @@ import {
 
 /** Enough for every shard to have one, whichever the new node gets. */
 const targetCount = 32;
-const deadlineMs = 120_000;
 const selector = '{__name__=~"ticks_total|up|job:ticks:sum"}';
 const flags = ['--cluster.shards=8', '--workers=1'];
 
@@ -45,7 +45,7 @@ export async function startTargets(context: Cleanup, count: number): Promise<str
 /** Resolves when every target has been scraped `scrapes` more times. */
 async function progress({ url }: TestNode, scrapes: number): Promise<void> {
   const sinceMs = Date.now();
-  await until('every target is scraped', deadlineMs, async () => {
+  await until('every target is scraped', async () => {
     const { data } = await query(url, `count_over_time(up[${Date.now() - sinceMs + 1}ms]) >= ${scrapes}`);
     return data.result.length === targetCount || undefined;
   });
@@ -79,7 +79,7 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
   /** What each kill has left. The killed node's WAL may have a later scrape, which then arrives out of order. */
   const survivors: { readonly atMs: number; readonly samples: RawSamples }[] = [];
   const kill = async (index: number): Promise<void> => {
-    await until('all replicas are in sync', deadlineMs, async () => {
+    await until('all replicas are in sync', async () => {
       const responses = await Promise.all(nodes.map(({ url }) => fetch(`${url}/-/in-sync`)));
       return responses.every(({ ok }) => ok) || undefined;
     });
@@ -87,7 +87,7 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
     const atMs = Date.now();
     await progress(node(index + 1), 3);
     const read = (): Promise<RawSamples> => rawSamples(node(index + 1).url, selector, atMs);
-    survivors.push({ atMs, samples: await until('a complete result', deadlineMs, read) });
+    survivors.push({ atMs, samples: await until('a complete result', read) });
     nodes[index % nodes.length] = await node(index).restart();
     report(`killed and restarted ${node(index).id}`);
   };
@@ -102,7 +102,7 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
 
   const joiner = await startJoiner(context, nodes, configFile, flags);
   nodes.push(joiner);
-  await until('the new node scrapes and sends', deadlineMs, async () => {
+  await until('the new node scrapes and sends', async () => {
     const hasSent = (await metricSum(joiner.url, 'prometheus_remote_storage_samples_total')) > 0;
     return (hasSent && (await targets(joiner.url)).length === targetCount) || undefined;
   });
@@ -110,7 +110,7 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
 
   const atMs = Date.now();
   await progress(joiner, 2);
-  const expected = await until('a complete result', deadlineMs, () => rawSamples(joiner.url, selector, atMs));
+  const expected = await until('a complete result', () => rawSamples(joiner.url, selector, atMs));
   const sent = selector.replace('}', ',site="a"}');
   const isRecovered = (key: string): boolean =>
     survivors.some((left) => timeMsOf(key) <= left.atMs && !left.samples.has(key));

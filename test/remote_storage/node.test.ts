@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WriteRequestSchema } from '../../proto/gen/prometheus/remote_pb.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { FloatHistogram, Labels, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { snappyCompress } from '../../src/remote/protocol/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import { batchOf } from '../../src/storage/tsdb/testing/fixtures.ts';
-import { query, until } from '../harness/api.ts';
+import { query } from '../harness/api.ts';
 import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 import { skipWithoutPeers } from '../peers/programs.ts';
 import { startTargets } from './faults.ts';
@@ -104,7 +105,6 @@ test(
     const later = `[${Math.max(1, Date.now() - nowMs - 1)}ms] @ ${Date.now() / 1000}`;
     await until(
       'the node knows its oldest sample',
-      60_000,
       async () => (await value(`last_over_time(elsewhere${later})`)) === undefined || undefined,
     );
     writeFileSync(
@@ -149,19 +149,18 @@ test('an agent keeps samples until they are sent, and serves no queries', option
   const appended = 'prometheus_remote_storage_samples_in_total';
   await until(
     'scrapes pile up',
-    60_000,
     async () => (await metricSum(started.node.url, appended)) > 200 || undefined,
   );
   await started.node.kill();
   const node = await started.node.restart();
   await prometheus.restart();
   const count = async (selector: string) => (await rawSamples(prometheus.url, selector, Date.now())).size;
-  await until('the backlog arrives', 60_000, async () => (await count('pushed')) === 1 || undefined);
+  await until('the backlog arrives', async () => (await count('pushed')) === 1 || undefined);
   const oldestMs = async () =>
     ((await json(`${node.url}/api/v1/status/tsdb`)).data as { headStats: { minTime: number } }).headStats
       .minTime;
   const sentMs = Date.now();
-  await until('sent samples are deleted', 60_000, async () => (await oldestMs()) > sentMs || undefined);
+  await until('sent samples are deleted', async () => (await oldestMs()) > sentMs || undefined);
   assert.ok((await count('ticks_total')) > 160);
 
   assert.equal((await json(`${node.url}/api/v1/query?query=up`)).error, 'unavailable with Prometheus Agent');

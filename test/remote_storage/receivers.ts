@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { peersDirectory } from '../../src/lib/base/testing/peer.ts';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Server } from '../harness/child.ts';
 import { type Cleanup, testDirectory } from '../harness/nodes.ts';
 import { startReal } from '../peers/programs.ts';
@@ -80,7 +80,7 @@ export async function rawSamples(
 /** Resolves when the receiver has every expected sample. */
 export async function untilReceived(expected: RawSamples, read: () => Promise<RawSamples>): Promise<void> {
   assert.ok(expected.size > 0);
-  await until('the receiver has every sample', 90_000, async () => {
+  await until('the receiver has every sample', async () => {
     const found = await read();
     const missing = [...expected].filter(([key, value]) => found.get(key) !== value);
     if (missing.length === 0) return true;

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { samplesSince } from '../replication/client.ts';
-import { deadlineMs, ProbeCluster } from './probe_cluster.ts';
+import { ProbeCluster } from './probe_cluster.ts';
 
 const targets = 30;
 /** So that several scrapes are in flight at any moment. */
@@ -35,7 +35,7 @@ for (const nodes of [1, 3]) {
       await cluster.start(nodes, { config });
       const node = cluster.node(0);
       const first = requests + 1;
-      await until('targets are being scraped', deadlineMs, async () => requests > first + 12 || undefined);
+      await until('targets are being scraped', async () => requests > first + 12 || undefined);
       const [last, linesBefore] = [requests, node.logLines().length];
       assert.equal(await node.stop(), 0);
       const warnings = node
@@ -44,7 +44,7 @@ for (const nodes of [1, 3]) {
         .filter((line) => /level=(WARN|ERROR)/.test(line));
       assert.deepEqual(warnings, []);
       if (nodes === 1) node.start();
-      await until(`scrapes ${first} to ${last} are stored`, deadlineMs, async () => {
+      await until(`scrapes ${first} to ${last} are stored`, async () => {
         const series = await samplesSince(cluster.node(nodes - 1).url, 'request', startMs);
         if (typeof series === 'string') throw new Error(series);
         const stored = series.flatMap(({ values }) => values.map(([, value]) => Number(value)));

@@ -3,15 +3,14 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { seededRandom } from '../../src/lib/base/index.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import type { ClusterView } from '../../src/server/api/index.ts';
-import { query, until } from '../harness/api.ts';
+import { query } from '../harness/api.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 
-/** Generous: the machine may be busy. */
-export const deadlineMs = 90_000;
 export const seriesCount = 500;
 
 export class ProbeCluster {
@@ -54,7 +53,6 @@ export class ProbeCluster {
     for (let step = 0; step < steps; step++)
       await until(
         'the write is acknowledged',
-        deadlineMs,
         async () => (await this.write(fromMs + step * stepMs)) === 204 || undefined,
       );
   }
@@ -62,17 +60,13 @@ export class ProbeCluster {
   /** Runs the pending flushes and compactions, so that they do not replace a file that a test is about to damage. */
   async finishMaintenance(): Promise<void> {
     const url = `${this.node(0).url}/api/v1/admin/tsdb/clean_tombstones`;
-    await until(
-      'maintenance is done',
-      deadlineMs,
-      async () => (await fetch(url, { method: 'POST' })).ok || undefined,
-    );
+    await until('maintenance is done', async () => (await fetch(url, { method: 'POST' })).ok || undefined);
   }
 
   /** A result without a warning must have every sample; resolves when every node has given one. */
   async assertComplete(nodes: readonly TestNode[] = this.nodes): Promise<void> {
     const check = (node: TestNode): Promise<boolean> =>
-      until(`a complete result from ${node.id}`, deadlineMs, async () => {
+      until(`a complete result from ${node.id}`, async () => {
         const { samples, warnings } = await count(node);
         if (warnings !== '') throw new Error(warnings);
         assert.equal(samples, this.written, `samples counted by ${node.id}`);
@@ -83,7 +77,7 @@ export class ProbeCluster {
 
   async untilInSync(): Promise<void> {
     const copies = Math.min(2, this.nodes.length);
-    await until('all replicas are in sync', deadlineMs, async () => {
+    await until('all replicas are in sync', async () => {
       const views = await Promise.all(this.nodes.map((node) => node.view()));
       const isWhole = ({ shards, version, members }: ClusterView): boolean =>
         version === views[0]?.version &&
@@ -122,7 +116,7 @@ export async function count(
 
 /** Resolves with the problem's message. */
 export function untilProblem(node: TestNode, code: string): Promise<string> {
-  return until(`${node.id} reports ${code}`, deadlineMs, async () => {
+  return until(`${node.id} reports ${code}`, async () => {
     const { problems = [] } = await node.view();
     return problems.find((problem) => problem.node === node.id && problem.code === code)?.message;
   });

@@ -4,10 +4,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { TestNode } from '../harness/node.ts';
 import { cutOff, flipBit, largestFile, overwrite } from './damage.ts';
-import { count, deadlineMs, ProbeCluster, untilProblem, verify } from './probe_cluster.ts';
+import { count, ProbeCluster, untilProblem, verify } from './probe_cluster.ts';
 
 const cluster = new ProbeCluster();
 const blockMs = 2 * 3_600_000;
@@ -20,7 +20,7 @@ async function writeMore(steps: number, stepMs = 1_000): Promise<void> {
 }
 
 async function untilVerified(): Promise<void> {
-  await until('a verification without findings', deadlineMs, async () => {
+  await until('a verification without findings', async () => {
     const { code, out } = await verify(cluster.node(0));
     assert.doesNotMatch(out, /differs|quarantined/);
     if (code !== 0) throw new Error(out);
@@ -74,7 +74,6 @@ test(
     const node = cluster.node(1);
     await until(
       'the series are written',
-      deadlineMs,
       async () => (await cluster.write(nextMs, node, 'secret')) === 204 || undefined,
     );
     const wal = largestFile(join(node.data, 'store-1'), /\.log$/);
@@ -116,7 +115,7 @@ test(
     cutOff(largestFile(join(node.data, 'control'), /\.log$/), 0.5);
     node.start();
     await assertRepaired(node, 'raft_log_quarantined');
-    await until('it leads', deadlineMs, async () => {
+    await until('it leads', async () => {
       await fetch(`${node.url}/api/v1/cluster/transfer?id=${node.id}`, { method: 'POST' });
       return (await node.view()).leader === node.id || undefined;
     });

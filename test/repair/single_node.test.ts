@@ -4,9 +4,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { largestFile, overwrite } from './damage.ts';
-import { count, deadlineMs, ProbeCluster, seriesCount, untilProblem } from './probe_cluster.ts';
+import { count, ProbeCluster, seriesCount, untilProblem } from './probe_cluster.ts';
 
 const cluster = new ProbeCluster();
 const stepMs = 6 * 60_000;
@@ -31,13 +31,12 @@ test(
     assert.equal(await cluster.write(timeMs, node, 'refused'), 503);
     await until(
       'both stores have retried',
-      deadlineMs,
       async () => (await node.metric('torchring_tsdb_failed_writes_total')) >= 4 || undefined,
     );
     assert.deepEqual(await count(node), { samples: 50_000, warnings: '' });
     execFileSync('prlimit', [`--pid=${node.pid}`, '--fsize=unlimited:']);
     await cluster.fill(timeMs, 1, 1);
-    await until('the log file is written again', deadlineMs, async () =>
+    await until('the log file is written again', async () =>
       node.logLines().find((line) => line.includes('Disk writes recovered')),
     );
   }),

@@ -1,7 +1,8 @@
 /** What a failover promises apart from its speed, which `failover_run.ts` measures. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster as clusterView } from '../harness/api.ts';
 import type { ProcessNode } from '../scenario/process_cluster.ts';
 import { FailoverCluster } from './failover.ts';
 
@@ -22,7 +23,7 @@ before(async () => {
 after(() => cluster.close());
 
 const untilInfos = (path: string, expected: readonly string[] | undefined): Promise<boolean> =>
-  until(`the infos of ${path}`, changeMs, async () => {
+  until(`the infos of ${path}`, async () => {
     const { infos } = (await (await fetch(`${first.url}/api/v1/${path}`)).json()) as { infos?: string[] };
     if (JSON.stringify(infos) === JSON.stringify(expected)) return true;
     throw new Error(`the infos are ${JSON.stringify(infos)}`);
@@ -36,7 +37,7 @@ test('results name a node while it is unreachable, but not one that has stopped 
   await last.start();
   await cluster.whole();
   assert.equal(await last.stop(), 0);
-  await until('it has left', changeMs, async () =>
+  await until('it has left', async () =>
     (await clusterView(first.url)).members.find(({ id, state }) => id === last.id && state === 'left'),
   );
   await untilInfos('query?query=up', undefined);

@@ -2,7 +2,8 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { cluster as clusterView, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster as clusterView } from '../harness/api.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { type Series, samplesSince } from './client.ts';
 import { longestGap } from './target_watch.ts';
@@ -72,43 +73,60 @@ export class FailoverCluster {
 
   async leader(): Promise<ProcessNode> {
     const { nodes } = this.processes;
-    return until('a leader', waitMs, async () => {
-      const { leader } = await clusterView((nodes[0] as ProcessNode).url);
-      return nodes.find(({ id }) => id === leader);
-    });
+    return until(
+      'a leader',
+      async () => {
+        const { leader } = await clusterView((nodes[0] as ProcessNode).url);
+        return nodes.find(({ id }) => id === leader);
+      },
+      { withinMs: waitMs },
+    );
   }
 
   /** Waits until every node sees all members alive and owning shards, and every shard with two in-sync replicas. */
   async whole(): Promise<void> {
     const { nodes } = this.processes;
-    await until('a whole cluster', waitMs, async () => {
-      const views = await Promise.all(nodes.map(({ url }) => clusterView(url)));
-      const isWhole = views.every(
-        ({ members, shards }) =>
-          members.filter(({ state, shards: owned }) => state === 'alive' && owned > 0).length ===
-            nodes.length && shards.every(({ inSync, holders }) => inSync.length === 2 && holders.length <= 1),
-      );
-      return isWhole || undefined;
-    });
+    await until(
+      'a whole cluster',
+      async () => {
+        const views = await Promise.all(nodes.map(({ url }) => clusterView(url)));
+        const isWhole = views.every(
+          ({ members, shards }) =>
+            members.filter(({ state, shards: owned }) => state === 'alive' && owned > 0).length ===
+              nodes.length &&
+            shards.every(({ inSync, holders }) => inSync.length === 2 && holders.length <= 1),
+        );
+        return isWhole || undefined;
+      },
+      { withinMs: waitMs },
+    );
   }
 
   /** Resolves with all samples once `node` has one of every target from `sinceMs` on. */
   scrapedSince(node: ProcessNode, sinceMs: number): Promise<readonly Series[]> {
-    return until('every target is scraped', waitMs, async () => {
-      const series = await samplesSince(node.url, 'served', this.#startMs);
-      if (typeof series === 'string') throw new Error(series);
-      const fresh = series.filter(({ values }) => (values.at(-1)?.[0] ?? 0) * 1000 >= sinceMs);
-      return fresh.length === targetCount ? series : undefined;
-    });
+    return until(
+      'every target is scraped',
+      async () => {
+        const series = await samplesSince(node.url, 'served', this.#startMs);
+        if (typeof series === 'string') throw new Error(series);
+        const fresh = series.filter(({ values }) => (values.at(-1)?.[0] ?? 0) * 1000 >= sinceMs);
+        return fresh.length === targetCount ? series : undefined;
+      },
+      { withinMs: waitMs },
+    );
   }
 
   /** Waits until all nodes return the same samples up to `toMs`. Each reads such a small query from its own replicas. */
   async agree(toMs: number, withinMs: number = waitMs): Promise<void> {
-    await until('equal results at every node', withinMs, async () => {
-      const results = await Promise.all(this.processes.nodes.map((node) => this.scrapedSince(node, toMs)));
-      const texts = results.map((series) => JSON.stringify(between(series, 0, toMs)));
-      return new Set(texts).size === 1 || undefined;
-    });
+    await until(
+      'equal results at every node',
+      async () => {
+        const results = await Promise.all(this.processes.nodes.map((node) => this.scrapedSince(node, toMs)));
+        const texts = results.map((series) => JSON.stringify(between(series, 0, toMs)));
+        return new Set(texts).size === 1 || undefined;
+      },
+      { withinMs },
+    );
   }
 
   async cost(node: ProcessNode, fromMs: number, toMs: number): Promise<ScrapeCost> {

@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { cluster as clusterView, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster as clusterView } from '../harness/api.ts';
 import type { ProcessNode } from '../scenario/process_cluster.ts';
 import { write } from './client.ts';
 import { FailoverCluster } from './failover.ts';
@@ -34,8 +35,11 @@ const faults: Readonly<Record<string, Fault>> = {
   ),
   drain: async ({ id }, { url }) => {
     await fetch(`${url}/api/v1/cluster/drain?id=${id}`, { method: 'POST' });
-    await until(`${id} is drained`, drainMs, async () =>
-      (await clusterView(url)).members.find((member) => member.id === id && member.status === 'drained'),
+    await until(
+      `${id} is drained`,
+      async () =>
+        (await clusterView(url)).members.find((member) => member.id === id && member.status === 'drained'),
+      { withinMs: drainMs },
     );
     await fetch(`${url}/api/v1/cluster/undrain?id=${id}`, { method: 'POST' });
   },

@@ -4,14 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster as clusterView } from '../harness/api.ts';
 import { untilUp } from '../scenario/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { samplesSince, write } from './client.ts';
 import { Ledger } from './ledger.ts';
-
-/** Generous: the machine may be busy. */
-const changeMs = 90_000;
 
 const ledger = new Ledger();
 const startMs = Date.now();
@@ -25,7 +23,7 @@ after(() => cluster.close());
 
 function writeTo({ id, url }: ProcessNode): Promise<boolean> {
   const { batch, acknowledge } = ledger.next('sender', Date.now());
-  return until(`${id} takes samples`, changeMs, async () => {
+  return until(`${id} takes samples`, async () => {
     const status = await write(url, batch);
     if (status !== 204) throw new Error(`status ${status}`);
     acknowledge(id);
@@ -44,7 +42,7 @@ async function read({ url }: ProcessNode): Promise<'complete' | string> {
 
 async function everythingAtBoth(): Promise<void> {
   for (const node of cluster.nodes) {
-    await until(`everything at ${node.id}`, changeMs, async () => {
+    await until(`everything at ${node.id}`, async () => {
       const said = await read(node);
       if (said !== 'complete') throw new Error(said);
       return true;
@@ -62,7 +60,7 @@ test('samples that a node had not synced before a power cut come back from the o
   losePower();
   await first.start();
   await everythingAtBoth();
-  await until('every shard has both copies again', changeMs, async () => {
+  await until('every shard has both copies again', async () => {
     const { shards } = await clusterView(first.url);
     return shards.every(({ inSync }) => inSync.length === 2) ? true : undefined;
   });
@@ -81,7 +79,7 @@ test('a node that missed acknowledged writes warns until the node that has them 
 
     await second.start();
     const backMs = performance.now();
-    await until('an answer that says what it may lack', changeMs, async () => {
+    await until('an answer that says what it may lack', async () => {
       const said = await read(second);
       if (!said.includes('node-1 is down')) throw new Error(said);
       return true;

@@ -4,7 +4,8 @@
  * has to give such a result.
  */
 import { delay, type Random, seededRandom, systemClock } from '../../src/lib/base/index.ts';
-import { type ClusterView, cluster as clusterView, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { type ClusterView, cluster as clusterView } from '../harness/api.ts';
 import { targetCount, untilUp } from '../scenario/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
 import { countTargets, samplesSince, write } from './client.ts';
@@ -67,7 +68,7 @@ class Torture {
 
   /** Resolves with the longest time for which a target was missing. */
   async run(): Promise<number> {
-    await untilUp(this.#cluster, wholeMs);
+    await untilUp(this.#cluster);
     await this.#whole();
     const load = [...Array.from({ length: senders }, (_, i) => this.#send(`sender-${i}`)), this.#ask()];
     for (const node of this.#withData) load.push(this.#watch(node));
@@ -211,15 +212,23 @@ class Torture {
   async #drain({ id }: ProcessNode): Promise<void> {
     const { url } = this.#cluster.nodes.find((node) => node.id !== id) as ProcessNode;
     const tell = (action: string): Promise<true> =>
-      until(`${action} ${id}`, drainMs, async () => {
-        const { status } = await fetch(`${url}/api/v1/cluster/${action}?id=${id}`, { method: 'POST' });
-        return status === 204 ? true : undefined;
-      });
+      until(
+        `${action} ${id}`,
+        async () => {
+          const { status } = await fetch(`${url}/api/v1/cluster/${action}?id=${id}`, { method: 'POST' });
+          return status === 204 ? true : undefined;
+        },
+        { withinMs: drainMs },
+      );
     await tell('drain');
-    await until(`${id} is drained`, drainMs, async () => {
-      const { members } = await clusterView(url);
-      return members.find((member) => member.id === id)?.status === 'drained' ? true : undefined;
-    });
+    await until(
+      `${id} is drained`,
+      async () => {
+        const { members } = await clusterView(url);
+        return members.find((member) => member.id === id)?.status === 'drained' ? true : undefined;
+      },
+      { withinMs: drainMs },
+    );
     await tell('undrain');
   }
 
@@ -228,23 +237,31 @@ class Torture {
    */
   async #whole(): Promise<void> {
     const ids = this.#withData.map(({ id }) => id);
-    await until('every shard has its copies', wholeMs, async () => {
-      const views = await Promise.all(this.#cluster.nodes.map(({ url }) => clusterView(url)));
-      for (const view of views) {
-        const trouble = troubleOf(view, ids);
-        if (trouble !== undefined) throw new Error(trouble);
-      }
-      return true;
-    });
+    await until(
+      'every shard has its copies',
+      async () => {
+        const views = await Promise.all(this.#cluster.nodes.map(({ url }) => clusterView(url)));
+        for (const view of views) {
+          const trouble = troubleOf(view, ids);
+          if (trouble !== undefined) throw new Error(trouble);
+        }
+        return true;
+      },
+      { withinMs: wholeMs },
+    );
   }
 
   async #allComplete(): Promise<void> {
     for (const node of this.#withData) {
-      await until(`a complete answer at ${node.id}`, wholeMs, async () => {
-        const reason = await this.#check(node);
-        if (reason !== undefined) throw new Error(reason);
-        return true;
-      });
+      await until(
+        `a complete answer at ${node.id}`,
+        async () => {
+          const reason = await this.#check(node);
+          if (reason !== undefined) throw new Error(reason);
+          return true;
+        },
+        { withinMs: wholeMs },
+      );
     }
     const first = this.#faults.slice(0, faultsShown).join('\n');
     if (this.#faults.length > 0) throw new Error(`${this.#faults.length} faults in answers:\n${first}`);
@@ -253,11 +270,15 @@ class Torture {
   /** Counts the targets that existed throughout. */
   async #scrapeGap(sinceMs: number): Promise<Gap> {
     const [node] = this.#withData;
-    const series = await until('the scrapes of this round', wholeMs, async () => {
-      const response = await samplesSince(node?.url ?? '', 'up{job="spread"}', sinceMs);
-      if (typeof response === 'string') throw new Error(response);
-      return response;
-    });
+    const series = await until(
+      'the scrapes of this round',
+      async () => {
+        const response = await samplesSince(node?.url ?? '', 'up{job="spread"}', sinceMs);
+        if (typeof response === 'string') throw new Error(response);
+        return response;
+      },
+      { withinMs: wholeMs },
+    );
     return longestGap(series);
   }
 }

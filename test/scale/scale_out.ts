@@ -3,8 +3,9 @@
  * lack anything that was acknowledged without saying so, and not much more may be sent than has to be somewhere else.
  */
 import { delay, systemClock } from '../../src/lib/base/index.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
-import { cluster as clusterView, query, until } from '../harness/api.ts';
+import { cluster as clusterView, query } from '../harness/api.ts';
 import { samplesSince, write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
 import { ProcessCluster, type ProcessNode } from '../scenario/process_cluster.ts';
@@ -118,10 +119,14 @@ class ScaleOut {
 
   /** All samples that there are, before anything moves. */
   async #stored(): Promise<number> {
-    return until('the number of samples', changeMs, async () => {
-      const response = await query(this.#next().url, storedExpr);
-      return response.status === 'success' ? Number(response.data.result[0]?.value[1]) : undefined;
-    });
+    return until(
+      'the number of samples',
+      async () => {
+        const response = await query(this.#next().url, storedExpr);
+        return response.status === 'success' ? Number(response.data.result[0]?.value[1]) : undefined;
+      },
+      { withinMs: changeMs },
+    );
   }
 
   #sent(): number {
@@ -170,16 +175,20 @@ class ScaleOut {
 
   async #allComplete(): Promise<void> {
     for (const node of this.#living) {
-      await until(`a complete answer at ${node.id}`, changeMs, async () => {
-        const reason = await this.#check(node);
-        if (reason !== undefined) throw new Error(reason);
-        const response = await query(node.url, 'sum(count_over_time(preloaded[2h]))');
-        if (response.status !== 'success' || response.warnings !== undefined) return undefined;
-        const count = Number(response.data.result[0]?.value[1]);
-        const expected = Math.ceil(this.#options.samples / samplesPerWrite) * samplesPerWrite;
-        if (count !== expected) this.#faults.push(`${node.id} has ${count} of ${expected} samples`);
-        return true;
-      });
+      await until(
+        `a complete answer at ${node.id}`,
+        async () => {
+          const reason = await this.#check(node);
+          if (reason !== undefined) throw new Error(reason);
+          const response = await query(node.url, 'sum(count_over_time(preloaded[2h]))');
+          if (response.status !== 'success' || response.warnings !== undefined) return undefined;
+          const count = Number(response.data.result[0]?.value[1]);
+          const expected = Math.ceil(this.#options.samples / samplesPerWrite) * samplesPerWrite;
+          if (count !== expected) this.#faults.push(`${node.id} has ${count} of ${expected} samples`);
+          return true;
+        },
+        { withinMs: changeMs },
+      );
     }
   }
 
@@ -187,14 +196,18 @@ class ScaleOut {
   async #interrupt(newcomer: ProcessNode): Promise<void> {
     const [witness, owner] = this.#living as readonly [ProcessNode, ProcessNode];
     for (const victim of [newcomer, owner]) {
-      const done = await until(`shards on their way, ${victim.id} among them`, changeMs, async () => {
-        const { movements } = await clusterView(witness.url);
-        const underWay = movements.find(
-          ({ from, to, progress }) =>
-            (from === victim.id || to === victim.id) && (progress?.bytesDone ?? 0) > 0,
-        );
-        return underWay?.progress?.bytesDone;
-      });
+      const done = await until(
+        `shards on their way, ${victim.id} among them`,
+        async () => {
+          const { movements } = await clusterView(witness.url);
+          const underWay = movements.find(
+            ({ from, to, progress }) =>
+              (from === victim.id || to === victim.id) && (progress?.bytesDone ?? 0) > 0,
+          );
+          return underWay?.progress?.bytesDone;
+        },
+        { withinMs: changeMs },
+      );
       await victim.kill();
       this.#options.report(`${victim.id} was killed when ${done} bytes of a shard had been sent`);
       await victim.start();
@@ -204,30 +217,45 @@ class ScaleOut {
   async #drain(nodes: readonly ProcessNode[]): Promise<void> {
     const { url } = this.#cluster.nodes[0] as ProcessNode;
     for (const { id } of nodes) {
-      await until(`${id} is to be drained`, changeMs, async () => {
-        const { status } = await fetch(`${url}/api/v1/cluster/drain?id=${id}`, { method: 'POST' });
-        return status === 204 ? true : undefined;
-      });
+      await until(
+        `${id} is to be drained`,
+        async () => {
+          const { status } = await fetch(`${url}/api/v1/cluster/drain?id=${id}`, { method: 'POST' });
+          return status === 204 ? true : undefined;
+        },
+        { withinMs: changeMs },
+      );
     }
-    await until('all are drained', changeMs, async () => {
-      const { members } = await clusterView(url);
-      const statusOf = (id: string): string | undefined => members.find((member) => member.id === id)?.status;
-      return nodes.every(({ id }) => statusOf(id) === 'drained') ? true : undefined;
-    });
+    await until(
+      'all are drained',
+      async () => {
+        const { members } = await clusterView(url);
+        const statusOf = (id: string): string | undefined =>
+          members.find((member) => member.id === id)?.status;
+        return nodes.every(({ id }) => statusOf(id) === 'drained') ? true : undefined;
+      },
+      { withinMs: changeMs },
+    );
   }
 
   /** Every shard is fully replicated, every node has shards, and nothing is moving. */
   async #settled(nodes: readonly ProcessNode[]): Promise<void> {
-    await until(`${nodes.length} nodes share the shards`, changeMs, async () => {
-      const { members, shards, movements } = await clusterView((nodes[0] as ProcessNode).url);
-      const without = nodes.filter(
-        ({ id }) => (members.find((one) => one.id === id)?.shards ?? 0) === 0,
-      ).length;
-      const lacking = shards.filter(({ inSync }) => inSync.length !== copies).length;
-      if (shards.length === 0 || without + lacking + movements.length > 0)
-        throw new Error(`${without} without shards, ${lacking} shards lack a copy, ${movements.length} move`);
-      return true;
-    });
+    await until(
+      `${nodes.length} nodes share the shards`,
+      async () => {
+        const { members, shards, movements } = await clusterView((nodes[0] as ProcessNode).url);
+        const without = nodes.filter(
+          ({ id }) => (members.find((one) => one.id === id)?.shards ?? 0) === 0,
+        ).length;
+        const lacking = shards.filter(({ inSync }) => inSync.length !== copies).length;
+        if (shards.length === 0 || without + lacking + movements.length > 0)
+          throw new Error(
+            `${without} without shards, ${lacking} shards lack a copy, ${movements.length} move`,
+          );
+        return true;
+      },
+      { withinMs: changeMs },
+    );
   }
 }
 

@@ -1,13 +1,10 @@
 /** One of three nodes is drained, stopped and forgotten: no data is missing, and no node waits for it. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, query, settledTime, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster as clusterView, query, settledTime } from '../harness/api.ts';
 import { spreadTargets } from './main_job.ts';
 import { ProcessCluster } from './process_cluster.ts';
-
-/** Generous: the machine may be busy. */
-const startMs = 90_000;
-const drainMs = 60_000;
 
 let cluster: ProcessCluster;
 
@@ -32,24 +29,24 @@ test('a drained node leaves nothing behind', async (context) => {
   try {
     const [first, second, last] = cluster.nodes;
     assert.ok(first !== undefined && second !== undefined && last !== undefined);
-    await until('all targets are scraped, by every node', startMs, async () => {
+    await until('all targets are scraped, by every node', async () => {
       const { members } = await clusterView(first.url);
       const response = await query(first.url, 'count(up{job="spread"})');
       const isSpread = members.length === 3 && members.every(({ shards }) => shards > 0);
       return isSpread && Number(response.data.result[0]?.value[1]) === spreadTargets ? true : undefined;
     });
     const atSeconds = await settledTime(first.url);
-    const count = await until('a complete answer', drainMs, () => scrapes(first.url, atSeconds));
+    const count = await until('a complete answer', () => scrapes(first.url, atSeconds));
     assert.equal(await ask(second.url, 'forget', last.id), 400, 'it has shards');
     const askedMs = performance.now();
     assert.equal(await ask(second.url, 'drain', last.id), 204);
-    await until('the node is drained', drainMs, async () => {
+    await until('the node is drained', async () => {
       const { members } = await clusterView(first.url);
       return members.find(({ id }) => id === last.id)?.status === 'drained' ? true : undefined;
     });
     context.diagnostic(`drained after ${Math.round(performance.now() - askedMs)} ms`);
     await last.stop();
-    await until('it is forgotten', drainMs, async () =>
+    await until('it is forgotten', async () =>
       (await ask(first.url, 'forget', last.id)) === 204 ? true : undefined,
     );
     for (const { url } of [first, second]) assert.equal(await scrapes(url, atSeconds), count);

@@ -9,11 +9,10 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePortRange } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
 
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
-const waitMs = 120_000;
 
 /** Every alert pages at once. */
 async function startCluster(context: TestContext, nodes: number, flags: string[] = []) {
@@ -36,7 +35,7 @@ receivers: [{name: all, webhook_configs: [{url: "http://${address}"}]}]`,
   });
   context.after(() => cluster.close());
   for (const { url } of cluster.nodes)
-    await until('in sync', waitMs, async () => (await fetch(`${url}/-/in-sync`)).ok || undefined);
+    await until('in sync', async () => (await fetch(`${url}/-/in-sync`)).ok || undefined);
   return { first: cluster.nodes[0] as ProcessNode, last: cluster.nodes.at(-1) as ProcessNode, pages };
 }
 
@@ -50,7 +49,7 @@ function startDrill(context: TestContext, ...words: string[]) {
   });
   return {
     shows: (pattern: RegExp) =>
-      until(String(pattern), waitMs, async () => {
+      until(String(pattern), async () => {
         if (!pattern.test(progress)) throw new Error(progress);
         return true;
       }),
@@ -73,7 +72,7 @@ test('a drill outlives the node that it was given, and sends no page', async (co
   const before = await newestCanary(last);
   await first.kill();
   await drill.shows(/node-1 is down/);
-  await until('more writes', waitMs, async () => (await newestCanary(last)) > before + 8 || undefined);
+  await until('more writes', async () => (await newestCanary(last)) > before + 8 || undefined);
   const result = await drill.end();
   assert.deepEqual([result.code, result.outcome, result.alertFlaps], [0, 'passed', 0], result.progress);
   assert.ok(result.acknowledged > 8 * 64 && result.queries.complete > 0);
@@ -83,7 +82,7 @@ test('a drill outlives the node that it was given, and sends no page', async (co
 test('a drill pages when asked, and reports the wiped disk of the only replica', async (context) => {
   const { first, pages } = await startCluster(context, 1, ['--cluster.replication-factor=1']);
   const drill = startDrill(context, `--url=${first.url}`, '--settle=0s', '--notify', '--alert.label=team=a');
-  await until('the page', waitMs, async () => pages[0]);
+  await until('the page', async () => pages[0]);
   assert.match(pages[0] ?? '', /"alertname":"TorchringDrill".*"team":"a"/);
   await drill.shows(/Stop, kill/);
   await first.kill();

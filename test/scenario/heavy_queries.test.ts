@@ -6,13 +6,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { query, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { query } from '../harness/api.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 
 const intervalSeconds = 3;
 /** Other programs on a busy machine may cost a slot too, so the test waits for so many in a row. Queueing would cost every one. */
 const slotsInARow = 4;
-const deadlineMs = 150_000;
 const targets = 8;
 const groups = 4;
 /** Each reads the one before, so every query and write of a group waits for the previous one. */
@@ -78,7 +78,7 @@ test('no scrape or rule evaluation is missed while 20 heavy queries run', async 
     const { data } = await query(other.url, expr, atMs / 1000);
     return data.result[0]?.value[1] === `${targets + groups}` ? true : undefined;
   };
-  await until('scrapes and rules run', deadlineMs, () => isOnSchedule(1, 0));
+  await until('scrapes and rules run', () => isOnSchedule(1, 0));
 
   const abort = new AbortController();
   context.after(() => abort.abort());
@@ -89,12 +89,12 @@ test('no scrape or rule evaluation is missed while 20 heavy queries run', async 
       .then(async (response) => ended.push((await response.text()).slice(0, 200)))
       .catch((error) => ended.push(String(error)));
   }
-  await until('all heavy queries run', deadlineMs, async () => {
+  await until('all heavy queries run', async () => {
     const metrics = await (await fetch(`${loaded.url}/metrics`)).text();
     return Number(/^prometheus_engine_queries (\S+)/m.exec(metrics)?.[1]) >= 20 ? true : undefined;
   });
   const sinceMs = Date.now();
-  await until(`${slotsInARow} slots in a row of every target and group`, deadlineMs, async () => {
+  await until(`${slotsInARow} slots in a row of every target and group`, async () => {
     assert.deepEqual(ended, [], 'the heavy queries still run');
     await new Promise((resolve) => setTimeout(resolve, 500));
     return isOnSchedule(slotsInARow, sinceMs);

@@ -7,12 +7,10 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { bindProblem } from '../../src/cli/local/ports.ts';
 import { freePortRange } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Child } from '../harness/child.ts';
 
 const program = fileURLToPath(new URL('../../bin/torchring', import.meta.url));
-const startMs = 90_000;
-const endMs = 30_000;
 const basePort = await freePortRange();
 const folder = mkdtempSync(join(tmpdir(), 'torchring-local-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -34,7 +32,7 @@ async function assertDemonstration(): Promise<void> {
     'alertmanager/api/v2/notifications': /Demonstration/,
   };
   for (const [path, pattern] of Object.entries(expected)) {
-    await until(`/${path} matches ${pattern}`, startMs, async () => {
+    await until(`/${path} matches ${pattern}`, async () => {
       const response = await fetch(`http://127.0.0.1:${basePort}/${path}`);
       return pattern.test(await response.text()) || undefined;
     });
@@ -56,12 +54,12 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
     const local = new Child(signal, words, join(folder, `${signal}.log`));
     local.start();
     try {
-      const pids = await until('two nodes', startMs, async () => {
+      const pids = await until('two nodes', async () => {
         const found = [...local.logTail().matchAll(/ pid (\d+)/g)].map(([, pid]) => Number(pid));
         return found.length === 2 ? found : undefined;
       });
       assert.ok(pids.every(isRunning));
-      await until('metrics of this machine', startMs, async () => {
+      await until('metrics of this machine', async () => {
         const response = await fetch(
           `http://127.0.0.1:${basePort}/api/v1/query?query=node_cpu_seconds_total`,
         );
@@ -70,8 +68,8 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
       if (signal === 'SIGTERM') await assertDemonstration();
       if (signal === 'SIGTERM') assert.equal(await local.stop(), 0);
       else await local.kill();
-      await until('no node', endMs, async () => (pids.some(isRunning) ? undefined : true));
-      await until('no exporter', endMs, async () => ((await bindProblem([basePort + 8])) ? undefined : true));
+      await until('no node', async () => (pids.some(isRunning) ? undefined : true));
+      await until('no exporter', async () => ((await bindProblem([basePort + 8])) ? undefined : true));
     } catch (error) {
       process.stderr.write(`${local.logTail()}\n`);
       throw error;

@@ -3,15 +3,8 @@
  * take over, it comes back with its data, and every incident is paged exactly once although the leader dies between.
  */
 import assert from 'node:assert/strict';
-import {
-  cluster,
-  type QueryResponse,
-  query,
-  type Received,
-  settledTime,
-  targets,
-  until,
-} from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster, type QueryResponse, query, type Received, settledTime, targets } from '../harness/api.ts';
 
 export interface ScenarioNode {
   readonly id: string;
@@ -94,8 +87,6 @@ export function scenarioConfig(
   };
 }
 
-const takeOverMs = 15_000;
-
 const secondsSince = (sinceMs: number): string => ((Date.now() - sinceMs) / 1000).toFixed(1);
 
 async function everyResponse(
@@ -107,16 +98,16 @@ async function everyResponse(
 }
 
 function leaderOf(nodes: readonly ScenarioNode[]): Promise<ScenarioNode> {
-  return until('all nodes name one of them as the leader', takeOverMs, async () => {
+  return until('all nodes name one of them as the leader', async () => {
     const views = await Promise.all(nodes.map((node) => cluster(node.url)));
     return nodes.find(({ id }) => views.every((view) => view.leader === id));
   });
 }
 
 /** Waits until the cluster has a leader that everybody names and all targets are up. */
-export async function untilUp(scenario: ScenarioCluster, withinMs = 60_000): Promise<void> {
+export async function untilUp(scenario: ScenarioCluster): Promise<void> {
   const { nodes } = scenario;
-  await until('a leader and all targets up', withinMs, async () => {
+  await until('a leader and all targets up', async () => {
     const views = await Promise.all(nodes.map((node) => cluster(node.url)));
     const isLed = views.every((view) => view.leader !== null && view.leader === views[0]?.leader);
     const first = nodes[0];
@@ -129,8 +120,8 @@ export async function untilUp(scenario: ScenarioCluster, withinMs = 60_000): Pro
 }
 
 /** Waits until the table, as the first node sees it, has two replicas of every shard. */
-export async function allCopied({ nodes }: ScenarioCluster, withinMs = 60_000): Promise<void> {
-  await until('two copies of every shard', withinMs, async () => {
+export async function allCopied({ nodes }: ScenarioCluster): Promise<void> {
+  await until('two copies of every shard', async () => {
     const { shards } = await cluster(nodes[0]?.url ?? '');
     return shards.length > 0 && shards.every(({ inSync }) => inSync.length === 2) ? true : undefined;
   });
@@ -143,7 +134,7 @@ async function settledEverywhere(nodes: readonly ScenarioNode[]): Promise<number
 
 export async function sameResponseEverywhere({ nodes }: ScenarioCluster): Promise<void> {
   const expr = 'sum by (job) (rate(process_cpu_seconds_total[1m]))';
-  const atSeconds = await until('a rate', 30_000, async () => {
+  const atSeconds = await until('a rate', async () => {
     const at = await settledEverywhere(nodes);
     const response = await query(nodes[0]?.url ?? '', expr, at);
     return response.data.result.length > 0 ? at : undefined;
@@ -166,7 +157,7 @@ export async function pagedOnce(
   await exporter.stop();
   const about = (all: readonly Received[]): readonly Received[] =>
     all.filter(({ payload }) => payload.groupLabels['instance'] === exporter.instance);
-  const [page] = await until(`a page for ${exporter.instance}`, 60_000, async () => {
+  const [page] = await until(`a page for ${exporter.instance}`, async () => {
     const found = about(await scenario.received());
     return found.length > 0 ? found : undefined;
   });
@@ -206,7 +197,7 @@ export async function leaderDies(
       'others have copies',
     );
   }
-  await until('every target scraped by a living node', takeOverMs, async () => {
+  await until('every target scraped by a living node', async () => {
     const active = await targets(url);
     const isTakenOver = active.every(
       (target) => target.node !== leader.id && Date.parse(target.lastScrape) > killedAtMs,
@@ -229,7 +220,7 @@ export async function nodeComesBack(
   since: Since,
 ): Promise<void> {
   await node.start();
-  await until('no warning any more', 60_000, async () => {
+  await until('no warning any more', async () => {
     const responses = await everyResponse(scenario.nodes, since.expr, since.atSeconds);
     const isWhole = responses.every(({ status, warnings }) => status === 'success' && warnings === undefined);
     return isWhole ? true : undefined;

@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
 import { batchOf } from '../../src/storage/tsdb/testing/fixtures.ts';
-import { cluster, query, until } from '../harness/api.ts';
+import { cluster, query } from '../harness/api.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 
 const services = 16;
@@ -43,7 +44,7 @@ test('totals of OTLP deltas depend neither on the receiving node nor on shard mo
   ]);
   assert.ok(first !== undefined && second !== undefined);
   const post = (url: string, timeMs: number): Promise<string> =>
-    until('the request is accepted', 60_000, async () => {
+    until('the request is accepted', async () => {
       const headers = { 'content-type': 'application/json' };
       const response = await fetch(`${url}/api/v1/otlp/v1/metrics`, {
         method: 'POST',
@@ -61,7 +62,7 @@ test('totals of OTLP deltas depend neither on the receiving node nor on shard mo
     for (const url of urls) assert.equal(await post(url, startMs + sent * 10), '{}');
   };
   const sendUntil = (what: string, isDone: (member: { shards: number; status?: string }) => boolean) =>
-    until(what, 90_000, async () => {
+    until(what, async () => {
       await sendNext();
       const member = (await cluster(first.url)).members.find(({ id }) => id === second.id);
       return (member !== undefined && isDone(member)) || undefined;

@@ -7,16 +7,15 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { JobPlacementView } from '../../src/server/api/index.ts';
 import { startSettled, viewOf } from '../cluster/self_scraping.ts';
-import { query, settledTime, targets, until } from '../harness/api.ts';
+import { query, settledTime, targets } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 
 const nodeCount = 3;
 const seriesCount = 3_000;
-/** Generous: the machine may be busy. */
-const settleMs = 60_000;
 
 const target = createServer((_, response) => {
   response.setHeader('content-type', 'text/plain; version=0.0.4');
@@ -40,7 +39,7 @@ before(async () => {
   await once(target, 'listening');
   instance = `127.0.0.1:${(target.address() as AddressInfo).port}`;
   cluster.file('prometheus.yml', configured(''));
-  await startSettled(await cluster.addCluster(nodeCount), settleMs);
+  await startSettled(await cluster.addCluster(nodeCount));
 });
 
 after(async () => {
@@ -87,7 +86,7 @@ async function rightUntil(what: string, isDone: () => Promise<boolean>): Promise
       responses++;
     }
   };
-  const done = until(what, settleMs, async () => (await isDone()) || undefined).finally(() => {
+  const done = until(what, async () => (await isDone()) || undefined).finally(() => {
     isOver = true;
   });
   await Promise.all([done, ...cluster.all.map(ask)]);
@@ -116,7 +115,7 @@ async function headSeries(): Promise<number[]> {
 }
 
 test('a target is spread over the nodes and gathered again, and no result is ever wrong', async (context) => {
-  await until('the target is scraped', settleMs, async () => {
+  await until('the target is scraped', async () => {
     // The subquery is empty until a whole second follows the first scrape.
     const values = await Promise.all(
       cluster.all.flatMap((node) => expressions().map((expr) => valueAt(node, expr))),
@@ -127,7 +126,6 @@ test('a target is spread over the nodes and gathered again, and no result is eve
   assert.ok(first && second && third);
   await until(
     'two nodes have it all',
-    settleMs,
     async () => (await headSeries()).filter((count) => count > seriesCount / 2).length === 2 || undefined,
   );
 
@@ -160,16 +158,16 @@ test('a node that was down during a change brings back what it had, and nothing 
   cluster.file('prometheus.yml', configured('placement_labels: [path]'));
   const staying = cluster.all.filter((node) => node !== away);
   for (const node of staying) reload(node);
-  await until('the rule is in force, though not at every node', settleMs, async () => {
+  await until('the rule is in force, though not at every node', async () => {
     const views = await Promise.all(staying.map(viewOf));
     const isHere = views.every((view) => view?.placement[0]?.labels.join() === 'path');
     return (isHere && views.every((view) => view?.placement[0]?.settled === false)) || undefined;
   });
   away.start();
-  const atSeconds = await settledTime(staying[0]?.url ?? '', settleMs);
+  const atSeconds = await settledTime(staying[0]?.url ?? '');
   const samples = 'sum(count_over_time(work[1h]))';
   // The killed node may have stored a last scrape that its replica gets only by anti-entropy.
-  await until('complete and equal results at every node', settleMs, async () => {
+  await until('complete and equal results at every node', async () => {
     if (!(await isPlaced(['path']))) return undefined;
     const counts = await Promise.all(cluster.all.map((node) => valueAt(node, samples, atSeconds)));
     if (counts.includes(undefined) || new Set(counts).size > 1) throw new Error(`samples by node: ${counts}`);

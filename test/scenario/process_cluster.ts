@@ -4,7 +4,8 @@ import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } fro
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { type Received, received, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { type Received, received } from '../harness/api.ts';
 import { Child } from '../harness/child.ts';
 import { portsPerNode, type TestNode } from '../harness/node.ts';
 import { joinFlags, TestNodes } from '../harness/nodes.ts';
@@ -20,8 +21,6 @@ const companion = fileURLToPath(new URL('./companion.ts', import.meta.url));
 /** The default number of nodes at bootstrap. */
 const bootstrapNodesDefault = 3;
 const exporterCount = 2;
-/** Generous: the machine may be busy. */
-const companionStartMs = 60_000;
 
 /** Where the nodes of a cluster live, when that is not where the test does. */
 export interface NodePlaces {
@@ -219,7 +218,6 @@ export class ProcessCluster implements ScenarioCluster {
     for (const address of addresses) {
       await until(
         `${address} answers`,
-        companionStartMs,
         async () => (await fetch(`http://${address}/metrics`)).ok || undefined,
       );
     }

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { reportFigure } from '../../src/lib/base/testing/measure.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../src/lib/model/index.ts';
 import { encodeRemoteWrite } from '../../src/remote/protocol/testing/encode_write.ts';
-import { cluster as clusterView, query, until } from '../harness/api.ts';
+import { cluster as clusterView, query } from '../harness/api.ts';
 import { allCopied, runMainJob, type ScenarioNode } from './main_job.ts';
 import { ProcessCluster } from './process_cluster.ts';
 
 const nodesMax = 5;
 const seriesPerWrite = 40;
 const samplesPerSeries = 50;
-const moveMs = 120_000;
 
 let cluster: ProcessCluster;
 let hasFailed = false;
@@ -86,7 +86,7 @@ async function countAt(node: ScenarioNode): Promise<number | undefined> {
 
 /** Waits until every node answers without a warning; a result that lacks data must say so at any time. */
 async function completeEverywhere(nodes: readonly ScenarioNode[]): Promise<void> {
-  await until('an answer without warning at every node', moveMs, async () => {
+  await until('an answer without warning at every node', async () => {
     const counts = await Promise.all(nodes.map(countAt));
     const answered = counts.filter((count) => count !== undefined);
     for (const count of answered) assert.equal(count, pushedCount);
@@ -112,7 +112,7 @@ step('what is written to any node is queryable at every node', async () => {
   const [first, second] = nodes;
   assert.ok(first && second);
   // While a shard moves the node tries again itself, and says that some of it may be there: then it is taken.
-  await until('what is there already is refused', moveMs, async () => {
+  await until('what is there already is refused', async () => {
     const status = await remoteWrite(second, pushed(first.id, endMs));
     assert.ok(status === 400 || status === 204, `${status}`);
     return status === 400 ? true : undefined;
@@ -142,7 +142,7 @@ step('two more nodes take their share, and nothing is lost on the way', async ()
   const { nodes } = cluster;
   const first = nodes[0];
   assert.ok(first);
-  await until('a fair share for everybody', moveMs, async () => {
+  await until('a fair share for everybody', async () => {
     assert.equal((await countAt(first)) ?? pushedCount, pushedCount);
     const { members } = await clusterView(first.url);
     const total = members.reduce((sum, { shards }) => sum + shards, 0);

@@ -3,14 +3,13 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Labels, type SeriesColumns } from '../../src/lib/model/index.ts';
-import { until } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { randomData, requestsOf } from '../peers/promql/data.ts';
 
 const nodeCount = 3;
-const deadlineMs = 60_000;
 /** The CPU that the query uses on each node, and the CPU that an idle node may use in the same time. */
 const busySeconds = 0.5;
 const blockRangeMs = 1000;
@@ -55,7 +54,7 @@ async function cpuSeconds({ url }: TestNode): Promise<number> {
 
 /** So many have used processors since `before`. */
 async function atWork(count: number, nodes: readonly TestNode[], before: readonly number[]): Promise<void> {
-  await until(`work at ${count} nodes`, deadlineMs, async () => {
+  await until(`work at ${count} nodes`, async () => {
     const now = await Promise.all(nodes.map(cpuSeconds));
     return now.filter((cpu, i) => cpu - (before[i] as number) > busySeconds).length >= count
       ? true
@@ -65,7 +64,7 @@ async function atWork(count: number, nodes: readonly TestNode[], before: readonl
 
 /** None uses more for a while than a node that has nothing to do. */
 async function allRest(nodes: readonly TestNode[]): Promise<void> {
-  await until('rest at every node', deadlineMs, async () => {
+  await until('rest at every node', async () => {
     const before = await Promise.all(nodes.map(cpuSeconds));
     await new Promise((resolve) => setTimeout(resolve, blockRangeMs));
     const after = await Promise.all(nodes.map(cpuSeconds));

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { NodeCall } from '../../src/query/distributed/node_calls.ts';
-import { until } from '../harness/api.ts';
 import { startNode, testDirectory } from '../harness/nodes.ts';
 import { randomData, requestsOf } from '../peers/promql/data.ts';
 
@@ -108,7 +108,6 @@ test('a query that takes too long ends, and so does one that waits too long for 
   long.catch(() => undefined);
   await until(
     'the long query runs',
-    10_000,
     async () =>
       /^prometheus_engine_queries [1-9]/m.test(await (await fetch(`${url}/metrics`)).text()) || undefined,
   );
@@ -116,11 +115,7 @@ test('a query that takes too long ends, and so does one that waits too long for 
   assert.deepEqual([waiting.code, waiting.error], [503, 'query timed out in query queue']);
   // The client goes away, and the place is free again at once.
   abort.abort();
-  await until(
-    'the next query is answered',
-    5_000,
-    async () => (await ask(url, '1')).code === 200 || undefined,
-  );
+  assert.equal((await ask(url, '1', { timeout: '30s' })).code, 200);
   const late = await ask(url, heavy, { ...heavyRange, timeout: '300ms' });
   assert.deepEqual([late.code, late.errorType], [503, 'timeout']);
   assert.equal(late.error, 'query timed out in expression evaluation');
@@ -151,13 +146,13 @@ test('statistics, plans, the query log and rules that record histograms', async 
     12,
   );
   assert.equal((await ask(url, '1')).data?.stats, undefined);
-  await until('a rule has recorded a histogram', 10_000, async () => {
+  await until('a rule has recorded a histogram', async () => {
     const { data } = await ask(url, 'native:sum', { time: String(Date.now() / 1000) });
     return data?.result[0]?.histogram;
   });
   const log = join(directory, 'query.log');
   const logged = (path: string): string[] => readFileSync(path, 'utf8').split('\n');
-  await until('queries are logged', 5_000, async () => {
+  await until('queries are logged', async () => {
     const lines = logged(log).map((line) =>
       line === '' ? {} : (JSON.parse(line) as Record<string, unknown>),
     );
@@ -169,7 +164,6 @@ test('statistics, plans, the query log and rules that record histograms', async 
   await ask(url, '42');
   await until(
     'the log is a new file',
-    5_000,
     async () => logged(log).some((line) => line.includes('"query":"42"')) || undefined,
   );
   config('missing/query.log');

@@ -7,12 +7,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { Child } from '../harness/child.ts';
 import { replaceFile } from '../harness/files.ts';
 import { startNode, testDirectory } from '../harness/nodes.ts';
 
-const testTimeoutMs = 120_000;
 const intervalMs = 500;
 /** How far apart two scrapes may be on a busy machine and still be neighbours. */
 const gapMsMax = intervalMs * 1.8;
@@ -54,7 +53,6 @@ class CountingTarget {
     const from = this.times(path).length;
     return until(
       `${count} scrapes of ${path}`,
-      30_000,
       async () => this.times(path).length >= from + count || undefined,
     );
   }
@@ -122,9 +120,7 @@ function assertNoGap(times: readonly number[], what: string): void {
   assert.ok(Math.min(...gaps) > intervalMs * 0.2, `${what}: ${gaps.map(Math.round).join(' ')}`);
 }
 
-test('reloads leave unchanged targets alone, end removed ones and take changed intervals', {
-  timeout: testTimeoutMs,
-}, async (context) => {
+test('reloads leave unchanged targets alone, end removed ones and take changed intervals', async (context) => {
   const all = [{ path: 'stays' }, { path: 'goes' }, { path: 'changes' }];
   const { url, target, address, write, node } = await start(context, (at) => jobs(at, ...all));
   await target.scraped('/stays', 4);
@@ -139,7 +135,7 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
   }
   write(jobs(address, { path: 'stays' }, { path: 'changes', interval: 2000 }));
   process.kill(node.pid ?? 0, 'SIGHUP');
-  await until('the changed interval', 10_000, async () => {
+  await until('the changed interval', async () => {
     const reply = (await (await fetch(`${url}/api/v1/targets`)).json()) as {
       data: { activeTargets: { scrapePool: string; scrapeInterval: string }[] };
     };
@@ -157,7 +153,7 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
   const slow = target.times('/changes').filter((time) => time > removedAt);
   assert.ok(slow.length <= 3, `${slow.length} scrapes at the longer interval`);
 
-  await until('a staleness marker', 10_000, async () => {
+  await until('a staleness marker', async () => {
     const current = (await (await fetch(`${url}/api/v1/query?query=value`)).json()) as {
       data: { result: { metric: { path: string } }[] };
     };
@@ -166,7 +162,7 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
   const served = target.times('/stays').length;
   // Later scrapes do not count, or they would hide a lost one.
   const servedMs = Date.now();
-  const stays = await until('every scrape is stored', 10_000, async () => {
+  const stays = await until('every scrape is stored', async () => {
     const times = ((await matrix(url, 'value[2m]'))['/stays'] ?? []).map(([time]) => time * 1000);
     return times.filter((time) => time <= servedMs).length >= served ? times : undefined;
   });
@@ -178,9 +174,7 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
   assert.ok(offsets.slice(0, 4).some(isUsual) && offsets.slice(-6).some(isUsual), offsets.join());
 });
 
-test('a bad file leaves the old configuration in effect, and the reason is reported', {
-  timeout: testTimeoutMs,
-}, async (context) => {
+test('a bad file leaves the old configuration in effect, and the reason is reported', async (context) => {
   const flags = ['--enable-feature=auto-reload-config', '--config.auto-reload-interval=1s'];
   const { url, target, address, write } = await start(context, (at) => jobs(at, { path: 'a' }), flags);
   await target.scraped('/a', 1);

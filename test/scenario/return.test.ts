@@ -1,7 +1,8 @@
 /** A node that is back within seconds gets what it missed, and no shard as a whole; then it has everything that it is to have. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, query, settledTime, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster as clusterView, query, settledTime } from '../harness/api.ts';
 import { allCopied, untilUp } from './main_job.ts';
 import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
 
@@ -26,12 +27,16 @@ after(() => cluster.close());
  * lagged.
  */
 async function allWereInSync(nodes: readonly ProcessNode[]): Promise<void> {
-  await until('nobody new or late for a while', 3 * changeMs + memoryMs, () => {
-    const lines = nodes.flatMap((node) => node.logLines());
-    const begins = lines.filter((line) => beginTexts.some((text) => line.includes(text)));
-    const times = begins.map((line) => Date.parse(/^time=(\S+)/.exec(line)?.[1] ?? ''));
-    return Promise.resolve(times.every((timeMs) => Date.now() - timeMs > memoryMs) ? true : undefined);
-  });
+  await until(
+    'nobody new or late for a while',
+    () => {
+      const lines = nodes.flatMap((node) => node.logLines());
+      const begins = lines.filter((line) => beginTexts.some((text) => line.includes(text)));
+      const times = begins.map((line) => Date.parse(/^time=(\S+)/.exec(line)?.[1] ?? ''));
+      return Promise.resolve(times.every((timeMs) => Date.now() - timeMs > memoryMs) ? true : undefined);
+    },
+    { withinMs: 3 * changeMs + memoryMs },
+  );
 }
 
 /** The sum of a field over all that the nodes have sent to others that lacked something. */
@@ -71,7 +76,7 @@ test('a node that was down for seconds catches up without a shard being copied',
 
     await second.kill();
     const inFlight = { fromSeconds, toSeconds: Date.now() / 1000 };
-    await until('its shards have other owners', changeMs, async () => {
+    await until('its shards have other owners', async () => {
       const { shards } = await clusterView(first.url);
       return shards.some(({ owner }) => owner === second.id) ? undefined : true;
     });
@@ -83,11 +88,11 @@ test('a node that was down for seconds catches up without a shard being copied',
     assert.equal(sent(others, 'samples') - samplesBefore, 0);
 
     const atSeconds = await settledTime(third.url);
-    const expected = await until('a complete answer', changeMs, () => scrapes(third, inFlight, atSeconds));
+    const expected = await until('a complete answer', () => scrapes(third, inFlight, atSeconds));
     assert.ok(expected > 0);
     await allCopied(cluster);
     await first.kill();
-    const found = await until('a complete answer without the other', changeMs, () =>
+    const found = await until('a complete answer without the other', () =>
       scrapes(second, inFlight, atSeconds),
     );
     assert.equal(found, expected);

@@ -4,13 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { cluster as clusterView, query, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster as clusterView, query } from '../harness/api.ts';
 import { spreadTargets } from './main_job.ts';
 import { ProcessCluster } from './process_cluster.ts';
-
-/** Generous: the machine may be busy. The node's own pauses come to less than 15 s. */
-const takeOverMs = 45_000;
-const returnMs = 60_000;
 
 let cluster: ProcessCluster;
 
@@ -66,7 +63,7 @@ async function allOrNothing(url: string): Promise<void> {
 async function pagedAlone(url: string): Promise<void> {
   const [exporter] = cluster.exporters;
   await exporter?.stop();
-  await until('a page without a majority', takeOverMs, async () =>
+  await until('a page without a majority', async () =>
     (await cluster.received()).length > 0 ? true : undefined,
   );
   const { leader, notifier } = await clusterView(url);
@@ -78,18 +75,18 @@ test('the survivor of two takes over everything, and gives it back', async (cont
     const [first, second] = cluster.nodes;
     assert.ok(first !== undefined && second !== undefined);
     for (const { url } of [first, second]) {
-      await until('all targets are scraped', takeOverMs, async () =>
+      await until('all targets are scraped', async () =>
         (await freshTargets(url, Date.now() / 1000 - 4)) === spreadTargets ? true : undefined,
       );
     }
     const killedMs = performance.now();
     await second.kill();
     // It has a copy of everything, and yet the other may be alive and store without it.
-    const takenOverSeconds = await until('a warning of what it may lack', takeOverMs, async () => {
+    const takenOverSeconds = await until('a warning of what it may lack', async () => {
       const { warnings } = await query(first.url, 'count(up)');
       return /node-2 is down/.test(String(warnings)) ? Date.now() / 1000 : undefined;
     });
-    await until('the survivor scrapes everything', takeOverMs, async () => {
+    await until('the survivor scrapes everything', async () => {
       const { leader } = await clusterView(first.url);
       const fresh = await freshTargets(first.url, takenOverSeconds);
       return leader === null && fresh === spreadTargets ? true : undefined;
@@ -101,7 +98,7 @@ test('the survivor of two takes over everything, and gives it back', async (cont
     await second.start();
     // What was scraped alone has to be in the answers of both, or they say that they lack something.
     const backMs = performance.now();
-    await until('equal and complete answers at both', returnMs, async () => {
+    await until('equal and complete answers at both', async () => {
       const responses = await Promise.all(
         [first, second].map(({ url }) => scrapedAlone(url, takenOverSeconds, aloneSeconds)),
       );

@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { query, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { testDirectory } from '../harness/nodes.ts';
 import { skipWithoutServices, startService } from '../peers/services.ts';
@@ -186,7 +187,7 @@ test('backup and restore', async (context) => {
     });
     context.after(() => watcher.close());
     const { child, ended } = start(['backup', directory, from, '--full']);
-    await until('the backup runs', 60_000, async () => hasLocked || undefined);
+    await until('the backup runs', async () => hasLocked || undefined);
     child.kill('SIGKILL');
     await ended;
     assert.ok((await run(['backup', 'list', directory])).startsWith(before));

@@ -5,8 +5,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { dayMs, sampledSeries } from '../../src/storage/tsdb/testing/history_store.ts';
-import { query, until } from '../harness/api.ts';
+import { query } from '../harness/api.ts';
 import { currentProgram, type TestNode } from '../harness/node.ts';
 import { testDirectory } from '../harness/nodes.ts';
 import {
@@ -93,7 +94,7 @@ test('a policy is previewed, undone, applied on both replicas, and survives a ba
     for (const { url } of nodes) assert.ok((await fetch(`${url}/-/reload`, { method: 'POST' })).ok);
   };
   const untilDays = (expected: Record<string, number>): Promise<unknown> =>
-    until(JSON.stringify(expected), 30_000, () => checkDays(b, expected));
+    until(JSON.stringify(expected), () => checkDays(b, expected));
   for (const node of nodes) {
     await node.waitFor('the policy is in force', async () =>
       ((await node.view()).problems ?? []).some(
@@ -126,13 +127,12 @@ test('a policy is previewed, undone, applied on both replicas, and survives a ba
 
   await until(
     'both replicas have compacted',
-    90_000,
     async () => {
       await fetch(`${a.url}/api/v1/admin/tsdb/clean_tombstones`, { method: 'POST' });
       const [ofA, ofB] = [await storedSamples(a), await storedSamples(b)];
       return (ofA === ofB && ofA < stored / 3) || undefined;
     },
-    1000,
+    { intervalMs: 1000 },
   );
   assert.deepEqual([await sloResults(a), await sloResults(b)], [raw, raw]);
   assert.ok(a.logLines().some((line) => line.includes('Compaction applies the policy to old samples')));

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { serveProvider } from '../discovery/provider.ts';
-import { cluster, query, settledTime, until } from '../harness/api.ts';
+import { cluster, query, settledTime } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { startCluster, testDirectory } from '../harness/nodes.ts';
 import { bitsOf, connect, differing, hourMs, json, readAll, someSeries, writeAll } from './samples.ts';
@@ -36,7 +37,7 @@ test('a cluster with more shards takes over the history and the targets without 
   writeFileSync(configFile, JSON.stringify({ scrape_configs: [job] }));
   const start = async (...flags: string[]): Promise<TestNode> => {
     const [node] = await startCluster(context, 1, configFile, ['--web.enable-admin-api', ...flags]);
-    await until('every target is scraped twice', 60_000, async () => {
+    await until('every target is scraped twice', async () => {
       const { data } = await query((node as TestNode).url, 'count_over_time(seen[1h]) >= 2');
       return data.result.length === instances.length || undefined;
     });

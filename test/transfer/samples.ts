@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { TransferClient, WriteCounts } from '../../src/bulk/transfer/index.ts';
 import { openTransfer } from '../../src/cli/transfer_client.ts';
 import { ByteWriter, seededRandom } from '../../src/lib/base/index.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import {
   FloatHistogram,
   Labels,
@@ -11,7 +12,7 @@ import {
   setStaleNaN,
   writeHistogram,
 } from '../../src/lib/model/index.ts';
-import { cluster, until } from '../harness/api.ts';
+import { cluster } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { type Cleanup, startCluster, testDirectory } from '../harness/nodes.ts';
 
@@ -110,7 +111,7 @@ export async function connect(context: Cleanup, nodes: readonly TestNode[]): Pro
 }
 
 export async function untilInSync(url: string, copies: number): Promise<void> {
-  await until(`every shard has ${copies} in-sync replicas`, 120_000, async () => {
+  await until(`every shard has ${copies} in-sync replicas`, async () => {
     const { shards } = await cluster(url);
     const isSettled = shards.every(
       ({ replicas, inSync, holders }) =>

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StoredRange, WriteCounts } from '../../src/bulk/transfer/index.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { Labels } from '../../src/lib/model/index.ts';
-import { cluster, query, until } from '../harness/api.ts';
+import { cluster, query } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import {
   bitsOf,
@@ -58,7 +59,7 @@ test('history is written and read bit for bit', async (context) => {
 
   await context.test('the node catches up, and a second run stores nothing', async () => {
     await first.restart();
-    await until('the node has shards again', 120_000, async () => {
+    await until('the node has shards again', async () => {
       return (await cluster(url)).shards.some(({ owner }) => owner === 'node-1') || undefined;
     });
     await untilInSync(url, 2);

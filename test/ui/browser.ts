@@ -1,8 +1,10 @@
 /** Chromium for the UI's tests, benchmark and screenshots. */
+
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import axe from 'axe-core';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { waitMs } from '../../src/lib/base/testing/until.ts';
 
 const executablePath = ['chromium', 'chromium-browser', 'google-chrome']
   .flatMap((name) => (process.env['PATH'] ?? '').split(delimiter).map((folder) => join(folder, name)))
@@ -40,7 +42,7 @@ export async function openPage(browser: Browser, options: BrowserContextOptions 
     locale: 'en-US',
     ...options,
   });
-  page.setDefaultTimeout(60_000);
+  page.setDefaultTimeout(waitMs);
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(String(error.stack)));
   page.on('console', (message) => {

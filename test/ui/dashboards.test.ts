@@ -5,7 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { accessibilityFindings, launchBrowser, openPage, withoutBrowser } from './browser.ts';
 import { hostile, hostileDashboard, shopDashboard, shopHistory } from './dashboard_files.ts';
@@ -39,7 +39,7 @@ describe('dashboards', { skip: withoutBrowser }, () => {
     ];
     url = `${(await nodes.start({ name: 'node', flags })).url}/prom`;
     const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
-    await until('the history is written', 120_000, async () => {
+    await until('the history is written', async () => {
       const response = await fetch(`${url}/api/v1/write`, {
         method: 'POST',
         body: shopHistory(endMs),

@@ -4,13 +4,12 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { cluster, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { cluster } from '../harness/api.ts';
 import type { TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { demoExposition, demoFiles } from './demo_config.ts';
 import { demoHistory } from './demo_history.ts';
-
-const deadlineMs = 120_000;
 
 interface Webhook {
   readonly receiver: string;
@@ -74,9 +73,9 @@ export async function startDemoCluster(): Promise<DemoCluster> {
   };
   try {
     for (const node of nodes) node.start();
-    await until('a leader is elected', deadlineMs, async () => (await cluster(url)).leader ?? undefined);
+    await until('a leader is elected', async () => (await cluster(url)).leader ?? undefined);
     await writeHistory(url);
-    const notification = await until('the on-call receiver is notified', deadlineMs, async () =>
+    const notification = await until('the on-call receiver is notified', async () =>
       webhooks.find(({ receiver }) => receiver === 'on-call'),
     );
     return { url, alertmanagerUrl: `http://${alertmanagerAddress}`, nodes, notification, close };
@@ -93,7 +92,7 @@ function writeHistory(url: string): Promise<boolean> {
     body: demoHistory(Date.now()),
     headers: { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' },
   };
-  return until('the history is written', deadlineMs, async () => {
+  return until('the history is written', async () => {
     const response = await fetch(`${url}/api/v1/write`, request);
     if (!response.ok) throw new Error(await response.text());
     return true;

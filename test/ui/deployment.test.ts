@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { hashSync } from 'bcryptjs';
 import type { Browser, Page } from 'playwright-core';
 import { freePorts } from '../../src/lib/base/testing/ports.ts';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import type { TestNode } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { skipWithoutPeers, startReal } from '../peers/programs.ts';
@@ -72,7 +72,7 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
     await once(proxy, 'listening');
     nodeUrl = `https://${node.address}`;
     url = `http://127.0.0.1:${proxyPort}/tools/metrics`;
-    await until('the node is ready', 120_000, async () => (await get('/-/ready')).ok || undefined);
+    await until('the node is ready', async () => (await get('/-/ready')).ok || undefined);
     browser = await launchBrowser();
   });
   beforeEach(async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
 import { TestNodes } from '../harness/nodes.ts';
 
 for (const flag of ['--web.route-prefix=/prom', '--web.external-url=/prom/']) {
@@ -13,7 +13,7 @@ for (const flag of ['--web.route-prefix=/prom', '--web.external-url=/prom/']) {
       name: 'node',
       flags: [`--alertmanager.config.file=${receivers}`, flag],
     });
-    const link = await until('the alert fires', 120_000, async () => {
+    const link = await until('the alert fires', async () => {
       const response = await fetch(`http://${node.alertmanagerAddress}/api/v2/alerts`);
       return ((await response.json()) as { generatorURL: string }[])[0]?.generatorURL;
     });

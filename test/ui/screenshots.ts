@@ -1,7 +1,8 @@
 /** `node test/ui/screenshots.ts` retakes the pictures in docs/images on the demo cluster; dashboard_picture.ts takes the README's. */
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { query, until } from '../harness/api.ts';
+import { until } from '../../src/lib/base/testing/until.ts';
+import { query } from '../harness/api.ts';
 import { launchBrowser, openPage, waitUntilLoaded } from './browser.ts';
 import { startDemoCluster } from './demo_cluster.ts';
 
@@ -29,7 +30,6 @@ try {
   await capture('alerts', '/alerts', 'on-call: notified');
   await until(
     'every node is scraped',
-    60_000,
     async () => (await query(demo.url, 'sum(up{job="torchring"}) == 3')).data?.result[0],
   );
   // The nodes' graphs need a few points.

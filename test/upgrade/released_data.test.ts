@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { waitMs } from '../harness/child.ts';
+import { waitMs } from '../../src/lib/base/testing/until.ts';
 import { currentProgram } from '../harness/node.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { waitMs } from '../harness/child.ts';
+import { waitMs } from '../../src/lib/base/testing/until.ts';
 import { TestNodes } from '../harness/nodes.ts';
 import { write } from '../replication/client.ts';
 import { createSilence, fireAlert, startReceiver } from './alerting.ts';

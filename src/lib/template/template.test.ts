@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { waitMs } from '../base/testing/until.ts';
 import { compileTemplate, TemplateLibrary, validateTemplate } from './compile.ts';
 import { TemplateParseError } from './errors.ts';
 import { formatExponential, formatFixed, formatGeneral } from './go_float.ts';
@@ -278,7 +279,7 @@ const hostile: readonly (readonly [string, string, RegExp])[] = [
 ];
 
 for (const [title, text, message] of hostile) {
-  test(`template: a hostile template is stopped: ${title}`, { timeout: 5000 }, async () => {
+  test(`template: a hostile template is stopped: ${title}`, { timeout: waitMs }, async () => {
     await assert.rejects(render(text), { message });
   });
 }

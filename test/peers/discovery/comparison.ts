@@ -4,14 +4,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
-import { until } from '../../harness/api.ts';
+import { until } from '../../../src/lib/base/testing/until.ts';
 import type { Server } from '../../harness/child.ts';
 import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
 import { api, type LabelRecord } from '../compare.ts';
 import { startReal } from '../programs.ts';
 import type { Service } from '../services.ts';
 
-const deadlineMs = 90_000;
 /** Added to Prometheus after the release that the tests compare with. */
 const newerLabels = /^__meta_(kubernetes_node_condition_|docker_container_image|ec2_default_ipv6)/;
 
@@ -62,7 +61,7 @@ export async function compareDiscovery(
     async agree(...markers) {
       let own: string[] = [];
       let real: string[] = [];
-      await until(`equal targets with ${markers}`, deadlineMs, async () => {
+      await until(`equal targets with ${markers}`, async () => {
         [own, real] = await Promise.all([discovered(node), discovered(peer)]);
         return (
           (markers.every((marker) => real.join().includes(marker)) && isDeepStrictEqual(own, real)) ||
@@ -83,7 +82,6 @@ export async function compareDiscovery(
       await service.stop();
       await until(
         'the problem',
-        deadlineMs,
         async () => JSON.stringify(await api(node.url, 'cluster')).includes('discovery_failed') || undefined,
       );
       assert.deepEqual(await discovered(node), before);

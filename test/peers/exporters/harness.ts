@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { type PeerProcess, startProcess } from '../../../bench/peers/process.ts';
 import { endProcess } from '../../../src/lib/base/testing/peer.ts';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
-import { until } from '../../harness/api.ts';
+import { until } from '../../../src/lib/base/testing/until.ts';
 import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
 import { realTool } from '../programs.ts';
 
@@ -88,8 +88,8 @@ export async function startMariaDb(
   const child = spawn(servicesUp, ['run', 'mariadb', directory, String(port)], { stdio: 'ignore' });
   await until(
     'MariaDB is ready',
-    180_000,
     async () => existsSync(join(directory, 'ready')) || child.exitCode !== null || undefined,
+    { withinMs: 180_000 },
   );
   assert.equal(child.exitCode, null);
   return { directory, port, stop };

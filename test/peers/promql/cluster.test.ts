@@ -30,7 +30,6 @@ async function startBoth(
 
 test('every node of a cluster answers random queries as one engine over all data, and as a real Prometheus', {
   skip: skipWithoutPeers,
-  timeout: 300_000,
 }, async (context) => {
   const { real, nodes } = await startBoth(context);
   const urls = nodes.map(({ url }) => url);
@@ -41,7 +40,6 @@ test('every node of a cluster answers random queries as one engine over all data
 
 test('the answers are the same while a node joins and another one is killed', {
   skip: skipWithoutPeers,
-  timeout: 300_000,
 }, async (context) => {
   const { real, nodes, configFile, flags } = await startBoth(context);
   const urls = nodes.map(({ url }) => url);

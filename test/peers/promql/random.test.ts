@@ -14,7 +14,6 @@ const queries = 2000;
 
 test('random queries of the whole language are answered as a real Prometheus answers them', {
   skip: skipWithoutPeers,
-  timeout: 120_000,
 }, async (context) => {
   const directory = testDirectory(context);
   const [port = 0] = await freePorts(1);

@@ -45,7 +45,6 @@ interface Samples {
 
 test('queries look at and hold as many samples as at a real Prometheus, step by step', {
   skip: skipWithoutPeers,
-  timeout: 120_000,
 }, async (context) => {
   const [port = 0] = await freePorts(1);
   const flags = emptyReceiver(testDirectory(context)).map((flag) =>

@@ -5,7 +5,7 @@ import type {
   GettableAlert,
   GettableSilence,
 } from '../../../src/alerts/alertmanager/index.ts';
-import { until } from '../../harness/api.ts';
+import { until } from '../../../src/lib/base/testing/until.ts';
 import type { Cleanup } from '../../harness/nodes.ts';
 import { skipWithoutPeers } from '../programs.ts';
 import { type Side, startSide } from './pair.ts';
@@ -121,7 +121,7 @@ async function results(context: Cleanup, kind: 'real' | 'ours'): Promise<object>
     })),
   ])
     statuses.push((await side.api('alerts', [posted])).status);
-  const grouped = await until('the alerts are grouped', 30_000, async () => {
+  const grouped = await until('the alerts are grouped', async () => {
     const alerts: GettableAlert[] = (await read<AlertGroupView[]>(side, 'alerts/groups')).flatMap(
       (group) => group.alerts,
     );

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { endProcess } from '../../../src/lib/base/testing/peer.ts';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
-import { until } from '../../harness/api.ts';
+import { until } from '../../../src/lib/base/testing/until.ts';
 import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
 import { skipWithoutPeers } from '../programs.ts';
 import { startSide } from './pair.ts';
@@ -23,7 +23,6 @@ async function startMailServer(context: Cleanup): Promise<{ api: string; global:
     context.after(() => endProcess(child, 'SIGTERM'));
     await until(
       'the mail server is ready',
-      120_000,
       async () => existsSync(join(directory, 'ready')) || child.exitCode !== null || undefined,
     );
     if (child.exitCode !== null) continue;
@@ -58,7 +57,7 @@ async function mailsOf(context: Cleanup, kind: 'real' | 'ours') {
   const side = await startSide(context, kind, () => ({ 'alertmanager.yml': JSON.stringify(config) }));
   await side.api('alerts', [{ labels: { alertname: 'DiskFull', team: 'db', note: '<b>größer</b> & 🔥' } }]);
   const read = async <T>(path: string): Promise<T> => (await (await fetch(`${api}/${path}`)).json()) as T;
-  const listed = await until(`two mails from ${kind}`, 60_000, async () => {
+  const listed = await until(`two mails from ${kind}`, async () => {
     const { messages } = await read<{ messages: { ID: string; Subject: string }[] }>('messages');
     return messages.length === 2 ? messages.sort((a, b) => (a.Subject < b.Subject ? -1 : 1)) : undefined;
   });

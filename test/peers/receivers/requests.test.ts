@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type RecordedRequest, startServices } from '../../../src/alerts/alertmanager/testing/services.ts';
-import { until } from '../../harness/api.ts';
+import { until } from '../../../src/lib/base/testing/until.ts';
 import type { Cleanup } from '../../harness/nodes.ts';
 import { skipWithoutPeers } from '../programs.ts';
 import { configurationFiles, integrationCount } from './configuration.ts';
@@ -56,7 +56,6 @@ async function requestsOf(context: Cleanup, kind: 'real' | 'ours'): Promise<stri
     expected += count;
     await until(
       `${kind} sent ${expected} notifications`,
-      60_000,
       async () =>
         (await metricSum(side, 'alertmanager_notification_latency_seconds_count')) >= expected || undefined,
     );

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { startServices } from '../../../src/alerts/alertmanager/testing/services.ts';
 import { runCli } from '../../../src/cli/cli.ts';
-import { until } from '../../harness/api.ts';
+import { until } from '../../../src/lib/base/testing/until.ts';
 import { testDirectory } from '../../harness/nodes.ts';
 import { startSide } from './pair.ts';
 
@@ -21,7 +21,7 @@ test('cluster status names settings without effect until a reload corrects them'
   ]);
   const { origin } = new URL(side.metricsUrl);
   const statusWhen = (isExpected: (text: string) => boolean): Promise<string> =>
-    until('the expected status', 30_000, async () => {
+    until('the expected status', async () => {
       const parts: string[] = [];
       const write = (text: string) => parts.push(text);
       await runCli(['cluster', 'status', `--url=${origin}`], { out: write, error: write });
@@ -39,6 +39,6 @@ test('cluster status names settings without effect until a reload corrects them'
   await statusWhen((text) => text.includes('runtime.gogc') && !text.includes('slack.tmpl'));
   assert.match(await (await reloadWith('\n{{ nonsense }}')).text(), /slack.tmpl:2/);
   await side.api('alerts', [{ labels: { alertname: 'A' } }]);
-  const { body } = await until('a Slack message', 60_000, async () => services.requests[0]);
+  const { body } = await until('a Slack message', async () => services.requests[0]);
   assert.equal(JSON.parse(body).attachments[0].text, 'reloaded');
 });

@@ -19,11 +19,6 @@ export interface Cleanup {
   after(run: () => unknown): void;
 }
 
-export async function eventually(isDone: () => unknown): Promise<void> {
-  for (const endMs = performance.now() + 60_000; !(await isDone()); await sleep(5))
-    assert.ok(performance.now() < endMs, `not within a minute: ${isDone}`);
-}
-
 /** An entry of `remote_write` that waits for nothing. */
 export function writeConfig(url: string, fields: object = {}, queue: object = {}): RemoteWriteConfig {
   const queue_config = { batch_send_deadline: '1ms', min_backoff: '1ms', max_backoff: '5ms', ...queue };

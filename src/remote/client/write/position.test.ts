@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom } from '../../../lib/base/index.ts';
+import { until } from '../../../lib/base/testing/until.ts';
 import { WriteBatchBuilder } from '../../../lib/model/index.ts';
 import { batchOf, type Row } from '../../../storage/tsdb/testing/fixtures.ts';
 import { TestReceiver } from '../testing/receiver.ts';
-import { eventually, TestNode, writeConfig } from '../testing/world.ts';
+import { TestNode, writeConfig } from '../testing/world.ts';
 import { TimeRanges } from './position.ts';
 
 const hourMs = 3_600_000;
@@ -56,7 +57,7 @@ for (const takesVersion2 of [true, false]) {
     owner.replicateTo(follower);
     const nowMs = Date.now();
     for (let i = 0; i < 4; i++) await owner.append(batchOf(...scrape(nowMs + i)));
-    await eventually(() => receiver.count === 12);
+    await until('the samples arrive', () => receiver.count === 12);
     owner.crash();
     await follower.append(batchOf(...scrape(nowMs + 1, 'b'), ...scrape(nowMs + 4)), { isReplica: true });
     await follower.own().writer.flush();
@@ -101,7 +102,7 @@ test('an outage is caught up from blocks, oldest first across shards, within bou
     skewMs = Math.max(skewMs, Math.abs(a - b));
     return false;
   };
-  await eventually(() => receiver.count === 96 * 6);
+  await until('the samples arrive', () => receiver.count === 96 * 6);
   assert.ok(skewMs < hourMs, `${skewMs}`);
   assert.equal(await node.metric('samples_failed_total'), 0);
 });
@@ -127,7 +128,7 @@ test('a handoff forwards the blocks that the former owner had not sent, and only
     await intake?.end();
   }
   await owner.append({ ...new WriteBatchBuilder().finish(), metadata }, { bypassOutOfOrder: true });
-  await eventually(() => receiver.count === 6);
+  await until('the samples arrive', () => receiver.count === 6);
   assert.equal(await owner.metric('samples_total'), 3);
 });
 
@@ -159,6 +160,6 @@ test('random outages, failovers and out-of-order samples lose nothing', async (c
       owner.own().replicateTo(follower);
     }
     receiver.intercept = undefined;
-    await eventually(() => receiver.count === 180);
+    await until('the samples arrive', () => receiver.count === 180);
   }
 });

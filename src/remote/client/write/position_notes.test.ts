@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
+import { until } from '../../../lib/base/testing/until.ts';
 import { type BatchMetadata, WriteBatchBuilder } from '../../../lib/model/index.ts';
 import { batchOf } from '../../../storage/tsdb/testing/fixtures.ts';
 import { type RemoteWriteConfig, remoteWriteConfig } from '../../protocol/index.ts';
 import { urlDigest, withNames } from '../names.ts';
 import { TestReceiver } from '../testing/receiver.ts';
-import { eventually, TestNode, writeConfig } from '../testing/world.ts';
+import { TestNode, writeConfig } from '../testing/world.ts';
 import { TimeRanges } from './position.ts';
 import { PositionNotes } from './position_notes.ts';
 
@@ -129,7 +130,7 @@ async function twoTenants(context: TestContext) {
   node.own();
   const nowMs = Date.now();
   for (let i = 0; i < 100; i++) await node.append(batchOf([{ __name__: 'm' }, nowMs + i, 1]));
-  await eventually(() => sentToA === 100);
+  await until('the samples arrive', () => sentToA === 100);
   await node.writer.flush();
   const recover = (): void => {
     isDown = false;
@@ -146,7 +147,7 @@ for (const [title, more] of [
     node.writer.configure([tenant('b', more)], labels);
     recover();
     await node.writer.flush();
-    await eventually(() => receiver.count === 100);
+    await until('the samples arrive', () => receiver.count === 100);
   });
 }
 
@@ -155,8 +156,8 @@ test('an edited entry repeats nothing, although its position is not stored yet',
   const node = await TestNode.start(context, writeConfig(receiver.url));
   const nowMs = Date.now();
   await node.own().append(batchOf([{ __name__: 'm' }, nowMs - 2, 1], [{ __name__: 'm' }, nowMs - 1, 1]));
-  await eventually(async () => (await node.metric('samples_total')) === 2);
-  await eventually(async () => (await node.metric('samples_pending')) === 0);
+  await until('the metric', async () => (await node.metric('samples_total')) === 2);
+  await until('an empty queue', async () => (await node.metric('samples_pending')) === 0);
   node.writer.configure([writeConfig(receiver.url, { headers: { token: 'new' } })], labels);
   await node.append(batchOf([{ __name__: 'm' }, nowMs, 1]));
   await node.writer.flush();

@@ -3,6 +3,7 @@ import test, { type TestContext } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { RequestSchema } from '../../../../proto/gen/io/prometheus/write/v2/types_pb.ts';
 import { Problems } from '../../../lib/base/index.ts';
+import { until } from '../../../lib/base/testing/until.ts';
 import {
   FloatHistogram,
   Labels,
@@ -13,7 +14,7 @@ import {
 import { batchOf } from '../../../storage/tsdb/testing/fixtures.ts';
 import { RemoteWrite2Decoder, RemoteWriteDecoder, snappyUncompress } from '../../protocol/index.ts';
 import { TestReceiver } from '../testing/receiver.ts';
-import { eventually, TestNode, writeConfig } from '../testing/world.ts';
+import { TestNode, writeConfig } from '../testing/world.ts';
 
 const version2 = { protobuf_message: 'io.prometheus.write.v2.Request' };
 const one = (name: string, timeMs = Date.now()) => batchOf([{ __name__: name }, timeMs, 1]);
@@ -111,7 +112,7 @@ test('a 4xx is final, and a 429 is unless retry_on_http_429 is set', async (cont
   for (const status of [400, 401, 429]) {
     receiver.fail(status);
     await node.append(one(`m${status}`));
-    await eventually(async () => (await node.metric('samples_pending')) === 0);
+    await until('an empty queue', async () => (await node.metric('samples_pending')) === 0);
   }
   assert.equal(receiver.requests.length, 3);
   assert.equal(await node.metric('samples_failed_total'), 3);
@@ -132,9 +133,9 @@ test('a retry waits for Retry-After, and metadata is sent periodically', async (
   node.metadata.set('m', { metric: 'm', type: 'summary', help: 'Help.', unit: 'seconds' });
   receiver.fail(429, { 'retry-after': '1' });
   await node.append(one('m'));
-  await eventually(() => receiver.requests.some(({ samples }) => samples > 0));
+  await until('a request', () => receiver.requests.some(({ samples }) => samples > 0));
   receiver.intercept = undefined;
-  await eventually(() => receiver.count === 1 && receiver.metadata.length > 0);
+  await until('the samples arrive', () => receiver.count === 1 && receiver.metadata.length > 0);
   const [first, second] = receiver.requests.filter(({ samples }) => samples > 0);
   assert.ok(first && second && second.atMs - first.atMs >= 990);
   assert.equal(second.headers['retry-attempt'], '1');
@@ -153,12 +154,12 @@ test('samples beyond sample_age_limit are dropped, also between retries', async 
   ).own();
   receiver.fail(503);
   await node.append(one('aging', Date.now() - 59_800));
-  await eventually(async () => (await node.metric('samples_dropped_total', 'too_old')) === 1);
+  await until('the metric', async () => (await node.metric('samples_dropped_total', 'too_old')) === 1);
   receiver.intercept = undefined;
   await node.append(
     batchOf([{ __name__: 'old' }, Date.now() - 61_000, 1], [{ __name__: 'new' }, Date.now(), 1]),
   );
-  await eventually(() => receiver.count > 0);
+  await until('the samples arrive', () => receiver.count > 0);
   assert.deepEqual([...receiver.stored.keys()], ['new']);
 });
 
@@ -170,7 +171,7 @@ test('a receiver that does not confirm 2.0 is sent 1.0, and a request that times
     await TestNode.start(context, writeConfig(receiver.url, { ...version2, remote_timeout: '300ms' }))
   ).own();
   await node.append(one('m'));
-  await eventually(() => receiver.count === 1);
+  await until('the samples arrive', () => receiver.count === 1);
 });
 
 test('series stay right when the table of ended series is renewed', async (context) => {
@@ -195,10 +196,10 @@ test('a redirect to a login page is retried, not counted as sent', async (contex
   const node = (await TestNode.start(context, writeConfig(receiver.url))).own();
   receiver.fail(302, { location: '/login' });
   await node.append(one('m'));
-  await eventually(() => receiver.requests.length > 1);
+  await until('a request', () => receiver.requests.length > 1);
   assert.equal(receiver.requests[1]?.headers['retry-attempt'], '1');
   receiver.intercept = undefined;
-  await eventually(() => receiver.count === 1);
+  await until('the samples arrive', () => receiver.count === 1);
 });
 
 test('a receiver that fails on metadata alone keeps getting samples', async (context) => {
@@ -208,9 +209,9 @@ test('a receiver that fails on metadata alone keeps getting samples', async (con
   node.metadata.set('m', { metric: 'm', type: 'gauge', help: '', unit: '' });
   receiver.intercept = (response) =>
     receiver.requests.at(-1)?.samples === 0 && response.writeHead(503, { 'retry-after': '600' }).end();
-  await eventually(async () => (await node.metric('metadata_failed_total')) > 0);
+  await until('the metric', async () => (await node.metric('metadata_failed_total')) > 0);
   await node.append(one('m'));
-  await eventually(() => receiver.count === 1);
+  await until('the samples arrive', () => receiver.count === 1);
 });
 
 test('a receiver that responds to 2.0 with 400 gets 1.0', async (context) => {
@@ -237,7 +238,7 @@ async function version2Only(context: TestContext, refusal: number, isBare: (requ
   const node = (await TestNode.start(context, writeConfig(receiver.url, version2))).own();
   const send = async (name: string): Promise<void> => {
     await node.append(one(name));
-    await eventually(async () => (await node.metric('samples_pending')) === 0);
+    await until('an empty queue', async () => (await node.metric('samples_pending')) === 0);
   };
   return { receiver, node, send };
 }
@@ -287,5 +288,5 @@ test('a request whose AWS signature has expired is signed and sent again', async
   const sigv4 = { region: 'r', access_key: 'id', secret_key: 'key' };
   const node = (await TestNode.start(context, writeConfig(receiver.url, { sigv4 }))).own();
   await node.append(one('m'));
-  await eventually(() => receiver.count === 1);
+  await until('the samples arrive', () => receiver.count === 1);
 });

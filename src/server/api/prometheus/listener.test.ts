@@ -1,8 +1,10 @@
 /** What only a real connection shows: clients that go away, raw bytes, sizes, and hostile requests. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
+import { waitMs } from '../../../lib/base/testing/until.ts';
 import { prometheusServer, responseOf, type Server } from '../testing/fake_backend.ts';
 import { listen, type RawRequest, rawHttp } from '../testing/raw_http.ts';
 
@@ -16,7 +18,7 @@ before(async () => {
 });
 after(() => server.app.close());
 
-test('a query ends when its client disconnects, and only then', { timeout: 5000 }, async () => {
+test('a query ends when its client disconnects, and only then', { timeout: waitMs }, async () => {
   const { promise: aborted, resolve } = Promise.withResolvers<unknown>();
   const { promise: asked, resolve: nowAsked } = Promise.withResolvers<AbortSignal>();
   const usual = server.script.answer;
@@ -144,7 +146,7 @@ const hostile: [string, RawRequest, number][] = [
 ];
 
 for (const [what, request, status] of hostile) {
-  test(`${what} does no harm`, { timeout: 5000 }, async () => {
+  test(`${what} does no harm`, { timeout: waitMs }, async () => {
     const answer = await rawHttp(port, request);
     assert.equal(answer.status, status, answer.body.slice(0, 200));
     assert.equal((await rawHttp(port, { path: '/-/ready' })).status, 200);
