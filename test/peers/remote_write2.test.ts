@@ -3,15 +3,19 @@
  * back, then the sender stops and comes back; before and after that, the node has every sample that the sender has, and no other.
  * Meanwhile another Prometheus federates from the node.
  */
+
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts, skipWithoutPeers } from '../../src/lib/base/testing/peer.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
 import { settledTime } from '../harness/api.ts';
 import type { Server } from '../harness/child.ts';
-import { startCluster, testDirectory } from '../harness/nodes.ts';
+import { startCluster, startNode, testDirectory } from '../harness/nodes.ts';
 import { api } from './compare.ts';
 import { startReal } from './programs.ts';
 import { ownMetric, passSeconds, samplesOf, untilSameSamples } from './remote_write.ts';
@@ -135,4 +139,40 @@ scrape_configs:
     compared += samples.length;
   }
   assert.ok(compared > 500, `only ${compared} federated samples`);
+});
+
+test('a request with several scrapes succeeds when Prometheus retries it after a lost response', {
+  skip: skipWithoutPeers,
+}, async (context) => {
+  const node = await startNode(context);
+  const retryStatuses: unknown[] = [];
+  const proxy = createServer((incoming, response) => {
+    const { method, headers } = incoming;
+    const forwarded = request(`${node.url}/api/v1/write`, { method, headers }, (reply) => {
+      if (headers['retry-attempt'] === undefined) return void response.destroy();
+      retryStatuses.push(reply.statusCode);
+      reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers));
+    });
+    incoming.pipe(forwarded.on('error', () => response.destroy()));
+  }).listen(0, '127.0.0.1');
+  context.after(() => proxy.close().closeAllConnections());
+  await once(proxy, 'listening');
+  const directory = testDirectory(context);
+  const [port = 0] = await freePorts(1);
+  writeFileSync(
+    join(directory, 'prometheus.yml'),
+    `global: {scrape_interval: 200ms}
+remote_write:
+- url: http://127.0.0.1:${(proxy.address() as AddressInfo).port}
+  protobuf_message: io.prometheus.write.v2.Request
+scrape_configs: [{job_name: prometheus, static_configs: [{targets: ["127.0.0.1:${port}"]}]}]
+`,
+  );
+  const real = await startReal(context, 'prometheus', port, [
+    `--config.file=${directory}/prometheus.yml`,
+    `--storage.tsdb.path=${directory}/tsdb`,
+  ]);
+  await until('three retries', () => retryStatuses.length >= 3);
+  assert.equal(await ownMetric(real, 'prometheus_remote_storage_samples_failed_total'), 0);
+  assert.deepEqual(new Set(retryStatuses), new Set([204]));
 });

@@ -282,6 +282,7 @@ export class Router {
             isLate,
             mayWait,
             isRepeated,
+            mayBeRetry: isPromised,
             isRuleResult,
             replyTo,
           }),

@@ -112,6 +112,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
           isLate: change.isLate === true,
           mayWait,
           isRepeated,
+          mayBeRetry: change.mayBeRetry === true,
           isRuleResult,
           nowMs,
         });

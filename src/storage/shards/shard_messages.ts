@@ -31,6 +31,7 @@ export type ShardMessage =
       readonly isLate?: boolean;
       readonly mayWait?: boolean;
       readonly isRepeated?: boolean;
+      readonly mayBeRetry?: boolean;
       readonly isRuleResult?: boolean;
       readonly replyTo: ReplyTo<AppendOutcome>;
     }

@@ -50,6 +50,7 @@ export interface AdmitRules {
   readonly checksNewSeries: boolean;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
+  readonly mayBeRetry: boolean;
 }
 
 /** What the shard knows beside its head. */
@@ -143,12 +144,14 @@ export class Admission {
         i = next;
         if (i === count) break;
       }
-      const verdict = this.#judge(place, batch, refs, i, rules, bounds);
+      let verdict = this.#judge(place, batch, refs, i, rules, bounds);
       if (verdict === SampleVerdict.ok) {
         this.#keep(place, batch, refs, i);
         outcome.appended++;
         continue;
       }
+      if (rules.mayBeRetry && isRefusedForAge(verdict, batch, i) && this.#isThere(place, batch, i))
+        verdict = SampleVerdict.duplicate;
       verdicts ??= new Uint8Array(count);
       verdicts[i] = verdict;
       countVerdict(outcome, verdict);
@@ -498,4 +501,10 @@ export function oldestOf(timestamps: ArrayLike<number>): number {
     if (timestampMs < oldestMs) oldestMs = timestampMs;
   }
   return oldestMs;
+}
+
+/** A refused delta does not count: its value is not comparable with the stored total. */
+function isRefusedForAge(verdict: SampleVerdict, batch: WriteBatch, i: number): boolean {
+  const isOld = verdict === SampleVerdict.outOfOrder || verdict === SampleVerdict.tooOld;
+  return isOld && batch.startTimes?.[i] !== deltaStartTime;
 }

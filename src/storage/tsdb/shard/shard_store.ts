@@ -42,6 +42,8 @@ export interface AppendOptions {
    * its series has.
    */
   readonly isRepeated?: boolean;
+  /** From a client, which resends a request whose response it did not get. A sample that the head has is not refused for its age. */
+  readonly mayBeRetry?: boolean;
   /** Near the memory limit, new series are refused only if their own rule has grown too much. */
   readonly isRuleResult?: boolean;
   /** No client waits: the append may take up to 250 ms longer, so that the WAL is written less often. */

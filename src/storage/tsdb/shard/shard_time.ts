@@ -71,6 +71,7 @@ export class ShardTime {
       outOfOrderWindowMs: Math.max(rules.outOfOrderWindowMs, isAhead ? lagMaxMs : 0),
       // Merged samples are never out of order, and may carry a higher epoch.
       isRepeated: !merge && options.isRepeated === true,
+      mayBeRetry: !merge && options.mayBeRetry === true,
       isRuleResult: options.isRuleResult === true,
       isReplica: options.isReplica === true,
     };
