@@ -3,8 +3,8 @@
 //
 // Null and absence differ, as they do for Prometheus: an absent field takes its default, a field written as
 // null takes the zero value of its type.
-import type { MapNode, ScalarNode, YamlNode } from './document.ts';
-import { parseYaml } from './document.ts';
+import type { MapNode, ScalarNode, YamlNode, YamlTree } from './document.ts';
+import { parseYaml, parseYamlDocuments } from './document.ts';
 import { ConfigError, type ConfigProblem } from './errors.ts';
 import { isNullScalar } from './scalar_value.ts';
 import { renderYaml } from './shown_yaml.ts';
@@ -133,7 +133,23 @@ export function decodeYaml<T>(
   options: DecodeOptions,
   whenEmpty: T = decoder.zero,
 ): Decoded<T> {
-  const tree = parseYaml(text);
+  return decodeTree(parseYaml(text), decoder, options, whenEmpty);
+}
+
+/** Decodes every document of `text`. Throws ConfigError for the first one that is wrong. */
+export function decodeYamlDocuments<T>(text: string, decoder: Decoder<T>, options: DecodeOptions): T[] {
+  return Array.from(
+    parseYamlDocuments(text),
+    (tree) => decodeTree(tree, decoder, options, decoder.zero).value,
+  );
+}
+
+function decodeTree<T>(
+  tree: YamlTree,
+  decoder: Decoder<T>,
+  options: DecodeOptions,
+  whenEmpty: T,
+): Decoded<T> {
   const context = new DecodeContext(options, tree.nodes);
   for (const problem of tree.problems) context.record(problem);
   const value = tree.root === undefined ? whenEmpty : decodeNode(decoder, tree.root, new Scope(context));

@@ -1,10 +1,10 @@
-// YAML text to a small tree of nodes that know their line: the first document of the text, aliases resolved,
+// YAML text to a small tree of nodes that know their line: one for each document, aliases resolved,
 // merge keys applied. The `yaml` package parses; what a plain scalar means is decided in scalar_value.ts, by
 // the rules of the YAML library that Prometheus reads its files with, not by YAML 1.2.
 import type { Alias, Document, LineCounter, ParsedNode, Scalar, YAMLMap, YAMLSeq } from 'yaml';
 import type { ConfigProblem } from './errors.ts';
 import { normalizeYamlText } from './file_text.ts';
-import { loadYaml, parseFirstDocument, scalarText, type Yaml } from './yaml_syntax.ts';
+import { loadYaml, parseDocuments, scalarText, type Yaml } from './yaml_syntax.ts';
 
 export interface ScalarNode {
   readonly kind: 'scalar';
@@ -56,12 +56,18 @@ const tagPrefix = 'tag:yaml.org,2002:';
 
 /** Parses the first document. Never throws: what is wrong comes back as problems. */
 export function parseYaml(written: string): YamlTree {
+  const [first = { root: undefined, problems: [], nodes: 0 }] = parseYamlDocuments(written);
+  return first;
+}
+
+export function* parseYamlDocuments(written: string): Generator<YamlTree> {
   const text = normalizeYamlText(written);
-  const { document, lines, errors } = parseFirstDocument(text);
-  const builder = new TreeBuilder(text, lines);
-  for (const { offset, message } of errors) builder.problem(offset, message);
-  const root = document !== undefined && errors.length === 0 ? builder.root(document) : undefined;
-  return { root, problems: builder.problems, nodes: builder.nodes };
+  for (const { document, lines, errors } of parseDocuments(text)) {
+    const builder = new TreeBuilder(text, lines);
+    for (const { offset, message } of errors) builder.problem(offset, message);
+    const root = document !== undefined && errors.length === 0 ? builder.root(document) : undefined;
+    yield { root, problems: builder.problems, nodes: builder.nodes };
+  }
 }
 
 class TreeBuilder {

@@ -6,6 +6,7 @@ export {
   type DecodeOptions,
   type Decoder,
   decodeYaml,
+  decodeYamlDocuments,
   type Scope,
 } from './decoder.ts';
 export { digestOf } from './digest.ts';

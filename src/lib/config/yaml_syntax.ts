@@ -11,14 +11,14 @@ export type Yaml = typeof import('yaml');
 export const loadYaml = (): Yaml => createRequire(import.meta.url)('yaml') as Yaml;
 
 export interface ParsedDocument {
-  /** Undefined when the text holds no document. */
+  /** Undefined when the text is nested too deeply. */
   readonly document: Document.Parsed | undefined;
   readonly lines: LineCounter;
   readonly errors: readonly { readonly offset: number; readonly message: string }[];
 }
 
-/** Parses the first document of a text whose lines end in line feeds. */
-export function parseFirstDocument(text: string): ParsedDocument {
+/** Parses the documents of a text whose lines end in line feeds, one at a time. */
+export function* parseDocuments(text: string): Generator<ParsedDocument> {
   const { Composer, LineCounter } = loadYaml();
   const lines = new LineCounter();
   const composer = new Composer({
@@ -30,12 +30,13 @@ export function parseFirstDocument(text: string): ParsedDocument {
     logLevel: 'silent',
   });
   try {
-    const [document] = composer.compose(tokensOf(text, lines));
-    const errors = (document?.errors ?? []).filter((error) => !isTolerated(error, text));
-    return { document, lines, errors: document === undefined ? [] : explain(errors, document, text) };
+    for (const document of composer.compose(tokensOf(text, lines))) {
+      const errors = document.errors.filter((error) => !isTolerated(error, text));
+      yield { document, lines, errors: explain(errors, document, text) };
+    }
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    return { document: undefined, lines, errors: [{ offset: 0, message: tooDeep }] };
+    yield { document: undefined, lines, errors: [{ offset: 0, message: tooDeep }] };
   }
 }
 

@@ -1,10 +1,9 @@
 /** Reads rule files and dashboards, also from the Kubernetes objects that hold them. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { parseAllDocuments } from 'yaml';
 import { parseRuleFile } from '../../alerts/rules/index.ts';
 import { errorText } from '../../lib/base/index.ts';
-import { decodeFileText } from '../../lib/config/index.ts';
+import { decode, decodeFileText, decodeYamlDocuments } from '../../lib/config/index.ts';
 import {
   type Dashboard,
   type Fields,
@@ -73,12 +72,9 @@ function readText(text: string, path: string, inputs: Inputs): boolean {
 }
 
 function documentsOf(text: string, path: string): unknown[] {
+  if (!/\.json$/i.test(path)) return decodeYamlDocuments(text, decode.anyValue, { file: path });
   try {
-    if (/\.json$/i.test(path)) return [JSON.parse(text)];
-    return Array.from(parseAllDocuments(text), (document) => {
-      if (document.errors[0] !== undefined) throw document.errors[0];
-      return document.toJS();
-    });
+    return [JSON.parse(text)];
   } catch (cause) {
     throw new Error(`${path}: ${errorText(cause).split('\n', 1)[0]}`, { cause });
   }

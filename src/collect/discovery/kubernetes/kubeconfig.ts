@@ -11,9 +11,9 @@ import {
   newUsers,
   type User,
 } from '@kubernetes/client-node/dist/config_types.js';
-import { parse } from 'yaml';
 import type { Clock } from '../../../lib/base/index.ts';
 import type { HttpClientConfig } from '../../../lib/config/index.ts';
+import { decode, decodeFileText, decodeYaml } from '../../../lib/config/index.ts';
 import { readSecret } from '../../../lib/http/index.ts';
 import { type ExecConfig, type ExecCredential, ExecPlugin } from './exec_plugin.ts';
 
@@ -109,7 +109,8 @@ export class Kubeconfig {
   }
 
   async #currentContext(): Promise<Context> {
-    const file: KubeconfigFile = parse(await readFile(this.#file, 'utf8')) ?? {};
+    const text = decodeFileText(await readFile(this.#file));
+    const file = (decodeYaml(text, decode.anyValue, { file: this.#file }).value ?? {}) as KubeconfigFile;
     const context = newContexts(file.contexts).find(({ name }) => name === file['current-context']);
     const cluster = newClusters(file.clusters).find(({ name }) => name === context?.cluster);
     if (cluster === undefined) throw new Error('current-context names no cluster');
