@@ -1,10 +1,8 @@
 /** The file of `--web.access.file`: who the users are, and what each may do. */
 import { dirname } from 'node:path';
-import { parse } from 'yaml';
 import { errorText } from '../../lib/base/index.ts';
 import {
   ConfigError,
-  type Decoder,
   decode,
   decodeYaml,
   type Fields,
@@ -39,6 +37,8 @@ export interface OidcSettings {
   readonly issuer: string;
   readonly clientId: string;
   readonly clientSecretFile: string;
+  /** Undefined: the usual ones, as far as the provider advertises them. */
+  readonly scopes: readonly string[] | undefined;
   readonly groupsClaim: string;
   readonly groups: readonly (Grant & { readonly name: string })[];
 }
@@ -57,22 +57,24 @@ export interface Access extends AccessFile {
 const grantFields: Fields<Grant & { name: string }> = {
   name: field('name', string),
   role: field('role', oneOf(roles)),
-  selectors: field('selectors', nonEmpty(list(selectorField, { nullItem: 'a selector is missing' }))),
-  tenants: field(
+  // A field without a value reads as an empty list, which must not pass for no restriction.
+  selectors: field<Grant['selectors']>(
+    'selectors',
+    list(selectorField, { nullItem: 'a selector is missing' }),
+    undefined,
+  ),
+  tenants: field<Grant['tenants']>(
     'tenants',
-    nonEmpty(list(checked(string, tenantProblem), { nullItem: 'a tenant is missing' })),
+    list(checked(string, tenantProblem), { nullItem: 'a tenant is missing' }),
+    undefined,
   ),
 };
-
-/** An empty restriction must not pass for none. */
-function nonEmpty<T>(items: Decoder<readonly T[]>): Decoder<readonly T[] | undefined> {
-  const checkedItems = checked(items, ({ length }) => (length === 0 ? emptyList : undefined));
-  return optional(checkedItems);
-}
 
 function checkGrant({ name, role, selectors, tenants }: Grant & { name: string }, report: Report): void {
   if (name === '') report('name is required');
   if (role === undefined) report(`role is required: one of ${roles.join(', ')}`);
+  if (selectors?.length === 0) report(emptyList, 'selectors');
+  if (tenants?.length === 0) report(emptyList, 'tenants');
   if (role === 'admin' && (selectors ?? tenants) !== undefined)
     report('an admin cannot be restricted by selectors or tenants', 'role');
 }
@@ -93,11 +95,16 @@ const user = object<UserEntry>(
   },
 );
 
+const scope = checked(string, (name) =>
+  /^[!#-[\]-~]+$/.test(name) ? undefined : 'expected one scope, without spaces or quotes',
+);
+
 const oidc = object<OidcSettings>(
   {
     issuer: field('issuer', string),
     clientId: field('client_id', string),
     clientSecretFile: field('client_secret_file', filePath),
+    scopes: field('scopes', optional(list(scope, { nullItem: 'a scope is missing' }))),
     groupsClaim: field('groups_claim', string, 'groups'),
     groups: field('groups', list(object(grantFields, checkGrant), { nullItem: 'a group is missing' })),
   },
@@ -117,8 +124,8 @@ const accessFile = object<AccessFile>({
   oidc: field('oidc', optional(oidc)),
 });
 
-/** Problems that involve several entries, or a field that the decoder reads as absent. */
-function crossProblems(text: string, { anonymous, users, oidc: settings }: AccessFile): [string, string][] {
+/** Problems that involve several entries. */
+function crossProblems({ anonymous, users, oidc: settings }: AccessFile): [string, string][] {
   const problems: [string, string][] = [];
   if (anonymous === undefined && users.length === 0 && settings === undefined)
     problems.push(['', 'the file admits nobody; set anonymous, users or oidc']);
@@ -126,17 +133,6 @@ function crossProblems(text: string, { anonymous, users, oidc: settings }: Acces
   for (const [at, token] of tokens.entries()) {
     const first = tokens.indexOf(token);
     if (first < at) problems.push([`users[${at}]`, `the same credential identifies users[${first}]`]);
-  }
-  const entries = [
-    ...users.map((grant, at) => [`users[${at}]`, grant] as const),
-    ...(settings?.groups ?? []).map((grant, at) => [`oidc.groups[${at}]`, grant] as const),
-  ];
-  const written = parse(text, { merge: true, uniqueKeys: false, logLevel: 'silent' }) ?? {};
-  const rawEntries: unknown[] = [...(written.users ?? []), ...(written.oidc?.groups ?? [])];
-  for (const [at, [path]] of entries.entries()) {
-    for (const name of ['selectors', 'tenants'])
-      if ((rawEntries[at] as Record<string, unknown>)[name] === null)
-        problems.push([`${path}.${name}`, emptyList]);
   }
   return problems;
 }
@@ -149,7 +145,7 @@ const stepsOf = (path: string): (string | number)[] =>
 export async function loadAccess(file: string, readText: (path: string) => Promise<string>): Promise<Access> {
   const text = await readText(file);
   const { value } = decodeYaml(text, accessFile, { file, directory: dirname(file) });
-  const problems = crossProblems(text, value);
+  const problems = crossProblems(value);
   let oidcSecret = '';
   try {
     if (value.oidc?.clientSecretFile) oidcSecret = (await readText(value.oidc.clientSecretFile)).trim();

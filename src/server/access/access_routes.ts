@@ -14,14 +14,13 @@ import {
 import { type AccessControl, sendDenial } from './access_control.ts';
 import type { Access } from './access_file.ts';
 import type { Identity } from './authenticator.ts';
-import { loginCookie, originOf, readCookie, sessionCookie, setCookie } from './cookies.ts';
+import { originOf, readCookie, sessionCookie, setCookie } from './cookies.ts';
 import { Denial } from './denial.ts';
-import type { PendingLogin } from './oidc.ts';
-import { includes } from './permits.ts';
+import { keepLogin, takeLogin } from './pending_logins.ts';
+import { includes, lacksRole } from './permits.ts';
 import { sessionLifetimeMs } from './sessions.ts';
 
 const formBytesMax = 16 * 1024;
-const loginLifetimeMs = 10 * 60_000;
 const auditEntriesDefault = 1_000;
 const callbackPath = '/api/v1/access/oidc/callback';
 
@@ -88,8 +87,8 @@ function accessOf(control: AccessControl): Access {
 
 async function logIn(control: AccessControl, reply: FastifyReply, identity: Identity): Promise<void> {
   const user = control.authenticator.userOf(accessOf(control), identity);
-  if (user?.grants.some(({ role }) => includes(role, 'viewer')) !== true)
-    throw new Denial(403, `user ${user?.name} lacks the role viewer`);
+  if (user === undefined) throw new Denial(401, 'the access file has changed; log in again');
+  if (!user.grants.some(({ role }) => includes(role, 'viewer'))) throw lacksRole(user, 'viewer');
   setCookie(reply, sessionCookie, await control.sessions.begin(identity), sessionLifetimeMs);
 }
 
@@ -115,35 +114,23 @@ async function sessionView(control: AccessControl, request: FastifyRequest): Pro
 }
 
 function registerOidc(app: FastifyInstance, { control, externalUrl, uiPrefix }: AccessRoutesOptions): void {
+  const configured = async () => {
+    const { oidc, oidcSecret } = accessOf(control);
+    if (oidc === undefined) throw new Denial(400, 'the access file has no oidc section');
+    return { oidc, provider: await control.authenticator.oidc.provider(oidc, oidcSecret) };
+  };
   app.get('/oidc/login', needs.nothing, async (request, reply) => {
     const base = /^https?:/.test(externalUrl) ? externalUrl : originOf(request) + (externalUrl || uiPrefix);
-    const provider = await control.authenticator.provider(accessOf(control));
-    const { url, pending } = await provider.begin(base + callbackPath);
-    const page = Params.of(request).text('page') ?? '';
-    const kept = Buffer.from(JSON.stringify({ ...pending, page: page.length < 2_000 ? page : '' }));
-    setCookie(reply, loginCookie, kept.toString('base64url'), loginLifetimeMs);
+    const { oidc, provider } = await configured();
+    const { url, pending } = await provider.begin(oidc, base + callbackPath);
+    keepLogin(reply, pending, Params.of(request).text('page') ?? '');
     return reply.redirect(url);
   });
   app.get('/oidc/callback', needs.nothing, async (request, reply) => {
-    const { page, ...pending } = pendingLogin(request);
-    setCookie(reply, loginCookie, '', 0);
-    const provider = await control.authenticator.provider(accessOf(control));
-    await logIn(control, reply, await provider.finish(pending, request.url.replace(/^[^?]*/, '')));
+    const { page, ...pending } = takeLogin(reply, Params.of(request).text('state') ?? '');
+    const { oidc, provider } = await configured();
+    await logIn(control, reply, await provider.finish(oidc, pending, request.url.replace(/^[^?]*/, '')));
     // Relative, so that it stays on this site and works behind a proxy that rewrites paths.
     return reply.redirect(`../../../../${/^[a-z][\x21-\x7e]*$/.test(page) ? page : ''}`);
   });
-}
-
-function pendingLogin(request: FastifyRequest): PendingLogin & { readonly page: string } {
-  try {
-    const kept = JSON.parse(Buffer.from(readCookie(request, loginCookie) ?? '', 'base64url').toString());
-    if (['state', 'nonce', 'verifier', 'redirectUri', 'page'].every((key) => typeof kept[key] === 'string'))
-      return kept;
-  } catch {
-    // Reported below.
-  }
-  throw new Denial(
-    400,
-    'this login has expired, or began at another host than --web.external-url; open the UI and log in again',
-  );
 }

@@ -1,12 +1,12 @@
 /** Finds out who sent a request. An identity is looked up in the present access file each time, so a reload applies at once. */
 import type { TLSSocket } from 'node:tls';
 import type { FastifyRequest } from 'fastify';
-import { CodedError } from '../../lib/base/index.ts';
+import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { alternativeNames, credentialsOf, type WebSettings } from '../web/index.ts';
 import { type Access, anonymousName, type UserEntry } from './access_file.ts';
 import { readCookie, sessionCookie } from './cookies.ts';
 import { Denial } from './denial.ts';
-import type { OidcProvider } from './oidc.ts';
+import { OidcDiscovery } from './oidc_discovery.ts';
 import type { User } from './permits.ts';
 import type { Sessions } from './sessions.ts';
 import { sha256 } from './tokens.ts';
@@ -22,6 +22,7 @@ export type Identity =
       readonly name: string;
       readonly issuer: string;
       readonly groups: readonly string[];
+      readonly noGroupReason?: string;
     };
 
 export interface Caller extends User {
@@ -35,9 +36,10 @@ export class Authenticator {
   readonly #web: WebSettings;
   readonly #sessions: Sessions;
   readonly #usersByToken = new WeakMap<Access, ReadonlyMap<string, UserEntry>>();
-  readonly #providers = new WeakMap<Access, Promise<OidcProvider>>();
+  readonly oidc: OidcDiscovery;
 
-  constructor(web: WebSettings, sessions: Sessions) {
+  constructor(web: WebSettings, sessions: Sessions, clock: Clock) {
+    this.oidc = new OidcDiscovery(clock);
     this.#web = web;
     this.#sessions = sessions;
   }
@@ -70,8 +72,12 @@ export class Authenticator {
   async identify(access: Access, name: string, secret: string): Promise<Identity | undefined> {
     const asToken = { via: 'token', sha256: sha256(secret) } as const;
     if (this.userOf(access, asToken) !== undefined) return asToken;
-    if (name === '')
-      return access.oidc && jwt.test(secret) ? (await this.provider(access)).verify(secret) : undefined;
+    if (name === '') {
+      const { oidc, oidcSecret } = access;
+      return oidc && jwt.test(secret)
+        ? (await this.oidc.provider(oidc, oidcSecret)).verify(oidc, secret)
+        : undefined;
+    }
     if (!this.hasPasswords) return undefined;
     const hash = this.#passwordHash(name);
     const isRight = await this.#web.passwords.isRight(name, hash, secret).catch((cause: unknown) => {
@@ -97,21 +103,12 @@ export class Authenticator {
       case 'oidc': {
         if (access.oidc?.issuer !== identity.issuer) return undefined;
         const groups = access.oidc.groups.filter(({ name }) => identity.groups.includes(name));
-        return { name: identity.name, grants: groups.length > 0 ? groups : anonymousGrants(access) };
+        const { name, noGroupReason } = identity;
+        return groups.length > 0
+          ? { name, grants: groups }
+          : { name, grants: anonymousGrants(access), noGroupReason };
       }
     }
-  }
-
-  /** Rejects with Denial; the next call tries again. */
-  provider(access: Access): Promise<OidcProvider> {
-    const { oidc, oidcSecret } = access;
-    if (oidc === undefined) return Promise.reject(new Denial(400, 'the access file has no oidc section'));
-    const provider =
-      this.#providers.get(access) ??
-      import('./oidc.ts').then((loaded) => loaded.OidcProvider.discover(oidc, oidcSecret));
-    this.#providers.set(access, provider);
-    provider.catch(() => this.#providers.delete(access));
-    return provider;
   }
 
   #tokens(access: Access): ReadonlyMap<string, UserEntry> {

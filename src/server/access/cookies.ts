@@ -2,13 +2,14 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 
 export const sessionCookie = 'torchring_session';
-/** Holds the state of an OpenID Connect login while the browser is at the provider. */
-export const loginCookie = 'torchring_login';
 
-export function readCookie({ headers }: FastifyRequest, name: string): string | undefined {
-  const pair = headers.cookie?.split(/;\s*/).find((one) => one.startsWith(`${name}=`));
-  return pair?.slice(name.length + 1) || undefined;
+export function cookiesOf({ headers }: FastifyRequest): { name: string; value: string }[] {
+  const pairs = (headers.cookie ?? '').matchAll(/(?:^|;)\s*([\w-]+)=([^;]*)/g);
+  return Array.from(pairs, ([, name = '', value = '']) => ({ name, value }));
 }
+
+export const readCookie = (request: FastifyRequest, name: string): string | undefined =>
+  cookiesOf(request).find((cookie) => cookie.name === name)?.value || undefined;
 
 /** A lifetime of 0 deletes the cookie. */
 export function setCookie(reply: FastifyReply, name: string, value: string, lifetimeMs: number): void {

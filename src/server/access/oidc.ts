@@ -1,12 +1,17 @@
 /** OpenID Connect: the authorization code flow with PKCE for browsers, and ID tokens as bearer tokens. Loaded on first use. */
-import { createRemoteJWKSet, jwtVerify } from 'jose';
+import { decodeJwt, type JWTPayload } from 'jose';
 import * as client from 'openid-client';
-import { errorText } from '../../lib/base/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
 import type { OidcSettings } from './access_file.ts';
 import type { Identity } from './authenticator.ts';
 import { Denial } from './denial.ts';
+import { type Claims, claimAt, identityOf } from './oidc_claims.ts';
+import { reasonOf } from './oidc_errors.ts';
+import { SigningKeys } from './oidc_keys.ts';
 
 const timeoutSeconds = 10;
+/** How far the provider's clock may be ahead. */
+const clockSkewSeconds = 60;
 
 /** What the browser keeps while it is at the provider. */
 export interface PendingLogin {
@@ -17,27 +22,26 @@ export interface PendingLogin {
 }
 
 export class OidcProvider {
-  readonly #settings: OidcSettings;
+  readonly keys: SigningKeys;
   readonly #config: client.Configuration;
-  readonly #keys: ReturnType<typeof createRemoteJWKSet>;
+  readonly #clock: Clock;
 
-  private constructor(settings: OidcSettings, config: client.Configuration) {
-    this.#settings = settings;
+  private constructor(config: client.Configuration, clock: Clock) {
     this.#config = config;
-    this.#keys = createRemoteJWKSet(new URL(config.serverMetadata().jwks_uri ?? ''));
+    this.#clock = clock;
+    this.keys = new SigningKeys(new URL(config.serverMetadata().jwks_uri ?? ''), clock);
   }
 
   /** Rejects with Denial. */
-  static async discover(settings: OidcSettings, secret: string): Promise<OidcProvider> {
+  static async discover(settings: OidcSettings, secret: string, clock: Clock): Promise<OidcProvider> {
     const issuer = new URL(settings.issuer);
     const authentication = secret === '' ? client.None() : client.ClientSecretBasic(secret);
     const execute = issuer.protocol === 'http:' ? [client.allowInsecureRequests] : [];
     try {
       const options = { execute, timeout: timeoutSeconds };
-      return new OidcProvider(
-        settings,
-        await client.discovery(issuer, settings.clientId, {}, authentication, options),
-      );
+      const metadata = { [client.clockTolerance]: clockSkewSeconds };
+      const config = await client.discovery(issuer, settings.clientId, metadata, authentication, options);
+      return new OidcProvider(config, clock);
     } catch (cause) {
       throw new Denial(
         502,
@@ -47,7 +51,10 @@ export class OidcProvider {
     }
   }
 
-  async begin(redirectUri: string): Promise<{ readonly url: string; readonly pending: PendingLogin }> {
+  async begin(
+    settings: OidcSettings,
+    redirectUri: string,
+  ): Promise<{ readonly url: string; readonly pending: PendingLogin }> {
     const [state, nonce, verifier] = [
       client.randomState(),
       client.randomNonce(),
@@ -55,10 +62,11 @@ export class OidcProvider {
     ];
     // Some providers refuse a scope that they do not know.
     const { scopes_supported: supported = [] } = this.#config.serverMetadata();
-    const scopes = ['profile', 'email', 'groups'].filter((scope) => supported.includes(scope));
+    const scopes =
+      settings.scopes ?? ['profile', 'email', 'groups'].filter((scope) => supported.includes(scope));
     const url = client.buildAuthorizationUrl(this.#config, {
       redirect_uri: redirectUri,
-      scope: ['openid', ...scopes].join(' '),
+      scope: [...new Set(['openid', ...scopes])].join(' '),
       state,
       nonce,
       code_challenge: await client.calculatePKCECodeChallenge(verifier),
@@ -68,43 +76,51 @@ export class OidcProvider {
   }
 
   /** `search` is the query of the provider's redirect. Rejects with Denial. */
-  async finish({ state, nonce, verifier, redirectUri }: PendingLogin, search: string): Promise<Identity> {
-    const config = this.#config;
-    try {
-      const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier };
-      const tokens = await client.authorizationCodeGrant(config, new URL(redirectUri + search), checks);
-      const claims = tokens.claims() as client.IDToken;
-      // Some providers put only the subject into the ID token.
-      const needsMore =
-        !(this.#settings.groupsClaim in claims) && config.serverMetadata().userinfo_endpoint !== undefined;
-      const more = needsMore ? await client.fetchUserInfo(config, tokens.access_token, claims.sub) : {};
-      return this.#identity({ ...more, ...claims });
-    } catch (cause) {
+  async finish(settings: OidcSettings, pending: PendingLogin, search: string): Promise<Identity> {
+    const claims = await this.#redeem(pending, search, settings.groupsClaim).catch((cause: unknown) => {
       throw new Denial(401, `the OpenID Connect login failed: ${reasonOf(cause)}`, { cause });
-    }
+    });
+    return identityOf(claims, settings);
   }
 
-  /** Undefined unless the provider signed the token for this client, and it has not expired. */
-  async verify(token: string): Promise<Identity | undefined> {
-    const { issuer } = this.#config.serverMetadata();
-    const expected = { issuer, audience: this.#settings.clientId, requiredClaims: ['exp', 'sub'] };
-    const verified = await jwtVerify(token, this.#keys, expected).catch(() => undefined);
-    return verified && this.#identity(verified.payload);
+  async #redeem(
+    { state, nonce, verifier, redirectUri }: PendingLogin,
+    search: string,
+    groupsClaim: string,
+  ): Promise<Claims> {
+    const config = this.#config;
+    const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier };
+    const tokens = await client.authorizationCodeGrant(config, new URL(redirectUri + search), checks);
+    const idToken = tokens.claims() as client.IDToken;
+    const hasGroups = (claims: Claims): boolean => claimAt(claims, groupsClaim) !== undefined;
+    // Some providers put only the subject into the ID token.
+    const needsMore = !hasGroups(idToken) && config.serverMetadata().userinfo_endpoint !== undefined;
+    const more = needsMore ? await client.fetchUserInfo(config, tokens.access_token, idToken.sub) : {};
+    const claims = { ...more, ...idToken };
+    if (hasGroups(claims)) return claims;
+    // By default, Keycloak puts roles only into the access token. Like the ID token, it came straight from the provider.
+    const accessToken = payloadOf(tokens.access_token);
+    return accessToken.sub === idToken.sub ? { ...accessToken, ...claims } : claims;
   }
 
-  #identity(claims: Readonly<Record<string, unknown>>): Identity {
-    const { issuer, groupsClaim, groups } = this.#settings;
-    const given = [claims[groupsClaim]].flat();
-    const email = claims['email_verified'] === false ? undefined : claims['email'];
-    const name = [email, claims['preferred_username'], claims['sub']].find((one) => typeof one === 'string');
-    // A user may have hundreds of groups, so only those of the access file are kept.
-    const known = groups.map((group) => group.name).filter((group) => given.includes(group));
-    return { via: 'oidc', name: String(name), issuer, groups: known };
+  /** Undefined unless the provider signed the token for this client, and it has not expired. Rejects with Denial. */
+  async verify(settings: OidcSettings, token: string): Promise<Identity | undefined> {
+    const claims = payloadOf(token);
+    const { iss, aud, sub, exp, nbf = 0 } = claims;
+    const nowSeconds = this.#clock.nowMs() / 1000;
+    const isForUs = iss === this.#config.serverMetadata().issuer && [aud].flat().includes(settings.clientId);
+    const isCurrent = typeof exp === 'number' && exp > nowSeconds && nbf <= nowSeconds + clockSkewSeconds;
+    // The signature comes last, so that a token that no key could make valid gets 401 rather than 503.
+    const isValid = isForUs && isCurrent && sub !== undefined && (await this.keys.haveSigned(token));
+    return isValid ? identityOf(claims, settings) : undefined;
   }
 }
 
-function reasonOf(error: unknown): string {
-  const { error: code, cause } = error as { error?: unknown; cause?: unknown };
-  if (typeof code === 'string') return code;
-  return errorText(cause instanceof Error ? cause : error);
+/** Does not check the signature. Empty if the token is not a JWT. */
+function payloadOf(token: string): JWTPayload {
+  try {
+    return decodeJwt(token);
+  } catch {
+    return {};
+  }
 }

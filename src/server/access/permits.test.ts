@@ -92,3 +92,18 @@ test('the hash of an empty token is refused, since it would admit an empty passw
   const hash = 'E3B0C44298FC1C149AFBF4C8996FB92427AE41E4649B934CA495991B7852B855';
   await assert.rejects(load(`users: [{name: a, role: admin, token_sha256: ${hash}}]`), /an empty token/);
 });
+
+test('a list of selectors may span lines at any indentation', async () => {
+  const { users } = await load(`users:
+  - name: a
+    role: viewer
+    selectors: [
+'{team="a"}',
+  '{team="b"}'
+  ]
+  - {name: b, role: admin}`);
+  assert.deepEqual(
+    users.map(({ selectors }) => selectors?.length),
+    [2, undefined],
+  );
+});

@@ -10,6 +10,8 @@ export interface User {
   readonly name: string | undefined;
   /** One for each entry or group that applies. They add up. */
   readonly grants: readonly Grant[];
+  /** Why a user from OpenID Connect is in no group of the access file. */
+  readonly noGroupReason?: string | undefined;
 }
 
 /** The caller on a node without an access file. */
@@ -25,6 +27,9 @@ export interface Tenancy {
 export const includes = (role: Role | undefined, needed: Role): boolean =>
   role === needed || role === 'admin' || (role === 'responder' && needed === 'viewer');
 
+export const lacksRole = ({ name, noGroupReason }: User, role: Role): Denial =>
+  new Denial(403, `user ${name} lacks the role ${role}${noGroupReason ? `: ${noGroupReason}` : ''}`);
+
 /** Throws Denial. */
 export function permitFor(
   user: User,
@@ -35,7 +40,7 @@ export function permitFor(
   const grants = user.grants.filter((grant) => includes(grant.role, role));
   if (grants.length === 0) {
     if (name === anonymousName) throw new Denial(401, `a credential with the role ${role} is required`);
-    throw new Denial(403, `user ${name} lacks the role ${role}`);
+    throw lacksRole(user, role);
   }
   const named = role === 'writer' ? writtenTenants(user, grants, tenancy) : tenancy.named;
   const foreign = named.find((tenant) => !grants.some((grant) => grant.tenants?.includes(tenant) ?? true));
