@@ -27,6 +27,7 @@ export interface ClusterView {
   readonly frozen: boolean;
   readonly notifier: string | null;
   readonly version: number;
+  readonly placement: readonly { readonly job: string }[];
   readonly shards: readonly {
     readonly owner: string;
     readonly holders: readonly string[];

@@ -23,13 +23,18 @@ function request(timeMs: number): string {
     { name: 'size', histogram: { aggregationTemporality: 1, dataPoints: [point] } },
   ];
   const resourceMetrics = Array.from({ length: services }, (_, i) => ({
-    resource: { attributes: [{ key: 'service.name', value: { stringValue: `s${i}` } }] },
+    resource: {
+      attributes: ['service.name', 'service.instance.id'].map((key) => ({
+        key,
+        value: { stringValue: `s${i}` },
+      })),
+    },
     scopeMetrics: [{ metrics }],
   }));
   return JSON.stringify({ resourceMetrics });
 }
 
-test('totals of OTLP deltas depend neither on the receiving node nor on shard moves', async (context) => {
+test('totals of OTLP deltas depend neither on the receiving node nor on moves of shards or series', async (context) => {
   const configFile = join(testDirectory(context), 'prometheus.yml');
   writeFileSync(configFile, '{}');
   const [first, second] = await startCluster(context, 2, configFile, [
@@ -38,6 +43,7 @@ test('totals of OTLP deltas depend neither on the receiving node nor on shard mo
       // So that deltas arrive while their totals are still on the former owner.
       '--cluster.max-move-rate=2KB',
       '--web.enable-otlp-receiver',
+      '--web.enable-lifecycle',
       '--web.enable-remote-write-receiver',
       '--enable-feature=otlp-deltatocumulative',
     ],
@@ -70,6 +76,14 @@ test('totals of OTLP deltas depend neither on the receiving node nor on shard mo
 
   await sendUntil('both nodes have shards', ({ shards }) => shards > 0);
   await sendNext();
+  const jobs = Array.from({ length: services }, (_, i) => ({ job_name: `s${i}`, placement_labels: ['le'] }));
+  writeFileSync(configFile, JSON.stringify({ scrape_configs: jobs }));
+  for (const { url } of [first, second]) assert.ok((await fetch(`${url}/-/reload`, { method: 'POST' })).ok);
+  await until('the buckets are spread', async () => {
+    await sendNext();
+    return (await cluster(first.url)).placement.length === services;
+  });
+  await sendNext();
   const drain = await fetch(`${first.url}/api/v1/cluster/drain?id=${second.id}`, { method: 'POST' });
   assert.equal(drain.status, 204, await drain.text());
   await sendUntil('the node is drained', ({ status }) => status === 'drained');
@@ -85,10 +99,12 @@ test('totals of OTLP deltas depend neither on the receiving node nor on shard mo
   assert.equal(await scalar('sum(resets(orders_total[10m]))'), 0);
   const overtaken = JSON.parse(await post(second.url, startMs + 15)).partialSuccess;
   assert.equal(overtaken.rejectedDataPoints, String(2 * services));
-  assert.match(overtaken.errorMessage, /^a delta of orders_total.* arrived after a newer one$/);
+  assert.match(overtaken.errorMessage, /^a delta of orders_total.* arrived after a newer one/);
 
   // The drained node owns no shard, so it has to pass on the owner's refusal of a remote write too.
-  const body = encodeRemoteWrite(batchOf([{ __name__: 'orders_total', job: 's0' }, startMs + 15, 1]));
+  const body = encodeRemoteWrite(
+    batchOf([{ __name__: 'orders_total', job: 's0', instance: 's0' }, startMs + 15, 1]),
+  );
   const written = await fetch(`${second.url}/api/v1/write`, { method: 'POST', body: Buffer.from(body) });
   assert.match(`${written.status} ${await written.text()}`, /^400 out of order sample/);
   assert.equal(written.headers.get('x-prometheus-remote-write-samples-written'), '0');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Labels, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
+import { FloatHistogram, Labels, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
 import { parseRuleFile, type RuleGroupConfig } from './config.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
@@ -51,7 +51,11 @@ test('a series that ended long ago does not hide the steps of a predecessor with
   });
   const ended = seriesAt('ended', 1000);
   setStaleNaN(ended.values, 0);
-  assert.deepEqual(await recording('hold', [ended, seriesAt('live', 7200)])(9000), ['8000=1', '9000=1']);
+  const histogram = { ...seriesAt('histogram', 1000), histograms: [FloatHistogram.stale] };
+  assert.deepEqual(await recording('hold', [ended, histogram, seriesAt('live', 7200)])(9000), [
+    '8000=1',
+    '9000=1',
+  ]);
 });
 
 test('at most 60 missed steps are evaluated', async () => {

@@ -4,13 +4,7 @@
  * tells where another node stopped.
  */
 import { type Clock, CodedError } from '../../lib/base/index.ts';
-import {
-  isStaleNaN,
-  Matcher,
-  MatchType,
-  metricNameLabel,
-  type SeriesColumns,
-} from '../../lib/model/index.ts';
+import { isStaleAt, Matcher, MatchType, metricNameLabel, type SeriesColumns } from '../../lib/model/index.ts';
 import type { RecordingRule } from './recording_rule.ts';
 import { completeTimes, readBytesMax, type StepInputs } from './step_inputs.ts';
 import type { SeriesReader, VectorSample } from './types.ts';
@@ -145,8 +139,7 @@ export class MissedSteps {
     // Other groups may record under the same name; the phase of the timestamps tells them apart. A series that has
     // ended may be from a time when this rule had that phase before.
     const isOwn = (series: SeriesColumns): boolean =>
-      (timeMs - lastTimeMs(series)) % intervalMs === 0 &&
-      !isStaleNaN(series.values, series.values.length - 1);
+      (timeMs - lastTimeMs(series)) % intervalMs === 0 && !isStaleAt(series, series.values.length - 1);
     const read = async (steps: number): Promise<readonly SeriesColumns[]> =>
       (await readSeries(matchers, timeMs - steps * intervalMs, timeMs, signal, readBytesMax)).series;
     let found = await read(firstLookSteps);

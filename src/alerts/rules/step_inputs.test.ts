@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Labels, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
+import { FloatHistogram, Labels, type SeriesColumns, setStaleNaN } from '../../lib/model/index.ts';
 import { completeTimes } from './step_inputs.ts';
 
 /** Samples at these seconds; a negative number is a staleness marker. */
@@ -44,6 +44,11 @@ for (const [title, found, expected] of [
   ['an irregular series', [series('x', 0, 10, 34)], []],
   ['a series with a single sample', [series('x', 34)], []],
   ['a series that has ended beside a live one', [current, series('x', 10, -20)], [35, 45, 55]],
+  [
+    'a histogram that has ended beside a live series',
+    [current, { ...series('x', 20), histograms: [FloatHistogram.stale] }],
+    [35, 45, 55],
+  ],
   ['only series that have ended', [series('x', 10, -20)], []],
   ['no series', [], []],
   ["a rule's series without a gap", [series('recorded', 10, 20, 30, 40, 50)], [35, 45, 55]],

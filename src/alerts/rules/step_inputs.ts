@@ -2,7 +2,7 @@
  * Decides whether the inputs of a missed step are complete. A sender may still hold a backlog for that time, and another
  * rule may have a gap there. The query would then look back to older samples, and record a wrong value for good.
  */
-import { isStaleNaN, type Matcher, type SeriesColumns } from '../../lib/model/index.ts';
+import { isStaleAt, type Matcher, type SeriesColumns } from '../../lib/model/index.ts';
 import type { SeriesReader } from './types.ts';
 
 /** A series that has been silent for this long before the first missed step, and before what the query reads, has ended. */
@@ -50,7 +50,7 @@ function areComplete(series: readonly SeriesColumns[], timeMs: number, inputs: S
   let hasLive = false;
   for (const one of series) {
     const last = one.timestamps.findLastIndex((time) => time <= timeMs);
-    if (last < 0 || isStaleNaN(one.values, last)) continue;
+    if (last < 0 || isStaleAt(one, last)) continue;
     if (!isComplete(one, last, timeMs, inputs.hasOpenGaps(one.labels.metricName))) return false;
     hasLive = true;
   }

@@ -5,7 +5,7 @@
 import {
   FloatHistogram,
   fromFlat,
-  isStaleNaN,
+  isStaleAt,
   type Labels,
   lowerBound,
   type Matcher,
@@ -73,10 +73,6 @@ const staleValue = new Float64Array(1);
 setStaleNaN(staleValue, 0);
 
 const newestMs = ({ timestamps }: SeriesColumns): number => timestamps.at(-1) ?? Number.NaN;
-
-function isStale({ values, histograms }: SeriesColumns): boolean {
-  return histograms?.at(-1)?.isStale ?? isStaleNaN(values, values.length - 1);
-}
 
 function rangeOf({ writer, nowMs, lookbackMs }: Search): { fromMs: number; toMs: number } {
   const offsetMs = writer.kind === 'rule' ? writer.queryOffsetMs : 0;
@@ -157,7 +153,9 @@ function runsOf(writer: Writer, times: Float64Array = new Float64Array(0)): Runs
 async function liveSeries(search: Search): Promise<SeriesColumns[]> {
   const { writer, read, isRuleResult } = search;
   const found = await read({ matchers: matchersOf(writer.selector), ...rangeOf(search), isNewestOnly: true });
-  const live = found.filter((series) => series.timestamps.length > 0 && !isStale(series));
+  const live = found.filter(
+    (series) => series.timestamps.length > 0 && !isStaleAt(series, series.values.length - 1),
+  );
   if (writer.kind === 'rule') return live;
   const own = fromFlat(writer.heartbeat);
   const otherTargets = Map.groupBy(

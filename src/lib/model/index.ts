@@ -76,6 +76,7 @@ export {
   scopeText,
 } from './series_scope.ts';
 export {
+  isStaleAt,
   isStaleNaN,
   normalNaNBits,
   setNormalNaN,

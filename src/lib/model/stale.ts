@@ -17,7 +17,7 @@ const marker = new Float64Array(new BigUint64Array([staleNaNBits, normalNaNBits]
 const staleSource = marker.subarray(0, 1);
 const normalSource = marker.subarray(1, 2);
 
-/** Whether values[index] is the staleness marker, bit for bit. */
+/** Whether values[index] is the staleness marker, bit for bit. Where there may be histograms, use `isStaleAt`. */
 export function isStaleNaN(values: Float64Array, index: number): boolean {
   const value = values[index];
   // Only NaN differs from itself: the common case costs one comparison.
@@ -25,6 +25,16 @@ export function isStaleNaN(values: Float64Array, index: number): boolean {
   if (value === value) return false;
   cell.set(values.subarray(index, index + 1));
   return words[1] === highWordStale && words[0] === lowWordStale;
+}
+
+interface Samples {
+  readonly values: Float64Array;
+  readonly histograms?: readonly ({ readonly isStale: boolean } | null)[] | undefined;
+}
+
+/** Whether the sample is a staleness marker, of a float or of a native histogram. */
+export function isStaleAt({ values, histograms }: Samples, index: number): boolean {
+  return histograms?.[index]?.isStale ?? isStaleNaN(values, index);
 }
 
 /** Writes the staleness marker. */

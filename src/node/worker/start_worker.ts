@@ -27,6 +27,7 @@ import {
   type ThreadLink,
 } from '../../lib/runtime/index.ts';
 import { Tracing } from '../../lib/tracing/index.ts';
+import { selectSeries } from '../../query/distributed/index.ts';
 import { Engine, type EngineFeatures } from '../../query/promql/index.ts';
 import type { QueryLimits } from '../../query/serving/index.ts';
 import {
@@ -37,7 +38,7 @@ import {
   Queries,
   RemoteReplicas,
 } from '../../query/serving/index.ts';
-import { ReceivedWrites, Router } from '../../storage/ingest/index.ts';
+import { ReceivedWrites, Router, type SelectFromCluster } from '../../storage/ingest/index.ts';
 import {
   AntiEntropy,
   type DiskMessage,
@@ -145,7 +146,9 @@ export async function startWorker(
     serve: (request, context) => requests.serve(request, context),
   });
   const peers = new PeerChannel(view, connections, tracer);
-  const router = new Router(view, hosted, peers, clock, random, settings.minInSync);
+  const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
+    new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
+  const router = new Router(view, hosted, peers, clock, random, selector(replicasFor), settings.minInSync);
   const engine = new Engine({ limits, features, clock, hasRoom });
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const moves = new Moves(view, hosted, control, clock);
@@ -155,8 +158,6 @@ export async function startWorker(
   const shareBlock = blockSharer(view, hosted, handOver);
   const antiEntropy = new AntiEntropy({ ...shared, view, hosted, router, peers, shareBlock });
   const repairParts = { view, hosted, antiEntropy, disk };
-  const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
-    new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const parts = {
     connections,
     replication,
@@ -183,6 +184,16 @@ export async function startWorker(
       part.stop();
     await system.shutdown(shutdownDeadlineMs);
     await Promise.all([hosted.close(), sendLastSpans(tracer, clock)]);
+  };
+}
+
+/** A write waits for these reads, so they end before its attempt does. */
+function selector(replicasFor: (deadlineMs: number) => RemoteReplicas): SelectFromCluster {
+  const limits = { timeoutMs: 4_000, memoryMax: 256 * 2 ** 20 };
+  return async (matchers, fromMs, toMs) => {
+    const request = { matchers, fromMs, toMs, stepMs: 0 };
+    const { signal } = new AbortController();
+    return (await selectSeries(replicasFor(limits.timeoutMs), request, limits, signal)).series;
   };
 }
 

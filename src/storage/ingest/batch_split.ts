@@ -174,7 +174,7 @@ function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<Sp
 
 const undivided = { parts: [], partOf: new Uint32Array(0), placeIn: new Uint32Array(0) };
 
-class Placer {
+export class Placer {
   readonly #shards: number;
   readonly #rules: ReadonlyMap<string, readonly string[]>;
   #job = '';

@@ -5,3 +5,4 @@ export { ReceivedWrites } from './received_writes.ts';
 export { nothingWritten, RemoteWrites } from './remote_writes.ts';
 export { Router } from './router.ts';
 export { mergeUses, type SenderUse } from './senders/sender_uses.ts';
+export type { SelectFromCluster } from './stored_samples.ts';

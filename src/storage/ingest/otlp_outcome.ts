@@ -7,8 +7,8 @@ import type { IngestOutcome } from './ingest_outcome.ts';
 import { remoteWriteOutcome } from './remote_writes.ts';
 
 /**
- * Two kinds of refused sample do not fail the request: `target_info`, which the sender did not send, and a delta that a
- * newer one has overtaken. The latter is reported as a partial success, like the points that were not translated.
+ * Two kinds of refused sample do not fail the request: `target_info`, which the sender did not send, and a delta that another
+ * has overtaken. The latter is reported as a partial success, like the points that were not translated.
  */
 export function otlpOutcome(
   translated: Omit<TranslatedOtlp, 'batch'>,
@@ -26,7 +26,9 @@ export function otlpOutcome(
   const [first] = overtaken;
   const reason =
     translated.firstError ??
-    (first === undefined ? undefined : `a delta of ${labelsAt(batch, first)} arrived after a newer one`);
+    (first === undefined
+      ? undefined
+      : `a delta of ${labelsAt(batch, first)} arrived after a newer one, or after a different one with the same timestamp`);
   if (reason === undefined || response.status === 503) return response;
   const points = translated.refused + overtaken.filter((at) => !isHistogramPart(labelsAt(batch, at))).length;
   const refused = response.refused + translated.refused + overtaken.length;

@@ -34,12 +34,13 @@ class World {
       isMine: () => true,
       host: async (shard: number) => {
         this.onHost();
-        return { actor: { ask: this.#ask }, store: { shard } };
+        return { actor: { ask: this.#ask }, store: { shard, bySeries: { newestMs: () => 0 } } };
       },
     } as unknown as HostedShards,
     inboxPeers(this.peers),
     this.scheduler.clock,
     seededRandom(1),
+    async () => [],
     2,
   );
   #version = 0;

@@ -7,17 +7,24 @@
 
 import { placementShard } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, inSlices, Pace, type Random } from '../../lib/base/index.ts';
-import type { Labels, WriteBatch } from '../../lib/model/index.ts';
+import {
+  type Labels,
+  type SeriesColumns,
+  type WriteBatch,
+  WriteBatchBuilder,
+} from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards, PeerChannel } from '../shards/index.ts';
 import { actorErrorCodes, notOwnerError } from '../shards/index.ts';
 import { type AppendOutcome, hasDeltas } from '../tsdb/index.ts';
-import { type BatchPart, BatchSplitter, noVerdict } from './batch_split.ts';
+import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
+import { EarlierTotals } from './earlier_totals.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
 import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
 import { BatchCutter, ingestParts, shortSamplesMax } from './long_batch.ts';
 import { OwnerWatch } from './owner_watch.ts';
 import { Senders } from './senders/senders.ts';
 import { SentBatches } from './sent_batches.ts';
+import { type SelectFromCluster, StoredSamples } from './stored_samples.ts';
 
 /** How long a batch may look for its owner: longer than a failover takes. */
 const routeDeadlineMs = 15_000;
@@ -25,12 +32,6 @@ const routeDeadlineMs = 15_000;
 const attemptDeadlineMs = 5_000;
 /** Pause before the next attempt unless a new table comes first. */
 const retryPauseMs = 200;
-
-/**
- * How long deltas wait for the handoff of their totals; below the route deadline. Then the totals start again, which
- * `rate()` takes as a counter reset, whereas a sender that is refused for long drops its deltas.
- */
-const totalsWaitMs = 10_000;
 
 /** The result of the attempts to write one part. */
 interface Attempts {
@@ -79,6 +80,7 @@ export class Router {
   readonly #cutter = new BatchCutter();
   readonly #sent: SentBatches;
   readonly #owners: OwnerWatch;
+  readonly #totals: EarlierTotals;
   /** Shard of a target's labels, as long as the set lives. */
   #shardOf = new WeakMap<Labels, number>();
   /** The shard count that the cache is valid for. */
@@ -93,6 +95,7 @@ export class Router {
     peers: PeerChannel,
     clock: Clock,
     random: Random,
+    select: SelectFromCluster,
     minInSync = 1,
   ) {
     this.#minInSync = minInSync;
@@ -100,7 +103,11 @@ export class Router {
     this.#hosted = hosted;
     this.#peers = peers;
     this.#clock = clock;
-    this.senders = new Senders(view, clock);
+    const stored = new StoredSamples(view, select);
+    this.senders = new Senders(view, stored, clock);
+    this.#totals = new EarlierTotals(view, stored, (shard) =>
+      this.write(shard, new WriteBatchBuilder().finish()),
+    );
     this.#owners = new OwnerWatch(view);
     this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
@@ -168,6 +175,7 @@ export class Router {
       addOutcome(outcome, appended);
       if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
     } catch (error) {
+      if (this.#isMisplaced(shard, batch)) return this.#ingest(withoutStoreRefs(batch), options);
       outcome.verdicts = new Uint8Array(batch.refs.length).fill(noVerdict);
       if (isRefusal(error)) {
         outcome.firstError = errorText(error);
@@ -179,6 +187,13 @@ export class Router {
     }
     if (attempts.isHeld) outcome.isHeld = true;
     return outcome;
+  }
+
+  /** Deltas must be split again when the placement rules have changed. Other samples may go to their former shard. */
+  #isMisplaced(shard: number, batch: WriteBatch): boolean {
+    if (this.#view.placedSince === 0 || !hasDeltas(batch)) return false;
+    const placer = new Placer(this.#view.table);
+    return batch.refs.some((ref) => placer.shardOf(batch.series.at(ref) as Labels) !== shard);
   }
 
   /** `outcomes` are those of the parts. */
@@ -216,7 +231,7 @@ export class Router {
         }
         return await this.#writeRemote(shard, batch, options, attempts);
       } catch (error) {
-        if (!isPassing(error)) throw error;
+        if (!isPassing(error) || this.#isMisplaced(shard, batch)) throw error;
         // The next attempt includes the series' labels.
         if (!wasUnknown && isUnknownStream(error)) {
           wasUnknown = true;
@@ -261,16 +276,13 @@ export class Router {
     deadlineMs: number = attemptDeadlineMs,
   ): Promise<AppendOutcome> {
     const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
-    if (this.#view.awaitsHandoff(store.shard, totalsWaitMs) && hasDeltas(own.batch)) {
-      const reason = `the totals of shard ${store.shard} are being handed off`;
-      return Promise.reject(new CodedError(actorErrorCodes.unavailable, reason));
-    }
     // A sample that fills a gap of another sender is merged too.
     const isLate = own.isLate === true || own.hasSenders === true;
     const append = (
       batch: WriteBatch,
       bypassOutOfOrder: boolean,
       isRepeated: boolean,
+      earlierTotals?: ReadonlyMap<number, SeriesColumns>,
     ): Promise<AppendOutcome> =>
       this.withReplicas(store.shard, isPromised, () =>
         actor.ask<AppendOutcome>(
@@ -284,11 +296,14 @@ export class Router {
             isRepeated,
             mayBeRetry: isPromised,
             isRuleResult,
+            earlierTotals,
             replyTo,
           }),
           deadlineMs,
         ),
       );
+    if (hasDeltas(own.batch))
+      return this.#totals.append(store, own.batch, (earlier) => append(own.batch, false, true, earlier));
     if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
     return this.senders.append(store, own.batch, (chosen, kind) =>
       append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated),
@@ -335,6 +350,8 @@ export class Router {
     }
   }
 }
+
+const withoutStoreRefs = ({ storeRefs: _, ...batch }: WriteBatch): WriteBatch => batch;
 
 /** Codes of errors that another attempt won't change. */
 const finalCodes: readonly string[] = [

@@ -114,6 +114,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
           isRepeated,
           mayBeRetry: change.mayBeRetry === true,
           isRuleResult,
+          earlierTotals: change.earlierTotals,
           nowMs,
         });
       }

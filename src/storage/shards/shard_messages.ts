@@ -1,5 +1,5 @@
 /** The changes of a shard. Its ShardActor (src/storage/replication/shard_actor.ts) starts them in the order in which they arrive. */
-import type { Matcher, WriteBatch } from '../../lib/model/index.ts';
+import type { Matcher, SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { AppendOutcome, BlockCopy } from '../tsdb/index.ts';
 
@@ -33,6 +33,7 @@ export type ShardMessage =
       readonly isRepeated?: boolean;
       readonly mayBeRetry?: boolean;
       readonly isRuleResult?: boolean;
+      readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
       readonly replyTo: ReplyTo<AppendOutcome>;
     }
   | (ShardChange & { readonly replyTo: ReplyTo<void> });

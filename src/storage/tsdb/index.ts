@@ -42,7 +42,7 @@ export type { LabelQuery } from './label_query.ts';
 export { type ClusterHistory, type Lifetime, lifetimesOf } from './retention/history.ts';
 export type { ActiveSeriesRequest } from './shard/active_series.ts';
 export { futureToleranceMs, lagMaxMs } from './shard/admission.ts';
-export { hasDeltas } from './shard/delta_totals.ts';
+export { hasDeltas, totalIdleMsMax } from './shard/delta_totals.ts';
 export type { ExportedBatch } from './shard/export.ts';
 export { IdTable } from './shard/id_table.ts';
 export type { ShardObserver } from './shard/observer.ts';

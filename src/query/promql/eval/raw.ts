@@ -2,7 +2,7 @@
  * The raw series that were fetched for a selector, and what must be seen to before they are used.
  */
 import {
-  isStaleNaN,
+  isStaleAt,
   pickPoints,
   pointsOf,
   type SeriesColumns,
@@ -19,19 +19,12 @@ export function seriesOf(node: VectorSelector, evaluator: Evaluator): readonly S
   return columns;
 }
 
-/** Whether the sample at an index is a staleness marker, of a float or of a histogram. */
-export function isStale({ values, histograms }: SeriesColumns, index: number): boolean {
-  const histogram = histograms?.[index];
-  if (histogram) return histogram.isStale;
-  return Number.isNaN(values[index] as number) && isStaleNaN(values, index);
-}
-
 /** The series without its staleness markers; itself when it has none. */
 export function withoutStale(columns: SeriesColumns): SeriesColumns {
   const { values, histograms } = columns;
   if (histograms === undefined && !hasNaN(values)) return columns;
   const kept: number[] = [];
-  for (let i = 0; i < values.length; i++) if (!isStale(columns, i)) kept.push(i);
+  for (let i = 0; i < values.length; i++) if (!isStaleAt(columns, i)) kept.push(i);
   return kept.length === values.length
     ? columns
     : seriesOfPoints(columns.labels, pickPoints(pointsOf(columns), kept));

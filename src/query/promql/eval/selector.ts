@@ -2,7 +2,7 @@
  * Instant selectors: at each step the newest sample inside the lookback window, nothing when that is a staleness
  * marker.
  */
-import { isStaleNaN, type Labels, type SeriesColumns } from '../../../lib/model/index.ts';
+import { isStaleAt, isStaleNaN, type Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import type { VectorSelector } from '../parse/tree.ts';
 import type { StepSeries } from '../types.ts';
 import { dueNowAndThen, type Evaluator, type QueryContext } from './context.ts';
@@ -10,7 +10,7 @@ import { DownsamplingNotes } from './downsampling_notes.ts';
 import { interpolate } from './extended.ts';
 import { type Grid, lookupMs, type Shift, shiftOf } from './grid.ts';
 import { SeriesNotes } from './notes.ts';
-import { hasNaN, isStale, leastNumber, seriesOf, withoutStale } from './raw.ts';
+import { hasNaN, leastNumber, seriesOf, withoutStale } from './raw.ts';
 import { smoothMixed } from './smooth_mixed.ts';
 import { type ColumnSource, PassingColumns, type StepCells, StepColumns } from './step_columns.ts';
 import { type StepWindows, StepWindowsCache } from './step_windows.ts';
@@ -202,7 +202,7 @@ function eachStep(
     if (index < 0) continue;
     const continues = notes.continuesTo(columns, next, atMs, lookbackMs);
     if ((timestamps[index] as number) <= atMs - lookbackMs && !continues) continue;
-    if (!isStale(columns, index)) take(step, index);
+    if (!isStaleAt(columns, index)) take(step, index);
   }
 }
 

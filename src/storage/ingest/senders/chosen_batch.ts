@@ -7,7 +7,7 @@ import {
   setStaleNaN,
   type WriteBatch,
 } from '../../../lib/model/index.ts';
-import type { Sample } from './sender_choice.ts';
+import type { Sample } from './sample.ts';
 
 /** A series as it is stored, without the sender label. */
 export interface StoredSeries {
@@ -33,7 +33,7 @@ export class ChosenBatch {
 
   add(series: StoredSeries, origin: number, sample: Sample, source: number): void {
     const { histogram, startMs } = sample;
-    if (sample.isStale) this.#staleAt.push(this.#refs.length);
+    if (sample.isStale && histogram === null) this.#staleAt.push(this.#refs.length);
     if (histogram !== null || startMs !== 0) this.#extras.set(this.#refs.length, { histogram, startMs });
     this.#refs.push(this.#placeOf(series, origin));
     this.#times.push(sample.timeMs);

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { type Sample, SenderChoice, type TargetChoice } from './sender_choice.ts';
+import type { Sample } from './sample.ts';
+import { SenderChoice, type TargetChoice } from './sender_choice.ts';
 
 const intervalMs = 15_000;
 const sample = (seconds: number, value: number | 'stale'): Sample => ({
@@ -25,10 +26,14 @@ function series({ isUp = false, target = { sender: '' } as TargetChoice } = {}) 
         .map((one) => `${one.timeMs / 1000}:${one.isStale ? 'stale' : one.value}`)
         .join(' '),
     offer(sender: string, seconds: number, value: number | 'stale') {
-      choice.offer(sender, sample(seconds, value), (kind, one) => {
+      const late: [string, Sample][] = [];
+      choice.offer(sender, sample(seconds, value), (kind, one, from) => {
         if (kind === 'next') assert.ok(one.timeMs > (samples().at(-1)?.timeMs ?? -1));
-        if (kind !== 'repeat') stored.set(one.timeMs, { ...one });
+        if (kind === 'next') stored.set(one.timeMs, { ...one });
+        else late.push([from, { ...one }]);
       });
+      for (const [from, one] of late)
+        if (choice.judgeLate(from, one, samples()) === 'fill') stored.set(one.timeMs, one);
     },
     changeOwner() {
       choice = newChoice();
@@ -66,7 +71,63 @@ test('a real counter reset at a switch is kept', () => {
 
 test('a backlog fills the gap that the sender in use left', () => {
   const { text } = play('a0:0 b5:5 a15:15 a75:75 a90:90 b20:20 b35:35 b50:50 b65:65 b80:80');
-  assert.equal(text(), '0:0 15:15 20:20 35:35 50:50 65:65 75:75 90:90');
+  assert.equal(text(), '0:0 15:15 35:35 50:50 65:65 75:75 90:90');
+});
+
+test('a value from before a reset does not follow it when the clock of the standby is ahead', () => {
+  const { text } = play('a0:1000 b2:998 a15:1015 b17:1013 a30:1 b32:1028 b47:14 b62:29');
+  assert.equal(text(), '0:1000 15:1015 30:1 47:14 62:29');
+  assert.equal(play('a0:1000 b2:998 a15:5 b17:3 b32:18').text(), '0:1000 15:5 32:18');
+});
+
+test('a sample that no stored one covers is not held back', () => {
+  assert.equal(play('a0:0 a15:15 b200:200').text(), '0:0 15:15 200:200');
+  assert.equal(play('a0:1 a15:1 b30:0 b45:0 b60:1', { isUp: true }).text(), '0:1 15:1 30:0 45:0 60:1');
+});
+
+test('a backlog keeps the resets and the staleness markers inside a gap', () => {
+  const { text } = play('a0:10 a15:25 a200:90 b30:40 b45:2 b60:stale');
+  assert.equal(text(), '0:10 15:25 30:40 45:2 60:stale 200:90');
+});
+
+test('property: the stored series covers every sample, in any order of the two backlogs', () => {
+  const world = fc.record({
+    interval: fc.constantFrom(1, 15, 60, 240),
+    offset: fc.nat(99),
+    turns: fc.array(
+      fc.record({
+        sender: fc.nat(1),
+        skipped: fc.nat(12),
+        sent: fc.integer({ min: 2, max: 9 }),
+        moves: fc.boolean(),
+      }),
+      { minLength: 12, maxLength: 20 },
+    ),
+  });
+  fc.assert(
+    fc.property(world, ({ interval, offset, turns }) => {
+      const one = series();
+      const steps = [0, offset / 100];
+      const times: number[] = [];
+      for (const { sender, skipped, sent, moves } of turns) {
+        if (moves) one.changeOwner();
+        const first = (steps[sender] ?? 0) + skipped;
+        steps[sender] = first + sent;
+        for (let i = 0; i < sent; i++) {
+          const seconds = (first + i) * interval;
+          times.push(seconds);
+          one.offer(`s${sender}`, seconds, seconds);
+        }
+      }
+      const stored = one.samples().map(({ timeMs }) => timeMs / 1000);
+      const reach = Math.max(1.5 * interval, 7) + 0.001;
+      assert.deepEqual(
+        times.filter((time) => !stored.some((near) => Math.abs(near - time) <= reach)),
+        [],
+      );
+    }),
+    { seed: 48, numRuns: 500 },
+  );
 });
 
 test('the series of a target follow one sender, whichever they saw first', () => {

@@ -2,21 +2,12 @@
  * Makes one series of the samples that redundant senders scraped from the same target. Pure, and driven by sample time
  * alone, so it does not matter when or in which order requests arrive. docs/design/senders.md gives the rules.
  */
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import { assert } from '../../../lib/base/index.ts';
+import { gapIntervals, isCovered, skewMsMax } from './coverage.ts';
+import { levelOf, newSample, type Sample } from './sample.ts';
 
-/** The caller may reuse the object for the next sample. */
-export interface Sample {
-  timeMs: number;
-  value: number;
-  isStale: boolean;
-  histogram: FloatHistogram | null;
-  startMs: number;
-}
-
-export const newSample = (): Sample => ({ timeMs: 0, value: 0, isStale: false, histogram: null, startMs: 0 });
-
-/** `next` follows the newest stored sample, `fill` goes into an earlier gap, and `repeat` may be stored already. */
-export type Store = (kind: 'next' | 'fill' | 'repeat', sample: Sample) => void;
+/** `next` follows the newest stored sample. A `late` one must be compared with the stored ones, by `judgeLate`. */
+export type Store = (kind: 'next' | 'late', sample: Sample, sender: string) => void;
 
 /** Shared by the series of a target that have the same senders, so that they follow the same one. */
 export interface TargetChoice {
@@ -27,11 +18,11 @@ export interface TargetChoice {
 const leadMsMin = 7_000;
 /** How long after its last sample a sender still counts as scraping the series, beyond two intervals. */
 const silenceMsMax = 10_000;
-/** The largest difference between the senders' clocks that is hidden, unless two intervals are longer. */
-const skewMsMax = 5_000;
-const intervalMsDefault = 60_000;
+/** PromQL's default lookback: a sample says nothing about a later time. */
+const intervalMsMax = 5 * 60_000;
+/** The interval is the shortest step of the last two rounds of this many, so an outage does not pass for one. */
+const stepsPerRound = 3;
 const pendingMax = 64;
-const gapsMax = 4;
 const sendersMax = 8;
 const forgetSenderMs = 3_600_000;
 
@@ -42,8 +33,10 @@ class Feed {
   level = Number.NaN;
   /** Its newest sample is a staleness marker, or an `up` of 0. */
   isFailing = false;
-  /** Its counter has been reset since it was last in use, so a lower value is real. */
-  hasReset = false;
+  /** When its level last fell. */
+  fellMs = Number.NEGATIVE_INFINITY;
+  /** Its last sample that was stored in a gap. */
+  filledMs = Number.NEGATIVE_INFINITY;
   /** The first `pendingCount` are newer than the newest stored sample. The objects are reused. */
   pending: Sample[] = [];
   pendingCount = 0;
@@ -75,16 +68,6 @@ class Feed {
   }
 }
 
-interface Gap {
-  /** The stored samples on both sides. */
-  afterMs: number;
-  lowest: number;
-  readonly beforeMs: number;
-  readonly highest: number;
-}
-
-const levelOf = ({ histogram, value }: Sample): number => histogram?.count ?? value;
-
 export class SenderChoice {
   readonly #isUp: boolean;
   readonly #targetOf: (senders: readonly string[]) => TargetChoice;
@@ -96,10 +79,17 @@ export class SenderChoice {
   #lastMs = Number.NEGATIVE_INFINITY;
   /** NaN after a staleness marker. */
   #lastLevel = Number.NaN;
-  /** One bit for each of the last eight stored samples that was lower than the one before. None: it may be a counter. */
+  /** One bit for each of the last eight stored samples that fell, except in a lone reset. None: it may be a counter. */
   #decreases = 0;
-  #intervalMs = intervalMsDefault;
-  #gaps: Gap[] | undefined;
+  /** The last stored sample that was below half of the one before, and the level of that one. */
+  #resetMs = Number.NEGATIVE_INFINITY;
+  #levelBeforeReset = 0;
+  #shortestStepMs = Number.POSITIVE_INFINITY;
+  #shortestOfRoundMs = Number.POSITIVE_INFINITY;
+  #steps = 0;
+  /** From here to `#lastMs` this owner has stored samples at most `#runStepMs` apart, so copies need no read. */
+  #runFromMs = Number.POSITIVE_INFINITY;
+  #runStepMs = 0;
   /** The newest good sample of a former owner. Its sender may be one that this owner has not heard from yet. */
   #resumedMs = Number.NEGATIVE_INFINITY;
 
@@ -125,11 +115,22 @@ export class SenderChoice {
     return this.#target;
   }
 
+  /** Stored samples that are further from a late one do not matter for `judgeLate`. */
+  get reachMs(): number {
+    return Math.ceil(Math.max(gapIntervals * this.#intervalMs, skewMsMax));
+  }
+
+  get #intervalMs(): number {
+    return Math.min(this.#shortestStepMs, intervalMsMax);
+  }
+
   /** Continues after the samples that a former owner of the shard stored, in ascending order. */
   resume(stored: readonly Sample[]): void {
     const steps = stored.slice(1).map(({ timeMs }, at) => timeMs - (stored[at] as Sample).timeMs);
-    this.#intervalMs = steps.sort((a, b) => a - b)[(steps.length - 1) >> 1] ?? this.#intervalMs;
+    this.#shortestStepMs = steps.sort((a, b) => a - b)[(steps.length - 1) >> 1] ?? this.#shortestStepMs;
     for (const sample of stored) this.#noteStored(sample);
+    // The replicas may lack these samples, so a retry must reach the store.
+    this.#runFromMs = Number.POSITIVE_INFINITY;
     const newest = stored.at(-1);
     if (newest !== undefined && !this.#isFailure(newest)) this.#resumedMs = newest.timeMs;
   }
@@ -139,8 +140,7 @@ export class SenderChoice {
     const isNewest = sample.timeMs > feed.newestMs;
     if (isNewest) this.#noteNewest(feed, sample);
     if (sample.timeMs <= this.#lastMs) {
-      if (feed === this.#active && sample.timeMs >= this.#activeSinceMs) store('repeat', sample);
-      else this.#fill(sample, store);
+      this.#offerLate(feed, sample, store);
       return;
     }
     if (!isNewest) return;
@@ -149,6 +149,42 @@ export class SenderChoice {
     if (chosen === undefined) return;
     if (chosen !== this.#active) this.#switchTo(chosen);
     if (chosen.pendingCount > 0) this.#flush(chosen, store);
+  }
+
+  /**
+   * `stored` has the series' samples around a late one, in ascending order. A `fill` is added to it. A `repeat` is stored
+   * already, but perhaps not replicated.
+   */
+  judgeLate(sender: string, sample: Sample, stored: Sample[]): 'fill' | 'repeat' | 'copy' {
+    const feed = this.#feedOf(sender, sample.timeMs);
+    const at = stored.findLastIndex(({ timeMs }) => timeMs < sample.timeMs) + 1;
+    const [before, after] = [stored[at - 1], stored[at]];
+    if (after?.timeMs === sample.timeMs)
+      return Object.is(levelOf(after), levelOf(sample)) ? 'repeat' : 'copy';
+    const around = {
+      before,
+      after,
+      intervalMs: this.#shortestStepMs < Number.POSITIVE_INFINITY ? this.#intervalMs : 0,
+      mayBeCounter: this.#mayBeCounter,
+      followsOwn: before?.timeMs === feed.filledMs,
+    };
+    if (!this.#wasInUse(feed, sample) && isCovered(sample, around)) return 'copy';
+    feed.filledMs = sample.timeMs;
+    stored.splice(at, 0, sample);
+    return 'fill';
+  }
+
+  get #mayBeCounter(): boolean {
+    return this.#decreases === 0 && !this.#isUp;
+  }
+
+  #wasInUse(feed: Feed, { timeMs }: Sample): boolean {
+    return feed === this.#active && timeMs >= this.#activeSinceMs;
+  }
+
+  #offerLate(feed: Feed, sample: Sample, store: Store): void {
+    const isInRun = sample.timeMs >= this.#runFromMs && this.#runStepMs <= gapIntervals * this.#intervalMs;
+    if (!isInRun || this.#wasInUse(feed, sample)) store('late', sample, feed.sender);
   }
 
   #feedOf(sender: string, timeMs: number): Feed {
@@ -165,16 +201,23 @@ export class SenderChoice {
 
   #noteNewest(feed: Feed, sample: Sample): void {
     const stepMs = sample.timeMs - feed.newestMs;
-    // One missed scrape must not pass for a longer interval.
-    if (stepMs < Number.POSITIVE_INFINITY && !sample.isStale && !feed.isFailing)
-      this.#intervalMs = Math.min(stepMs, this.#intervalMs * 1.1);
+    if (stepMs < Number.POSITIVE_INFINITY && !sample.isStale && (this.#isUp || !feed.isFailing))
+      this.#noteStep(stepMs);
     feed.newestMs = sample.timeMs;
     feed.isFailing = this.#isFailure(sample);
     if (sample.isStale) return;
     const level = levelOf(sample);
-    if (level < feed.level) feed.hasReset = true;
-    else if (level >= this.#lastLevel) feed.hasReset = false;
+    if (level < feed.level) feed.fellMs = sample.timeMs;
     feed.level = level;
+  }
+
+  #noteStep(stepMs: number): void {
+    this.#shortestStepMs = Math.min(this.#shortestStepMs, stepMs);
+    this.#shortestOfRoundMs = Math.min(this.#shortestOfRoundMs, stepMs);
+    this.#steps = (this.#steps + 1) % stepsPerRound;
+    if (this.#steps > 0) return;
+    this.#shortestStepMs = this.#shortestOfRoundMs;
+    this.#shortestOfRoundMs = Number.POSITIVE_INFINITY;
   }
 
   #isFailure({ isStale, value }: Sample): boolean {
@@ -190,7 +233,9 @@ export class SenderChoice {
       if (this.#feeds.length === 1 && timeMs - this.#resumedMs <= windowMs) return undefined;
       if (active?.isFailing !== true) return feed;
     } else if (active === undefined || active.isFailing || feed.sender === this.#target?.sender) return feed;
-    const isAhead = feed.pendingCount >= 2 && timeMs - this.#lastMs > leadMsMin;
+    const leadMs = timeMs - this.#lastMs;
+    const isAhead =
+      leadMs > leadMsMin && (feed.pendingCount >= 2 || leadMs > gapIntervals * this.#intervalMs);
     return isAhead || feed.pendingCount === pendingMax ? feed : active;
   }
 
@@ -203,10 +248,15 @@ export class SenderChoice {
   #flush(feed: Feed, store: Store): void {
     for (let at = 0; at < feed.pendingCount; at++) {
       const sample = feed.pending[at] as Sample;
-      if (sample.timeMs < this.#activeSinceMs && !this.#mayFollow(feed, at)) continue;
+      if (sample.timeMs < this.#activeSinceMs && !this.#mayFollow(feed, at)) {
+        // A failed scrape is kept unless the other sender covers its time.
+        if (this.#isUp && sample.value === 0) store('late', sample, feed.sender);
+        continue;
+      }
+      assert(sample.timeMs > this.#lastMs, 'held samples are newer than the stored ones');
       this.#activeSinceMs = Math.min(this.#activeSinceMs, sample.timeMs);
       this.#noteStored(sample);
-      store('next', sample);
+      store('next', sample, feed.sender);
     }
     feed.pendingCount = 0;
     for (const other of this.#feeds) {
@@ -214,7 +264,7 @@ export class SenderChoice {
       for (; count < other.pendingCount; count++) {
         const sample = other.pending[count] as Sample;
         if (sample.timeMs > this.#lastMs) break;
-        this.#fill(sample, store);
+        if (!sample.isStale) this.#offerLate(other, sample, store);
       }
       other.dropPending(count);
     }
@@ -227,37 +277,35 @@ export class SenderChoice {
     // The sender has recovered since, and the other one was in use meanwhile.
     if (this.#isFailure(sample)) return feed.isFailing && at === feed.pendingCount - 1;
     if (stepMs < this.#intervalMs / 10 && stepMs < 1_000) return false;
-    const looksReset = levelOf(sample) < this.#lastLevel && this.#decreases === 0 && !feed.hasReset;
-    return !looksReset || stepMs > Math.max(2 * this.#intervalMs, skewMsMax);
+    const level = levelOf(sample);
+    const skewMs = Math.max(this.#intervalMs, skewMsMax);
+    const hasFallen = feed.fellMs <= sample.timeMs && feed.fellMs > this.#lastMs - 2 * skewMs;
+    if (level < this.#lastLevel) {
+      const isOwnReset = hasFallen && feed.fellMs > this.#resetMs + 2 * skewMs;
+      return !this.#mayBeCounter || isOwnReset || stepMs > Math.max(2 * this.#intervalMs, skewMsMax);
+    }
+    // A clock that is ahead can put a value from before the stored reset behind it.
+    const isNearReset = sample.timeMs - this.#resetMs <= skewMs && !this.#isUp;
+    return !isNearReset || hasFallen || level <= this.#levelBeforeReset / 2;
   }
 
   #noteStored(sample: Sample): void {
-    const level = sample.isStale ? Number.NaN : levelOf(sample);
-    if (sample.timeMs - this.#lastMs > 1.5 * this.#intervalMs && this.#lastMs > Number.NEGATIVE_INFINITY) {
-      const gap = { afterMs: this.#lastMs, lowest: this.#lastLevel, beforeMs: sample.timeMs, highest: level };
-      this.#gaps = [...(this.#gaps ?? []).slice(1 - gapsMax), gap];
-    }
-    this.#decreases = ((this.#decreases << 1) | Number(level < this.#lastLevel)) & 0xff;
-    this.#lastMs = sample.timeMs;
-    this.#lastLevel = level;
-  }
-
-  #fill(sample: Sample, store: Store): void {
-    if (this.#gaps === undefined || sample.isStale) return;
     const { timeMs } = sample;
     const level = levelOf(sample);
-    const marginMs = this.#intervalMs / 10;
-    for (const gap of this.#gaps) {
-      if (timeMs <= gap.afterMs + marginMs || timeMs >= gap.beforeMs - marginMs) continue;
-      // Between two rising values of what may be a counter, any other value would look like a reset.
-      const isRising = this.#decreases === 0 && gap.lowest <= gap.highest;
-      const isNearEdge =
-        Math.min(timeMs - gap.afterMs, gap.beforeMs - timeMs) <= Math.max(this.#intervalMs, skewMsMax);
-      if (isRising && isNearEdge && (level < gap.lowest || level > gap.highest)) return;
-      gap.afterMs = timeMs;
-      gap.lowest = level;
-      store('fill', sample);
-      return;
+    this.#runStepMs = Math.max(this.#runStepMs, timeMs - this.#lastMs);
+    if (this.#runStepMs > gapIntervals * this.#intervalMs || this.#runFromMs > timeMs) {
+      this.#runFromMs = timeMs;
+      this.#runStepMs = 0;
     }
+    if (sample.isStale) this.#runFromMs = Number.POSITIVE_INFINITY;
+    const isReset = level >= 0 && level < this.#lastLevel / 2;
+    const isLoneReset = isReset && timeMs - this.#resetMs > 8 * this.#intervalMs;
+    this.#decreases = ((this.#decreases << 1) | Number(level < this.#lastLevel && !isLoneReset)) & 0xff;
+    if (isReset) {
+      this.#resetMs = timeMs;
+      this.#levelBeforeReset = this.#lastLevel;
+    }
+    this.#lastMs = timeMs;
+    this.#lastLevel = level;
   }
 }

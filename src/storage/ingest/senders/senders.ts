@@ -3,6 +3,7 @@ import type { Clock } from '../../../lib/base/index.ts';
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import type { ClusterView } from '../../shards/index.ts';
 import type { AppendOutcome, ShardReader } from '../../tsdb/index.ts';
+import type { SeriesRange, StoredSamples } from '../stored_samples.ts';
 import { mergeUses, type SenderUse } from './sender_uses.ts';
 import { type Append, ShardSenders } from './shard_senders.ts';
 
@@ -10,11 +11,13 @@ const sweepMs = 60_000;
 
 export class Senders {
   readonly #view: ClusterView;
+  readonly #stored: StoredSamples;
   readonly #clock: Clock;
   readonly #shards = new Map<number, { epoch: number; store: ShardReader; senders: ShardSenders }>();
   #isSweepDue = false;
 
-  constructor(view: ClusterView, clock: Clock) {
+  constructor(view: ClusterView, stored: StoredSamples, clock: Clock) {
+    this.#stored = stored;
     this.#view = view;
     this.#clock = clock;
   }
@@ -25,7 +28,12 @@ export class Senders {
     let known = this.#shards.get(store.shard);
     // Another owner may have stored samples between two ownerships.
     if (known?.epoch !== epoch || known.store !== store) {
-      known = { epoch, store, senders: new ShardSenders(store, this.#view.policy.tenants?.label) };
+      // Without the samples on other nodes some copies are stored too, which is better than refusing the write.
+      const read = (range: SeriesRange) =>
+        this.#stored
+          .read(store, range)
+          .catch(() => store.bySeries.samples(range.labels, range.fromMs, range.toMs));
+      known = { epoch, store, senders: new ShardSenders(read, this.#view.policy.tenants?.label) };
       this.#shards.set(store.shard, known);
     }
     this.#scheduleSweep();

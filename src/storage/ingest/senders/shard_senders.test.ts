@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import {
   FloatHistogram,
   Labels,
@@ -7,13 +7,15 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
-import { emptyOutcome } from '../../tsdb/index.ts';
+import { emptyOutcome, openStoreDirectory } from '../../tsdb/index.ts';
+import { storeOptions } from '../../tsdb/testing/fixtures.ts';
+import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { ShardSenders } from './shard_senders.ts';
 
 function shard() {
   const stored: string[] = [];
   const state = { fails: false };
-  const senders = new ShardSenders({ select: () => [] }, undefined);
+  const senders = new ShardSenders(async () => undefined, undefined);
   const append = async ({ series, refs, timestamps, histograms }: WriteBatch) => {
     if (state.fails) throw new Error('the disk is full');
     for (const [at, ref] of refs.entries())
@@ -65,4 +67,104 @@ test("samples whose append failed are stored from the other sender's retry, and 
   assert.deepEqual(stored, ['{x="1"} 10']);
   senders.sweep(100_000 + 11 * 60_000);
   assert.equal(senders.size, 0);
+});
+
+test('a copy is not acknowledged if the append of the sample that covers it fails', async () => {
+  const senders = new ShardSenders(async () => undefined, undefined);
+  const append = Promise.withResolvers<never>();
+  const sent = ['a', 'b'].map((sender) => senders.append(batchOf(sender, 0), startMs, () => append.promise));
+  setImmediate(() => append.reject(new Error('the disk is full')));
+  await Promise.all(sent.map((one) => assert.rejects(one, /disk is full/)));
+});
+
+const startMs = 1_700_000_000_000;
+const labels = Labels.fromRecord({ __name__: 'm' });
+const every = (step: number, from: number, to: number): number[] =>
+  Array.from({ length: (to - from) / step + 1 }, (_, i) => from + i * step);
+
+function batchOf(sender: string, second: number, histogram?: FloatHistogram): WriteBatch {
+  const builder = new WriteBatchBuilder();
+  const sent = Labels.fromRecord({ __name__: 'm', [senderLabel]: sender });
+  if (histogram === undefined) builder.add(sent, startMs + second * 1000, second);
+  else builder.addHistogram(sent, startMs + second * 1000, histogram);
+  return builder.finish();
+}
+
+/** One series in a real store. Each sample is a request of its own, as from a sender with many series. */
+async function storedPair(context: TestContext) {
+  const directory = await openStoreDirectory(
+    'memory',
+    storeOptions({ openEngine: new MemoryDisk().openEngine }),
+  );
+  context.after(() => directory.close());
+  const store = await directory.openShard(0);
+  const senders = new ShardSenders(
+    (one) => store.bySeries.samples(one.labels, one.fromMs, one.toMs),
+    undefined,
+  );
+  const nowMs = startMs + 3_600_000;
+  const send = async (sender: string, seconds: number[], histogram?: FloatHistogram): Promise<void> => {
+    for (const second of seconds) {
+      const { firstError } = await senders.append(batchOf(sender, second, histogram), nowMs, (batch, kind) =>
+        store.append(batch, {
+          epoch: 1,
+          nowMs,
+          bypassOutOfOrder: kind === 'fill',
+          isRepeated: kind === 'repeat',
+        }),
+      );
+      assert.equal(firstError, undefined);
+    }
+  };
+  const stored = async (): Promise<number[]> =>
+    Array.from(
+      (await store.bySeries.samples(labels, 0, nowMs))?.timestamps ?? [],
+      (ms) => (ms - startMs) / 1000,
+    );
+  return { store, senders, send, stored, forget: () => senders.sweep(2 * nowMs) };
+}
+
+for (const place of ['the head', 'a block'])
+  test(`a backlog fills a long outage in ${place} although a restarted sender was heard first`, async (context) => {
+    const { store, send, stored, forget } = await storedPair(context);
+    await send('a', every(5, 0, 20));
+    forget();
+    await send('a', every(5, 715, 740));
+    if (place === 'a block') await store.flushHead();
+    await send('b', every(5, 1, 736));
+    assert.deepEqual(await stored(), [...every(5, 0, 20), ...every(5, 26, 711), ...every(5, 715, 740)]);
+  });
+
+test('a series that began during an outage gets its beginning from the backlog', async (context) => {
+  const { send, stored } = await storedPair(context);
+  await send('a', [300]);
+  await send('b', every(15, 2, 302));
+  assert.deepEqual(await stored(), [...every(15, 2, 287), 300]);
+});
+
+test('a healthy pair that scrapes every four minutes is stored once', async (context) => {
+  const { send, stored } = await storedPair(context);
+  for (const second of every(240, 0, 2640)) {
+    await send('a', [second]);
+    await send('b', [second + 100]);
+  }
+  assert.deepEqual(await stored(), every(240, 0, 2640));
+});
+
+test("one sender's failed scrape does not end a native histogram", async (context) => {
+  const { send, stored } = await storedPair(context);
+  const histogram = new FloatHistogram({ count: 1 });
+  await send('a', [0], histogram);
+  await send('b', [5], histogram);
+  await send('a', [15], FloatHistogram.stale);
+  await send('b', [20], histogram);
+  assert.deepEqual(await stored(), [0, 5, 20]);
+});
+
+test('samples are kept when another writer has stored a newer one', async (context) => {
+  const { send, stored } = await storedPair(context);
+  await send('a', [0, 15]);
+  await send('', [300]);
+  await send('a', [30, 45]);
+  assert.deepEqual(await stored(), [0, 15, 30, 45, 300]);
 });

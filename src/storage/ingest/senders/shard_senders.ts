@@ -1,22 +1,16 @@
 /** The choice between redundant senders for all series of one shard, during one ownership of it. */
 import {
-  isStaleNaN,
   type LabelSets,
   type Labels,
-  Matcher,
-  MatchType,
+  type SeriesColumns,
   senderLabel,
   type WriteBatch,
 } from '../../../lib/model/index.ts';
-import {
-  type AppendOutcome,
-  countVerdict,
-  emptyOutcome,
-  SampleVerdict,
-  type ShardStore,
-} from '../../tsdb/index.ts';
+import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from '../../tsdb/index.ts';
+import type { SeriesRange } from '../stored_samples.ts';
 import { ChosenBatch, type StoredSeries } from './chosen_batch.ts';
-import { newSample, type Sample, SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
+import { newSample, readSample, type Sample, samplesOf } from './sample.ts';
+import { SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
 import type { SenderUse } from './sender_uses.ts';
 
 /** How far before a series' first received sample a new owner looks for stored ones. */
@@ -30,7 +24,9 @@ const siteLabels = ['cluster', 'site', 'prometheus'];
 const senderLabels = new Set([senderLabel]);
 
 /** Appends to the shard. With `fill` the samples are older than their series' newest; with `repeat` some may be stored. */
-export type Append = (batch: WriteBatch, kind: Parameters<Store>[0]) => Promise<AppendOutcome>;
+export type Append = (batch: WriteBatch, kind: 'next' | 'fill' | 'repeat') => Promise<AppendOutcome>;
+
+type Read = (range: SeriesRange) => Promise<SeriesColumns | undefined>;
 
 interface Target extends TargetChoice {
   readonly site: Readonly<Record<string, string>>;
@@ -40,8 +36,8 @@ interface Series extends StoredSeries {
   readonly choice: SenderChoice;
   usedMs: number;
   isForgotten: boolean;
-  /** After `resume`, for one batch: the stored timestamps, which a retry must be allowed to repeat. */
-  storedTimes: ReadonlySet<number> | undefined;
+  /** Resolves when the samples chosen so far are stored. Their copies are not acknowledged before. */
+  written: Promise<void> | undefined;
 }
 
 /** A series of a received batch. One without the sender label has no `series`, and is stored as it is. */
@@ -54,8 +50,22 @@ interface Slot {
 /** By the series' place in the received batch. */
 type Slots = (Slot | undefined)[];
 
+interface LateSample {
+  readonly sender: string;
+  readonly sample: Sample;
+  /** The place of its series in the received batch. */
+  readonly ref: number;
+  /** See ChosenBatch. */
+  readonly source: number;
+}
+
+interface Appended {
+  readonly sources: readonly number[];
+  readonly outcome: AppendOutcome;
+}
+
 export class ShardSenders {
-  readonly #store: Pick<ShardStore, 'select'>;
+  readonly #read: Read;
   readonly #siteLabels: ReadonlySet<string>;
   readonly #series = new Map<string, Series>();
   readonly #targets = new Map<string, Target>();
@@ -66,9 +76,11 @@ export class ShardSenders {
     | undefined;
   /** Batches are judged in order, although some must wait for the store. */
   #turn: Promise<unknown> = Promise.resolve();
+  /** The late samples of a batch are judged when those of earlier batches are stored. */
+  #lateTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(store: Pick<ShardStore, 'select'>, tenantLabel: string | undefined) {
-    this.#store = store;
+  constructor(read: Read, tenantLabel: string | undefined) {
+    this.#read = read;
     this.#siteLabels = new Set(tenantLabel === undefined ? siteLabels : [tenantLabel, ...siteLabels]);
   }
 
@@ -78,6 +90,14 @@ export class ShardSenders {
 
   /** Samples that are not chosen count as duplicates. Rejects as `append` does. */
   async append(batch: WriteBatch, nowMs: number, append: Append): Promise<AppendOutcome> {
+    const outcome = await this.#attempt(batch, nowMs, append);
+    // A handoff may have stored newer samples than the choice knew of. The second attempt resumes from them.
+    return outcome.outOfOrder === 0
+      ? outcome
+      : this.#attempt(batch, nowMs, (chosen, kind) => append(chosen, kind === 'next' ? 'repeat' : kind));
+  }
+
+  async #attempt(batch: WriteBatch, nowMs: number, append: Append): Promise<AppendOutcome> {
     const started = this.#turn.then(async () => {
       const slots = await this.#slotsOf(batch, nowMs);
       return { slots, done: this.#choose(batch, slots, nowMs, append) };
@@ -93,9 +113,9 @@ export class ShardSenders {
       for (const ref of batch.refs) forget(ref);
       throw error;
     });
-    if (outcome.limited > 0) {
+    if (outcome.limited + outcome.tooOld + outcome.outOfOrder > 0) {
       for (const [at, ref] of batch.refs.entries())
-        if (outcome.verdicts?.[at] === SampleVerdict.limited) forget(ref);
+        if ((outcome.verdicts?.[at] ?? SampleVerdict.ok) > SampleVerdict.duplicate) forget(ref);
     }
     return outcome;
   }
@@ -133,6 +153,7 @@ export class ShardSenders {
     const slots = this.#slots.get(batch.series) ?? [];
     this.#slots.set(batch.series, slots);
     const { refs, timestamps, exemplars = [] } = batch;
+    const resumed: Promise<void>[] = [];
     for (let at = 0; at < refs.length + exemplars.length; at++) {
       const ref = refs[at] ?? (exemplars[at - refs.length]?.ref as number);
       const known = slots[ref];
@@ -145,32 +166,36 @@ export class ShardSenders {
       }
       const labels = sent.without(senderLabels);
       let series = this.#series.get(labels.key());
-      if (series?.isForgotten !== false) series = await this.#resume(labels, timestamps[at] ?? nowMs, nowMs);
+      if (series?.isForgotten !== false) {
+        series = this.#newSeries(labels, nowMs);
+        resumed.push(this.#resume(series, labels, Math.min(timestamps[at] ?? nowMs, nowMs)));
+      }
       slots[ref] = { sender, series, stored: series };
     }
+    // Every read must have ended before the next batch is judged.
+    for (const result of await Promise.allSettled(resumed))
+      if (result.status === 'rejected') throw result.reason;
     return slots;
   }
 
-  async #resume(labels: Labels, firstMs: number, nowMs: number): Promise<Series> {
-    const matchers = [...labels].map(([name, value]) => Matcher.create(MatchType.Equal, name, value));
-    const found = await this.#store.select(
-      matchers,
-      Math.min(firstMs, nowMs) - resumeMs,
-      Number.MAX_SAFE_INTEGER,
-    );
-    const columns = found.find((one) => one.labels.equals(labels));
-    const stored = Array.from(columns?.timestamps ?? [], (_, at) =>
-      readSample(columns as WriteColumns, at, newSample()),
-    );
+  async #resume(series: Series, labels: Labels, firstMs: number): Promise<void> {
+    try {
+      const stored = await this.#read({ labels, fromMs: firstMs - resumeMs, toMs: Number.MAX_SAFE_INTEGER });
+      series.choice.resume(samplesOf(stored));
+    } catch (error) {
+      series.isForgotten = true;
+      throw error;
+    }
+  }
+
+  #newSeries(labels: Labels, nowMs: number): Series {
     const site = labels.keeping(this.#siteLabels);
     const prefix = JSON.stringify([labels.get('job'), labels.get('instance'), site.key()]);
     // Adjacent series usually come from one target, and share the function.
     if (this.#lastTargets?.prefix !== prefix)
       this.#lastTargets = { prefix, find: this.#targetsAt(prefix, site) };
     const choice = new SenderChoice(labels.metricName === 'up', this.#lastTargets.find);
-    choice.resume(stored);
-    const storedTimes = stored.length === 0 ? undefined : new Set(stored.map(({ timeMs }) => timeMs));
-    const series = { choice, storeRef: -1, place: 0, usedMs: nowMs, isForgotten: false, storedTimes };
+    const series = { choice, storeRef: -1, place: 0, usedMs: nowMs, isForgotten: false, written: undefined };
     this.#series.set(labels.key(), series);
     return series;
   }
@@ -185,86 +210,108 @@ export class ShardSenders {
     };
   }
 
-  /** Judges all samples and starts the appends before it first waits. */
+  /** Offers all samples and starts the append before it first waits. */
   async #choose(batch: WriteBatch, slots: Slots, nowMs: number, append: Append): Promise<AppendOutcome> {
-    const [next, fills] = [new ChosenBatch(), new ChosenBatch()];
+    const next = new ChosenBatch();
+    const late: LateSample[] = [];
     const sample = newSample();
     let [at, ref] = [0, 0];
     let slot: Slot;
-    let hasRepeats = false;
-    const store: Store = (kind, chosen) => {
-      hasRepeats ||= kind === 'repeat';
-      const isOffered = chosen.timeMs === sample.timeMs;
-      (kind === 'fill' ? fills : next).add(slot.stored, ref, chosen, isOffered ? at : -1);
+    const store: Store = (kind, chosen, sender) => {
+      const source = chosen.timeMs === sample.timeMs && sender === slot.sender ? at : -1;
+      if (kind === 'next') next.add(slot.stored, ref, chosen, source);
+      else late.push({ sender, sample: { ...chosen }, ref, source });
     };
+    const earlier = new Set<Promise<void> | undefined>();
     for (; at < batch.refs.length; at++) {
       ref = batch.refs[at] as number;
       slot = slots[ref] as Slot;
       readSample(batch, at, sample);
-      const { series } = slot;
-      if (series === undefined || sample.timeMs > nowMs + futureMsMax) store('next', sample);
-      else if (series.storedTimes?.has(sample.timeMs)) store('repeat', sample);
-      else series.choice.offer(slot.sender, sample, store);
-    }
-    for (let i = 0; i < batch.refs.length; i++) {
-      const series = slots[batch.refs[i] as number]?.series;
-      if (series === undefined) continue;
-      series.usedMs = nowMs;
-      series.storedTimes = undefined;
+      const { series, sender } = slot;
+      earlier.add(series?.written);
+      if (series === undefined || sample.timeMs > nowMs + futureMsMax) store('next', sample, sender);
+      else series.choice.offer(sender, sample, store);
     }
     for (const exemplar of batch.exemplars ?? []) {
       const { series, sender, stored } = slots[exemplar.ref] as Slot;
       if (series === undefined || series.choice.activeSender === sender) next.addExemplar(stored, exemplar);
     }
-    const labelsAt = (origin: number): Labels => (batch.series.at(origin) as Labels).without(senderLabels);
-    const chosen = { ...next.finish(labelsAt), ...(batch.metadata && { metadata: batch.metadata }) };
+    const chosen = {
+      ...next.finish(storedLabels(batch)),
+      ...(batch.metadata && { metadata: batch.metadata }),
+    };
     const isEmpty = chosen.series.length === 0 && chosen.metadata === undefined;
-    const [outcome] = await Promise.all([
-      isEmpty ? emptyOutcome() : append(chosen, hasRepeats ? 'repeat' : 'next'),
-      fills.sources.length === 0 ? undefined : append(fills.finish(labelsAt), 'fill'),
-    ]);
+    const outcome = isEmpty ? emptyOutcome() : append(chosen, 'next');
+    const written = Promise.all([outcome, ...earlier]).then(() => undefined);
+    for (let i = 0; i < batch.refs.length; i++) {
+      const series = slots[batch.refs[i] as number]?.series;
+      if (series === undefined) continue;
+      series.usedMs = nowMs;
+      series.written = written;
+    }
+    await written;
     next.noteStoreRefs(chosen);
-    return outcomeOf(batch, slots, next.sources, outcome);
+    const appended: Appended[] = [{ sources: next.sources, outcome: await outcome }];
+    if (late.length > 0) {
+      const filled = this.#lateTurn.then(() => this.#fill(batch, slots, late, append));
+      this.#lateTurn = filled.catch(() => undefined);
+      appended.push(await filled);
+    }
+    return outcomeOf(batch, slots, appended);
+  }
+
+  /** Stores the late samples whose time the stored series does not cover. */
+  async #fill(
+    batch: WriteBatch,
+    slots: Slots,
+    late: readonly LateSample[],
+    append: Append,
+  ): Promise<Appended> {
+    const chosen = { fill: new ChosenBatch(), repeat: new ChosenBatch() };
+    const labelsAt = storedLabels(batch);
+    const judge = async ([series, samples]: [Series, LateSample[]]): Promise<void> => {
+      samples.sort((a, b) => a.sample.timeMs - b.sample.timeMs);
+      const [first, last] = [samples[0] as LateSample, samples.at(-1) as LateSample];
+      const { reachMs } = series.choice;
+      const range = { fromMs: first.sample.timeMs - reachMs, toMs: last.sample.timeMs + reachMs };
+      const stored = samplesOf(await this.#read({ labels: labelsAt(first.ref), ...range }));
+      for (const { sender, sample, ref, source } of samples) {
+        const kind = series.choice.judgeLate(sender, sample, stored);
+        if (kind !== 'copy') chosen[kind].add(series, ref, sample, source);
+      }
+    };
+    await Promise.all([...Map.groupBy(late, ({ ref }) => slots[ref]?.series as Series)].map(judge));
+    const store = (kind: 'fill' | 'repeat') =>
+      chosen[kind].sources.length === 0 ? emptyOutcome() : append(chosen[kind].finish(labelsAt), kind);
+    const [outcome] = await Promise.all([store('fill'), store('repeat')]);
+    return { sources: chosen.fill.sources, outcome };
   }
 }
 
-type WriteColumns = Pick<WriteBatch, 'timestamps' | 'values' | 'histograms' | 'startTimes'>;
+const storedLabels =
+  ({ series }: WriteBatch) =>
+  (ref: number): Labels =>
+    (series.at(ref) as Labels).without(senderLabels);
 
-function readSample(
-  { timestamps, values, histograms, startTimes }: WriteColumns,
-  at: number,
-  into: Sample,
-): Sample {
-  into.timeMs = timestamps[at] as number;
-  into.value = values[at] as number;
-  into.isStale = isStaleNaN(values, at);
-  into.histogram = histograms?.[at] ?? null;
-  into.startMs = startTimes?.[at] ?? 0;
-  return into;
-}
-
-/** The outcome by the samples of the received batch. Losing to the other sender's sample is no error. */
-function outcomeOf(
-  batch: WriteBatch,
-  slots: Slots,
-  sources: readonly number[],
-  stored: AppendOutcome,
-): AppendOutcome {
-  if (stored.verdicts === undefined) {
-    const appended = sources.reduce((count, source) => count + Number(source >= 0), 0);
-    return { ...stored, appended, duplicates: batch.refs.length - appended, exemplarsOutOfOrder: 0 };
-  }
+/** The outcome by the samples of the received batch. Losing to the other sender's sample of the same time is no error. */
+function outcomeOf(batch: WriteBatch, slots: Slots, appended: readonly Appended[]): AppendOutcome {
+  const total = { ...emptyOutcome(), duplicates: batch.refs.length };
   const verdicts = new Uint8Array(batch.refs.length).fill(SampleVerdict.duplicate);
-  let hasRefusal = false;
-  for (const [at, source] of sources.entries()) {
-    const verdict = stored.verdicts[at] ?? SampleVerdict.ok;
-    const hasLost = verdict === SampleVerdict.conflict || verdict === SampleVerdict.outOfOrder;
-    if (source < 0 || (hasLost && slots[batch.refs[source] as number]?.series !== undefined)) continue;
-    verdicts[source] = verdict;
-    hasRefusal ||= verdict > SampleVerdict.duplicate;
+  for (const { sources, outcome } of appended) {
+    total.exemplarsRefused += outcome.exemplarsRefused;
+    for (let at = 0; at < sources.length; at++) {
+      const source = sources[at] as number;
+      const verdict = (outcome.verdicts?.[at] ?? SampleVerdict.ok) as SampleVerdict;
+      if (source < 0) continue;
+      if (verdict === SampleVerdict.conflict && slots[batch.refs[source] as number]?.series !== undefined)
+        continue;
+      verdicts[source] = verdict;
+      total.duplicates--;
+      countVerdict(total, verdict);
+      if (verdict <= SampleVerdict.duplicate) continue;
+      total.verdicts = verdicts;
+      if (outcome.firstError !== undefined) total.firstError ??= outcome.firstError;
+    }
   }
-  const { exemplarsRefused, firstError } = stored;
-  const outcome = { ...emptyOutcome(), exemplarsRefused };
-  for (const verdict of verdicts) countVerdict(outcome, verdict as SampleVerdict);
-  return hasRefusal ? { ...outcome, verdicts, ...(firstError !== undefined && { firstError }) } : outcome;
+  return total;
 }

@@ -74,6 +74,23 @@ export class HeadReader {
     return response;
   }
 
+  /** The samples of one series, below the floor too. */
+  samplesOf(shard: number, labels: Labels, fromMs: number, toMs: number): SeriesColumns | undefined {
+    const slot = this.#index.find(shard, labels);
+    if (slot < 0) return undefined;
+    const column = this.#column;
+    this.#samples.readAll(slot, fromMs, toMs, OutOfOrder.both, column);
+    column.keepHighest();
+    const { times, values, count } = column;
+    const histograms = column.takeHistograms();
+    return {
+      labels,
+      timestamps: times.slice(0, count),
+      values: values.slice(0, count),
+      ...(histograms && { histograms }),
+    };
+  }
+
   /** What is older than the shard's floor, for each epoch. */
   selectOutOfOrder(
     shard: number,

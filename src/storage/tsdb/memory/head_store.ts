@@ -93,12 +93,12 @@ const zeroWords = new Uint32Array(2);
 export class HeadStore {
   readonly snapshots: HeadSnapshots;
   readonly churn: HeadChurn;
+  readonly reader: HeadReader;
   readonly matches: HeadReader['matches'];
   readonly #options: HeadOptions;
   readonly #index: HeadIndex;
   readonly #samples: HeadSamples;
   readonly #outOfOrder: OutOfOrderIntake;
-  readonly #reader: HeadReader;
   readonly #flushing: HeadFlush;
   readonly #standing = new SampleColumn();
   #epoch = 0;
@@ -114,9 +114,9 @@ export class HeadStore {
     this.#index = new HeadIndex(symbols, hashSeed, blockRangeMs);
     this.#samples = new HeadSamples(this.#index.series, this.#index.table);
     this.#outOfOrder = new OutOfOrderIntake(this.#samples, options.outOfOrderSamplesMax);
-    this.#reader = new HeadReader(this.#index, this.#samples);
+    this.reader = new HeadReader(this.#index, this.#samples);
     this.#flushing = new HeadFlush(this.#index, this.#samples);
-    this.matches = this.#reader.matches;
+    this.matches = this.reader.matches;
     this.churn = new HeadChurn(this.#index);
     this.snapshots = new HeadSnapshots(this.#index, this.#samples);
   }
@@ -366,7 +366,7 @@ export class HeadStore {
     newestAt?: Lookups,
     memory?: PartMemory,
   ): SeriesColumns[] {
-    return this.#reader.select(shard, matchers, fromMs, toMs, newestAt, memory);
+    return this.reader.select(shard, matchers, fromMs, toMs, newestAt, memory);
   }
 
   /** How many series pass, with samples at any time. */
@@ -383,12 +383,12 @@ export class HeadStore {
     fromMs: number,
     toMs: number,
   ): EpochColumns[] {
-    return this.#reader.selectOutOfOrder(shard, matchers, fromMs, toMs);
+    return this.reader.selectOutOfOrder(shard, matchers, fromMs, toMs);
   }
 
   /** Labels of the series with samples in `[fromMs, toMs]`, below the floor too, sorted. */
   labelSets(shard: number, matchers: readonly Matcher[], fromMs: number, toMs: number): Labels[] {
-    return this.#reader.labelSets(shard, matchers, fromMs, toMs);
+    return this.reader.labelSets(shard, matchers, fromMs, toMs);
   }
 
   /** Adds the label names or values of these shards to `found`, in steps between which the caller may pause. */

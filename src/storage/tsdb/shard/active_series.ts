@@ -34,7 +34,9 @@ export async function visitActiveSeries(
     const ref = refs[at + (((at / stride) * 7919) % stride)] ?? -1;
     const newest = head.sample(ref);
     if (newest !== undefined) {
-      const isStale = Number.isNaN(newest.value) && head.holds(ref, newest.timeMs, marker, 0, null);
+      const isStale =
+        newest.histogram?.isStale ??
+        (Number.isNaN(newest.value) && head.holds(ref, newest.timeMs, marker, 0, null));
       if (!isStale || (includesUnconfirmed && isUnconfirmed(ref, newest.timeMs)))
         visit(head.labelsOf(ref) as Labels);
     }

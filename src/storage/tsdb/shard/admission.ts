@@ -9,7 +9,7 @@ import {
   type BatchMetadata,
   deltaStartTime,
   type FloatHistogram,
-  isStaleNaN,
+  isStaleAt,
   type Labels,
   type WriteBatch,
 } from '../../../lib/model/index.ts';
@@ -287,7 +287,7 @@ export class Admission {
     const quotas = this.#quotas?.hasLimits === true ? this.#quotas : undefined;
     if (reserve === undefined && quotas === undefined) return SampleVerdict.ok;
     // The series was refused, or has long ended: its staleness marker would hide nothing. A late one may precede a handoff.
-    if (!merge && isStaleNaN(batch.values, i)) return SampleVerdict.duplicate;
+    if (!merge && isStaleAt(batch, i)) return SampleVerdict.duplicate;
     this.#overLimit ??= new RefusedSeries();
     const overLimit = isRuleResult ? undefined : quotas?.refusalOf(labels, this.#overLimit);
     const refusal = overLimit ?? reserve?.take({ labels, isRuleResult, freeSlots });

@@ -53,6 +53,23 @@ test('deltas become totals; a retry counts once, and an overtaken delta is refus
   assert.deepEqual((await stored()).values, [5, 6, 18, 15, Number.NaN, 4]);
 });
 
+test('another delta for a stored timestamp is refused, and a retry is not', async (context) => {
+  const { add, stored } = await openShard(context);
+  const histogram = (count: number) => new FloatHistogram({ count, zeroCount: count });
+  for (const [second, of] of [Number, Number, histogram, histogram].entries()) {
+    const outcomes = await Promise.all([5, 7, 5].map((delta) => add([second, of(delta)])));
+    assert.deepEqual(
+      outcomes.map(({ outOfOrder }) => outOfOrder),
+      [0, 1, 0],
+    );
+  }
+  const { values, histograms } = await stored();
+  assert.deepEqual(
+    values.map((value, at) => histograms[at]?.count ?? value),
+    [5, 10, 5, 10],
+  );
+});
+
 test('totals continue on a replica that takes over, and after a restart, whatever is repeated', async (context) => {
   const random = seededRandom(1);
   let [owner, follower] = [await openShard(context), await openShard(context)];

@@ -15,6 +15,7 @@ import type { RecordPage } from '../wal/record_pages.ts';
 import type { ExportedBatch } from './export.ts';
 import type { Extent } from './extents.ts';
 import type { ShardObserver } from './observer.ts';
+import type { SeriesReads } from './series_reads.ts';
 import type { LabelSource } from './shard_labels.ts';
 import type { SelectOptions } from './shard_queries.ts';
 import type { ShardScan } from './shard_scan.ts';
@@ -44,6 +45,8 @@ export interface AppendOptions {
   readonly isRepeated?: boolean;
   /** From a client, which resends a request whose response it did not get. A sample that the head has is not refused for its age. */
   readonly mayBeRetry?: boolean;
+  /** Stored totals that the head may lack, by the place in the batch of a series with deltas. */
+  readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
   /** Near the memory limit, new series are refused only if their own rule has grown too much. */
   readonly isRuleResult?: boolean;
   /** No client waits: the append may take up to 250 ms longer, so that the WAL is written less often. */
@@ -101,6 +104,7 @@ export interface ShardStore {
   readonly shard: number;
   /** Digests and series of a time range, for comparing replicas. */
   readonly scan: Pick<ShardScan, 'digests' | 'series' | 'copies' | 'usage' | 'hasSeries'>;
+  readonly bySeries: SeriesReads;
   /** Set on the owner while remote write is configured. */
   observer: ShardObserver | undefined;
   /**

@@ -47,6 +47,7 @@ import { type ShardObserver, withNotes } from './observer.ts';
 import { HeadReplay } from './replay.ts';
 import type { ReplayLot } from './replay_lot.ts';
 import { copyOf, definitionRecords, repeatedRecord } from './replica_records.ts';
+import { SeriesReads } from './series_reads.ts';
 import { ShardCounts } from './shard_counts.ts';
 import type { LabelSource } from './shard_labels.ts';
 import {
@@ -97,6 +98,7 @@ const compactionsMax = 4;
 export class TsdbShard implements ShardStore {
   readonly shard: number;
   readonly scan: ShardScan;
+  readonly bySeries: SeriesReads;
   observer: ShardObserver | undefined;
   /** The last round of maintenance ended before compaction was done. */
   isCompactionDue = false;
@@ -124,6 +126,7 @@ export class TsdbShard implements ShardStore {
     this.shard = shard;
     this.#deps = deps;
     this.scan = new ShardScan(shard, deps);
+    this.bySeries = new SeriesReads(shard, deps);
     this.#counts = new ShardCounts(deps.metrics);
     this.#time = new ShardTime(shard, deps, deps.clock.nowMs());
   }
@@ -164,7 +167,7 @@ export class TsdbShard implements ShardStore {
       commit.assertReady();
     }
     const isReplica = options.isReplica === true;
-    const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard) : sent;
+    const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard, options) : sent;
     if (batch !== sent) this.#time.deltasAtMs = options.nowMs;
     const admitRules = this.#time.admitRules(batch === sent ? options : { ...options, isRepeated: true });
     const place = { shard: this.shard, nextId: () => log.nextId(), metadata: this.#metadata };

@@ -1,0 +1,34 @@
+/** Whether the stored samples of a series cover the time of a sample from a sender's backlog. */
+import { levelOf, type Sample } from './sample.ts';
+
+/** Stored samples that are up to this many intervals apart cover the time between them. */
+export const gapIntervals = 1.5;
+/** A difference between the senders' clocks is hidden up to this, or one interval if that is longer. */
+export const skewMsMax = 5_000;
+
+export interface Surroundings {
+  /** The nearest stored samples. */
+  readonly before: Sample | undefined;
+  readonly after: Sample | undefined;
+  /** 0 if unknown. */
+  readonly intervalMs: number;
+  readonly mayBeCounter: boolean;
+  /** `before` is from the sample's sender, so their order is certain. */
+  readonly followsOwn: boolean;
+}
+
+export function isCovered(sample: Sample, around: Surroundings): boolean {
+  const { before, after, intervalMs } = around;
+  const sinceMs = before?.isStale === false ? sample.timeMs - before.timeMs : Number.POSITIVE_INFINITY;
+  const untilMs = (after?.timeMs ?? Number.POSITIVE_INFINITY) - sample.timeMs;
+  if (sinceMs + untilMs <= gapIntervals * intervalMs) return true;
+  // The other sender's backlog may continue after its last sample so far, so a marker ends only its own sender's.
+  if (sample.isStale) return !around.followsOwn;
+  if (Math.min(sinceMs, after?.isStale ? sinceMs : untilMs) <= intervalMs / 2) return true;
+  const otherSenderMs = around.followsOwn ? untilMs : Math.min(sinceMs, untilMs);
+  const addsReset = falls(before, sample) + falls(sample, after) > falls(before, after);
+  return around.mayBeCounter && addsReset && otherSenderMs < Math.max(intervalMs, skewMsMax);
+}
+
+const falls = (from: Sample | undefined, to: Sample | undefined): number =>
+  Number(from !== undefined && to !== undefined && levelOf(to) < levelOf(from));

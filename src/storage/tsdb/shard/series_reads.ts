@@ -1,0 +1,28 @@
+/** Reads of one series of a shard, for writers that continue from what is stored. In the head they need no matching. */
+import { type Labels, Matcher, MatchType, type SeriesColumns } from '../../../lib/model/index.ts';
+import { type ShardParts, selectFromShard } from './shard_queries.ts';
+
+export class SeriesReads {
+  readonly #shard: number;
+  readonly #parts: ShardParts;
+
+  constructor(shard: number, parts: ShardParts) {
+    this.#shard = shard;
+    this.#parts = parts;
+  }
+
+  /** The time of the series' newest sample in the head. */
+  newestMs(labels: Labels): number | undefined {
+    const { head } = this.#parts;
+    return head.sample(head.find(this.#shard, labels))?.timeMs;
+  }
+
+  async samples(labels: Labels, fromMs: number, toMs: number): Promise<SeriesColumns | undefined> {
+    const { head, blocks } = this.#parts;
+    const matchers = [...labels].map(([name, value]) => Matcher.create(MatchType.Equal, name, value));
+    if (!blocks.mayMatch(matchers, fromMs, toMs))
+      return head.reader.samplesOf(this.#shard, labels, fromMs, toMs);
+    const found = await selectFromShard(this.#shard, this.#parts, matchers, fromMs, toMs, {});
+    return found.find((one) => one.labels.equals(labels));
+  }
+}
