@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { firstIdentity } from '../../src/lib/http/testing/identities.ts';
 import { testDirectory } from '../harness/nodes.ts';
 import {
+  firstTargets,
   type ProviderHandler,
   type ProviderRequest,
   type RunningProvider,
@@ -79,12 +80,6 @@ async function isolate(context: TestContext, cloud: Cloud): Promise<{ url: strin
     AZURE_CLIENT_SECRET: 'from-environment',
   });
   return { url, tokenFile };
-}
-
-async function firstTargets(provider: RunningProvider): Promise<Record<string, string>[]> {
-  await provider.until(() => provider.targets.length > 0 || provider.problems() !== '');
-  assert.equal(provider.problems(), '');
-  return provider.targets;
 }
 
 async function survivesDenialAndExpiry(provider: RunningProvider, cloud: Cloud): Promise<void> {
@@ -263,7 +258,7 @@ test('GCE instances', async (context) => {
   await survivesDenialAndExpiry(provider, cloud);
 });
 
-test('EC2 follows pages, and a truncated response keeps the targets', async (context) => {
+test('the AWS role ec2 follows pages, and a truncated response keeps the targets', async (context) => {
   let isTruncated = false;
   const endpoint = await serveProvider(context, ({ body }) => {
     const page = body.includes('NextToken=next') ? 2 : 1;
@@ -274,7 +269,8 @@ test('EC2 follows pages, and a truncated response keeps the targets', async (con
       : `${start}</reservationSet><nextToken>${page === 1 ? 'next' : ''}</nextToken></DescribeInstancesResponse>`;
   });
   Object.assign(process.env, { AWS_ENDPOINT_URL: endpoint, AWS_EC2_METADATA_DISABLED: 'true' });
-  const provider = runProvider(context, 'ec2', {
+  const provider = runProvider(context, 'aws', {
+    role: 'ec2',
     endpoint,
     region: 'r',
     access_key: 'a',

@@ -89,3 +89,9 @@ export function runProvider(context: TestContext, mechanism: string, settings: o
   });
   return provider;
 }
+
+export async function firstTargets(provider: RunningProvider): Promise<Record<string, string>[]> {
+  await provider.until(() => provider.targets.length > 0 || provider.problems() !== '');
+  assert.equal(provider.problems(), '');
+  return provider.targets;
+}

@@ -32,6 +32,8 @@ export interface ApiRequest {
   readonly method?: 'GET' | 'POST' | 'PUT';
   readonly body?: string;
   readonly timeoutMs?: number;
+  /** Default: only 200. */
+  readonly successStatuses?: readonly number[];
   /** Called when a successful response begins. The body is then streamed instead of returned. */
   readonly stream?: () => TakeChunk;
 }
@@ -52,7 +54,7 @@ export class ApiClient {
     this.#socketPath = socketPath;
   }
 
-  /** Rejects with ApiError unless the status is 200. */
+  /** Rejects with ApiError unless the status is one of `successStatuses`. */
   async request(request: ApiRequest, signal: AbortSignal): Promise<ApiResponse> {
     const { clock, random } = this.#deps;
     for (let attempt = 1; ; attempt++) {
@@ -71,7 +73,7 @@ export class ApiClient {
         throw new ApiError(0, `${this.#describe(request)}: ${requestErrorText(cause)}`, { cause });
       });
       const { status, text } = response;
-      if (status === 200) return response;
+      if (request.successStatuses?.includes(status) ?? status === 200) return response;
       const waitMs = retryAfterMs(response, clock.nowMs()) ?? backoffMs(attempt, random);
       if (!throttledStatuses.includes(status) || attempt === attemptsMax || waitMs > retryAfterMsMax) {
         throw new ApiError(
@@ -162,6 +164,13 @@ export function queryString(
     for (const value of [values].flat()) if (value) query.append(name, value);
   }
   return query.toString();
+}
+
+/** The list that is the body, or its field. A response without it is an error, so that it does not remove all targets. */
+export function listIn<T>(body: unknown, field?: string): T[] {
+  const items = field === undefined ? body : (body as Record<string, unknown> | null)?.[field];
+  if (items === null || Array.isArray(items)) return items ?? [];
+  throw new ApiError(0, `the response has no list${field === undefined ? '' : ` of ${field}`}`);
 }
 
 const pagesMax = 10_000;

@@ -148,6 +148,7 @@ interface ProviderMetrics {
   readonly kubernetesFailures: Counter;
   readonly consulFailures: Counter;
   readonly consulDuration: Summary<'endpoint' | 'call'>;
+  readonly nomadFailures: Counter;
   readonly azureFailures: Counter;
   readonly azureCacheHits: Counter;
 }
@@ -177,6 +178,11 @@ function createProviderMetrics(registers: Registry[]): ProviderMetrics {
       percentiles: [0.5, 0.9, 0.99],
       maxAgeSeconds: summaryAgeSeconds,
       ageBuckets: summaryAgeBuckets,
+      registers,
+    }),
+    nomadFailures: new Counter({
+      name: 'prometheus_sd_nomad_failures_total',
+      help: 'Failed Nomad refreshes.',
       registers,
     }),
     azureFailures: new Counter({

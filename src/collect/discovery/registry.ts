@@ -3,14 +3,18 @@
 import { createAzureDiscovery } from './azure/discovery.ts';
 import type { DiscoveryConfig, MechanismName } from './config/sections.ts';
 import { createConsulDiscovery } from './consul/discovery.ts';
+import { createDigitalOceanDiscovery } from './digitalocean.ts';
 import { createDnsDiscovery } from './dns/discovery.ts';
 import { createDockerDiscovery, dockerScope } from './docker/containers.ts';
 import { createSwarmDiscovery } from './docker/swarm.ts';
 import { createEc2Discovery } from './ec2/discovery.ts';
 import { createFileDiscovery } from './file.ts';
 import { createGceDiscovery } from './gce/discovery.ts';
+import { createHetznerDiscovery } from './hetzner.ts';
 import { createHttpDiscovery } from './http.ts';
 import { createKubernetesDiscovery, kubernetesScope } from './kubernetes/discovery.ts';
+import { createNomadDiscovery } from './nomad.ts';
+import { createOpenstackDiscovery } from './openstack/discovery.ts';
 import type { DiscoveryDeps } from './refresh.ts';
 import { createStaticDiscovery } from './static.ts';
 import type { Discovery, DiscoveryScope } from './target_group.ts';
@@ -30,18 +34,25 @@ const everyNode = (): DiscoveryScope => ({ kind: 'everyNode' });
 const mechanisms: { readonly [Config in DiscoveryConfig as Config['mechanism']]?: Mechanism<Config> } = {
   azure: { create: createAzureDiscovery },
   consul: { create: createConsulDiscovery },
+  digitalocean: { create: createDigitalOceanDiscovery },
   dns: { create: createDnsDiscovery },
   docker: { create: createDockerDiscovery, scope: dockerScope },
   dockerswarm: { create: createSwarmDiscovery },
   ec2: { create: createEc2Discovery },
   file: { create: createFileDiscovery, scope: everyNode },
   gce: { create: createGceDiscovery },
+  hetzner: { create: createHetznerDiscovery },
   http: { create: createHttpDiscovery },
   kubernetes: { create: createKubernetesDiscovery, scope: kubernetesScope },
+  nomad: { create: createNomadDiscovery },
+  openstack: { create: createOpenstackDiscovery },
   static: { create: createStaticDiscovery, scope: everyNode },
 };
 
 const byName = new Map<string, Mechanism<Section>>(Object.entries(mechanisms));
+
+/** `aws` sections are read as the mechanism of their role. */
+export const supportedMechanisms: readonly string[] = ['aws', ...byName.keys()];
 
 /** Returns undefined for a mechanism that is not supported. */
 export function createDiscovery(config: Section, deps: DiscoveryDeps): Discovery | undefined {

@@ -125,10 +125,10 @@ scrape_configs:
   - job_name: a
     file_sd_configs: [{files: [x.json]}]
     kubernetes_sd_configs: [{role: pod}]
-    nomad_sd_configs: [{server: 'http://n'}]
+    aws_sd_configs: [{role: ec2}, {role: rds}]
     eureka_sd_configs: [{server: 'http://e'}]
 `);
-  assert.deepEqual(ignoredMechanisms(config), ['eureka', 'nomad']);
+  assert.deepEqual(ignoredMechanisms(config), ['eureka', 'rds']);
   const [file] = (config.scrapeConfigs[0]?.serviceDiscoveryConfigs ?? []).filter(
     (sd) => sd.mechanism === 'file',
   );

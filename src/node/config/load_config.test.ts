@@ -14,16 +14,16 @@ test('each unsupported discovery mechanism is named once', async () => {
   file_sd_configs: [{files: [x.json]}]
   http_sd_configs: [{url: 'http://x'}]
   dns_sd_configs: [{names: [x]}]
-  nomad_sd_configs: [{}, {}]
+  vultr_sd_configs: [{}, {}]
 - job_name: b
-  nomad_sd_configs: [{}]
+  vultr_sd_configs: [{}]
   kubernetes_sd_configs: [{role: pod}]
   lightsail_sd_configs: [{region: r}]
   eureka_sd_configs: [{server: 'http://e'}]
 `);
   assert.deepEqual(
     lines,
-    ['eureka', 'lightsail', 'nomad'].map(
+    ['eureka', 'lightsail', 'vultr'].map(
       (name) => `service discovery ${name} is ignored: it is not supported yet`,
     ),
   );

@@ -42,8 +42,7 @@ export interface LightsailSdConfig extends AwsAccess {
 
 const awsRoles = ['ec2', 'ecs', 'elasticache', 'lightsail', 'msk', 'rds'] as const;
 
-export interface AwsSdConfig extends AwsAccess {
-  readonly mechanism: 'aws';
+interface AwsSection extends AwsAccess {
   readonly role: (typeof awsRoles)[number] | undefined;
   readonly filters: readonly AwsFilter[];
   readonly clusters: readonly string[];
@@ -125,8 +124,10 @@ export function awsServiceSd(name: AwsServiceSdConfig['mechanism']): ObjectDecod
   });
 }
 
-export const awsSd: ObjectDecoder<AwsSdConfig> = mechanism<AwsSdConfig>(
-  'aws',
+type AwsRoleConfig = Ec2SdConfig | LightsailSdConfig | AwsServiceSdConfig;
+
+/** `aws_sd_configs` is read as the section of the mechanism that its role names. */
+export const awsSd: ObjectDecoder<AwsRoleConfig> = decode.section<AwsSection, AwsRoleConfig>(
   {
     ...accessFields,
     role: field(
@@ -136,8 +137,11 @@ export const awsSd: ObjectDecoder<AwsSdConfig> = mechanism<AwsSdConfig>(
     filters: field('filters', filters),
     clusters: field('clusters', list(string)),
   },
-  (config, report) => {
-    if (config.role === undefined) report(`role missing (one of: ${awsRoles.join(', ')})`, 'role');
+  ({ role, clusters, ...config }, report) => {
+    if (role === undefined) report(`role missing (one of: ${awsRoles.join(', ')})`, 'role');
     checkFilters(config.filters, report);
+    if (role === undefined || role === 'ec2' || role === 'lightsail')
+      return { mechanism: role ?? 'ec2', ...config };
+    return { mechanism: role, ...config, clusters, requestConcurrency: 0 };
   },
 );

@@ -1,6 +1,6 @@
 // The exports of the discovery sections, which the module's index re-exports.
 export { addressProblem, type DnsSdConfig, type HttpSdConfig, staticGroups } from './basic.ts';
-export type { AwsSdConfig, AwsServiceSdConfig, Ec2SdConfig, LightsailSdConfig } from './clouds_aws.ts';
+export type { AwsServiceSdConfig, Ec2SdConfig, LightsailSdConfig } from './clouds_aws.ts';
 export type { AzureSdConfig, GceSdConfig, OciSdConfig, OpenstackSdConfig } from './clouds_enterprise.ts';
 export type {
   DigitalOceanSdConfig,

@@ -17,7 +17,6 @@ import {
   staticGroup,
 } from './basic.ts';
 import {
-  type AwsSdConfig,
   type AwsServiceSdConfig,
   awsSd,
   awsServiceSd,
@@ -89,7 +88,6 @@ import type { FileSdConfig, StaticConfig } from './static_types.ts';
 
 /** One section of some mechanism. All `static_configs` of a job together are one. */
 export type DiscoveryConfig =
-  | AwsSdConfig
   | AwsServiceSdConfig
   | AzureSdConfig
   | ConsulSdConfig
@@ -126,7 +124,7 @@ export type DiscoveryConfig =
 
 export type MechanismName = DiscoveryConfig['mechanism'];
 
-type Sections = { readonly [M in Exclude<MechanismName, 'static'>]: Decoder<DiscoveryConfig> };
+type Sections = { readonly [M in Exclude<MechanismName, 'static'> | 'aws']: Decoder<DiscoveryConfig> };
 
 /** In the order of the names, which is the order in which a job's sections are listed. */
 const sections: Sections = {
