@@ -11,8 +11,8 @@ import type { TestNode } from '../harness/node.ts';
 import { type Cleanup, startCluster, startJoiner, testDirectory } from '../harness/nodes.ts';
 import {
   metricSum,
-  type RawSamples,
   rawSamples,
+  refusedTimesMs,
   startPrometheus,
   startVictoriaMetrics,
   timeMsOf,
@@ -76,18 +76,13 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
   );
   const nodes = await startCluster(context, 3, configFile, flags);
   const node = (index: number): TestNode => nodes[index % nodes.length] as TestNode;
-  /** What each kill has left. The killed node's WAL may have a later scrape, which then arrives out of order. */
-  const survivors: { readonly atMs: number; readonly samples: RawSamples }[] = [];
   const kill = async (index: number): Promise<void> => {
     await until('all replicas are in sync', async () => {
       const responses = await Promise.all(nodes.map(({ url }) => fetch(`${url}/-/in-sync`)));
       return responses.every(({ ok }) => ok) || undefined;
     });
     await node(index).kill();
-    const atMs = Date.now();
     await progress(node(index + 1), 3);
-    const read = (): Promise<RawSamples> => rawSamples(node(index + 1).url, selector, atMs);
-    survivors.push({ atMs, samples: await until('a complete result', read) });
     nodes[index % nodes.length] = await node(index).restart();
     report(`killed and restarted ${node(index).id}`);
   };
@@ -112,23 +107,29 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
   await progress(joiner, 2);
   const expected = await until('a complete result', () => rawSamples(joiner.url, selector, atMs));
   const sent = selector.replace('}', ',site="a"}');
-  const isRecovered = (key: string): boolean =>
-    survivors.some((left) => timeMsOf(key) <= left.atMs && !left.samples.has(key));
-  const inOrder = new Map([...expected].filter(([key]) => !isRecovered(key)));
-  assert.ok(
-    inOrder.size > 0.98 * expected.size,
-    `${inOrder.size} of ${expected.size} samples survived the kills`,
-  );
-  await untilReceived(inOrder, () => rawSamples(prometheus.url, sent, atMs, 'site'));
   await untilReceived(expected, async () => {
     await fetch(`${victoria.url}/internal/force_flush`);
     return rawSamples(victoria.url, sent, atMs, 'site');
   });
+  // A killed node's WAL, or a node that stalled until it lost its shards, delivers a scrape after later ones.
+  const received = await until('Prometheus has stored or refused every sample', async () => {
+    const found = await rawSamples(prometheus.url, sent, atMs, 'site');
+    const refused = refusedTimesMs(prometheus);
+    for (const [key, value] of expected) {
+      if (found.has(key)) assert.equal(found.get(key), value, key);
+      else if (!refused.has(timeMsOf(key))) throw new Error(`${key} has not arrived`);
+    }
+    return found;
+  });
+  assert.ok(
+    received.size > 0.98 * expected.size,
+    `${received.size} of ${expected.size} samples arrived in order`,
+  );
   assert.ok([...expected.keys()].some((key) => key.includes('job:ticks:sum')));
   const refused = await Promise.all(
     nodes.map(({ url }) => metricSum(url, 'prometheus_remote_storage_samples_failed_total')),
   );
   report(
-    `the receivers have ${inOrder.size} and ${expected.size} samples; repeats refused, by node: ${refused.join(', ')}`,
+    `the receivers have ${received.size} and ${expected.size} samples; repeats refused, by node: ${refused.join(', ')}`,
   );
 }

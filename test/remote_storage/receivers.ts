@@ -29,6 +29,12 @@ export async function startPrometheus(context: Cleanup, more: readonly string[] 
   return startReal(context, 'prometheus', port, flags);
 }
 
+/** The timestamps of the samples that Prometheus has refused as out of order. */
+export function refusedTimesMs(prometheus: Server): Set<number> {
+  const lines = prometheus.logLines().filter((line) => line.includes('err="out of order sample"'));
+  return new Set(lines.map((line) => Number(/ timestamp=(\d+)/.exec(line)?.[1])));
+}
+
 export async function startVictoriaMetrics(context: Cleanup): Promise<Server> {
   const directory = testDirectory(context);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
