@@ -10,17 +10,21 @@ concurrency:
   cancel-in-progress: true
 jobs:
   checks:
+    strategy:
+      fail-fast: false
+      matrix:
+        script: [run, full]
+    # Not in a container: the image and the chart need the runner's Docker.
     runs-on: ubuntu-latest
-    # As root in Debian, where the script can install the browser and the real programs.
-    container:
-      image: node:24-bookworm
-      options: --init --privileged
-    timeout-minutes: 70
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
-      - run: git config --global safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: sudo git config --system safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
           repository: prometheus/prometheus
@@ -36,7 +40,10 @@ jobs:
           ref: 68fb2d5759b3a92c0bb2a1a13d4ef7ff5b06256d
           path: .cache/alertmanager
           sparse-checkout: config/testdata
-      - run: .ci/run
+      # As root, which can install the real programs and create network namespaces.
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/${{ matrix.script }}
         env:
+          TORCHRING_KUBE_UP: ${{ github.workspace }}/.ci/kind
+          TORCHRING_REQUIRE_CONTAINERS: "yes"
           TORCHRING_PROMQLTEST_DIR: .cache/prometheus
           TORCHRING_CONFIG_CASES_DIR: .cache/prometheus:.cache/alertmanager

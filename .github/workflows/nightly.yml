@@ -12,6 +12,7 @@ jobs:
       matrix:
         suite:
           - quick
+          - core
           - slow
           - simulation
           - nodes

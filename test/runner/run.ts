@@ -6,7 +6,8 @@ import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
-import { longSuites, suiteList, tiers } from './suites.ts';
+import { longSuites, suiteList } from './suites.ts';
+import { tiers } from './tiers.ts';
 
 const own = {
   list: { type: 'boolean' },

@@ -6,8 +6,6 @@ import { run } from 'node:test';
 import { spec, type TestEvent } from 'node:test/reporters';
 
 const fileDeadlineMs = 15 * 60_000;
-const backgroundDeadlineMs = 45 * 60_000;
-const lowestPriority = `--import=data:text/javascript,process.getBuiltinModule('node:os').setPriority(19)`;
 const seedProperties = `--import=${import.meta.resolve('./seed_properties.ts')}`;
 const reasonLengthMax = 2_000;
 
@@ -30,14 +28,14 @@ function reasonOf(error: Error): string {
   return reason.slice(0, reasonLengthMax).replace(/^/gm, '    ');
 }
 
-export async function runFile(file: string, isInBackground: boolean): Promise<FileResult> {
+export async function runFile(file: string): Promise<FileResult> {
   const startedMs = performance.now();
   // Loading the library into every process would slow the run. A missing file fails below.
   const hasProperties = (await readFile(file, 'utf8').catch(() => '')).includes('fast-check');
   const events: TestEvent[] = await run({
     files: [file],
-    execArgv: [...(isInBackground ? [lowestPriority] : []), ...(hasProperties ? [seedProperties] : [])],
-    signal: AbortSignal.timeout(isInBackground ? backgroundDeadlineMs : fileDeadlineMs),
+    execArgv: hasProperties ? [seedProperties] : [],
+    signal: AbortSignal.timeout(fileDeadlineMs),
   }).toArray();
   const passes = events.flatMap(({ type, data }) => (type === 'test:pass' ? [data] : []));
   const skips = passes.filter(({ skip }) => skip !== undefined && skip !== false);

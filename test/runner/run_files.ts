@@ -1,12 +1,12 @@
 /**
  * Runs a tier of the tests, or the given files, several at a time, and lists the slowest files.
- * Usage: npm test -- [--tier quick|slow|all] [--cores N] [--seed N] [--no-skips] [FILE...]
+ * Usage: npm test -- [--tier quick|core|slow|all] [--cores N] [--clusters N] [--seed N] [--no-skips] [FILE...]
  */
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type FileResult, runFile } from './run_file.ts';
-import { coresFor, runsInBackground, testFiles } from './tiers.ts';
+import { startsProcesses, testFiles } from './tiers.ts';
 
 const slowestShown = 15;
 /** `--no-skips` tolerates what no installation can provide: a privilege, or IPv6. */
@@ -19,49 +19,41 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     tier: { type: 'string', default: 'quick' },
-    // Slightly more than there are: even a busy test waits at times.
-    cores: { type: 'string', default: String(Math.min(8, availableParallelism()) + 0.5) },
+    cores: { type: 'string', default: String(Math.min(8, availableParallelism())) },
+    // Clusters that share cores stall each other, and a stall causes real failovers.
+    clusters: { type: 'string', default: '1' },
     seed: { type: 'string', default: process.env['TORCHRING_SEED'] ?? '1' },
     'no-skips': { type: 'boolean', default: false },
   },
 });
 const { tier } = values;
-if (tier !== 'quick' && tier !== 'slow' && tier !== 'all')
-  throw new Error('--tier must be quick, slow or all');
-const cores = Math.floor(Number(values.cores) * 4) / 4;
-if (!(cores >= 1)) throw new Error('--cores must be at least 1');
+if (tier !== 'quick' && tier !== 'core' && tier !== 'slow' && tier !== 'all')
+  throw new Error('--tier must be quick, core, slow or all');
+const [cores, clusters] = [Math.floor(Number(values.cores)), Math.floor(Number(values.clusters))];
+if (!(cores >= 1 && clusters >= 1)) throw new Error('--cores and --clusters must be at least 1');
 if (!/^-?\d+$/.test(values.seed)) throw new Error('--seed must be an integer');
 process.env['TORCHRING_SEED'] = values.seed;
 
 // Without it, every test process strips the types of the same modules again.
 process.env['NODE_COMPILE_CACHE'] ??= resolve('node_modules/.cache/tests');
 
+/** Each core has a lane. Only the first `clusters` lanes take files that start processes. */
 async function runAll(files: readonly string[]): Promise<FileResult[]> {
   const results: FileResult[] = [];
-  const run = async (file: string, isInBackground: boolean): Promise<void> => {
-    const result = await runFile(file, isInBackground);
-    results.push(result);
-    print(`[${results.length}/${files.length}] ${file}\n${result.report}`);
+  const drain = async (queue: string[]): Promise<void> => {
+    for (let file = queue.shift(); file !== undefined; file = queue.shift()) {
+      const result = await runFile(file);
+      results.push(result);
+      print(`[${results.length}/${files.length}] ${file}\n${result.report}`);
+    }
   };
-  const background = files.filter(runsInBackground);
-  const runBackground = async (): Promise<void> => {
-    for (let file = background.shift(); file !== undefined; file = background.shift()) await run(file, true);
-  };
-  const firstLane = runBackground();
-  const running = new Set<Promise<void>>();
-  let freeCores = cores;
-  for (const file of files.filter((one) => !runsInBackground(one))) {
-    const needed = Math.min(cores, coresFor(file));
-    while (needed > freeCores) await Promise.race(running);
-    freeCores -= needed;
-    const done = run(file, false).then(() => {
-      freeCores += needed;
-      running.delete(done);
-    });
-    running.add(done);
-  }
-  const moreLanes = Array.from({ length: Math.floor(cores) - 1 }, runBackground);
-  await Promise.all([...running, firstLane, ...moreLanes]);
+  const withProcesses = files.filter(startsProcesses);
+  const computing = files.filter((file) => !startsProcesses(file));
+  const lanes = Array.from({ length: Math.max(cores, clusters) }, async (_, lane) => {
+    if (lane < clusters) await drain(withProcesses);
+    if (lane < cores) await drain(computing);
+  });
+  await Promise.all(lanes);
   return results;
 }
 

@@ -24,9 +24,24 @@ function run(bodies: readonly string[], ...flags: string[]): { status: number | 
 }
 
 test('every file is in exactly one tier, and a new one under test/ is slow', () => {
-  assert.deepEqual([...testFiles('quick'), ...testFiles('slow')].sort(), testFiles('all').sort());
+  assert.deepEqual(
+    [...testFiles('quick'), ...testFiles('core'), ...testFiles('slow')].sort(),
+    testFiles('all').sort(),
+  );
   assert.ok(testFiles('quick').includes('test/scenario/processes.test.ts'));
   assert.deepEqual(['test/new/a.test.ts', 'src/new/a.test.ts'].map(tierOf), ['slow', 'quick']);
+});
+
+test('a pattern that matches no file is an error, also within braces', () => {
+  const files = testFiles('all').filter((file) => !file.startsWith('test/tidy/'));
+  assert.throws(() => testFiles('quick', files), /no test file matches test\/tidy\/\*/);
+});
+
+test('files that start processes run one at a time, however many cores there are', () => {
+  const lock = JSON.stringify(join(directory, 'lock'));
+  const body = `import { mkdirSync, rmdirSync } from 'node:fs';
+    test('a', (_, done) => { mkdirSync(${lock}); setTimeout(() => done(rmdirSync(${lock})), 300); });`;
+  assert.equal(run([body, body], '--cores=8').status, 0);
 });
 
 test('a failed test, a failed hook, a crash and a late error each fail the run', () => {

@@ -1,4 +1,5 @@
 /** The named suites. Those that are not a tier of test files are a program with its own options. */
+import { tiers } from './tiers.ts';
 
 export interface LongSuite {
   readonly description: string;
@@ -7,11 +8,6 @@ export interface LongSuite {
   /** The option that takes the first seed. */
   readonly seedOption?: string;
 }
-
-export const tiers = {
-  quick: 'Unit tests and a real three-node cluster; the default',
-  slow: 'Every other test file: simulators, browsers, real processes and the real programs',
-} as const;
 
 export const longSuites: Readonly<Record<string, LongSuite>> = {
   upgrade: {

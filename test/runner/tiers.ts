@@ -1,12 +1,17 @@
-/** Which test files `npm test` runs, and how much of a core each needs. */
+/** Which tier a test file is in, and whether it starts real processes. */
 import { globSync } from 'node:fs';
 import { matchesGlob } from 'node:path';
 
-export type Tier = 'quick' | 'slow' | 'all';
+export const tiers = {
+  quick: 'Unit tests, released data and a real three-node cluster; the default',
+  core: 'The seeded simulators, and one test with real processes for each part of the product',
+  slow: 'Every other test file: browsers, real processes and the real programs',
+} as const;
+
+export type Tier = keyof typeof tiers;
 
 const allTests = ['src/**/*.test.ts', 'ui/src/**/*.test.ts', 'test/**/*.test.ts'];
 
-/** Everything else is in the slow tier. */
 const quick = [
   'src/**',
   'ui/**',
@@ -33,42 +38,64 @@ const slow = [
   'src/lib/runtime/threads/threads.test.ts',
   'src/storage/shards/{downsampling,totals}.test.ts',
   'src/storage/tsdb/{engines,full_disk}.test.ts',
-  'src/storage/tsdb/{shard,window}/*',
+  'src/storage/tsdb/shard/*',
 ];
 
-/** These start real processes and mostly wait for scrapes, elections and timeouts. */
-const mostlyWaiting = [
-  'test/{access,alerting,cluster,http,import,limits,peers,remote_storage,repair,replication,scenario,transfer}/**',
-  'test/upgrade/released_data.test.ts',
-];
+/** One file for each group of src/, and one for the UI. `test/scenario/processes.test.ts` covers the node as a whole. */
+const parts = {
+  cluster: 'test/cluster/recover.test.ts',
+  collect: 'test/discovery/cluster.test.ts',
+  storage: 'test/repair/single_node.test.ts',
+  query: 'test/scenario/query_limits.test.ts',
+  alerts: 'test/alerting/operations.test.ts',
+  remote: 'test/remote_storage/node.test.ts',
+  bulk: 'test/transfer/backup.test.ts',
+  server: 'test/access/access.test.ts',
+  tools: 'test/peers/exporters/blackbox.test.ts',
+  ui: 'test/ui/links.test.ts',
+};
 
-/** These check every scrape of a short interval, so a busy neighbour would fail them. */
-const alone = [
-  'test/scenario/{heavy_queries,reload}.test.ts',
-  'test/peers/{scrape_scripts,side_by_side}.test.ts',
-];
+const core = ['test/simulation/**', 'test/conformance/*', ...Object.values(parts)];
 
-/** These only compute, in virtual time, so no neighbour can fail them. */
-const computing = ['test/simulation/**'];
+/** These start no cluster of processes, so they run side by side. */
+const computing = [
+  'src/**',
+  'ui/**',
+  'test/{conformance,docs,runner,simulation,tidy}/**',
+  'test/access/routes.test.ts',
+  'test/fuzz/promql/*',
+];
 
 const matches = (file: string, patterns: readonly string[]): boolean =>
   patterns.some((pattern) => matchesGlob(file, pattern));
 
-export const tierOf = (file: string): Tier =>
-  matches(file, quick) && !matches(file, slow) ? 'quick' : 'slow';
-
-/** Such files run one after the other at the lowest priority, on the CPU time that the others leave. */
-export const runsInBackground = (file: string): boolean =>
-  tierOf(file) === 'slow' && matches(file, computing);
-
-export function coresFor(file: string): number {
-  if (matches(file, alone)) return Number.POSITIVE_INFINITY;
-  return matches(file, mostlyWaiting) ? 0.75 : 1;
+export function tierOf(file: string): Tier {
+  if (matches(file, slow)) return 'slow';
+  if (matches(file, quick)) return 'quick';
+  return matches(file, core) ? 'core' : 'slow';
 }
 
-/** Those that run alone come first, then the rest of test/: a run should not end with one long file. */
-export function testFiles(tier: Tier): string[] {
-  const files = globSync(allTests).filter((file) => tier === 'all' || tierOf(file) === tier);
-  const rank = (file: string): number => Number(matches(file, alone)) + Number(file.startsWith('test/'));
-  return files.sort().sort((a, b) => rank(b) - rank(a));
+export const startsProcesses = (file: string): boolean => !matches(file, computing);
+
+/** `{a,b}/c` gives `a/c` and `b/c`. */
+function alternatives(pattern: string): string[] {
+  const [braces, list] = /\{([^{}]*)\}/.exec(pattern) ?? [];
+  if (braces === undefined || list === undefined) return [pattern];
+  return list.split(',').flatMap((one) => alternatives(pattern.replace(braces, one)));
+}
+
+/**
+ * Those under test/ come first: a run should not end with one long file. Throws if a pattern matches no file, because a
+ * renamed test would otherwise change its tier unnoticed.
+ */
+export function testFiles(tier: Tier | 'all', files: readonly string[] = globSync(allTests)): string[] {
+  const unused = [...quick, ...slow, ...core, ...computing]
+    .flatMap(alternatives)
+    .filter((pattern) => !files.some((file) => matchesGlob(file, pattern)));
+  if (unused.length > 0) throw new Error(`test/runner/tiers.ts: no test file matches ${unused.join(', ')}`);
+  const rank = (file: string): number => Number(file.startsWith('test/'));
+  return files
+    .filter((file) => tier === 'all' || tierOf(file) === tier)
+    .sort()
+    .sort((a, b) => rank(b) - rank(a));
 }
