@@ -81,7 +81,7 @@ test('a Pushgateway on a node that joins a leader without the flags', async (con
   await context.test('a refused request changes nothing', () => checkLimits(url));
   await context.test('an expired group goes stale and frees its place', () => checkExpiry(url));
   await context.test(
-    'a scrape job that lists several addresses and adds a label doubles nothing',
+    'a scrape job that lists several addresses and adds a label doubles nothing, and its removal resumes the writes',
     async () => {
       const reload = () =>
         Promise.all([plain.url, url].map((base) => fetch(`${base}/-/reload`, { method: 'POST' })));
@@ -89,13 +89,14 @@ test('a Pushgateway on a node that joins a leader without the flags', async (con
         { targets: [`127.0.0.1:${port}`], labels: { env: 'prod' } },
         { targets: [address], labels: { env: 'prod', __metrics_path__: '/pushgateway/metrics' } },
       ];
+      const unrelated = '{job_name: other, honor_labels: true, scrape_interval: 1h}';
       appendFileSync(
         configFile,
-        `scrape_configs: [{job_name: gateway, honor_labels: true, static_configs: ${JSON.stringify(targets)}}]\n`,
+        `scrape_configs: [${unrelated}, {job_name: gateway, honor_labels: true, static_configs: ${JSON.stringify(targets)}}]\n`,
       );
       await reload();
       await untilValues(url, 'sum(kept) and sum(kept{env="prod",job="a"}) and sum(up) == 2', [5]);
-      writeFileSync(configFile, '');
+      writeFileSync(configFile, `scrape_configs: [${unrelated}]`);
       await reload();
       await untilValues(url, 'kept{env=""}', [5]);
     },

@@ -22,7 +22,12 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/alerts/rules': ['src/lib/config', 'src/lib/template'],
   'src/tools/ruletest': ['src/query/promql', 'src/alerts/rules'],
   'src/alerts/alertmanager': ['src/lib/http', 'src/lib/template'],
-  'src/collect/pushgateway': ['src/cluster', 'src/remote/protocol', 'src/collect/staleness'],
+  'src/collect/pushgateway': [
+    'src/cluster',
+    'src/remote/protocol',
+    'src/collect/scrape',
+    'src/collect/staleness',
+  ],
   'src/remote/protocol': ['src/storage/disk', 'src/lib/config', 'proto/gen'],
   'src/lib/rpc': ['src/lib/model', 'src/lib/runtime', 'proto/gen'],
   'src/cluster': ['src/storage/disk', 'src/lib/rpc'],

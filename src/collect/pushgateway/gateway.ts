@@ -1,4 +1,5 @@
 /** The Pushgateway of one node: parses requests, forwards changes to the Raft leader and renders the local replica. */
+import type { IncomingHttpHeaders } from 'node:http';
 import { delay, errorText, Gate } from '../../lib/base/index.ts';
 import { parseDuration } from '../../lib/model/index.ts';
 import { federateContentType, negotiateFederateFormat } from '../../remote/protocol/settings.ts';
@@ -124,9 +125,9 @@ export class Gateway {
     return this.#commit({ kind: 'wipe' });
   }
 
-  async exposition(accept: string, userAgent: string): Promise<{ contentType: string; parts: Uint8Array[] }> {
-    if (userAgent.startsWith('Torchring/')) this.replica.noteOwnScrape();
-    const format = negotiateFederateFormat(accept);
+  async exposition(headers: IncomingHttpHeaders): Promise<{ contentType: string; parts: Uint8Array[] }> {
+    this.replica.jobs.noteRequest(headers);
+    const format = negotiateFederateFormat(headers.accept ?? '');
     const parts = await this.#render((groups) => renderExposition(groups, format));
     return { contentType: federateContentType(format), parts };
   }

@@ -1,28 +1,23 @@
 /** This node's replica of the groups: reading it, and writing it to storage unless a scrape job does. */
 
-import type { ClusterNode, KeyedEntry } from '../../cluster/index.ts';
-import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
+import type { KeyedEntry } from '../../cluster/index.ts';
+import { errorText } from '../../lib/base/index.ts';
 import type { WriteBatch } from '../../lib/model/index.ts';
 import type { PushTakeover } from '../staleness/index.ts';
 import { PushError } from './errors.ts';
 import { decodeGroup, type Group, storageId } from './group.ts';
 import { removedGroupIds } from './removals.ts';
 import { Sampler } from './sampler.ts';
+import { ScrapingJobs, type ScrapingJobsDeps } from './scraping_jobs.ts';
 import { newPace } from './steps.ts';
 
-export interface ReplicaDeps {
-  readonly cluster: ClusterNode;
-  readonly clock: Clock;
-  readonly log: Logger;
+export interface ReplicaDeps extends ScrapingJobsDeps {
   readonly intervalMs: () => number;
-  /** The longest interval of the scrape jobs with `honor_labels`; 0 if there is none. */
-  readonly honoringIntervalMs: () => number;
   readonly append: (batch: WriteBatch) => Promise<void>;
   readonly markLeftovers: (takeover: PushTakeover) => Promise<void>;
 }
 
 const catchUpDeadlineMs = 2_000;
-const scrapedKey = 'scraped';
 const problemCode = 'pushgateway_not_stored';
 
 function* decodeAll(entries: readonly KeyedEntry[]): Generator<Group> {
@@ -30,6 +25,7 @@ function* decodeAll(entries: readonly KeyedEntry[]): Generator<Group> {
 }
 
 export class Replica {
+  readonly jobs: ScrapingJobs;
   readonly #deps: ReplicaDeps;
   readonly #sampler: Sampler;
   #hasCaughtUp = false;
@@ -38,6 +34,7 @@ export class Replica {
 
   constructor(deps: ReplicaDeps) {
     this.#deps = deps;
+    this.jobs = new ScrapingJobs(deps);
     this.#sampler = new Sampler({ ...deps, onTakeover: (times) => this.#markLeftovers(times) });
   }
 
@@ -74,30 +71,6 @@ export class Replica {
     return decodeAll(this.liveEntries());
   }
 
-  /** Pauses sampling in the whole cluster for two to three intervals of the scrape job. */
-  noteOwnScrape(): void {
-    const { cluster, clock, log } = this.#deps;
-    const intervalMs = this.#deps.honoringIntervalMs();
-    const nowMs = Math.floor(clock.nowMs());
-    const untilMs = cluster.keyed('pushState').get(scrapedKey)?.expiresAtMs ?? 0;
-    if (intervalMs === 0 || untilMs > nowMs + 2 * intervalMs) return;
-    const put = { key: scrapedKey, payload: Buffer.from('true'), expiresAtMs: nowMs + 3 * intervalMs };
-    cluster
-      .propose({ kind: 'updateEntries', updates: [{ space: 'pushState', put }] })
-      .catch((error: unknown) => log.debug({ err: error }, 'Failed to record a scrape of the Pushgateway'));
-  }
-
-  /** The record cannot be renewed without a quorum, so it does not expire then. */
-  #isScraped(): boolean {
-    const { cluster, clock, honoringIntervalMs } = this.#deps;
-    const record = cluster.keyed('pushState').get(scrapedKey);
-    return (
-      record !== undefined &&
-      honoringIntervalMs() > 0 &&
-      (cluster.isFrozen || record.expiresAtMs > clock.nowMs())
-    );
-  }
-
   /** Called every second. Never rejects. */
   async sample(): Promise<void> {
     const { cluster } = this.#deps;
@@ -106,7 +79,7 @@ export class Replica {
     if (this.#tableVersion !== cluster.table()?.version) this.#sampler.takeOverAgain();
     this.#tableVersion = cluster.table()?.version;
     try {
-      if (this.#isScraped()) await this.#sampler.handOver();
+      if (this.jobs.isScraped) await this.#sampler.handOver();
       else if (cluster.isLeader() || cluster.standIn() === cluster.nodeId)
         await this.#sampler.write(this.liveEntries());
       else this.#sampler.reset();

@@ -2,6 +2,7 @@
  * Scrapes one target; the caller decides when. A scrape is atomic: its batch has either the whole exposition, or only
  * staleness markers for the series of the last good scrape. It has the report series either way.
  */
+
 import {
   assert,
   type Clock,
@@ -29,6 +30,7 @@ import { ProtobufReader } from './exposition/protobuf.ts';
 import type { ExpositionOptions, ExpositionReader, ExpositionSink } from './exposition/sink.ts';
 import { TextReader } from './exposition/text.ts';
 import type { HttpClient, HttpResponse } from './http_client.ts';
+import { jobHeader, jobIdOf } from './job_header.ts';
 import { MetadataStore } from './metadata.ts';
 import type { ScrapeMetrics } from './metrics.ts';
 import type { Relabeler } from './relabel.ts';
@@ -396,6 +398,7 @@ function headersOf({ config, target, version }: ScrapeLoopDeps): Readonly<Record
     'accept-encoding': config.enableCompression ? 'gzip, zstd;q=0.5' : 'identity',
     'user-agent': `Torchring/${version}`,
     [timeoutHeader]: timeout,
+    ...(config.honorLabels && { [jobHeader]: jobIdOf(config.jobName) }),
   };
   jobHeaders.set(config, headers);
   return headers;

@@ -74,11 +74,7 @@ async function createGateway(context: ClusterContext, config: Config, refOf: Ref
     bodyBytesMax: flags.pushgatewayBodyBytesMax,
     ttlMs: flags.pushgatewayTtlMs,
     intervalMs: () => Math.min(intervalMsMax, config()?.global.scrapeIntervalMs ?? intervalMsMax),
-    honoringIntervalMs: () =>
-      Math.max(
-        0,
-        ...(config()?.scrapeConfigs ?? []).map((job) => (job.honorLabels ? job.scrapeIntervalMs : 0)),
-      ),
+    scrapeConfigs: () => config()?.scrapeConfigs ?? [],
     append: (batch) => append(context, batch),
     markLeftovers: async (takeover) => {
       await context.workers.next().tellWhenRoom({ type: 'markPushed', takeover });

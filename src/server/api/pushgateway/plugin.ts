@@ -1,5 +1,6 @@
 /** The HTTP API of Pushgateway 1.11, mounted under a prefix of the main port or on a port of its own. */
 
+import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
 import { ByteBudget, errorText } from '../../../lib/base/index.ts';
 import { needs, type Permit, permitOf } from '../access.ts';
@@ -21,7 +22,7 @@ interface PushgatewayBackend {
   }): Promise<void>;
   delete(path: string): Promise<void>;
   wipe(): Promise<void>;
-  exposition(accept: string, userAgent: string): Promise<{ contentType: string; parts: Uint8Array[] }>;
+  exposition(headers: IncomingHttpHeaders): Promise<{ contentType: string; parts: Uint8Array[] }>;
   groupsJson(): Promise<Uint8Array[]>;
 }
 
@@ -97,10 +98,7 @@ function registerReads(
   { backend, status, isReady, pageUrl }: PushgatewayApiOptions,
 ): void {
   app.get('/metrics', needs.fullViewer, async ({ headers }, reply) => {
-    const { contentType, parts } = await (await backend()).exposition(
-      headers.accept ?? '',
-      headers['user-agent'] ?? '',
-    );
+    const { contentType, parts } = await (await backend()).exposition(headers);
     return sendParts(reply.header('content-type', contentType), parts);
   });
   app.get('/api/v1/metrics', needs.fullViewer, async (_request, reply) => {
