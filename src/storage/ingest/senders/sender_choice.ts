@@ -135,6 +135,18 @@ export class SenderChoice {
     if (newest !== undefined && !this.#isFailure(newest)) this.#resumedMs = newest.timeMs;
   }
 
+  /** Held samples were acknowledged before the deletion, and deleted samples cover nothing. */
+  noteDeletion(fromMs: number, toMs: number): void {
+    for (const feed of this.#feeds) {
+      feed.pending = feed.pending
+        .slice(0, feed.pendingCount)
+        .filter(({ timeMs }) => timeMs < fromMs || timeMs > toMs);
+      feed.pendingCount = feed.pending.length;
+    }
+    this.#runFromMs = Number.POSITIVE_INFINITY;
+    if (this.#lastMs >= fromMs && this.#lastMs <= toMs) this.#active = undefined;
+  }
+
   offer(sender: string, sample: Sample, store: Store): void {
     const feed = this.#feedOf(sender, sample.timeMs);
     const isNewest = sample.timeMs > feed.newestMs;

@@ -33,7 +33,14 @@ export class Senders {
         this.#stored
           .read(store, range)
           .catch(() => store.bySeries.samples(range.labels, range.fromMs, range.toMs));
-      known = { epoch, store, senders: new ShardSenders(read, this.#view.policy.tenants?.label) };
+      known = {
+        epoch,
+        store,
+        senders: new ShardSenders(
+          { read, lastDeletion: () => store.bySeries.lastDeletion },
+          this.#view.policy.tenants?.label,
+        ),
+      };
       this.#shards.set(store.shard, known);
     }
     this.#scheduleSweep();

@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import {
   FloatHistogram,
   Labels,
+  Matcher,
   senderLabel,
   type WriteBatch,
   WriteBatchBuilder,
@@ -12,10 +13,12 @@ import { storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { ShardSenders } from './shard_senders.ts';
 
+const nothingStored = { read: async () => undefined, lastDeletion: () => ({}) };
+
 function shard() {
   const stored: string[] = [];
   const state = { fails: false };
-  const senders = new ShardSenders(async () => undefined, undefined);
+  const senders = new ShardSenders(nothingStored, undefined);
   const append = async ({ series, refs, timestamps, histograms }: WriteBatch) => {
     if (state.fails) throw new Error('the disk is full');
     for (const [at, ref] of refs.entries())
@@ -70,7 +73,7 @@ test("samples whose append failed are stored from the other sender's retry, and 
 });
 
 test('a copy is not acknowledged if the append of the sample that covers it fails', async () => {
-  const senders = new ShardSenders(async () => undefined, undefined);
+  const senders = new ShardSenders(nothingStored, undefined);
   const append = Promise.withResolvers<never>();
   const sent = ['a', 'b'].map((sender) => senders.append(batchOf(sender, 0), startMs, () => append.promise));
   setImmediate(() => append.reject(new Error('the disk is full')));
@@ -99,7 +102,10 @@ async function storedPair(context: TestContext) {
   context.after(() => directory.close());
   const store = await directory.openShard(0);
   const senders = new ShardSenders(
-    (one) => store.bySeries.samples(one.labels, one.fromMs, one.toMs),
+    {
+      read: (one) => store.bySeries.samples(one.labels, one.fromMs, one.toMs),
+      lastDeletion: () => store.bySeries.lastDeletion,
+    },
     undefined,
   );
   const nowMs = startMs + 3_600_000;
@@ -167,4 +173,14 @@ test('samples are kept when another writer has stored a newer one', async (conte
   await send('', [300]);
   await send('a', [30, 45]);
   assert.deepEqual(await stored(), [0, 15, 30, 45, 300]);
+});
+
+test("a deletion removes the standby's held samples, and none that arrives after it", async (context) => {
+  const { store, send, stored } = await storedPair(context);
+  await send('a', [0, 15, 30]);
+  await send('b', [35]);
+  await store.delete([Matcher.create('=', '__name__', 'm')], 0, 2 * startMs);
+  await send('b', [50]);
+  await send('c', [10]);
+  assert.deepEqual(await stored(), [10, 50]);
 });

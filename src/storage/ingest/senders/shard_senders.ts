@@ -2,11 +2,18 @@
 import {
   type LabelSets,
   type Labels,
+  matchesAll,
   type SeriesColumns,
   senderLabel,
   type WriteBatch,
 } from '../../../lib/model/index.ts';
-import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from '../../tsdb/index.ts';
+import {
+  type AppendOutcome,
+  countVerdict,
+  type DeletionCursor,
+  emptyOutcome,
+  SampleVerdict,
+} from '../../tsdb/index.ts';
 import type { SeriesRange } from '../stored_samples.ts';
 import { ChosenBatch, type StoredSeries } from './chosen_batch.ts';
 import { newSample, readSample, type Sample, samplesOf } from './sample.ts';
@@ -26,7 +33,10 @@ const senderLabels = new Set([senderLabel]);
 /** Appends to the shard. With `fill` the samples are older than their series' newest; with `repeat` some may be stored. */
 export type Append = (batch: WriteBatch, kind: 'next' | 'fill' | 'repeat') => Promise<AppendOutcome>;
 
-type Read = (range: SeriesRange) => Promise<SeriesColumns | undefined>;
+interface Stored {
+  readonly read: (range: SeriesRange) => Promise<SeriesColumns | undefined>;
+  readonly lastDeletion: () => DeletionCursor;
+}
 
 interface Target extends TargetChoice {
   readonly site: Readonly<Record<string, string>>;
@@ -36,6 +46,8 @@ interface Series extends StoredSeries {
   readonly choice: SenderChoice;
   usedMs: number;
   isForgotten: boolean;
+  /** The last one that the choice knows of. */
+  deletion: DeletionCursor;
   /** Resolves when the samples chosen so far are stored. Their copies are not acknowledged before. */
   written: Promise<void> | undefined;
 }
@@ -65,7 +77,7 @@ interface Appended {
 }
 
 export class ShardSenders {
-  readonly #read: Read;
+  readonly #stored: Stored;
   readonly #siteLabels: ReadonlySet<string>;
   readonly #series = new Map<string, Series>();
   readonly #targets = new Map<string, Target>();
@@ -79,8 +91,8 @@ export class ShardSenders {
   /** The late samples of a batch are judged when those of earlier batches are stored. */
   #lateTurn: Promise<unknown> = Promise.resolve();
 
-  constructor(read: Read, tenantLabel: string | undefined) {
-    this.#read = read;
+  constructor(stored: Stored, tenantLabel: string | undefined) {
+    this.#stored = stored;
     this.#siteLabels = new Set(tenantLabel === undefined ? siteLabels : [tenantLabel, ...siteLabels]);
   }
 
@@ -180,7 +192,11 @@ export class ShardSenders {
 
   async #resume(series: Series, labels: Labels, firstMs: number): Promise<void> {
     try {
-      const stored = await this.#read({ labels, fromMs: firstMs - resumeMs, toMs: Number.MAX_SAFE_INTEGER });
+      const stored = await this.#stored.read({
+        labels,
+        fromMs: firstMs - resumeMs,
+        toMs: Number.MAX_SAFE_INTEGER,
+      });
       series.choice.resume(samplesOf(stored));
     } catch (error) {
       series.isForgotten = true;
@@ -195,7 +211,15 @@ export class ShardSenders {
     if (this.#lastTargets?.prefix !== prefix)
       this.#lastTargets = { prefix, find: this.#targetsAt(prefix, site) };
     const choice = new SenderChoice(labels.metricName === 'up', this.#lastTargets.find);
-    const series = { choice, storeRef: -1, place: 0, usedMs: nowMs, isForgotten: false, written: undefined };
+    const series = {
+      choice,
+      storeRef: -1,
+      place: 0,
+      usedMs: nowMs,
+      isForgotten: false,
+      written: undefined,
+      deletion: this.#stored.lastDeletion(),
+    };
     this.#series.set(labels.key(), series);
     return series;
   }
@@ -229,6 +253,7 @@ export class ShardSenders {
       readSample(batch, at, sample);
       const { series, sender } = slot;
       earlier.add(series?.written);
+      if (series?.deletion.next !== undefined) applyDeletions(series, storedLabels(batch)(ref));
       if (series === undefined || sample.timeMs > nowMs + futureMsMax) store('next', sample, sender);
       else series.choice.offer(sender, sample, store);
     }
@@ -274,7 +299,7 @@ export class ShardSenders {
       const [first, last] = [samples[0] as LateSample, samples.at(-1) as LateSample];
       const { reachMs } = series.choice;
       const range = { fromMs: first.sample.timeMs - reachMs, toMs: last.sample.timeMs + reachMs };
-      const stored = samplesOf(await this.#read({ labels: labelsAt(first.ref), ...range }));
+      const stored = samplesOf(await this.#stored.read({ labels: labelsAt(first.ref), ...range }));
       for (const { sender, sample, ref, source } of samples) {
         const kind = series.choice.judgeLate(sender, sample, stored);
         if (kind !== 'copy') chosen[kind].add(series, ref, sample, source);
@@ -285,6 +310,13 @@ export class ShardSenders {
       chosen[kind].sources.length === 0 ? emptyOutcome() : append(chosen[kind].finish(labelsAt), kind);
     const [outcome] = await Promise.all([store('fill'), store('repeat')]);
     return { sources: chosen.fill.sources, outcome };
+  }
+}
+
+function applyDeletions(series: Series, labels: Labels): void {
+  for (let one = series.deletion.next; one !== undefined; one = one.next) {
+    if (matchesAll(one.matchers, labels)) series.choice.noteDeletion(one.fromMs, one.toMs);
+    series.deletion = one;
   }
 }
 

@@ -2,13 +2,29 @@
 import { type Labels, Matcher, MatchType, type SeriesColumns } from '../../../lib/model/index.ts';
 import { type ShardParts, selectFromShard } from './shard_queries.ts';
 
+/** A place in a shard's deletions. Its holder finds all later ones through `next`; the others are garbage. */
+export interface DeletionCursor {
+  next?: DeletionCursor & {
+    readonly matchers: readonly Matcher[];
+    readonly fromMs: number;
+    readonly toMs: number;
+  };
+}
+
 export class SeriesReads {
+  /** For a writer that remembers what it has read. */
+  lastDeletion: DeletionCursor = {};
   readonly #shard: number;
   readonly #parts: ShardParts;
 
   constructor(shard: number, parts: ShardParts) {
     this.#shard = shard;
     this.#parts = parts;
+  }
+
+  noteDeletion(matchers: readonly Matcher[], fromMs: number, toMs: number): void {
+    this.lastDeletion.next = { matchers, fromMs, toMs };
+    this.lastDeletion = this.lastDeletion.next;
   }
 
   /** The time of the series' newest sample in the head. */

@@ -299,6 +299,7 @@ export class TsdbShard implements ShardStore {
       await blocks.delete(matchers, fromMs, toMs, (alongside) => {
         this.#unloggedThrough = log.lastSequence;
         this.#deps.pastChanges.note(fromMs, this.#deps.clock.nowMs());
+        this.bySeries.noteDeletion(matchers, fromMs, toMs);
         if (head.delete(this.shard, matchers, fromMs, toMs) === 0)
           return commit.write(alongside, { sync: true });
         const encode = (): void => encodeDeletion(this.#deps.payload, { matchers, fromMs, toMs });
